@@ -28,8 +28,8 @@ export class Leaders {
   constructor(private readonly nodes: readonly Address[]) {}
 
   private async connection(node: Address): Promise<ClientConnection> {
-    const known = await this.connections.get(node)?.catch(() => undefined);
-    if (known?.isClosed === false) return known;
+    const cached = await this.connections.get(node)?.catch(() => undefined);
+    if (cached?.isClosed === false) return cached;
     const opening = ClientConnection.connect({
       ...node,
       requestTimeoutMs: RESPONSE_MS_MAX,

@@ -59,9 +59,9 @@ async function startKafka(
   configs: Configs,
   through: readonly string[] = [],
 ): Promise<ClusterNode> {
-  const { "cluster.id": clusterId, ...known } = configs;
+  const { "cluster.id": clusterId, ...properties } = configs;
   const file = `${configs["log.dirs"]}.properties`;
-  await Deno.writeTextFile(file, formatProperties(Object.entries(known)));
+  await Deno.writeTextFile(file, formatProperties(Object.entries(properties)));
   const format = ["--ignore-formatted", `--cluster-id=${clusterId}`, `--config=${file}`];
   await mustRun([...javaCommand(128, "warn"), "kafka.tools.StorageTool", "format", ...format]);
   return await RunningProgram.start(

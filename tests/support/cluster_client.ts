@@ -23,8 +23,8 @@ export class ClusterClient {
 
   /** Returns a connection to a node. Throws if the node is not listening. */
   node(id: number): WireClient {
-    const known = this.clients.get(id);
-    if (known !== undefined) return known;
+    const cached = this.clients.get(id);
+    if (cached !== undefined) return cached;
     const client = this.cluster.connect(this.cluster.nodes.find((node) => node.id === id)!);
     this.clients.set(id, client);
     return client;
@@ -76,9 +76,9 @@ export class ClusterClient {
   ): Promise<Decoded<Message<S>> | null> {
     try {
       const client = await connect();
-      const queues = this.queues.get(client) ?? new SerialQueue();
-      this.queues.set(client, queues);
-      return await queues.run(() => client.request(api, version, body));
+      const queue = this.queues.get(client) ?? new SerialQueue();
+      this.queues.set(client, queue);
+      return await queue.run(() => client.request(api, version, body));
     } catch (error) {
       const isUnreachable = error instanceof NoResponseError ||
         error instanceof NotListeningError ||

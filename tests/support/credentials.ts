@@ -21,10 +21,13 @@ export const basic = (user: string, password: string): AuthHeaders => ({
 
 export const bearer = (token: string): AuthHeaders => ({ authorization: `Bearer ${token}` });
 
-/** A JAAS line with the given users and passwords. `own` is what the node presents to other nodes. */
-export function plainJaas(users: Readonly<Record<string, string>>, own?: string): string {
+/**
+ * A JAAS line with the given users and passwords. The node authenticates to other nodes as
+ * `nodeUser`.
+ */
+export function plainJaas(users: Readonly<Record<string, string>>, nodeUser?: string): string {
   const options = Object.entries(users).map(([user, password]) => `user_${user}="${password}"`);
-  if (own !== undefined) options.push(`username="${own}" password="${users[own]}"`);
+  if (nodeUser !== undefined) options.push(`username="${nodeUser}" password="${users[nodeUser]}"`);
   return `org.apache.kafka.common.security.plain.PlainLoginModule required ${options.join(" ")};`;
 }
 
@@ -53,8 +56,8 @@ export class Credentials implements Disposable {
   }
 
   /** Alters a config of this broker, or of all brokers. Null deletes it. */
-  async setConfig(name: string, value: string | null, ofAll = false): Promise<void> {
-    const resourceName = ofAll ? "" : String(this.broker.serviceHost.nodeId);
+  async setConfig(name: string, value: string | null, isClusterWide = false): Promise<void> {
+    const resourceName = isClusterWide ? "" : String(this.broker.serviceHost.nodeId);
     const configs = [{ name, configOperation: value === null ? 1 : 0, value }];
     const { responses: [{ errorCode, errorMessage }] } = await this.client.request(
       IncrementalAlterConfigs,

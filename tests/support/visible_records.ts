@@ -47,5 +47,5 @@ export function visibleRecords(
       records.push({ offset, value: decoder.decode(value!), producerId, producerEpoch });
     }
   }
-  return { records: records, next: batches.at(-1)?.nextOffset ?? from };
+  return { records, next: batches.at(-1)?.nextOffset ?? from };
 }

@@ -27,29 +27,33 @@ export interface ClusterBug extends PlantedBug {
 const claimCleanShutdown: Patch = () => {
   const latest = new Map<number, BrokerLifecycle>();
   const previousEpochs = new WeakMap<BrokerLifecycle, number>();
-  return overrideGetter(BrokerLifecycle.prototype, (it) => it["description"], (original, it) => {
-    const { nodeId } = it["options"];
-    if (!previousEpochs.has(it)) previousEpochs.set(it, latest.get(nodeId)?.["epoch"] ?? -1);
-    latest.set(nodeId, it);
-    return { ...original, previousBrokerEpoch: previousEpochs.get(it)! };
-  })();
+  return overrideGetter(
+    BrokerLifecycle.prototype,
+    (self) => self["description"],
+    (original, self) => {
+      const { nodeId } = self["options"];
+      if (!previousEpochs.has(self)) previousEpochs.set(self, latest.get(nodeId)?.["epoch"] ?? -1);
+      latest.set(nodeId, self);
+      return { ...original, previousBrokerEpoch: previousEpochs.get(self)! };
+    },
+  )();
 };
 
 const keepCleanShutdownClaim = overrideMethod(
   BrokerLifecycle.prototype,
-  (it) => it.withdrawCleanShutdown,
+  (self) => self.withdrawCleanShutdown,
   () => () => Promise.resolve(),
 );
 
 const skipProducerUpdates = overrideMethod(
   ProducerState.prototype,
-  (it) => it.update,
+  (self) => self.update,
   () => () => null,
 );
 
 const ignoreRemovalsAndConfigs = overrideMethod(
   ReplicaManager.prototype,
-  (it) => it.applyImage,
+  (self) => self.applyImage,
   (applyImage) =>
     function (image, changes) {
       applyImage.call(this, image, {
@@ -83,7 +87,7 @@ export const CLUSTER_BUGS: Readonly<Record<string, ClusterBug>> = {
     symptom: new RegExp(`${SEQUENCE_GAP}|records were acknowledged`),
     plant: overrideMethod(
       PartitionLog.prototype,
-      (it) => it.appendAssigned,
+      (self) => self.appendAssigned,
       (append) => withPatch(skipProducerUpdates, append),
     ),
   },
@@ -93,7 +97,7 @@ export const CLUSTER_BUGS: Readonly<Record<string, ClusterBug>> = {
     symptom: /b-0: \d+ records were acknowledged/,
     plant: overrideMethod(
       TransactionShard.prototype,
-      (it) => it.endTransaction,
+      (self) => self.endTransaction,
       (end) =>
         function (id, request, newProducerId) {
           const { producerId, producerEpoch } = currentOwner(this, id, request);
@@ -105,7 +109,7 @@ export const CLUSTER_BUGS: Readonly<Record<string, ClusterBug>> = {
     scenario: "transactions",
     kinds: ["kill"],
     symptom: /was assigned to .* still owns it/,
-    plant: overrideMethod(ConsumerGroup.prototype, (it) => it.isOwned, () => () => false),
+    plant: overrideMethod(ConsumerGroup.prototype, (self) => self.isOwned, () => () => false),
   },
   "a replica that lost records in an unclean shutdown stays eligible to lead (KIP-966)": {
     scenario: "transactions",
@@ -119,7 +123,7 @@ export const CLUSTER_BUGS: Readonly<Record<string, ClusterBug>> = {
     symptom: LOST_RECORDS,
     plant: overrideGetter(
       Partition.prototype,
-      (it) => it.logEnd,
+      (self) => self.logEnd,
       () => ({ epoch: 0, endOffset: 0 }),
     ),
   },
@@ -129,7 +133,7 @@ export const CLUSTER_BUGS: Readonly<Record<string, ClusterBug>> = {
     symptom: /node \d+ (enforces|uses the log of topic)/,
     plant: overrideMethod(
       ReplicaManager.prototype,
-      (it) => it.start,
+      (self) => self.start,
       (start) => withPatch(ignoreRemovalsAndConfigs, start),
     ),
   },
@@ -145,7 +149,7 @@ export const CLUSTER_BUGS: Readonly<Record<string, ClusterBug>> = {
     symptom: /ISR members differ/,
     plant: overrideMethod(
       LogManager.prototype,
-      (it) => it.recover,
+      (self) => self.recover,
       (recover) =>
         function (logs) {
           return recover.call(
@@ -160,14 +164,14 @@ export const CLUSTER_BUGS: Readonly<Record<string, ClusterBug>> = {
     kinds: ["isolateController"],
     symptom: /was acknowledged( as|, but)|node \d+ lacks \S+ with \d+ partitions/,
     plant: allOf(
-      overrideMethod(Controller.prototype, (it) => it.awaitCommit, () => (result) => {
+      overrideMethod(Controller.prototype, (self) => self.awaitCommit, () => (result) => {
         if (result.hasRecords) return result.committed;
         result.committed.catch(() => {}); // The request that appended the records reports the failure.
         return Promise.resolve();
       }),
       overrideMethod(
         Controller.prototype,
-        (it) => it.confirmLeadership,
+        (self) => self.confirmLeadership,
         () => () => Promise.resolve(),
       ),
     ),
@@ -176,7 +180,7 @@ export const CLUSTER_BUGS: Readonly<Record<string, ClusterBug>> = {
     scenario: "metadata",
     kinds: ["failIo"],
     symptom: /did not become healthy|did not converge/,
-    plant: overrideMethod(RaftNode.prototype, (it) => it.reportFatal, () => () => {}),
+    plant: overrideMethod(RaftNode.prototype, (self) => self.reportFatal, () => () => {}),
   },
 };
 

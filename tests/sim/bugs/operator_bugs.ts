@@ -15,14 +15,14 @@ export const OPERATOR_BUGS: Readonly<Record<string, OperatorBug>> = {
   "a duplicate node.id displaces a voter that is still fetching": {
     action: "duplicateId",
     symptom: /live voter \d+ was displaced/,
-    plant: overrideMethod(VoterChanges.prototype, (it) => it.isFetching, () => () => false),
+    plant: overrideMethod(VoterChanges.prototype, (self) => self.isFetching, () => () => false),
   },
   "cluster recover reuses the epochs and offsets of the lost majority": {
     action: "recovery",
     symptom: /metadata logs diverge|metadata image of node \d+ diverges|lacks committed records/,
     plant: overrideMethod(
       MetadataRecovery.prototype,
-      (it) => it.gaps,
+      (self) => self.gaps,
       () => () => ({ raftEpoch: 1, offset: 0, partitionEpoch: 0, producerId: 0 }),
     ),
   },
@@ -31,7 +31,7 @@ export const OPERATOR_BUGS: Readonly<Record<string, OperatorBug>> = {
     symptom: /a minimum ISR of 1/,
     plant: overrideMethod(
       ClusterClient.prototype,
-      (it) => it.request,
+      (self) => self.request,
       (send) =>
         function (...args) {
           if (args[0].key !== IncrementalAlterConfigs.key) return send.apply(this, args);

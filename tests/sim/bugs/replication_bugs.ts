@@ -14,14 +14,14 @@ import { allOf, overrideGetter, overrideMethod } from "../core/overrides.ts";
 
 const allowAnyBrokerInIsr = overrideMethod(
   Replication.prototype,
-  (it) => it.isEligibleForIsr,
+  (self) => self.isEligibleForIsr,
   () => () => true,
 );
 
 export const REPLICATION_BUGS = {
   "a follower truncates to its high watermark (KIP-101)": overrideMethod(
     Partition.prototype,
-    (it) => it.applyImage,
+    (self) => self.applyImage,
     (applyImage) =>
       function (image) {
         const isNewEpoch = image.leaderEpoch > this.leaderEpoch;
@@ -34,7 +34,7 @@ export const REPLICATION_BUGS = {
   ),
   "a leader reports an epoch that it never had (KIP-279)": overrideMethod(
     LeaderEpochCache.prototype,
-    (it) => it.endOffsetFor,
+    (self) => self.endOffsetFor,
     (endOffsetFor) =>
       function (requested, logEndOffset) {
         return { ...endOffsetFor.call(this, requested, logEndOffset), epoch: requested };
@@ -42,31 +42,31 @@ export const REPLICATION_BUGS = {
   ),
   "records are committed below min.insync.replicas (KIP-966)": overrideGetter(
     Partition.prototype,
-    (it) => it.minIsr,
+    (self) => self.minIsr,
     () => 1,
   ),
   "a broker with an empty disk joins the ISR by its previous broker epoch (KIP-903)": allOf(
     allowAnyBrokerInIsr,
-    overrideMethod(Replication.prototype, (it) => it.isStaleBrokerEpoch, () => () => false),
+    overrideMethod(Replication.prototype, (self) => self.isStaleBrokerEpoch, () => () => false),
     overrideMethod(
       Leadership.prototype,
-      (it) => it.withEpochs,
+      (self) => self.withEpochs,
       () => (isr) => isr.map((brokerId) => ({ brokerId, brokerEpoch: -1 })),
     ),
   ),
   "a follower raises its high watermark before it truncates (KAFKA-14704)": overrideMethod(
     ReplicaFetcher.prototype,
-    (it) => it["processPartition"],
-    (handleResponse) =>
+    (self) => self["processPartition"],
+    (processPartition) =>
       function (...args) {
         const [followed, { highWatermark }] = args;
         followed.partition.log.raiseHighWatermark(highWatermark);
-        return handleResponse.apply(this, args);
+        return processPartition.apply(this, args);
       },
   ),
   "a follower applies a fetch response from an earlier leader epoch (KAFKA-18991)": overrideMethod(
     FollowedPartition.prototype,
-    (it) => it.isResponseCurrent,
+    (self) => self.isResponseCurrent,
     () =>
       function () {
         return this.isRequested;
@@ -74,7 +74,7 @@ export const REPLICATION_BUGS = {
   ),
   "a follower joins the ISR before it reaches the leader's epoch start offset": overrideMethod(
     Leadership.prototype,
-    (it) => it.apply,
+    (self) => self.apply,
     (apply) =>
       function (...args) {
         apply.apply(this, args);
@@ -83,7 +83,7 @@ export const REPLICATION_BUGS = {
   ),
   "a leader counts the fetch offset of a diverged follower (KAFKA-13141)": overrideMethod(
     Partition.prototype,
-    (it) => it.read,
+    (self) => self.read,
     (read) =>
       function (options) {
         const info = read.call(this, options);
@@ -99,12 +99,12 @@ export const REPLICATION_BUGS = {
     ignoreFencing,
   ),
   "a leader waits for a follower that is not eligible for the ISR (KAFKA-15021)": allOf(
-    overrideMethod(Leadership.prototype, (it) => it["isEligible"], () => () => true),
-    overrideMethod(Follower.prototype, (it) => it.onRemovedFromIsr, () => () => {}),
+    overrideMethod(Leadership.prototype, (self) => self["isEligible"], () => () => true),
+    overrideMethod(Follower.prototype, (self) => self.onRemovedFromIsr, () => () => {}),
   ),
   "an ISR shrink takes effect before it is committed": overrideMethod(
     Isr.prototype,
-    (it) => it.propose,
+    (self) => self.propose,
     (propose) =>
       function (isr) {
         this["committedSet"] = isr;
@@ -113,7 +113,7 @@ export const REPLICATION_BUGS = {
   ),
   "truncation leaves stale producer state": overrideMethod(
     ProducerState.prototype,
-    (it) => it.rewindTo,
+    (self) => self.rewindTo,
     () => () => true,
   ),
 } satisfies Record<string, Patch>;

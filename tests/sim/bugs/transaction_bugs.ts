@@ -49,7 +49,7 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
     symptom: /last stable offset of \S+ is stuck/,
     plant: overrideMethod(
       MarkerSender.prototype,
-      (it) => it.send,
+      (self) => self.send,
       (send) =>
         function (id, prepared, ...rest) {
           const partitions = withoutLast(prepared.partitions);
@@ -61,7 +61,7 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
     symptom: MARKER_BEFORE_PREPARE,
     plant: overrideMethod(
       TransactionShard.prototype,
-      (it) => it["prepare"],
+      (self) => self["prepare"],
       (prepare) =>
         function (id, prepared, response) {
           this["options"].onPrepared(this, id, prepared);
@@ -73,7 +73,7 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
     symptom: /EndTxn: INVALID_TXN_STATE|is (open|aborted), but .* records are visible/,
     plant: overrideMethod(
       TransactionShard.prototype,
-      (it) => it.onLoaded,
+      (self) => self.onLoaded,
       (onLoaded) =>
         function () {
           const transactions = this["transactions"];
@@ -89,7 +89,7 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
     symptom: /still fails with a retriable error|a transaction did not complete/,
     plant: overrideMethod(
       TransactionShard.prototype,
-      (it) => it.onLoaded,
+      (self) => self.onLoaded,
       (onLoaded) =>
         function () {
           const transactions = this["transactions"];
@@ -105,7 +105,7 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
     plant: allOf(
       overrideMethod(
         TransactionShard.prototype,
-        (it) => it.addPartitions,
+        (self) => self.addPartitions,
         (add) =>
           function (id, producer, ...rest) {
             return add.call(this, id, currentOwner(this, id, producer), ...rest);
@@ -113,7 +113,7 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
       ),
       overrideMethod(
         TransactionShard.prototype,
-        (it) => it.verifyPartitions,
+        (self) => self.verifyPartitions,
         (verify) =>
           function (id, producer) {
             return verify.call(this, id, currentOwner(this, id, producer));
@@ -121,7 +121,7 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
       ),
       overrideMethod(
         ProducerState.prototype,
-        (it) => it.beginVerification,
+        (self) => self.beginVerification,
         (begin) =>
           function (...args) {
             lowerEpoch(this, args[0]);
@@ -130,7 +130,7 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
       ),
       overrideMethod(
         ProducerState.prototype,
-        (it) => it.check,
+        (self) => self.check,
         (check) =>
           function (...args) {
             if (!args[0].isControl) lowerEpoch(this, args[0]);
@@ -143,7 +143,7 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
     symptom: /fetched offsets .* do not match/,
     plant: overrideMethod(
       OffsetStore.prototype,
-      (it) => it.replayEndTransaction,
+      (self) => self.replayEndTransaction,
       (end) =>
         function (producerId) {
           end.call(this, producerId, true);
@@ -152,13 +152,13 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   "the transaction index omits aborted transactions": {
     symptom: UNCOMMITTED_RECORDS_VISIBLE,
-    plant: overrideMethod(TransactionIndex.prototype, (it) => it.append, () => () => {}),
+    plant: overrideMethod(TransactionIndex.prototype, (self) => self.append, () => () => {}),
   },
   "the last stable offset skips the oldest open transaction": {
     symptom: UNCOMMITTED_RECORDS_VISIBLE,
     plant: overrideMethod(
       ProducerState.prototype,
-      (it) => it.firstUndecidedOffset,
+      (self) => self.firstUndecidedOffset,
       () =>
         function () {
           return [...this["openTransactions"].all.values()].at(1);
@@ -168,10 +168,10 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
   "sequence numbers are not checked": {
     symptom: /is duplicated/,
     plant: allOf(
-      overrideMethod(ProducerState.prototype, (it) => it.findDuplicate, () => () => undefined),
+      overrideMethod(ProducerState.prototype, (self) => self.findDuplicate, () => () => undefined),
       overrideMethod(
         ProducerState.prototype,
-        (it) => it.check,
+        (self) => self.check,
         (check) =>
           function (batch, _origin, context) {
             check.call(this, batch, "coordinator", context);
@@ -183,7 +183,7 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
     symptom: /EndTxn: PRODUCER_FENCED/,
     plant: overrideMethod(
       TransactionShard.prototype,
-      (it) => it["scheduleAborts"],
+      (self) => self["scheduleAborts"],
       (scheduleAborts) =>
         function () {
           for (const [id, metadata] of this["transactions"]) {
@@ -197,7 +197,7 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
     symptom: MARKER_BEFORE_PREPARE,
     plant: overrideMethod(
       PartitionRuntime.prototype,
-      (it) => it["whenCommitted"],
+      (self) => self["whenCommitted"],
       () => (done) => done(null),
     ),
   },
@@ -205,7 +205,7 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
     symptom: UNCOMMITTED_RECORDS_VISIBLE,
     plant: overrideMethod(
       ProducerState.prototype,
-      (it) => it.reload,
+      (self) => self.reload,
       (reload) =>
         function (...args) {
           reload.apply(this, args);
@@ -215,7 +215,7 @@ export const TRANSACTION_BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   "an epoch bump is not persisted": {
     symptom: /two instances have producer ID|went back from epoch/,
-    plant: overrideMethod(transactionFormat, (it) => it.encode, (encode) => (record) => {
+    plant: overrideMethod(transactionFormat, (self) => self.encode, (encode) => (record) => {
       const { metadata } = record;
       if (metadata?.status !== TransactionStatus.EMPTY) return encode(record);
       const producerEpoch = Math.max(0, metadata.producerEpoch - 1);

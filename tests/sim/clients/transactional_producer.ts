@@ -20,7 +20,7 @@ export type TransactionVersion = 1 | 2;
 
 /** A request failed with a non-retriable error, usually because the producer was fenced. */
 export class RejectedError extends Error {
-  override name = "RefusedError";
+  override name = "RejectedError";
 
   constructor(readonly api: string, readonly errorName: string) {
     super(`${api}: ${errorName}`);

@@ -214,10 +214,8 @@ export class Network {
           }
           const socket = this.open(from, to, port);
           from.process.run(() => {
-            if (socket !== null) resolve(socket);
-            else {reject(
-                new Deno.errors.ConnectionRefused(`connection refused: ${hostname}:${port}`),
-              );}
+            if (socket !== null) return resolve(socket);
+            reject(new Deno.errors.ConnectionRefused(`connection refused: ${hostname}:${port}`));
           });
         };
         this.sim.clock.schedule(this.latencyMs(), attempt);

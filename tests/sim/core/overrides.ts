@@ -1,7 +1,7 @@
 /**
  * Overrides methods and getters of product classes, including private ones.
  *
- * The member is selected by an expression, such as `(shard) => shard["decide"]`, and not by a
+ * The member is selected by an expression, such as `(shard) => shard["prepare"]`, and not by a
  * string. The compiler therefore checks its name and type, and a rename updates it.
  */
 import { type Patch, replace } from "../../../lib/testing/patches.ts";

@@ -303,8 +303,8 @@ class KillRounds {
       const read = await readPartition(client, topic, partition, start);
       // Retention may have advanced the start offset during the read.
       const startNow = await listOffset(client, topic, partition, EARLIEST);
-      const finish = await listOffset(client, topic, partition, LATEST);
-      records.check(read.filter(({ offset }) => offset >= startNow), startNow, finish);
+      const end = await listOffset(client, topic, partition, LATEST);
+      records.check(read.filter(({ offset }) => offset >= startNow), startNow, end);
     }
   }
 

@@ -111,7 +111,7 @@ async function shown(fixture: HttpNode, topic: string): Promise<string[]> {
   ];
 }
 
-async function written(
+async function encodeWithSchema(
   fixture: HttpNode,
   subject: string,
   [, type, schema, data]: Case,
@@ -128,7 +128,7 @@ Deno.test("masking: rules match through unions, aliases, JSON names, oneofs and 
     const topic = `t${i}`;
     await fixture.createTopics(topic);
     await fixture.produce(topic, {
-      value: await written(fixture, `${topic}-value`, testCase),
+      value: await encodeWithSchema(fixture, `${topic}-value`, testCase),
       timestamp: 1,
     });
     for (const text of await shown(fixture, topic)) {
@@ -143,18 +143,23 @@ Deno.test("masking: rules match through unions, aliases, JSON names, oneofs and 
 Deno.test("masking: bytes that the schema does not account for are never shown", async () => {
   await using fixture = await HttpNode.start({ "takhin.mask.fields": "card_number" });
   await fixture.createTopics("t");
-  const known = await written(fixture, "t-value", ["", "PROTOBUF", proto("string brand = 1;"), {
-    brand: "visible",
-  }]);
+  const valid = await encodeWithSchema(fixture, "t-value", [
+    "",
+    "PROTOBUF",
+    proto("string brand = 1;"),
+    {
+      brand: "visible",
+    },
+  ]);
   const unknownField = concatenate([Uint8Array.of(0x12, SECRET.length), encode(SECRET)]);
   // This Protobuf message has only printable bytes, and its schema ID is in a header.
   const printable = encode(`\n ${SECRET.padEnd(32)}`);
   const unknownSchema = [[encode("__value_schema_id"), Uint8Array.of(0, 0, 0, 0, 99)]] as const;
   await fixture.produce(
     "t",
-    { value: concatenate([known, unknownField]), timestamp: 1 },
+    { value: concatenate([valid, unknownField]), timestamp: 1 },
     {
-      value: concatenate([known, unknownField.subarray(0, 1), Uint8Array.of(99), encode(SECRET)]),
+      value: concatenate([valid, unknownField.subarray(0, 1), Uint8Array.of(99), encode(SECRET)]),
       timestamp: 1,
     },
     { value: printable, headers: unknownSchema, timestamp: 1 },
@@ -172,7 +177,7 @@ Deno.test("masking: a schema with the same ID in another context cannot rename a
     fields: [{ name, type: "string" }, { name: "brand", type: "string" }],
   });
   const data = { pan: SECRET, brand: "visible" };
-  const value = await written(fixture, "shop.Card", ["", "AVRO", withField("pan"), data]);
+  const value = await encodeWithSchema(fixture, "shop.Card", ["", "AVRO", withField("pan"), data]);
   for (const topic of ["t", "unmasked"]) await fixture.produce(topic, { value, timestamp: 1 });
   const register = async (subject: string, field: string) => {
     const body = { schema: JSON.stringify(withField(field)) };

@@ -52,7 +52,7 @@ async function runProbes(cluster: OutageCluster, down: readonly number[]): Promi
   ]);
 }
 
-async function nextWith(tail: LiveClient, unavailable: readonly number[]): Promise<void> {
+async function awaitUnavailable(tail: LiveClient, unavailable: readonly number[]): Promise<void> {
   await waitUntil(
     async () =>
       (await tail.next<LiveRecords>("records")).unavailablePartitions.join() === unavailable.join(),
@@ -69,15 +69,15 @@ Deno.test("outage: no API or command reports an unavailable partition or coordin
   const third = cluster.nodes.get(3)!;
   await using tail = await LiveClient.connect(cluster.url);
   tail.send({ subscribe: "records:orders" });
-  await nextWith(tail, []);
+  await awaitUnavailable(tail, []);
 
   Deno.kill(third.pid, "SIGSTOP");
   const firstPages = Promise.all(["from=newest", "from=oldest", "offset=0", "time=0"].map(pageOf));
   await t.step("a leader hangs", () => runProbes(cluster, [3]));
-  await nextWith(tail, [2]);
+  await awaitUnavailable(tail, [2]);
   const cursors = (await firstPages).map(({ next }) => next);
   Deno.kill(third.pid, "SIGCONT");
-  await nextWith(tail, []);
+  await awaitUnavailable(tail, []);
 
   await t.step("cursors and the live tail resume in a partition that is back", async () => {
     for (const cursor of cursors) {

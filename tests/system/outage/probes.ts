@@ -34,14 +34,14 @@ const PROXY_RETRIABLE = { status: 500, error_code: 50003 };
  * The values that are still known while the brokers `down` are unavailable. Broker N leads
  * partition N - 1 of `orders`.
  */
-function knownWithout(down: readonly number[]) {
+function expectedWithout(down: readonly number[]) {
   const available = 3 - down.length;
   const unavailablePartitions = down.map((id) => id - 1);
   return {
     unavailablePartitions,
     records: available * RECORDS_PER_PARTITION,
     lag: available * (RECORDS_PER_PARTITION - COMMITTED),
-    ofGroup: [{ topic: "orders", partitions: unavailablePartitions }],
+    unavailableByTopic: [{ topic: "orders", partitions: unavailablePartitions }],
   };
 }
 
@@ -78,7 +78,7 @@ function probeBuilders(url: string) {
 function topicProbes(cluster: OutageCluster, down: readonly number[]): Probe[] {
   const { api, grpc, live } = probeBuilders(cluster.url);
   const { billing } = cluster.groups;
-  const { unavailablePartitions, records, lag } = knownWithout(down);
+  const { unavailablePartitions, records, lag } = expectedWithout(down);
   const orders = {
     name: "orders",
     records,
@@ -129,8 +129,13 @@ function topicProbes(cluster: OutageCluster, down: readonly number[]): Probe[] {
 function coordinatorProbes(cluster: OutageCluster, down: readonly number[]): Probe[] {
   const { api, grpc, live } = probeBuilders(cluster.url);
   const { groups: { billing, stranded, remote }, transactionalId } = cluster;
-  const { lag, ofGroup } = knownWithout(down);
-  const billingRow = { groupId: billing, lag, trend: null, unavailablePartitions: ofGroup };
+  const { lag, unavailableByTopic } = expectedWithout(down);
+  const billingRow = {
+    groupId: billing,
+    lag,
+    trend: null,
+    unavailablePartitions: unavailableByTopic,
+  };
   const strandedRow = { groupId: stranded, lag: null, lagSeconds: null };
   const groups = { items: [billingRow, strandedRow], unavailableCoordinators: down };
   const targets = [{ to: "earliest" }, { to: "latest" }, { to: "time", timestamp: 0 }, {
@@ -142,7 +147,10 @@ function coordinatorProbes(cluster: OutageCluster, down: readonly number[]): Pro
     api("GET", "/topics/healthy/groups", { items: [], unavailableCoordinators: down }),
     api("GET", `/groups/${billing}`, billingRow),
     api("GET", `/groups/${stranded}`, { ...strandedRow, partitions: [{ end: null, lag: null }] }),
-    api("GET", `/groups/${billing}/history`, { samples: [], unavailablePartitions: ofGroup }),
+    api("GET", `/groups/${billing}/history`, {
+      samples: [],
+      unavailablePartitions: unavailableByTopic,
+    }),
     api("GET", `/groups/${remote}`, NO_COORDINATOR),
     api("DELETE", `/groups/${remote}?dryRun=true`, NO_COORDINATOR),
     ...targets.map((target) =>
@@ -151,7 +159,7 @@ function coordinatorProbes(cluster: OutageCluster, down: readonly number[]): Pro
     api("GET", "/transactions", { items: [], unavailableCoordinators: down }),
     api("DELETE", `/transactions/${transactionalId}`, NO_COORDINATOR),
     grpc("GroupService/ListGroups", {}, {
-      items: [{ lag: String(lag), unavailablePartitions: ofGroup }, { lag: undefined }],
+      items: [{ lag: String(lag), unavailablePartitions: unavailableByTopic }, { lag: undefined }],
       unavailableCoordinators: down,
     }),
     live("groups", "list", groups),
@@ -226,7 +234,7 @@ export function commandProbes(cluster: OutageCluster, down: readonly number[]): 
     }),
     command(`group describe ${billing} --json`, {
       code: 1,
-      printed: [{ unavailablePartitions: knownWithout(down).ofGroup }],
+      printed: [{ unavailablePartitions: expectedWithout(down).unavailableByTopic }],
       error: "LEADER_NOT_AVAILABLE",
     }),
     command(`group reset-offsets ${billing} --all-topics --to-latest --execute`, {

@@ -82,11 +82,11 @@ class Fixture implements AsyncDisposable {
   /** A client whose produce request number `failAt` fails, before or after the broker has handled it. */
   failing(failAt: number, error: ErrorName, isAppended: boolean): ClusterClient {
     const cluster = this.client();
-    const askLeader = cluster.sendToLeader.bind(cluster);
+    const sendToLeader = cluster.sendToLeader.bind(cluster);
     let requests = 0;
     cluster.sendToLeader = async (...args) => {
-      if (requests++ !== failAt) return await askLeader(...args);
-      if (isAppended) await askLeader(...args);
+      if (requests++ !== failAt) return await sendToLeader(...args);
+      if (isAppended) await sendToLeader(...args);
       throw new KafkaError(error);
     };
     return cluster;
@@ -151,9 +151,9 @@ Deno.test("import: an error that is not about the record does not reject a batch
   await using fixture = await Fixture.open();
   await fixture.newTopic(1);
   const cluster = fixture.client();
-  const askLeader = cluster.sendToLeader.bind(cluster);
+  const sendToLeader = cluster.sendToLeader.bind(cluster);
   cluster.sendToLeader = async (...args) => {
-    const response = await askLeader(...args);
+    const response = await sendToLeader(...args);
     const { responses: [{ partitionResponses: [result] }] } = response as Decoded<
       typeof Produce.response
     >;

@@ -34,8 +34,8 @@ function topicsOf(node: NodeProcess): Promise<Map<string, string>> {
   });
 }
 
-/** Creates topics and deletes every third one. Records the acknowledged changes in `known`. */
-function change(node: NodeProcess, known: Map<string, string>, run: number): Promise<void> {
+/** Creates topics and deletes every third one. Records the acknowledged changes in `expected`. */
+function change(node: NodeProcess, expected: Map<string, string>, run: number): Promise<void> {
   return node.withClient(async (client) => {
     for (let i = 0; i < TOPICS_PER_RUN; i++) {
       const name = `topic-${run}-${i}`;
@@ -43,11 +43,11 @@ function change(node: NodeProcess, known: Map<string, string>, run: number): Pro
         topics: [{ name, numPartitions: 3, replicationFactor: 1 }],
         timeoutMs: 30_000,
       });
-      known.set(name, topics[0].topicId);
+      expected.set(name, topics[0].topicId);
       if (i % 3 !== 0) continue;
       const topicId = topics[0].topicId;
       await client.request(DeleteTopics, { topics: [{ name: null, topicId }], timeoutMs: 30_000 });
-      known.delete(name);
+      expected.delete(name);
     }
   });
 }
@@ -59,15 +59,15 @@ function metadataFiles(dataDirectory: string, suffix: string): string[] {
 
 Deno.test("metadata: acknowledged changes survive kill -9 across snapshots and segment deletion", async () => {
   await using directory = await TemporaryDirectory.create();
-  const known = new Map<string, string>();
+  const expected = new Map<string, string>();
   for (let run = 0; run < RUNS; run++) {
     await using node = await start(directory.path);
-    assertEquals(await topicsOf(node), known, `run ${run}`);
-    await change(node, known, run);
+    assertEquals(await topicsOf(node), expected, `run ${run}`);
+    await change(node, expected, run);
     await node.kill();
   }
   await using node = await start(directory.path);
-  assertEquals(await topicsOf(node), known);
+  assertEquals(await topicsOf(node), expected);
   assertEquals(node.log.filter(({ level }) => level === "error"), []);
   assertEquals(await node.stop(), 0);
   const [first] = metadataFiles(directory.path, ".log");

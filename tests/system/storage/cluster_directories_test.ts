@@ -39,10 +39,10 @@ Deno.test("a full disk fails over only the partitions on it, and writes continue
     const write = async (partition: number): Promise<number> => {
       return await waitFor(async () => {
         const metadata = await clients[0].request(Metadata, 12, { topics: [{ name: "t" }] });
-        const known = metadata.topics[0].partitions.find((each) =>
+        const state = metadata.topics[0].partitions.find((each) =>
           each.partitionIndex === partition
         );
-        const leader = known?.leaderId ?? -1;
+        const leader = state?.leaderId ?? -1;
         if (leader < 0) return null;
         const written = await produceBatch(clients[leader - 1], "t", batchOf(["x"]), { partition });
         if (written.errorCode === ErrorCode.NONE) return leader;

@@ -256,7 +256,8 @@ Deno.test("directory failure: a partition has no leader if its directory fails w
 
 Deno.test("directory failure: the node shuts down with the cause if the metadata log directory fails", async () => {
   await using machine = await MultiDiskNode.start();
-  const lost = (await createSpreadTopic(machine), (await machine.disksOf("t", 3)).indexOf(0));
+  await createSpreadTopic(machine);
+  const lost = (await machine.disksOf("t", 3)).indexOf(0);
   machine.break(0);
   machine.produce("t", lost).catch(() => {}); // The connection may close before the response.
   const cause = await machine.node.broker.ended;

@@ -157,8 +157,8 @@ async function checkPartition(
 
 async function checkNode(node: NodeProcess, { topics }: SnapshotManifest): Promise<void> {
   await node.withClient(async (client) => {
-    const known = await client.metadata(TOPICS.map(({ name }) => name));
-    const ids = known.topics.map(({ name, topicId }) => [name, topicId]);
+    const metadata = await client.metadata(TOPICS.map(({ name }) => name));
+    const ids = metadata.topics.map(({ name, topicId }) => [name, topicId]);
     for (const topic of topics) {
       if (topic.name === "__consumer_offsets") continue;
       assertEquals(ids.find(([name]) => name === topic.name), [topic.name, topic.id]);
