@@ -143,6 +143,7 @@ function checkLookups({ log, view, round }: CheckedLog): void {
   for (let i = round % LOOKUP_STRIDE; i < records.length; i += LOOKUP_STRIDE) {
     const { offset, timestamp } = records[i];
     const [batch] = batchesOf(bytesOf(log.read(offset, 1, Infinity, true)));
+    assert(batch !== undefined, `reading from ${offset} returns a batch`);
     const found = readRecords(TEST_CIPHER.opened(batch)).find((record) => record.offset >= offset);
     assertEquals(found?.offset, offset, `reading from ${offset}`);
     checkFindByTime(log, records, timestamp);
