@@ -69,10 +69,10 @@ export class Access {
    */
   require(operation: OperationName, type: ResourceTypeName, name = CLUSTER_NAME): void {
     if (this.permits(operation, type, name)) return;
-    const permission = `${operation} on ${resourceTypeText(ResourceType[type])} ${name}`;
+    const resource = `${resourceTypeText(ResourceType[type])} ${name}`;
     throw new KafkaError(
       AUTHORIZATION_ERRORS[type]!,
-      `Not authorized: the request requires ${permission}`,
+      `Request ${this.api} needs ${operation} permission on ${resource}.`,
     );
   }
 

@@ -50,7 +50,8 @@ export function checkKeys(
   const nulls = configs.filter(({ value }, i) => value === null && !mayBeNull(i));
   if (nulls.length === 0) return;
   const missing = nulls.map(({ name }) => name).join(", ");
-  throw new KafkaError("INVALID_REQUEST", `Null value not supported for: ${missing}`);
+  // The space before the colon is Kafka's.
+  throw new KafkaError("INVALID_REQUEST", `Null value not supported for : ${missing}`);
 }
 
 const STORED_TYPES: readonly number[] = [

@@ -119,8 +119,8 @@ function listAfter(
   if (key.type !== "list") {
     throw new KafkaError(
       "INVALID_CONFIG",
-      `Config value append and subtract are not allowed for config key: ${name}, which is not ` +
-        "a list",
+      `Config value ${"append" in operation ? "append" : "subtract"} is not allowed for config ` +
+        `key: ${name}`,
     );
   }
   const old = listOf(current ?? (typeof key.default === "string" ? key.default : ""));
@@ -142,7 +142,7 @@ export function checkBrokerChange(
 ): BrokerConfig {
   const rejectAny = (reason: string, names: readonly string[]): void => {
     if (names.length === 0) return;
-    throw new KafkaError("INVALID_REQUEST", `${reason}: ${names.join(", ")}`);
+    throw new KafkaError("INVALID_REQUEST", `${reason}: [${names.join(", ")}]`);
   };
   const names = [...values.keys()];
   rejectAny("Cannot update these configs dynamically", names.filter((name) => !isDynamic(name)));
@@ -210,12 +210,18 @@ function checkTypes(values: ConfigValues): void {
 }
 
 function checkThreads(name: BrokerConfigName, requested: number, current: number): void {
-  const ok = requested === current ||
-    (requested >= 1 && requested >= Math.floor(current / 2) && requested <= current * 2);
-  if (ok) return;
-  throw new KafkaError(
-    "INVALID_REQUEST",
-    `Dynamic thread count update validation failed for ${name}=${requested}, value should be at ` +
-      `least 1, and between half and double the current value ${current}`,
-  );
+  if (requested === current) return;
+  const reject = (rule: string): never => {
+    throw new KafkaError(
+      "INVALID_REQUEST",
+      `Dynamic thread count update validation failed for ${name}=${requested}, value ${rule}`,
+    );
+  };
+  if (requested < 1) reject("should be at least 1");
+  if (requested < Math.floor(current / 2)) {
+    reject(`should be at least half the current value ${current}`);
+  }
+  if (requested > current * 2) {
+    reject(`should not be greater than double the current value ${current}`);
+  }
 }

@@ -31,7 +31,7 @@ import type { DescribeConfigsResponse } from "../../protocol/messages/32_describ
 import { topicNameProblem } from "../../storage/topic_partition.ts";
 import type { Services } from "../dispatch/services.ts";
 import { loggerLevels } from "./loggers.ts";
-import { requireThisNode } from "./node_name.ts";
+import { requireDescribedBroker } from "./node_name.ts";
 
 export type ConfigEntry = NonNullable<
   NonNullable<DescribeConfigsResponse["results"]>[number]["configs"]
@@ -127,7 +127,7 @@ function topicEntries(topic: string, services: Services, options: DescribeOption
 /** Returns all configs of this broker, or the cluster-wide defaults if `name` is empty. */
 function brokerEntries(name: string, services: Services, options: DescribeOptions): ConfigEntry[] {
   const { config } = services;
-  if (name !== "") requireThisNode(name, services);
+  if (name !== "") requireDescribedBroker(name, services, " or empty string,");
   const describe = (key: string, value: string | null, synonyms: ConfigSynonym[]) => {
     const readOnly = BROKER_CONFIGS[key as BrokerConfigName]?.update === undefined;
     return entry(key, value, brokerConfigKey(key), synonyms, options, readOnly);
@@ -156,7 +156,7 @@ function brokerKeys(config: BrokerConfig): string[] {
 
 function loggerEntries(name: string, services: Services): ConfigEntry[] {
   if (name === "") throw new KafkaError("INVALID_REQUEST", "Broker id must not be empty");
-  requireThisNode(name, services);
+  requireDescribedBroker(name, services);
   return loggerLevels(services.logAreas).map(([logger, level]) => ({
     name: logger,
     value: level,
@@ -232,6 +232,6 @@ export function describeResource(
     case ConfigResourceType.CLIENT_METRICS:
       return clientMetricsEntries(name, services, options);
     default:
-      throw new KafkaError("INVALID_REQUEST", `Unsupported resource type ${type}`);
+      throw new KafkaError("INVALID_REQUEST", `Unsupported resource type: ${type}`);
   }
 }

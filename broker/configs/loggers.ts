@@ -51,14 +51,21 @@ function isArea(name: string): name is LogArea {
 
 function checkChange({ name, value, configOperation }: LoggerChange): void {
   if (configOperation !== OperationType.SET && configOperation !== OperationType.DELETE) {
+    const operation = Object.entries(OperationType).find(([, type]) => type === configOperation);
+    const subject = operation === undefined
+      ? `Unknown operation type ${configOperation}`
+      : `${operation[0]} operation`;
     throw new KafkaError(
       "INVALID_REQUEST",
-      "Only the SET and DELETE operations are allowed for the BROKER_LOGGER resource",
+      `${subject} is not allowed for the BROKER_LOGGER resource`,
     );
   }
   if (name !== ROOT_LOGGER && !isArea(name)) {
     const known = [ROOT_LOGGER, ...LOG_AREAS].join(", ");
-    throw new KafkaError("INVALID_CONFIG", `Logger ${name} does not exist; use one of ${known}`);
+    throw new KafkaError(
+      "INVALID_CONFIG",
+      `Logger ${name} does not exist! Valid loggers are ${known}`,
+    );
   }
   if (configOperation === OperationType.DELETE) {
     if (name !== ROOT_LOGGER) return;
@@ -71,7 +78,8 @@ function checkChange({ name, value, configOperation }: LoggerChange): void {
     const known = Object.keys(LEVELS).join(", ");
     throw new KafkaError(
       "INVALID_CONFIG",
-      `${value} is not a supported log level; use one of ${known}`,
+      `Cannot set the log level of ${name} to ${value} as it is not a supported log level. ` +
+        `Valid log levels are ${known}`,
     );
   }
 }

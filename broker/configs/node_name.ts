@@ -13,9 +13,19 @@ export function requireThisNode(name: string, { nodeId }: Services): void {
   );
 }
 
-function requireNodeId(name: string): void {
+/** Like `requireThisNode`, with the messages of Kafka's DescribeConfigs. `alternative` follows the expected ID. */
+export function requireDescribedBroker(name: string, { nodeId }: Services, alternative = ""): void {
+  requireNodeId(name, "Broker");
+  if (Number(name) === nodeId) return;
+  throw new KafkaError(
+    "INVALID_REQUEST",
+    `Unexpected broker id, expected ${nodeId}${alternative} but received ${name}`,
+  );
+}
+
+function requireNodeId(name: string, subject: "Node" | "Broker" = "Node"): void {
   if (/^[+-]?\d+$/.test(name)) return;
-  throw new KafkaError("INVALID_REQUEST", `Node id must be an integer, but it is: ${name}`);
+  throw new KafkaError("INVALID_REQUEST", `${subject} id must be an integer, but it is: ${name}`);
 }
 
 /**

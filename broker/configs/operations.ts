@@ -19,6 +19,6 @@ export function operationOf(type: number, value: string | null): ConfigOperation
     case OperationType.SUBTRACT:
       return { subtract: value! };
     default:
-      throw new KafkaError("INVALID_REQUEST", `Unknown operation type ${type}`);
+      throw new KafkaError("INVALID_REQUEST", `Unknown operations type ${type}`);
   }
 }

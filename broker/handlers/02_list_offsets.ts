@@ -179,7 +179,7 @@ export const listOffsets = apiHandler({
   handle(request, context) {
     const { isolationLevel, topics: requestedTopics } = request;
     if (requestedTopics.length > 0 && isolationLevel !== 0 && isolationLevel !== 1) {
-      throw new KafkaError("UNKNOWN_SERVER_ERROR", "Unknown isolation level");
+      throw new KafkaError("UNKNOWN_SERVER_ERROR", `Unknown isolation level ${isolationLevel}`);
     }
     return inSteps(context, buildResponse(request, context));
   },

@@ -21,7 +21,7 @@ export const describeAcls = apiHandler({
       permissionType,
     ]);
     if (authorizer === null) {
-      throw new KafkaError("SECURITY_DISABLED", "No authorizer is configured on the broker");
+      throw new KafkaError("SECURITY_DISABLED", "No Authorizer is configured on the broker");
     }
     const resources = new Map<
       string,

@@ -18,7 +18,7 @@ export const deleteAcls = apiHandler({
       ]);
     }
     if (authorizer === null) {
-      throw new KafkaError("SECURITY_DISABLED", "No authorizer is configured.");
+      throw new KafkaError("SECURITY_DISABLED", "No Authorizer is configured.");
     }
     return controller.submit((context) => decide(request, context));
   },

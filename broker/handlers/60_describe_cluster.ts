@@ -13,6 +13,9 @@ import {
 
 const EndpointType = { BROKER: 1, CONTROLLER: 2 } as const;
 
+const endpointTypeName = (code: number) =>
+  Object.entries(EndpointType).find(([, each]) => each === code)?.[0];
+
 interface ClusterNode {
   readonly brokerId: number;
   readonly host: string;
@@ -57,14 +60,16 @@ export const describeCluster = apiHandler({
     const { endpointType } = request;
     const expected = client.role === "broker" ? EndpointType.BROKER : EndpointType.CONTROLLER;
     if (endpointType !== expected) {
-      const isKnownType = endpointType === EndpointType.BROKER ||
-        endpointType === EndpointType.CONTROLLER;
-      const specificError = isKnownType
-        ? ErrorCode.MISMATCHED_ENDPOINT_TYPE
-        : ErrorCode.UNSUPPORTED_ENDPOINT_TYPE;
+      const requested = endpointTypeName(endpointType);
+      const specificError = requested === undefined
+        ? ErrorCode.UNSUPPORTED_ENDPOINT_TYPE
+        : ErrorCode.MISMATCHED_ENDPOINT_TYPE;
       return {
         errorCode: version === 0 ? ErrorCode.INVALID_REQUEST : specificError,
-        errorMessage: `Endpoint type ${endpointType} is not served on ${client.listener}`,
+        errorMessage: requested === undefined
+          ? `Unsupported endpoint type ${endpointType}`
+          : `The request was sent to an endpoint of type ${endpointTypeName(expected)}, ` +
+            `but we wanted an endpoint of type ${requested}`,
       };
     }
     const nodes = client.role === "broker"

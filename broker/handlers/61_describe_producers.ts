@@ -2,7 +2,7 @@
 import { NO_LEADER_EPOCH } from "../../cluster/replicas/partition.ts";
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import type { ProducerEntry } from "../../storage/producer/producer_entry.ts";
-import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
+import { codeOf, ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import {
   DescribeProducers,
   type DescribeProducersRequest,
@@ -39,12 +39,16 @@ function describe(
   const { image, replicas, logger } = services;
   try {
     const problem = topicNameProblem(boundedTopicName(topic));
-    if (problem !== null) throw new KafkaError("INVALID_TOPIC_EXCEPTION", problem);
+    if (problem !== null) {
+      throw new KafkaError("INVALID_TOPIC_EXCEPTION", `Topic name is invalid: ${problem}`);
+    }
     if (isUnknownPartition(services, topic, partitionIndex)) {
       return {
         partitionIndex,
         errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-        errorMessage: image.topicsByName.has(topic) ? null : "Topic not found",
+        errorMessage: image.topicsByName.has(topic)
+          ? null
+          : errorMessage(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
       };
     }
     const partition = replicas.require(topic, partitionIndex);
@@ -59,8 +63,8 @@ function describe(
     if (!(error instanceof KafkaError)) {
       logger.error("failed to describe producers", { topic, error: String(error) });
     }
-    const errorMessage = error instanceof KafkaError ? error.message : null;
-    return { partitionIndex, errorCode: codeOf(error), errorMessage };
+    const message = error instanceof KafkaError ? error.message : null;
+    return { partitionIndex, errorCode: codeOf(error), errorMessage: message };
   }
 }
 
