@@ -142,8 +142,12 @@ export class PeerConnections {
       reject(reason);
     };
     const link: Link = {
-      ...{ nodeId: to, opening, abort, readTimeoutMs },
-      ...{ connection: null, retryMs: Infinity },
+      nodeId: to,
+      opening,
+      abort,
+      readTimeoutMs,
+      connection: null,
+      retryMs: Infinity,
     };
     connect(to).then((connection) => {
       const isAborted = link.retryMs !== Infinity;

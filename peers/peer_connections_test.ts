@@ -20,9 +20,9 @@ class TestConnection {
   request(api: Api, version: number, _body: unknown, readTimeoutMs: number): Promise<never> {
     this.requests.push([api.name, version]);
     this.readTimeoutMs.push(readTimeoutMs);
-    const respond = Promise.withResolvers<never>();
-    this.responses.push(respond);
-    return respond.promise;
+    const response = Promise.withResolvers<never>();
+    this.responses.push(response);
+    return response.promise;
   }
 
   respond(): void {
@@ -73,11 +73,11 @@ Deno.test("PeerConnections: a long-polling fetch does not block other requests",
 
 Deno.test("PeerConnections: a broken connection fails pending requests immediately", async () => {
   const { opened, peers } = testPeers();
-  const requests = peers.request(2, Vote, {});
+  const response = peers.request(2, Vote, {});
   await nextTick();
   opened[0].close();
   await assertRejects(
-    () => requests,
+    () => response,
     PeerUnreachableError,
     "node 2 cannot be reached: it was closed",
   );
@@ -113,10 +113,10 @@ Deno.test("PeerConnections: backs off after a failed connection attempt", async 
   assertEquals(state.attempts, 1);
   clock.advance(50);
   state.isReachable = true;
-  const requests = peers.request(3, Vote, {});
+  const response = peers.request(3, Vote, {});
   await nextTick();
   opened[0].respond();
-  await requests;
+  await response;
   assertEquals(state.attempts, 2);
   peers.close();
   await assertRejects(() => peers.request(3, Vote, {}), PeerUnreachableError, "is shutting down");
@@ -125,34 +125,34 @@ Deno.test("PeerConnections: backs off after a failed connection attempt", async 
 Deno.test("PeerConnections: a read timeout replaces the connection and doubles the timeout", async () => {
   const { opened, peers } = testPeers();
   const startFetch = async () => {
-    const requests = peers.request(2, Fetch, {});
+    const response = peers.request(2, Fetch, {});
     await nextTick();
-    return { asked: requests, patienceMs: opened.at(-1)!.readTimeoutMs.at(-1) };
+    return { response, readTimeoutMs: opened.at(-1)!.readTimeoutMs.at(-1) };
   };
   for (const readTimeoutMs of [1000, 2000, 4000]) {
     const fetch = await startFetch();
-    assertEquals(fetch.patienceMs, readTimeoutMs);
+    assertEquals(fetch.readTimeoutMs, readTimeoutMs);
     opened.at(-1)!.close(new ReadTimeoutError("no data received"));
-    await assertRejects(() => fetch.asked, PeerUnreachableError, "no data received");
+    await assertRejects(() => fetch.response, PeerUnreachableError, "no data received");
   }
   const successful = await startFetch();
-  assertEquals(successful.patienceMs, 8000);
+  assertEquals(successful.readTimeoutMs, 8000);
   opened.at(-1)!.respond();
-  await successful.asked;
+  await successful.response;
   const next = await startFetch();
-  assertEquals([opened.length, next.patienceMs], [4, 1000]);
+  assertEquals([opened.length, next.readTimeoutMs], [4, 1000]);
   opened.at(-1)!.respond();
-  await next.asked;
+  await next.response;
   peers.close();
 });
 
 Deno.test("PeerConnections: a request that is unsafe to retry has no read timeout", async () => {
   const { opened, peers } = testPeers();
-  const requests = peers.request(2, Envelope, {});
+  const response = peers.request(2, Envelope, {});
   await nextTick();
   assertEquals(opened[0].readTimeoutMs, [Infinity]);
   opened[0].respond();
-  await requests;
+  await response;
   peers.close();
 });
 

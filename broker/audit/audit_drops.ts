@@ -1,4 +1,7 @@
-/** Counts audit events that could not be written, and logs every one of them in some total. */
+/**
+ * Counts audit events that could not be written, and logs the counts so that no drop goes
+ * unreported.
+ */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 

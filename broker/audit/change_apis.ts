@@ -82,7 +82,7 @@ function* markerPartitions(struct: Struct): Iterable<Struct> {
 }
 
 /** A request that is a single change. */
-const WHOLE: ChangeApi | null = null;
+const SINGLE_CHANGE: ChangeApi | null = null;
 
 /** An entity is valid with at most a user and a client id, so more parts need not be compared. */
 const ENTITY_PARTS_MAX = 3;
@@ -130,12 +130,12 @@ export const CHANGE_APIS: Readonly<Record<string, ChangeApi | null>> = {
     results: markerPartitions,
     keys: ({ producerId, partitionIndex, name }) => [`${producerId} ${partitionIndex} ${name}`],
   },
-  CreateDelegationToken: WHOLE,
-  RenewDelegationToken: WHOLE,
-  ExpireDelegationToken: WHOLE,
-  UnregisterBroker: WHOLE,
-  AddRaftVoter: WHOLE,
-  RemoveRaftVoter: WHOLE,
+  CreateDelegationToken: SINGLE_CHANGE,
+  RenewDelegationToken: SINGLE_CHANGE,
+  ExpireDelegationToken: SINGLE_CHANGE,
+  UnregisterBroker: SINGLE_CHANGE,
+  AddRaftVoter: SINGLE_CHANGE,
+  RemoveRaftVoter: SINGLE_CHANGE,
 };
 
 /** The APIs that are not audited as changes, by reason. Their authorization failures are still logged. */

@@ -19,7 +19,7 @@ const RECORDED = new Set(
 /** Lists within an item that are recorded in full, by repeating the item if necessary. */
 const LONG_LISTS = ["configs", "ops", "matchingAcls"];
 
-/** These errors leave it open whether the change was applied. */
+/** After these errors, the change may or may not have been applied. */
 const UNCERTAIN: readonly number[] = [ErrorCode.REQUEST_TIMED_OUT, ErrorCode.UNKNOWN_SERVER_ERROR];
 
 export const NAME_BYTES_MAX = 512;
@@ -47,16 +47,16 @@ const isEmpty = (value: unknown) =>
   value === null || value === undefined || value === ZERO_UUID ||
   Array.isArray(value) && value.length === 0;
 
-function recorded(value: unknown, elementsMax = UNCHANGED_MAX): unknown {
+function toRecorded(value: unknown, elementsMax = UNCHANGED_MAX): unknown {
   if (typeof value === "string") return truncate(value, NAME_BYTES_MAX);
   if (typeof value === "bigint") return String(value);
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) {
-    const first = value.slice(0, elementsMax).map((each) => recorded(each));
+    const first = value.slice(0, elementsMax).map((each) => toRecorded(each));
     return value.length > elementsMax ? [...first, `${value.length - elementsMax} more`] : first;
   }
   const fields = Object.entries(value).filter(([key, e]) => RECORDED.has(key) && !isEmpty(e));
-  return Object.fromEntries(fields.map(([key, each]) => [key, recorded(each)]));
+  return Object.fromEntries(fields.map(([key, each]) => [key, toRecorded(each)]));
 }
 
 /** Distributes items over lines. */
@@ -78,8 +78,8 @@ class Parts {
 
   *addInFull(list: string, item: Struct, outcome: Struct): Steps<void> {
     const long = LONG_LISTS.find((name) => !isEmpty(item[name]));
-    if (long === undefined) return this.add(list, { ...recorded(item) as Struct, ...outcome });
-    const rest = recorded({ ...item, [long]: null }) as Struct;
+    if (long === undefined) return this.add(list, { ...toRecorded(item) as Struct, ...outcome });
+    const rest = toRecorded({ ...item, [long]: null }) as Struct;
     let elements: unknown[] = [];
     let bytes = 0;
     for (const each of item[long] as unknown[]) {
@@ -87,7 +87,7 @@ class Parts {
         this.add(list, { ...rest, [long]: elements, ...outcome });
         [elements, bytes] = [[], 0];
       }
-      elements.push(recorded(each));
+      elements.push(toRecorded(each));
       bytes += loggedBytes(elements.at(-1)) + 1;
       yield;
     }
@@ -153,7 +153,7 @@ export function* describeChange(
     const outcome = codes.size > 1 && errorCode !== ErrorCode.NONE ? { errorCode } : {};
     if (takesEffect(errorCode)) yield* parts.addInFull(list, item, outcome);
     else if (++unchanged <= UNCHANGED_MAX) {
-      parts.add(list, { ...recorded(item) as Struct, ...outcome });
+      parts.add(list, { ...toRecorded(item) as Struct, ...outcome });
     }
     yield;
   }
@@ -162,8 +162,8 @@ export function* describeChange(
   return {
     hasEffect: api === null ? takesEffect(requestError) : unchanged < outcomes.length,
     common: {
-      ...recorded(request) as Struct,
-      ...isWholeApplied ? recorded(response) as Struct : {},
+      ...toRecorded(request) as Struct,
+      ...isWholeApplied ? toRecorded(response) as Struct : {},
       ...isValidation ? { validateOnly: true } : {},
       ...errors.length > 0 ? { errors } : {},
       ...unchanged > UNCHANGED_MAX ? { unchangedOmitted: unchanged - UNCHANGED_MAX } : {},

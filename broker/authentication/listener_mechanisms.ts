@@ -22,7 +22,10 @@ const USER_OPTION = "user_";
 class SaslListener {
   readonly plainUsers = new PlainUsers();
   private configured: Mechanisms = new Map();
-  /** They follow later changes, so a connection that is already open cannot use an old password. */
+  /**
+   * These reflect later config changes, so a connection that is already open cannot use an old
+   * password.
+   */
   mechanisms: Mechanisms = new Map();
 
   constructor(readonly spec: ListenerSpec, private readonly sources: MechanismSources) {}

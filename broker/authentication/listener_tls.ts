@@ -43,7 +43,7 @@ function mapperOf(config: ListenerConfig): NameMapper {
   }
 }
 
-const areSame = (a: TlsSettings, b: TlsSettings) => JSON.stringify(a) === JSON.stringify(b);
+const isSameSettings = (a: TlsSettings, b: TlsSettings) => JSON.stringify(a) === JSON.stringify(b);
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
@@ -143,7 +143,7 @@ export class ListenerTls {
     const listener = this.spec.name;
     try {
       const settings = await readTlsSettings(this.source);
-      if (areSame(settings, this.settings)) return this.warn(clock, logger);
+      if (isSameSettings(settings, this.settings)) return this.warn(clock, logger);
       this.server.renew(settings);
       this.settings = settings;
       logger.info("reloaded the TLS key and certificates", { listener });

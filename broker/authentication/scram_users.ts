@@ -67,8 +67,8 @@ export class MetadataScramUsers implements ScramUsers {
 
   credentialOf({ code }: ScramMechanism, user: string): RevocableCredential | null {
     const key = scramKey(code, user);
-    const known = this.inUse.get(key);
-    if (known !== undefined) return known.credential;
+    const cached = this.inUse.get(key);
+    if (cached !== undefined) return cached.credential;
     const stored = this.sources.image().scramCredentials.get(key);
     if (stored === undefined) return null;
     const used: InUse = {

@@ -53,13 +53,13 @@ export class DenialLog {
 
   constructor(private readonly logger: LogOutput, private readonly clock: Clock) {}
 
-  /** Adds a denial to the client's current request. `ruling` is called for the first one only. */
-  recordDenial(client: Client, action: Action, ruling: () => AuthorizationResult): void {
+  /** Adds a denial to the client's current request. `explain` is called for the first one only. */
+  recordDenial(client: Client, action: Action, explain: () => AuthorizationResult): void {
     let denials = this.pending.get(client);
     if (denials?.first.api !== action.api) {
       this.endRequest(client);
       const timer = this.clock.schedule(PENDING_MS_MAX, () => this.endRequest(client));
-      denials = { first: action, rule: ruling().rule, resources: [], timer, count: 0 };
+      denials = { first: action, rule: explain().rule, resources: [], timer, count: 0 };
       this.pending.set(client, denials);
     }
     // A guard may check one resource several times in a row, such as once for each partition.
@@ -94,13 +94,15 @@ export class DenialLog {
   log(fields: LogFields): void {
     const key = JSON.stringify(fields);
     const nowMs = this.clock.monotonic();
-    const known = this.logged.peek(key);
-    if (known !== undefined && nowMs - known.atMs < PERIOD_MS) {
-      known.repeats++;
+    const previous = this.logged.peek(key);
+    if (previous !== undefined && nowMs - previous.atMs < PERIOD_MS) {
+      previous.repeats++;
       return;
     }
     this.logged.set(key, { atMs: nowMs, repeats: 0 });
-    const repeats = known !== undefined && known.repeats > 0 ? { timesBefore: known.repeats } : {};
+    const repeats = previous !== undefined && previous.repeats > 0
+      ? { timesBefore: previous.repeats }
+      : {};
     this.logger.info("access refused", { ...fields, ...repeats });
   }
 }

@@ -59,11 +59,11 @@ const metadata = guard(Metadata, function* (request, access) {
   };
   const allowed = isAll ? topics : yield* filterInSteps(topics!, isAuthorized);
   // In version 0, an empty list means all topics.
-  const hasNone = !isAll && allowed!.length === 0;
+  const isAllDenied = !isAll && allowed!.length === 0;
   return {
     request: { ...request, topics: allowed },
     *complete(response) {
-      const listed = hasNone ? [] : response.topics ?? [];
+      const listed = isAllDenied ? [] : response.topics ?? [];
       const visible = isAll
         ? yield* filterInSteps(listed, ({ name }) => access.sees("DESCRIBE", "TOPIC", name ?? ""))
         : listed;

@@ -32,7 +32,10 @@ function hasTransactionalRecords({ topicData }: ProduceRequest): boolean {
   );
 }
 
-/** An ordinary request for authorized topics takes no generator, so it is always handled synchronously. */
+/**
+ * An ordinary request for authorized topics needs no generator, so it is always handled
+ * synchronously.
+ */
 const produce = guard(Produce, (request, access) => {
   const { transactionalId, topicData } = request;
   if (

@@ -17,11 +17,11 @@ export interface Endpoint extends KeyScope {
 export function endpointsOf(config: BrokerConfig, specs: readonly ListenerSpec[]): Endpoint[] {
   const endpoints: Endpoint[] = [];
   const add = (name: string, protocol: number, isClient: boolean, mechanisms: string[]): void => {
-    const own = ListenerConfig.of(config, name);
+    const listenerConfig = ListenerConfig.of(config, name);
     const common = { listener: name.toLowerCase(), isClient, usesTls: hasTls(protocol) };
-    if (!hasSasl(protocol)) endpoints.push({ ...common, mechanism: null, config: own });
+    if (!hasSasl(protocol)) endpoints.push({ ...common, mechanism: null, config: listenerConfig });
     for (const mechanism of hasSasl(protocol) ? mechanisms : []) {
-      endpoints.push({ ...common, mechanism, config: own.forMechanism(mechanism) });
+      endpoints.push({ ...common, mechanism, config: listenerConfig.forMechanism(mechanism) });
     }
   };
   for (const { name, securityProtocol } of specs) {

@@ -92,15 +92,15 @@ export class IgnoredSettings {
     const problem = this.prefixProblem(key);
     if (problem !== null) return { reason: problem, isUnsafe: weakensIfIgnored(key.base) };
     const { listener, mechanism, base } = key;
-    const own = this.endpoints.filter((endpoint) => endpoint.listener === listener);
-    if (own.length === 0 && listener !== HTTP) {
+    const endpoints = this.endpoints.filter((endpoint) => endpoint.listener === listener);
+    if (endpoints.length === 0 && listener !== HTTP) {
       const reason = `this node has no listener ${listener.toUpperCase()}`;
       return this.isProtocolPrefix(key, value)
         ? unsafe(`${reason}; use the listener's name, not its protocol`)
         : harmless(reason);
     }
     if (base.startsWith("ssl.")) {
-      if (own.some(({ usesTls }) => usesTls)) return null;
+      if (endpoints.some(({ usesTls }) => usesTls)) return null;
       const fix = listener === HTTP
         ? "start takhin.http.address with https://"
         : `map it to SSL or SASL_SSL in ${PROTOCOL_MAP}`;
@@ -110,7 +110,7 @@ export class IgnoredSettings {
       };
     }
     if (base === "principal.builder.class" || !isSecurityKey(base)) return null;
-    const mechanisms = own.flatMap((endpoint) => endpoint.mechanism?.toLowerCase() ?? []);
+    const mechanisms = endpoints.flatMap((endpoint) => endpoint.mechanism?.toLowerCase() ?? []);
     if (mechanisms.length === 0) {
       const fix = listener === HTTP
         ? "HTTP uses the SASL settings of the client listeners, so set the key for those"
@@ -140,11 +140,11 @@ export class IgnoredSettings {
       const protocol = `${mechanism === null ? "" : "sasl_"}${usesTls ? "ssl" : "plaintext"}`;
       if (isClient || (protocol !== prefix && !(prefix === "ssl" && usesTls))) return false;
       if (reader !== null && reader !== mechanism?.toLowerCase()) return false;
-      const own = config.prefixedValue(base) ??
+      const override = config.prefixedValue(base) ??
         this.config.value(listenerKeyName({ listener, mechanism: null, base }));
       // SASL_SSL listeners do not inherit ssl.client.auth.
       const inherits = base !== CLIENT_AUTH || mechanism === null;
-      return own === null && !(inherits && this.config.value(base) === value);
+      return override === null && !(inherits && this.config.value(base) === value);
     });
   }
 
@@ -171,13 +171,13 @@ export class IgnoredSettings {
       return `it applies only to ${reader.toUpperCase()}; write ${suggestion}`;
     }
     if (supportsPrefix(key)) return null;
-    const ofListener = { ...key, mechanism: null };
-    if (supportsPrefix(ofListener)) {
-      return `it cannot be set per mechanism; write ${listenerKeyName(ofListener)}`;
+    const perListener = { ...key, mechanism: null };
+    if (supportsPrefix(perListener)) {
+      return `it cannot be set per mechanism; write ${listenerKeyName(perListener)}`;
     }
-    const ofMechanism = { ...key, mechanism: "MECHANISM" };
-    return supportsPrefix(ofMechanism)
-      ? `it belongs to one mechanism; write ${listenerKeyName(ofMechanism)}`
+    const perMechanism = { ...key, mechanism: "MECHANISM" };
+    return supportsPrefix(perMechanism)
+      ? `it belongs to one mechanism; write ${listenerKeyName(perMechanism)}`
       : `it cannot be set per listener; write ${key.base}, which applies to all listeners`;
   }
 
@@ -192,13 +192,14 @@ export class IgnoredSettings {
           isUnsafe: this.isBroker && value === "required",
         };
       }
-      // As in Kafka (KIP-684), SASL_SSL listeners request certificates only by their own key.
+      // As in Kafka (KIP-684), a SASL_SSL listener requests certificates only if its
+      // listener-prefixed key is set.
       const skipped = secured.find(({ mechanism, listener }) =>
         mechanism !== null && this.config.value(`listener.name.${listener}.${name}`) === null
       );
       if (skipped === undefined) return null;
-      const own = listenerKeyName({ listener: skipped.listener, mechanism: null, base: name });
-      return harmless(`it does not apply to SASL_SSL listeners; set ${own} as well`);
+      const prefixed = listenerKeyName({ listener: skipped.listener, mechanism: null, base: name });
+      return harmless(`it does not apply to SASL_SSL listeners; set ${prefixed} as well`);
     }
     if (ENABLING_KEYS.includes(name) && !this.endpoints.some((each) => appliesTo(name, each))) {
       return harmless(`no listener uses ${name.startsWith("ssl.") ? "TLS" : "SASL"}`);

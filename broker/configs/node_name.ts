@@ -13,7 +13,10 @@ export function requireThisNode(name: string, { nodeId }: Services): void {
   );
 }
 
-/** Like `requireThisNode`, with the messages of Kafka's DescribeConfigs. `alternative` follows the expected ID. */
+/**
+ * Like `requireThisNode`, with the messages of Kafka's DescribeConfigs. `alternative` follows the
+ * expected ID in the message.
+ */
 export function requireDescribedBroker(name: string, { nodeId }: Services, alternative = ""): void {
   requireNodeId(name, "Broker");
   if (Number(name) === nodeId) return;

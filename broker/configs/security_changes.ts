@@ -40,7 +40,10 @@ export function* checkSecurityChange(
   if (unknown !== undefined) reject(`Unknown security config ${unknown} would have no effect`);
   if (perBroker && name !== String(nodeId)) {
     if (written.length === 0) return null;
-    reject(`Only node ${Number(name)} can validate ${written[0]}; send it there, by that id`);
+    reject(
+      `Only node ${Number(name)} can validate ${written[0]}; send the request to that node, ` +
+        `with the resource name "${Number(name)}"`,
+    );
   }
   const proposed = checkBrokerChange(values, perBroker, config);
   return async () => {

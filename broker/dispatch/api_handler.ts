@@ -55,7 +55,7 @@ export interface ApiHandler<Q extends Fields = Fields, S extends Fields = Fields
   readonly advertisedMin?: number;
   /**
    * Set for APIs that the active controller handles. A broker forwards either the entire request,
-   * or the rest that remains after the handler has done its local part (KIP-590).
+   * or what remains after the handler has done its local part (KIP-590).
    */
   readonly forwards?: "all" | "rest";
   /**

@@ -96,8 +96,8 @@ export class ControllerChannel implements RaftListener {
   ): Promise<T | null> {
     const { promise, resolve } = Promise.withResolvers<null>();
     const isReplaced = () => {
-      const { leaderId: now } = this.options.leader();
-      return now >= 0 && now !== leaderId;
+      const { leaderId: currentId } = this.options.leader();
+      return currentId >= 0 && currentId !== leaderId;
     };
     const stop = this.wakeAt(endMs, (isTimedOut) => {
       if (isTimedOut || this.isClosed || isReplaced()) resolve(null);

@@ -61,8 +61,8 @@ export async function forward<Q extends Fields, S extends Fields>(
   body: Draft<Message<Q>>,
   context: RequestContext,
 ): Promise<Decoded<Message<S>>> {
-  // Inside the process, the node has no principal that the controller would authorize. Without an Envelope, the
-  // request has the principal of the node's connection.
+  // An in-process client has no principal that the controller would authorize. Without an Envelope,
+  // the request has the principal of this node's connection.
   if (context.client.isNode) return await context.services.controllerChannel.request(api, body);
   return await auditChange(api.name, body, context, (inner) => sendEnvelope(api, body, inner));
 }

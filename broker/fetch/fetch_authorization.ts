@@ -9,7 +9,7 @@ import { Access } from "../authorization/access.ts";
 import type { FetchPartition, PartitionData } from "./fetch_partition.ts";
 import type { FetchResult } from "./fetch_sessions.ts";
 
-/** The most denied or unknown partitions that a consumer's session may hold. */
+/** The maximum number of denied or unknown partitions in a consumer's session. */
 const SESSION_FAILED_PARTITIONS_MAX = 1000;
 
 export const NO_RECORDS = new Uint8Array(0);

@@ -283,14 +283,14 @@ function* updateSession(session: FetchSession, request: FetchRequest, nameOf: Na
     const name = nameOf(topic);
     for (const requested of topic.partitions) {
       const key = fetchKey(topic.topicId, name, requested.partition);
-      const known = partitions.get(key);
+      const cached = partitions.get(key);
       // A follower discards a response that crossed this request, including its high watermark.
-      if (session.privileged) known?.forceResponse();
-      if (known === undefined) {
+      if (session.privileged) cached?.forceResponse();
+      if (cached === undefined) {
         partitions.add(new FetchPartition(topic.topicId, name, requested.partition, requested));
       } else {
-        known.update(requested);
-        partitions.activate(known);
+        cached.update(requested);
+        partitions.activate(cached);
       }
       if (++count > UNPACED_PARTITIONS_MAX) yield;
     }

@@ -62,7 +62,7 @@ function sessions(slots = 1000) {
     ));
     return { ...context, partitions: [...context.partitions] };
   };
-  return { all: cache, clock, begin: newContext, topicNames };
+  return { cache, clock, newContext, topicNames };
 }
 
 const UNCHANGED: Partial<PartitionData> = { highWatermark: 100, logStartOffset: 0 };
@@ -100,7 +100,7 @@ function reads(context: FetchContext): string[] {
 }
 
 Deno.test("fetch sessions: epoch 0 creates a session, and epoch -1 does not", () => {
-  const { all: cache, begin: newContext } = sessions();
+  const { cache, newContext } = sessions();
   const full = respond(newContext({ epoch: NEW, fetch: ["a/0", "b/1"] }));
   assertEquals(full.errorCode, ErrorCode.NONE);
   assertEquals(full.included, ["a/0", "b/1"]);
@@ -112,7 +112,7 @@ Deno.test("fetch sessions: epoch 0 creates a session, and epoch -1 does not", ()
 });
 
 Deno.test("fetch sessions: incremental requests and responses contain only changes", () => {
-  const { begin: newContext } = sessions();
+  const { newContext } = sessions();
   const { sessionId } = respond(newContext({ epoch: NEW, fetch: ["a/0", "a/1", "b/0"] }));
   const second = newContext({ sessionId, epoch: 1 });
   assertEquals(reads(second), ["a/0@0", "a/1@0", "b/0@0"], "all partitions are read");
@@ -127,14 +127,14 @@ Deno.test("fetch sessions: incremental requests and responses contain only chang
 });
 
 Deno.test("fetch sessions: a follower gets every partition that it lists, because it may have dropped a response", () => {
-  const { begin: newContext } = sessions();
+  const { newContext } = sessions();
   const { sessionId } = respond(newContext({ epoch: NEW, fetch: ["a/0", "a/1"], follower: true }));
   assertEquals(respond(newContext({ sessionId, epoch: 1, fetch: ["a/1@100"] })).included, ["a/1"]);
   assertEquals(respond(newContext({ sessionId, epoch: 2 })).included, []);
 });
 
 Deno.test("fetch sessions: a partition is included if it has records, an error or new offsets", () => {
-  const { begin: newContext } = sessions();
+  const { newContext } = sessions();
   const { sessionId } = respond(newContext({ epoch: NEW, fetch: ["a/0"] }));
   let epoch = 0;
   const isIncluded = (data: Partial<PartitionData>) =>
@@ -162,14 +162,14 @@ Deno.test("fetch sessions: a partition is included if it has records, an error o
 });
 
 Deno.test("fetch sessions: a partition that returned records moves to the end, so that none starves", () => {
-  const { begin: newContext } = sessions();
+  const { newContext } = sessions();
   const { sessionId } = respond(newContext({ epoch: NEW, fetch: ["a/0", "a/1", "a/2"] }));
   respond(newContext({ sessionId, epoch: 1 }), { "a/0": { records: new Uint8Array(1) } });
   assertEquals(reads(newContext({ sessionId, epoch: 2 })), ["a/1@0", "a/2@0", "a/0@0"]);
 });
 
 Deno.test("fetch sessions: an unknown ID or invalid epoch fails without closing the session", () => {
-  const { begin: newContext } = sessions();
+  const { newContext } = sessions();
   const { sessionId } = respond(newContext({ epoch: NEW, fetch: ["a/0"] }));
   const unknown = respond(newContext({ sessionId: sessionId + 1, epoch: 1 }));
   assertEquals(unknown, {
@@ -187,7 +187,7 @@ Deno.test("fetch sessions: an unknown ID or invalid epoch fails without closing 
 });
 
 Deno.test("fetch sessions: a fetch that a newer one has superseded gets INVALID_FETCH_SESSION_EPOCH", () => {
-  const { begin: newContext } = sessions();
+  const { newContext } = sessions();
   const { sessionId } = respond(newContext({ epoch: NEW, fetch: ["a/0"] }));
   const slow = newContext({ sessionId, epoch: 1 });
   respond(newContext({ sessionId, epoch: 2 }));
@@ -195,7 +195,7 @@ Deno.test("fetch sessions: a fetch that a newer one has superseded gets INVALID_
 });
 
 Deno.test("fetch sessions: epochs 0 and -1 close the existing session", () => {
-  const { all: cache, begin: newContext } = sessions();
+  const { cache, newContext } = sessions();
   const first = respond(newContext({ epoch: NEW, fetch: ["a/0"] })).sessionId;
   const second = respond(newContext({ sessionId: first, epoch: NEW, fetch: ["a/0"] })).sessionId;
   assertNotEquals(second, first);
@@ -205,7 +205,7 @@ Deno.test("fetch sessions: epochs 0 and -1 close the existing session", () => {
 });
 
 Deno.test("fetch sessions: a session is closed when its last partition is removed", () => {
-  const { all: cache, begin: newContext } = sessions();
+  const { cache, newContext } = sessions();
   const { sessionId } = respond(newContext({ epoch: NEW, fetch: ["a/0"] }));
   const last = respond(newContext({ sessionId, epoch: 1, forget: ["a/0"] }));
   assertEquals(last, { errorCode: ErrorCode.NONE, sessionId: 0, included: [] });
@@ -213,7 +213,7 @@ Deno.test("fetch sessions: a session is closed when its last partition is remove
 });
 
 Deno.test("fetch sessions: a session cannot mix topic names and topic IDs", () => {
-  const { begin: newContext } = sessions();
+  const { newContext } = sessions();
   const named = respond(newContext({ epoch: NEW, fetch: ["orders/0"] })).sessionId;
   const identified = respond(newContext({ epoch: NEW, fetch: [`${ID.orders}/0`], version: BY_ID }));
   for (
@@ -225,7 +225,7 @@ Deno.test("fetch sessions: a session cannot mix topic names and topic IDs", () =
 });
 
 Deno.test("fetch sessions: an unknown topic ID is resolved once the topic is known", () => {
-  const { begin: newContext, topicNames } = sessions();
+  const { newContext, topicNames } = sessions();
   const fetch = [`${ID.orders}/0`, `${ID.users}/0`];
   const first = newContext({ epoch: NEW, fetch, version: BY_ID });
   assertEquals([...first.partitions].map(({ topic }) => topic), ["orders", null]);
@@ -239,7 +239,7 @@ Deno.test("fetch sessions: an unknown topic ID is resolved once the topic is kno
 });
 
 Deno.test("fetch sessions: consecutive partitions of a topic share a response entry", () => {
-  const { begin: newContext } = sessions();
+  const { newContext } = sessions();
   const context = newContext({ epoch: NEW, fetch: ["a/0", "a/1", "b/0", "a/2"] });
   const results = [...context.partitions].map((partition) => ({
     partition,
@@ -255,12 +255,12 @@ Deno.test("fetch sessions: consecutive partitions of a topic share a response en
 });
 
 Deno.test("fetch sessions: if a partition is listed twice, the last entry applies", () => {
-  const { begin: newContext } = sessions();
+  const { newContext } = sessions();
   assertEquals(reads(newContext({ epoch: NEW, fetch: ["a/0@1", "a/0@2"] })), ["a/0@2"]);
 });
 
 Deno.test("fetch sessions: a fetch succeeds without a session if the cache is full", () => {
-  const { all: cache, begin: newContext } = sessions(2);
+  const { cache, newContext } = sessions(2);
   respond(newContext({ epoch: NEW, fetch: ["a/0"] }));
   respond(newContext({ epoch: NEW, fetch: ["a/0"] }));
   const third = respond(newContext({ epoch: NEW, fetch: ["a/0", "b/0"] }));
@@ -269,7 +269,7 @@ Deno.test("fetch sessions: a fetch succeeds without a session if the cache is fu
 });
 
 Deno.test("fetch sessions: a session that is unused for more than two minutes can be evicted", () => {
-  const { all: cache, clock, begin: newContext } = sessions(2);
+  const { cache, clock, newContext } = sessions(2);
   const idle = respond(newContext({ epoch: NEW, fetch: ["a/0", "a/1", "a/2"] })).sessionId;
   const used = respond(newContext({ epoch: NEW, fetch: ["a/0"] })).sessionId;
   clock.advance(2 * MINUTE_MS);
@@ -288,7 +288,7 @@ Deno.test("fetch sessions: a session that is unused for more than two minutes ca
 });
 
 Deno.test("fetch sessions: an old but active session is evicted only by a larger one", () => {
-  const { clock, begin: newContext } = sessions(1);
+  const { clock, newContext } = sessions(1);
   const { sessionId } = respond(newContext({ epoch: NEW, fetch: ["a/0", "a/1"] }));
   clock.advance(MINUTE_MS);
   respond(newContext({ sessionId, epoch: 1 }));
@@ -305,7 +305,7 @@ Deno.test("fetch sessions: an old but active session is evicted only by a larger
 });
 
 Deno.test("fetch sessions: a follower's session evicts a consumer's, but not the reverse", () => {
-  const { clock, begin: newContext } = sessions(1);
+  const { clock, newContext } = sessions(1);
   respond(newContext({ epoch: NEW, fetch: ["a/0", "a/1", "a/2"] }));
   const follower = respond(newContext({ epoch: NEW, fetch: ["a/0"], follower: true })).sessionId;
   assert(follower > 0, "even a small follower session has priority");
@@ -316,7 +316,7 @@ Deno.test("fetch sessions: a follower's session evicts a consumer's, but not the
 });
 
 Deno.test("fetch sessions: preview() returns the response without updating the session", () => {
-  const { all: cache, begin: newContext } = sessions();
+  const { cache, newContext } = sessions();
   const full = newContext({ epoch: NEW, fetch: ["a/0", "a/1"] });
   assertEquals(respond(full, {}, "preview").included, ["a/0", "a/1"]);
   assertEquals(cache.size, 0);
@@ -330,7 +330,7 @@ Deno.test("fetch sessions: preview() returns the response without updating the s
 });
 
 Deno.test("fetch sessions: changes omitted from a throttled response are in the next one", () => {
-  const { all: cache, begin: newContext } = sessions();
+  const { cache, newContext } = sessions();
   assertEquals(newContext({ epoch: NEW, fetch: ["a/0"] }).throttled(), {
     errorCode: ErrorCode.NONE,
     sessionId: 0,

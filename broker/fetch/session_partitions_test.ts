@@ -246,7 +246,7 @@ Deno.test("slow reads: a follower's fetch returns early, and all partitions stil
   }
 });
 
-Deno.test("acknowledgement: a write fails if the leadership was interrupted before the wait", async () => {
+Deno.test("acknowledgment: a write fails if the leadership was interrupted before the wait", async () => {
   const cluster = await IdleCluster.withPartitions(1);
   const partition = cluster.replica(1);
   const write = { partition, endOffset: cluster.append(0), leaderEpoch: partition.leaderEpoch };

@@ -267,23 +267,26 @@ export const fetch = apiHandler({
     );
     const session = pendingSession instanceof Promise ? await pendingSession : pendingSession;
     const { idle = null } = session;
-    const sorting = inStepsIfLarge(context, sortPartitions(session.partitions, context, isReplica));
-    const sorted = sorting instanceof Promise ? await sorting : sorting;
+    const classifying = inStepsIfLarge(
+      context,
+      sortPartitions(session.partitions, context, isReplica),
+    );
+    const classified = classifying instanceof Promise ? await classifying : classifying;
     const hints = new LeaderHints(services, client.listener);
     const results: FetchResult[] = [];
     let reads: readonly PartitionRead[] = [];
-    if (sorted.readable.length > 0 || idle?.isEmpty === false) {
+    if (classified.readable.length > 0 || idle?.isEmpty === false) {
       const params = paramsOf(request, context);
-      ({ reads } = await read(sorted, idle, params, context));
+      ({ reads } = await read(classified, idle, params, context));
       if (!isReplica) reads = decryptReads(reads, services.logs.logEnvironment.cipher);
       for (const each of reads) {
         const data = partitionData(each, params, hints, version);
         results.push({ partition: each.partition, data });
       }
     }
-    const all = [...results, ...sorted.failed];
+    const all = [...results, ...classified.failed];
     const { nodeEndpoints } = hints;
-    const keepsSession = isFollower || mayKeepSession(sorted, idle !== null, context);
+    const keepsSession = isFollower || mayKeepSession(classified, idle !== null, context);
     // Dropping the session comes before throttling, which would otherwise let it grow.
     const sessionless = keepsSession ? null : session.dropSession(all);
     if (throttle !== null) {

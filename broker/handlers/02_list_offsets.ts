@@ -84,8 +84,8 @@ function find(
     case Timestamp.EARLIEST:
     case Timestamp.EARLIEST_LOCAL: {
       const { earliest } = log.leaderEpochs;
-      const known = earliest !== undefined && earliest.startOffset <= log.logStartOffset;
-      const leaderEpoch = known ? earliest.epoch : -1;
+      const hasEpoch = earliest !== undefined && earliest.startOffset <= log.logStartOffset;
+      const leaderEpoch = hasEpoch ? earliest.epoch : -1;
       return { timestamp: -1, offset: log.logStartOffset, leaderEpoch };
     }
     case Timestamp.LATEST_TIERED:
@@ -143,11 +143,11 @@ function* deduplicate(
   const entries = new Map<string, Map<number, RequestedPartition | null>>();
   for (const { name, partitions } of topics) {
     if (partitions.length === 0) continue;
-    let ofTopic = entries.get(name);
-    if (ofTopic === undefined) entries.set(name, ofTopic = new Map());
+    let byIndex = entries.get(name);
+    if (byIndex === undefined) entries.set(name, byIndex = new Map());
     for (const requested of partitions) {
       const { partitionIndex } = requested;
-      ofTopic.set(partitionIndex, ofTopic.has(partitionIndex) ? null : requested);
+      byIndex.set(partitionIndex, byIndex.has(partitionIndex) ? null : requested);
       yield;
     }
   }

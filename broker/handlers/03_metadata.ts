@@ -123,9 +123,10 @@ function createMissing(
     // quota.
     const forwarded = { ...context, version: CREATE_TOPICS_VERSION };
     services.autoTopics.create(names, (create) => forward(CreateTopics, create, forwarded));
-  } else {services.logger.warn("too many topics to auto-create in one request", {
-      topics: names.length,
-    });}
+  } else {
+    const fields = { topics: names.length };
+    services.logger.warn("too many topics to auto-create in one request", fields);
+  }
 }
 
 /** Collects the topics of a response, with existing topics first. */

@@ -28,16 +28,16 @@ function endOf(
   }
   try {
     // Any replica responds to a candidate that compares logs, because there is no leader (ADR 11).
-    const isCompared = (image: PartitionImage | null | undefined) =>
+    const isFromCandidate = (image: PartitionImage | null | undefined) =>
       image !== null && image !== undefined && candidatesOf(image).includes(replicaId);
     const corrupt = services.replicas.findCorrupt(topic, index);
-    if (isCompared(corrupt?.image) && corrupt!.image.leaderEpoch === currentLeaderEpoch) {
+    if (isFromCandidate(corrupt?.image) && corrupt!.image.leaderEpoch === currentLeaderEpoch) {
       // A corrupt replica cannot lead, so it counts as empty.
       return { partition: index, errorCode: ErrorCode.NONE, leaderEpoch: -1, endOffset: 0 };
     }
     const partition = services.replicas.require(topic, index);
-    partition.requireServing(currentLeaderEpoch, !isCompared(partition.image));
-    const wantsLogEnd = isCompared(partition.image) && leaderEpoch >= currentLeaderEpoch;
+    partition.requireServing(currentLeaderEpoch, !isFromCandidate(partition.image));
+    const wantsLogEnd = isFromCandidate(partition.image) && leaderEpoch >= currentLeaderEpoch;
     const { epoch, endOffset } = wantsLogEnd ? partition.logEnd : partition.epochEnd(leaderEpoch);
     return { partition: index, errorCode: ErrorCode.NONE, leaderEpoch: epoch, endOffset };
   } catch (error) {

@@ -52,18 +52,20 @@ async function verify(
   if (isSkipped) return null;
   if (groups.partitionOf(groupId) === undefined) throw new KafkaError("COORDINATOR_NOT_AVAILABLE");
   const producer = { producerId, producerEpoch, baseSequence: NO_SEQUENCE };
-  const begin = () => groups.beginVerification(groupId, producer, bumpsEpoch(support));
+  const beginVerification = () => groups.beginVerification(groupId, producer, bumpsEpoch(support));
   let guard: VerificationGuard | null = null;
   let code: number = ErrorCode.NONE;
   await verifyInRounds(support, services, async () => {
-    guard = begin();
+    guard = beginVerification();
     if (guard === null) return "final";
     const partition = groups.partitionOf(groupId)!;
     const partitions = new Map([[GROUP_METADATA_TOPIC, new Set([partition])]]);
     const codes = await txnPartitions.addOrVerify(transactionalId, producer, partitions, support);
     code = codes(GROUP_METADATA_TOPIC, partition);
     if (code === ErrorCode.CONCURRENT_TRANSACTIONS) return "busy";
-    return code !== ErrorCode.NONE || [null, guard].includes(begin()) ? "final" : "outdated";
+    return code !== ErrorCode.NONE || [null, guard].includes(beginVerification())
+      ? "final"
+      : "outdated";
   });
   if (code !== ErrorCode.NONE) throw toClientError(new KafkaError(errorName(code)));
   return guard;

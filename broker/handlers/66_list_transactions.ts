@@ -11,7 +11,7 @@ import { apiHandler } from "../dispatch/api_handler.ts";
 import { inSteps } from "../dispatch/incremental.ts";
 import { Access } from "../authorization/access.ts";
 
-/** Lower than for other patterns, because a client needs no permission to have this one compiled. */
+/** Lower than for other patterns, because any client can submit this one without a permission. */
 const PATTERN_INSTRUCTIONS_MAX = 2000;
 
 /** The pattern must match the entire ID. Throws INVALID_REGULAR_EXPRESSION. */

@@ -397,9 +397,11 @@ export class BrokerLifecycle implements RaftListener {
       brokerEpoch: this.epoch,
       directories: directories.map(([id, replicas]) => ({
         id,
-        topics: [...Map.groupBy(replicas, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => ({
+        topics: [...Map.groupBy(replicas, ({ topicId }) => topicId)].map((
+          [topicId, topicReplicas],
+        ) => ({
           topicId,
-          partitions: ofTopic.map(({ partition }) => ({ partitionIndex: partition })),
+          partitions: topicReplicas.map(({ partition }) => ({ partitionIndex: partition })),
         })),
       })),
     };

@@ -12,7 +12,7 @@ import {
 } from "../testing/test_lifecycle.ts";
 
 Deno.test("BrokerLifecycle: registers with the previous epoch only if all directories were shut down cleanly", async () => {
-  const cases: [folders: DirectoryState[], previous: number][] = [
+  const cases: [directories: DirectoryState[], previous: number][] = [
     [[{ clean: true, brokerEpoch: 9 }], 9],
     [[{ clean: true, brokerEpoch: 9 }, { clean: true, brokerEpoch: 7 }], 7],
     [[{ clean: true, brokerEpoch: 9 }, { clean: false, brokerEpoch: -1 }], -1],

@@ -76,7 +76,7 @@ export class Client {
    */
   activityIfAny: ClientActivity | null = null;
 
-  /** Sends the responses that are in flight and closes the connection, after `graceMs` at the latest. */
+  /** Sends the in-flight responses and closes the connection, after `graceMs` at the latest. */
   disconnect: ((reason: string, graceMs: number) => void) | null = null;
 
   /** Called once when the client closes its side or the connection closes. */

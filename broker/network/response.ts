@@ -153,7 +153,10 @@ export interface FileSender {
 export const SMALL_CHUNK_BYTES = 32 * 1024;
 export const LARGE_CHUNK_BYTES = 1024 * 1024;
 
-/** The most partitions whose records one call of `fill` copies: each may have to open and read a cold file. */
+/**
+ * The maximum number of partitions whose records one `fill` call copies, because each may have to
+ * open and read a cold file.
+ */
 const SLOTS_PER_FILL_MAX = 32;
 
 /** Writes the responses of one connection into chunks. */

@@ -344,9 +344,9 @@ export class Server {
 
   /** Closes the listeners with the given role (default: all) and releases their ports. */
   stopListening(role?: ListenerSpec["role"]): void {
-    const isEnded = ({ spec }: OpenListener) => role === undefined || spec.role === role;
-    const ended = this.listeners.filter(isEnded);
-    this.listeners = this.listeners.filter((listener) => !isEnded(listener));
+    const isSelected = ({ spec }: OpenListener) => role === undefined || spec.role === role;
+    const ended = this.listeners.filter(isSelected);
+    this.listeners = this.listeners.filter((listener) => !isSelected(listener));
     for (const { socket } of ended) socket.close();
     this.limits.wakeWaiters();
     for (const end of [...this.sleepers]) end();

@@ -1,6 +1,6 @@
 /** How many bytes a connection has transferred, and since when it has been idle. */
 export class Traffic {
-  /** Received and sent. */
+  /** The total bytes received and sent. */
   bytes = 0;
   private isActive = true;
 
@@ -12,7 +12,10 @@ export class Traffic {
     this.isActive = true;
   }
 
-  /** On the monotonic clock, and only as precise as the interval between calls. */
+  /**
+   * Returns when the connection became idle, on the monotonic clock. It is only as precise as the
+   * interval between calls.
+   */
   idleSince(nowMs: number): number {
     if (this.isActive) this.idleSinceMs = nowMs;
     this.isActive = false;

@@ -13,11 +13,11 @@ const AUTHENTICATION_TIMEOUT_MS = 30_000;
 /** Longer than the usual scrape intervals and idle timeouts of load balancers (60 s), which would race with it. */
 const KEEP_ALIVE_MS = 75_000;
 
-/** Between these bounds, they may use half of the descriptors for connections. */
+/** Unauthenticated connections may use half of the connection descriptors, within these bounds. */
 const CONNECTIONS_MIN = 8;
 const CONNECTIONS_MAX = 4096;
 
-/** For the buffers of all unauthenticated connections together. */
+/** The total buffer size of all unauthenticated connections. */
 const BUFFER_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Filling larger buffers is paced, because hundreds of them at once would block the event loop. */
@@ -29,7 +29,7 @@ const GRACE_MS = 1_000;
 /** Closing thousands of sockets in one go would block the event loop. */
 const TIMEOUTS_PER_CHECK_MAX = 500;
 
-/** A connection until it has authenticated or closed. */
+/** The state of a connection that has neither authenticated nor closed yet. */
 export interface PendingAuthentication {
   /**
    * Charges a buffer to the shared budget, which may close this connection or others. Null if the buffer may be filled
@@ -49,7 +49,10 @@ interface Entry {
   readonly openedMs: number;
   /** When it last sent a request that needs no authentication. If set, it times out like any keep-alive connection. */
   extendedMs: number | null;
-  /** Not refunded before the end, because a SASL exchange retains what it has received. */
+  /**
+   * Not refunded until authentication ends, because a SASL exchange retains the bytes that it has
+   * received.
+   */
   chargedBytes: number;
 }
 

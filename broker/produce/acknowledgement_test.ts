@@ -76,7 +76,7 @@ function write(
   };
 }
 
-Deno.test("acknowledgement: acks=1 completes once the write is in the local log", async () => {
+Deno.test("acknowledgment: acks=1 completes once the write is in the local log", async () => {
   const partition = new FakePartition();
   const offline = new FakePartition();
   offline.log.isOffline = true;
@@ -87,7 +87,7 @@ Deno.test("acknowledgement: acks=1 completes once the write is in the local log"
   assertEquals(await waiting.codes(), [ErrorCode.NONE, ErrorCode.KAFKA_STORAGE_ERROR]);
 });
 
-Deno.test("acknowledgement: acks=1 waits for fsync if the topic requires it", async () => {
+Deno.test("acknowledgment: acks=1 waits for fsync if the topic requires it", async () => {
   const partition = new FakePartition();
   const waiting = write([partition], [5], 1);
   waiting.flush();
@@ -98,7 +98,7 @@ Deno.test("acknowledgement: acks=1 waits for fsync if the topic requires it", as
   assertEquals(partition.watchers.size, 0);
 });
 
-Deno.test("acknowledgement: acks=all completes once every partition has replicated its write", async () => {
+Deno.test("acknowledgment: acks=all completes once every partition has replicated its write", async () => {
   const [a, b] = [new FakePartition(), new FakePartition()];
   const waiting = write([a, b], [5, 9]);
   waiting.flush();
@@ -110,7 +110,7 @@ Deno.test("acknowledgement: acks=all completes once every partition has replicat
   assertEquals([a.watchers.size, b.watchers.size], [0, 0]);
 });
 
-Deno.test("acknowledgement: a write that is already replicated does not wait", async () => {
+Deno.test("acknowledgment: a write that is already replicated does not wait", async () => {
   const partition = new FakePartition();
   partition.advance(7);
   const waiting = write([partition], [7]);
@@ -118,7 +118,7 @@ Deno.test("acknowledgement: a write that is already replicated does not wait", a
   assertEquals(await waiting.codes(), [ErrorCode.NONE]);
 });
 
-Deno.test("acknowledgement: only unreplicated writes time out", async () => {
+Deno.test("acknowledgment: only unreplicated writes time out", async () => {
   const [a, b] = [new FakePartition(), new FakePartition()];
   const waiting = write([a, b], [5, 5]);
   waiting.flush();
@@ -130,7 +130,7 @@ Deno.test("acknowledgement: only unreplicated writes time out", async () => {
   assertEquals([a.watchers.size, b.watchers.size], [0, 0]);
 });
 
-Deno.test("acknowledgement: losing leadership fails only that partition", async () => {
+Deno.test("acknowledgment: losing leadership fails only that partition", async () => {
   const [a, b] = [new FakePartition(), new FakePartition()];
   const waiting = write([a, b], [5, 5]);
   waiting.flush();
@@ -141,7 +141,7 @@ Deno.test("acknowledgement: losing leadership fails only that partition", async 
   assertEquals(await waiting.codes(), [ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NONE]);
 });
 
-Deno.test("acknowledgement: a change of one partition checks only that partition", async () => {
+Deno.test("acknowledgment: a change of one partition checks only that partition", async () => {
   let checks = 0;
   class Counted extends FakePartition {
     override replicationResult(offset: number): number | null {

@@ -71,14 +71,16 @@ export function checkWholeRequest({ topicData, transactionalId }: ProduceRequest
   for (const { partitionData } of topicData) {
     for (const { records } of partitionData) {
       const batch = new BatchView(records!);
-      if (wholeSize(batch) < 0 || batch.magic !== MAGIC_V2 || !batch.isTransactional) continue;
+      if (completeBatchSize(batch) < 0 || batch.magic !== MAGIC_V2 || !batch.isTransactional) {
+        continue;
+      }
       if (transactionalId !== null) return;
       throw new KafkaError("TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
     }
   }
 }
 
-function wholeSize(batch: BatchView): number {
+function completeBatchSize(batch: BatchView): number {
   try {
     return batch.sizeIfComplete();
   } catch (error) {
@@ -90,7 +92,7 @@ function wholeSize(batch: BatchView): number {
 /** A partition's records must be one batch of magic 2 (`ProduceRequest.validateRecords`). */
 function requireOneBatch(records: Uint8Array, version: number): BatchView {
   const batch = new BatchView(records);
-  const size = wholeSize(batch);
+  const size = completeBatchSize(batch);
   if (size < 0) {
     throw new KafkaError(
       "INVALID_RECORD",
@@ -110,7 +112,7 @@ function requireOneBatch(records: Uint8Array, version: number): BatchView {
     }
     if (batch.compression > MAX_COMPRESSION_ID) throw new KafkaError("UNKNOWN_SERVER_ERROR");
   }
-  if (wholeSize(batch.moveTo(size)) >= 0) {
+  if (completeBatchSize(batch.moveTo(size)) >= 0) {
     throw new KafkaError(
       "INVALID_RECORD",
       "Produce requests are only allowed to contain exactly one record batch per partition",

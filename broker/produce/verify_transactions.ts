@@ -94,8 +94,9 @@ export async function verifyTransactions(
 }
 
 /** A guard is valid unless the partition now returns a different one. */
-function isGuardValid(guard: VerificationGuard, now: Verification | null): boolean {
-  return now === null || !("guard" in now) || now.guard === null || now.guard === guard;
+function isGuardValid(guard: VerificationGuard, current: Verification | null): boolean {
+  return current === null || !("guard" in current) || current.guard === null ||
+    current.guard === guard;
 }
 
 /** Returns null if these records need no verification. */

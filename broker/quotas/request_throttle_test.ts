@@ -29,12 +29,12 @@ function setUp(limits: Partial<Record<ClientQuotaKey, number>>) {
     throttle.markHandled();
     return throttle;
   };
-  return { clock, client, begin: start, worked: handledIn };
+  return { clock, client, start, handledIn };
 }
 
 Deno.test("RequestThrottle: request time is recorded as a percentage of a second (KIP-124)", () => {
   // 1% allows 100 ms in ten seconds.
-  const { worked: handledIn } = setUp({ request_percentage: 1 });
+  const { handledIn } = setUp({ request_percentage: 1 });
   assertEquals(handledIn(100).recordRequest(), 0);
   // 11 percentage points in 10.01 s exceed the quota of 1 per second by about 10%.
   assertEquals(handledIn(10).recordRequest(), Math.round((11 / 10.01 - 1) * 10_010));
@@ -42,14 +42,14 @@ Deno.test("RequestThrottle: request time is recorded as a percentage of a second
 });
 
 Deno.test("RequestThrottle: waiting time does not count", () => {
-  const { worked: handledIn, clock } = setUp({ request_percentage: 1 });
+  const { handledIn, clock } = setUp({ request_percentage: 1 });
   const waiting = handledIn(1);
   clock.advance(60_000);
   assertEquals(waiting.recordRequest(), 0);
 });
 
 Deno.test("RequestThrottle: work after a wait counts", () => {
-  const { worked: handledIn, clock } = setUp({ request_percentage: 1 });
+  const { handledIn, clock } = setUp({ request_percentage: 1 });
   const waiting = handledIn(50);
   clock.advance(60_000);
   assertEquals(waiting.measure(() => clock.advance(150)), undefined);
@@ -59,14 +59,14 @@ Deno.test("RequestThrottle: work after a wait counts", () => {
 
 Deno.test("RequestThrottle: a Produce counts bytes and time, or only bytes if it has no response", () => {
   const both = setUp({ producer_byte_rate: 1000, request_percentage: 0.001 });
-  assertEquals(both.begin().recordProduce(true), 10_000);
+  assertEquals(both.start().recordProduce(true), 10_000);
   const time = setUp({ request_percentage: 0.001 });
-  assertEquals(time.worked(500).recordProduce(false), 0);
-  assertEquals(time.worked(500).recordProduce(true), 1000);
+  assertEquals(time.handledIn(500).recordProduce(false), 0);
+  assertEquals(time.handledIn(500).recordProduce(true), 1000);
 });
 
 Deno.test("RequestThrottle: a fetch that is throttled for request time does not count its bytes", () => {
-  const { worked: handledIn, begin: start, clock } = setUp({
+  const { handledIn, start, clock } = setUp({
     consumer_byte_rate: 100,
     request_percentage: 1,
   });
@@ -80,7 +80,7 @@ Deno.test("RequestThrottle: a fetch that is throttled for request time does not 
 });
 
 Deno.test("RequestThrottle: inter-broker requests are exempt", () => {
-  const { worked: handledIn } = setUp({ request_percentage: 1 });
+  const { handledIn } = setUp({ request_percentage: 1 });
   const throttle = handledIn(900);
   throttle.exempt();
   assertEquals(throttle.finalThrottleMs(), 0);
@@ -88,7 +88,7 @@ Deno.test("RequestThrottle: inter-broker requests are exempt", () => {
 });
 
 Deno.test("RequestThrottle: the longer of the request and mutation throttle times applies", () => {
-  const { worked: handledIn, clock } = setUp({
+  const { handledIn, clock } = setUp({
     request_percentage: 1,
     controller_mutation_rate: 1,
   });
@@ -103,7 +103,7 @@ Deno.test("RequestThrottle: the longer of the request and mutation throttle time
 });
 
 Deno.test("RequestThrottle: muting starts at the current time", () => {
-  const { begin: start, client, clock } = setUp({ producer_byte_rate: 1 });
+  const { start, client, clock } = setUp({ producer_byte_rate: 1 });
   clock.advance(123);
   start().mute(77);
   assertEquals(client.mutedUntilMs, clock.monotonic() + 77);

@@ -210,16 +210,16 @@ function throttledError(id: string): KafkaError {
 function parseTrackedMetrics(
   { metrics, compressionType }: PushTelemetryRequest,
 ): Map<TrackedMetricName, number> {
-  const numbers = new Map<TrackedMetricName, number>();
+  const values = new Map<TrackedMetricName, number>();
   try {
     const bytes = decompress(compressionType as CompressionId, metrics, METRICS_BYTES_MAX);
     readMetrics(bytes, (metric, value) => {
       const name = trackedMetricName(metric);
-      if (name !== null) numbers.set(name, Math.max(value, numbers.get(name) ?? -Infinity));
+      if (name !== null) values.set(name, Math.max(value, values.get(name) ?? -Infinity));
     });
   } catch (error) {
     if (!(error instanceof DecompressError || error instanceof OtlpError)) throw error;
     throw new KafkaError("INVALID_RECORD", `Failed to parse the metrics: ${error.message}`);
   }
-  return numbers;
+  return values;
 }

@@ -3,7 +3,10 @@
 interface TrackedMetric {
   /** Matches the end of the metric name, after `org.apache.kafka.`. */
   readonly pattern: RegExp;
-  /** A client reports one value per connection or partition; the maximum is used. */
+  /**
+   * The description of the metric. A client reports one value per connection or partition; the
+   * maximum is used.
+   */
   readonly meaning: string;
 }
 

@@ -42,8 +42,8 @@ export class FakeController {
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
     const request = completed(api.request, body) as unknown;
-    const respond = await this.respond(api.key, request);
-    return completed(api.response, respond as Draft<Message<S>>);
+    const response = await this.respond(api.key, request);
+    return completed(api.response, response as Draft<Message<S>>);
   }
 
   private respond(key: number, request: unknown): unknown {

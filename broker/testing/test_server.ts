@@ -103,7 +103,7 @@ export class TestServer implements AsyncDisposable {
   readonly rates = createRates();
 
   constructor(settings: Settings = {}) {
-    const { configs = {}, clock = systemClock, descriptors = 1000, response = heartbeat } =
+    const { configs = {}, clock = systemClock, descriptors = 1000, response: respond = heartbeat } =
       settings;
     const entries = Object.entries({ ...ONE_LISTENER, ...configs });
     this.config = new BrokerConfig(checkBrokerConfigs(entries));
@@ -116,7 +116,7 @@ export class TestServer implements AsyncDisposable {
       security: settings.security,
       mayPipeline: () => true,
       process: (frame, start, _end, client) =>
-        response(new DataView(frame.buffer, frame.byteOffset).getInt32(start + 4), client),
+        respond(new DataView(frame.buffer, frame.byteOffset).getInt32(start + 4), client),
     });
     this.ports = this.server.bind(listenerSpecs(this.config)).map(({ port }) => port);
   }

@@ -97,7 +97,7 @@ Deno.test("AddPartitionsToTxnManager: calls a local coordinator directly", async
 Deno.test("AddPartitionsToTxnManager: a remote coordinator adds or verifies, depending on client support", async () => {
   for (const support of ["verify", "verifyAbortable", "add"] as const) {
     const test = new Fixture();
-    const sent = test.addOrVerify("there", support);
+    const result = test.addOrVerify("there", support);
     await nextIteration();
     assertEquals(test.peers.requests[0].body.transactions, [{
       transactionalId: "there",
@@ -108,21 +108,21 @@ Deno.test("AddPartitionsToTxnManager: a remote coordinator adds or verifies, dep
     }]);
     test.respond(0, "NONE", "TRANSACTION_ABORTABLE");
     const rejection = support === "verify" ? "INVALID_TXN_STATE" : "TRANSACTION_ABORTABLE";
-    assertEquals(await sent, ["NONE", rejection]);
+    assertEquals(await result, ["NONE", rejection]);
   }
 });
 
 Deno.test("AddPartitionsToTxnManager: batches transactions, with each transactional ID once per request", async () => {
   const test = new Fixture();
-  const sent = [test.addOrVerify("one"), test.addOrVerify("two"), test.addOrVerify("one")];
+  const results = [test.addOrVerify("one"), test.addOrVerify("two"), test.addOrVerify("one")];
   await nextIteration();
-  sent.push(test.addOrVerify("three"));
+  results.push(test.addOrVerify("three"));
   test.respond(0, "NONE", "NONE");
   await nextIteration();
   assertEquals(test.sent, ["1: one two", "1: one three"]);
   test.respond(1, "PRODUCER_FENCED", "PRODUCER_FENCED");
   const fenced = ["INVALID_PRODUCER_EPOCH", "INVALID_PRODUCER_EPOCH"];
-  assertEquals(await Promise.all(sent), [["NONE", "NONE"], ["NONE", "NONE"], fenced, fenced]);
+  assertEquals(await Promise.all(results), [["NONE", "NONE"], ["NONE", "NONE"], fenced, fenced]);
 });
 
 Deno.test("AddPartitionsToTxnManager: returns an error if the coordinator is unavailable", async () => {

@@ -101,10 +101,10 @@ export class MarkerChannel {
     );
     const codes = new Map(markers.map(({ producerId, topics }) => [producerId, codesOf(topics)]));
     for (const { marker, done } of entries) {
-      const existing = codes.get(marker.producerId);
+      const byTopic = codes.get(marker.producerId);
       done(resultsOf(
         marker,
-        (topic, index) => existing?.get(topic)?.get(index) ?? ErrorCode.UNKNOWN_SERVER_ERROR,
+        (topic, index) => byTopic?.get(topic)?.get(index) ?? ErrorCode.UNKNOWN_SERVER_ERROR,
       ));
     }
   }

@@ -36,13 +36,13 @@ export function quorumHandler<
   K extends PeerRequest,
   Q extends Fields & { clusterId: unknown },
   S extends Fields,
->(dialect: PeerCodec<K, Q, S>): ApiHandler {
+>(codec: PeerCodec<K, Q, S>): ApiHandler {
   return apiHandler({
-    api: dialect.api,
+    api: codec.api,
     async handle(request, { services, version }) {
       requireSameCluster(request as unknown as { clusterId: string | null }, services);
-      const response = await handlePeerRequest(dialect, services.raft, request);
-      return forVersion(response, version, dialect.api as Api);
+      const response = await handlePeerRequest(codec, services.raft, request);
+      return forVersion(response, version, codec.api as Api);
     },
     failed: ({ code }) => ({ errorCode: code }) as never,
   });

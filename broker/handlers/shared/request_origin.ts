@@ -19,16 +19,16 @@ export function topicAccessOf(
   { services: { authorizer }, client }: RequestContext,
 ): TopicAccess | undefined {
   if (authorizer === null || client.isNode) return undefined;
-  const rights = client.permissions ??= authorizer.permissionsOf(
+  const permissions = client.permissions ??= authorizer.permissionsOf(
     client.principal,
     javaAddress(client.host),
   );
   const aclVersion = authorizer.acls.version;
-  let access = topicAccesses.get(rights);
+  let access = topicAccesses.get(permissions);
   if (access?.aclVersion !== aclVersion) {
     const mayDescribe = (topic: string) =>
-      rights.permits(AclOperation.DESCRIBE, ResourceType.TOPIC, topic);
-    topicAccesses.set(rights, access = { aclVersion, mayDescribe });
+      permissions.permits(AclOperation.DESCRIBE, ResourceType.TOPIC, topic);
+    topicAccesses.set(permissions, access = { aclVersion, mayDescribe });
   }
   return access;
 }

@@ -24,14 +24,14 @@ export class FakeBrokers<Q extends Fields, S extends Fields> {
     to: number,
     api: Api<OtherQ, OtherS>,
     body: Draft<Message<OtherQ>>,
-    isPrompt?: boolean,
+    failFast?: boolean,
   ): Promise<Decoded<Message<OtherS>>> => {
     if (api.key !== this.expected.key) throw new Error(`unexpected ${api.name} request`);
     return new Promise((resolve, reject) => {
       this.requests.push({
         to,
         body: body as unknown as Draft<Message<Q>>,
-        isPrompt,
+        isPrompt: failFast,
         respond: (response) => resolve(response as unknown as Decoded<Message<OtherS>>),
         disconnect: () => reject(new PeerUnreachableError(`lost connection to node ${to}`)),
       });
