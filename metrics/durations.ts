@@ -86,5 +86,5 @@ function quantileMs(counts: Float64Array, rank: number): number {
     }
     below += count;
   }
-  return below === counts[BOUNDS_S.length] ? 0 : boundsMs[BOUNDS_S.length - 1];
+  return counts[BOUNDS_S.length] === 0 ? 0 : boundsMs[BOUNDS_S.length - 1];
 }

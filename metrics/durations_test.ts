@@ -40,3 +40,9 @@ Deno.test("Durations: quantiles exclude durations older than two rotations", () 
   assertEquals(durations.quantilesMs([1]), [1]);
   assertEquals(durations.count, 2, "the counts stay cumulative");
 });
+
+Deno.test("Durations: a quantile in the overflow bucket is the last bound if half of the durations overflow", () => {
+  const durations = new Durations(new CounterStore());
+  for (const ms of [1, 60_000]) durations.record(ms);
+  assertEquals(durations.quantilesMs([0.99]), [10_000]);
+});
