@@ -387,8 +387,13 @@ export class Broker {
     return this.monitoring.url;
   }
 
+  /** @deprecated Use `serviceHost`. */
+  get surface(): NodeServiceHost {
+    return this.serviceHost;
+  }
+
   /** Reloads keys, certificates and credentials from their files. */
-  reloadKeys(): void {
+  renewKeys(): void {
     this.security.reconfigure();
     this.encryption.reload();
   }

@@ -51,7 +51,7 @@ async function startUnlessStopped(
   stop.then(() => abort.abort());
   let broker: Broker | null = null;
   onReloadRequested(() => {
-    broker?.reloadKeys();
+    broker?.renewKeys();
     onReload();
   });
   try {

@@ -33,3 +33,23 @@ Deno.test("release 1db13c1: no export, flag, config, route, JSON field or metric
   const current = new Set(await listPublicNames());
   assertEquals(released.filter((name) => !current.has(name)), NEVER_OFFERED);
 });
+
+Deno.test("release 1db13c1: Broker still has its members", async () => {
+  await using broker = await exported.startBroker({ temporary: true });
+  const members = [
+    "abandon",
+    "bootstrapServers",
+    "boundAddresses",
+    "close",
+    "clusterId",
+    "ended",
+    "failure",
+    "httpUrl",
+    "listeners",
+    "nodeId",
+    "renewKeys",
+    "start",
+    "surface",
+  ];
+  assertEquals(members.filter((name) => !(name in broker)), []);
+});

@@ -144,10 +144,10 @@ Deno.test("encryption: a key that is added to the file takes effect without a re
     await createTopic(client, "secret", ENCRYPTED);
     await produceBatch(client, "secret", batchOf(["1"]));
     await Deno.writeTextFile(path, `a=${FIRST}\nb=${SECOND}\n`);
-    node.broker.reloadKeys();
+    node.broker.renewKeys();
     await produceBatch(client, "secret", batchOf(["2"]));
     await Deno.writeTextFile(path, "b=mistake\n");
-    node.broker.reloadKeys();
+    node.broker.renewKeys();
     await produceBatch(client, "secret", batchOf(["3"]));
     assertEquals(await readValues(client, "secret"), ["1", "2", "3"]);
     const [{ fields }] = node.logger.of("reloaded encryption keys");
