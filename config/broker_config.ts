@@ -111,8 +111,10 @@ export class BrokerConfig {
   private readonly defaults: ConfigValues;
 
   /** Takes the static configs verbatim. They must have passed `checkBrokerConfigs`. */
-  constructor(readonly given: ConfigValues) {
-    const isMultiNode = QUORUM_KEYS.some((name) => listOf(given.get(name) ?? "").length > 1);
+  constructor(readonly staticConfigs: ConfigValues) {
+    const isMultiNode = QUORUM_KEYS.some((name) =>
+      listOf(staticConfigs.get(name) ?? "").length > 1
+    );
     this.defaults = isMultiNode ? CLUSTER_DEFAULTS : DEFAULTS;
   }
 
@@ -165,7 +167,7 @@ export class BrokerConfig {
       if (value !== undefined) return value;
       if (OVERRIDDEN_BY.get(name)?.some((synonym) => layer.has(synonym))) return undefined;
     }
-    return this.given.get(name);
+    return this.staticConfigs.get(name);
   }
 
   private canonicalOf(name: string, key: ConfigKey, text: string): string {
@@ -189,7 +191,11 @@ export class BrokerConfig {
 
   /** The keys that are set statically or dynamically. */
   get setKeys(): string[] {
-    return [...this.given.keys(), ...this.dynamicDefault.keys(), ...this.dynamicBroker.keys()];
+    return [
+      ...this.staticConfigs.keys(),
+      ...this.dynamicDefault.keys(),
+      ...this.dynamicBroker.keys(),
+    ];
   }
 
   /** Returns a string value, or null if the key is unset. */
@@ -238,7 +244,7 @@ export class BrokerConfig {
     const layers: [ConfigValues, number][] = [
       [this.dynamicBroker, ConfigSource.DYNAMIC_BROKER_CONFIG],
       [this.dynamicDefault, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG],
-      [this.given, ConfigSource.STATIC_BROKER_CONFIG],
+      [this.staticConfigs, ConfigSource.STATIC_BROKER_CONFIG],
       [this.defaults, ConfigSource.DEFAULT_CONFIG],
     ];
     const all = layers.flatMap(([values, source]) =>

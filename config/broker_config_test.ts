@@ -139,7 +139,7 @@ Deno.test("BrokerConfig: values are validated and stored verbatim, and effective
   const prefixed = "listener.name.internal.max.connections";
   const given = { "num.partitions": " 03 ", [prefixed]: "+5" };
   const config = configOf(given);
-  assertEquals([...config.given], Object.entries(given));
+  assertEquals([...config.staticConfigs], Object.entries(given));
   assertEquals([config.canonicalText("num.partitions"), config.value(prefixed)], ["3", "5"]);
   assertEquals(tuples(config.synonyms("num.partitions"))[0], [STATIC, "num.partitions", " 03 "]);
   config.setDynamic(entries({ "log.cleanup.policy": "compact, compact" }), new Map());

@@ -82,7 +82,7 @@ export class ListenerConfig {
   reject(name: BrokerConfigName, problem: string): never {
     const configured = this.prefixes.map((prefix) => prefix + name)
       .find((key) => this.config.value(key) !== null);
-    const key = configured ?? (this.config.given.has(name) ? name : this.prefixedKey(name));
+    const key = configured ?? (this.config.staticConfigs.has(name) ? name : this.prefixedKey(name));
     throw new ConfigError(key, `${key}: ${problem}`);
   }
 }

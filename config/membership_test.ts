@@ -9,7 +9,10 @@ const NAMES = "controller.listener.names";
 
 function membership(given: Record<string, string>): Membership {
   const config = new BrokerConfig(checkBrokerConfigs(Object.entries(given)));
-  return membershipOf(config, config.given.has("node.id") ? config.number("node.id") : null);
+  return membershipOf(
+    config,
+    config.staticConfigs.has("node.id") ? config.number("node.id") : null,
+  );
 }
 
 function assertInvalid(given: Record<string, string>, key: string, remedy: string): void {

@@ -38,7 +38,7 @@ function fail(key: BrokerConfigName, problem: string): never {
 
 function configuredNodeId(config: BrokerConfig): number | null {
   const given = (name: "node.id" | "broker.id") =>
-    config.given.has(name) ? config.number(name) : undefined;
+    config.staticConfigs.has(name) ? config.number(name) : undefined;
   const nodeId = given("node.id");
   const brokerId = given("broker.id") === -1 ? undefined : given("broker.id");
   if (nodeId !== undefined && brokerId !== undefined && nodeId !== brokerId) {

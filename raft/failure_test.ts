@@ -99,13 +99,13 @@ Deno.test("a member neither grants nor requests a vote before quorum-state is fs
     const stored = ({ files }: TestMember) => readElectionState(files, METADATA_DIRECTORY)!;
     const before = stored(slow);
     const fsync = Promise.withResolvers<void>();
-    slow.files.slowness = fsync.promise;
+    slow.files.diskDelay = fsync.promise;
     quorum.crash(former);
     await quorum.run(2000);
     assertEquals(stored(slow), before, "the write must wait for the disk, off the event loop");
     assert(stored(other).leaderId !== other.id, "elected by a vote that is not on disk");
     assert(stored(other).votedId !== slow.id, "voted for a candidacy that is not on disk");
-    slow.files.slowness = null;
+    slow.files.diskDelay = null;
     fsync.resolve();
     await commit(quorum, await quorum.elected(), "a");
   }

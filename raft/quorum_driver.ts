@@ -95,7 +95,7 @@ export class QuorumDriver {
     const { self, log, peers, addresses, random, stored, clock } = options;
     const { electionTimeoutMs, fetchTimeoutMs } = peers ?? TIMEOUTS;
     const voters = options.staticVoterIds.map((id) => ({ id, directoryId: "" }));
-    this.quorumLog = new MetadataQuorumLog(log.files, log.history, voters);
+    this.quorumLog = new MetadataQuorumLog(log.raftLog, log.history, voters);
     this.syncedOffset = peers === undefined ? 0 : log.endOffset;
     this.quorum = new Quorum({
       self,
@@ -198,7 +198,7 @@ export class QuorumDriver {
       case "fetchSnapshot":
         return void this.installs.run(() => this.install(effect.end));
       case "commit":
-        log.files.raiseHighWatermark(effect.highWatermark);
+        log.raftLog.raiseHighWatermark(effect.highWatermark);
         return log.delivery.deliverCommitted(effect.highWatermark);
       case "leader": {
         const { leaderId, epoch } = effect;
@@ -243,7 +243,7 @@ export class QuorumDriver {
     const { peers, log, addresses } = this.options;
     const outcome = response.kind === "fetch" ? response.outcome : null;
     const bytesMax = peers?.fetchBytesMax ?? FETCH_BYTES_MAX;
-    const records = outcome?.kind === "records" ? log.files.read(outcome.offset, bytesMax) : null;
+    const records = outcome?.kind === "records" ? log.raftLog.read(outcome.offset, bytesMax) : null;
     return { response, records, leaderAddress: addresses.of(response.leaderId) };
   }
 
@@ -327,7 +327,7 @@ export class QuorumDriver {
       await Promise.resolve();
       while (this.mustSync && this.state !== "failed" && this.writing === null) {
         this.isFlushAwaited = false;
-        if (this.syncedOffset < log.endOffset) this.syncedOffset = await log.files.sync();
+        if (this.syncedOffset < log.endOffset) this.syncedOffset = await log.raftLog.sync();
         this.step({ kind: "flushed", endOffset: this.syncedOffset });
       }
     } catch (error) {

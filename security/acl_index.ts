@@ -72,12 +72,12 @@ export class AclIndex {
       if (after === undefined) this.byId.delete(id);
       else {
         this.byId.set(id, after);
-        this.ofType(after.resourceType).add(after);
+        this.getOrCreate(after.resourceType).add(after);
       }
     }
   }
 
-  private ofType(type: number): AclsOfType {
+  private getOrCreate(type: number): AclsOfType {
     let acls = this.byType.get(type);
     if (acls === undefined) this.byType.set(type, acls = new AclsOfType());
     return acls;
@@ -89,7 +89,7 @@ export class AclIndex {
   }
 
   /** Yields the ACLs of the given principals for a resource type. */
-  *allOf(type: number, principals: readonly string[]): Generator<Acl> {
+  *aclsOfPrincipals(type: number, principals: readonly string[]): Generator<Acl> {
     const acls = this.byType.get(type);
     if (acls === undefined) return;
     for (const byName of [acls.literals, acls.prefixes]) {

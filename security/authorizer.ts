@@ -151,7 +151,7 @@ export class ClientPermissions {
     const allowed: Acl[] = [];
     const denied = new Set<string>();
     const key = ({ patternType }: Acl, name: string) => `${patternType}/${name}`;
-    for (const acl of this.authorizer.acls.allOf(type, [this.user, ANY_USER])) {
+    for (const acl of this.authorizer.acls.aclsOfPrincipals(type, [this.user, ANY_USER])) {
       if (!this.matchesHost(acl)) continue;
       if (acl.operation !== operation && acl.operation !== AclOperation.ALL) continue;
       if (acl.permissionType === PermissionType.ALLOW) allowed.push(acl);

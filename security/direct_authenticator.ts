@@ -110,7 +110,7 @@ export class DirectAuthenticator {
   }
 
   /** Throws `SaslAuthenticationError`. */
-  async token(bearerToken: string): Promise<AuthenticatedIdentity> {
+  async authenticateToken(bearerToken: string): Promise<AuthenticatedIdentity> {
     const identity = await this.tryMechanisms(
       this.mechanismsNamed("OAUTHBEARER"),
       bearerMessage(bearerToken),

@@ -15,7 +15,7 @@ import type { LogManager } from "../storage/manager/log_manager.ts";
 import { handleLocalRequest } from "../broker/dispatch/local_request.ts";
 import { advertisedAddress, type BrokerListener } from "../broker/network/advertised_address.ts";
 import { catchUp } from "./catch_up.ts";
-import { shareDescriptors } from "./descriptor_budget.ts";
+import { divideDescriptors } from "./descriptor_budget.ts";
 import { createProcessor } from "../broker/dispatch/dispatcher.ts";
 import type { Services } from "../broker/dispatch/services.ts";
 import { WaitingFetches } from "../broker/fetch/waiting_fetch.ts";
@@ -76,7 +76,7 @@ export class Broker {
     private readonly security: NodeSecurity,
   ) {
     const { clock, areas } = environment;
-    const descriptors = shareDescriptors(descriptorLimit());
+    const descriptors = divideDescriptors(descriptorLimit());
     this.pacer = new Pacer(clock, (run) => afterSockets(clock, run));
     this.monitoring = new Monitoring(config, environment);
     this.encryption = new NodeEncryption(config, environment);
@@ -423,7 +423,7 @@ export class Broker {
     // clients first and is fenced afterward.
     const isAlone = !this.hasOtherBrokers;
     if (!isAlone) await this.control.lifecycle.shutDown();
-    await this.monitoring.closeMounts();
+    await this.monitoring.closeHttpServices();
     this.serviceHost.close();
     await this.security.auditTopic?.finish();
     this.server.stopListening("broker");

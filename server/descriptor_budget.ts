@@ -28,7 +28,7 @@ export interface DescriptorShares {
   readonly httpConnections: number;
 }
 
-export function shareDescriptors(limit: number): DescriptorShares {
+export function divideDescriptors(limit: number): DescriptorShares {
   const available = limit - RESERVED_DESCRIPTORS;
   const segmentFiles = Math.max(SEGMENT_FILES_MIN, Math.floor(available * SEGMENT_FILES_SHARE));
   const rest = available - segmentFiles;

@@ -36,7 +36,7 @@ export function applyStoredConfigs(
  * cluster stores this one automatically when it first starts, so the operator may not know that it exists.
  */
 export function warnIfMinIsrOverridden(config: BrokerConfig, logger: LogOutput): void {
-  const text = config.given.get("min.insync.replicas");
+  const text = config.staticConfigs.get("min.insync.replicas");
   const effective = config.number("min.insync.replicas");
   if (text === undefined || Number(text) === effective) return;
   const configured = Number(text);

@@ -88,7 +88,7 @@ function ineffectiveKeyErrors(
 function needsRestart(key: string, config: BrokerConfig, endpoints: readonly Endpoint[]): boolean {
   const base = READ_AT_START.find((name) => key.endsWith(name));
   if (base === undefined) return false;
-  const atStart = new BrokerConfig(config.given);
+  const atStart = new BrokerConfig(config.staticConfigs);
   return endpoints.some(({ usesTls, listener, mechanism }) => {
     const listenerKey = `listener.name.${listener}.${base}`;
     if (!usesTls || (key !== base && key !== listenerKey)) return false;
@@ -126,7 +126,7 @@ async function dryRun(
   if (unsupported !== null) return unsupported;
   // The audit log stays with the running node.
   const copy = new BrokerConfig(
-    new Map([...config.given].filter(([key]) => !key.startsWith("takhin.audit."))),
+    new Map([...config.staticConfigs].filter(([key]) => !key.startsWith("takhin.audit."))),
   );
   copy.setDynamic(config.dynamicDefaults, config.dynamicPerBroker);
   try {

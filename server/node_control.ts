@@ -33,10 +33,10 @@ export class NodeControl {
   readonly lifecycle: BrokerLifecycle;
   readonly producerIds: ProducerIds;
   /** Tracks broker liveness while this node is the active controller. */
-  readonly watch: BrokerHeartbeatManager;
+  readonly heartbeatManager: BrokerHeartbeatManager;
   readonly internalTopics: InternalTopicMonitor;
 
-  private readonly regularWork: PeriodicWork;
+  private readonly periodicWork: PeriodicWork;
 
   constructor(options: NodeControlOptions) {
     const {
@@ -82,7 +82,7 @@ export class NodeControl {
       caughtUpMs: () => raft.caughtUpMs,
     });
     this.producerIds = new ProducerIds(this.channel, nodeId, () => this.lifecycle.brokerEpoch);
-    this.watch = new BrokerHeartbeatManager({
+    this.heartbeatManager = new BrokerHeartbeatManager({
       nodeId,
       controller,
       clock,
@@ -100,8 +100,8 @@ export class NodeControl {
       image: () => metadata.loader.image,
       logStartOffset: options.logStartOffset,
     });
-    this.regularWork = new PeriodicWork({ controller, config, clock, logger });
-    const { channel, lifecycle, watch: heartbeatManager, regularWork: periodicWork } = this;
+    this.periodicWork = new PeriodicWork({ controller, config, clock, logger });
+    const { channel, lifecycle, heartbeatManager, periodicWork } = this;
     for (const each of [channel, lifecycle, heartbeatManager, periodicWork]) raft.addListener(each);
   }
 
@@ -109,7 +109,7 @@ export class NodeControl {
     this.lifecycle.stop();
     this.internalTopics.stop();
     this.channel.close();
-    this.watch.stop();
-    this.regularWork.stop();
+    this.heartbeatManager.stop();
+    this.periodicWork.stop();
   }
 }

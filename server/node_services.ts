@@ -41,7 +41,7 @@ export interface NodeComponents {
 export function nodeServices(parts: NodeComponents): Services {
   const { nodeId, clusterId, config, pacer, logs, replicas, waitingFetches, quotas, counts } =
     parts;
-  const { channel: controllerChannel, watch: brokerWatch, producerIds } = parts.control;
+  const { channel: controllerChannel, heartbeatManager: brokerWatch, producerIds } = parts.control;
   const { loader, controller, raft } = parts.metadata;
   const { groups, transactions, writeMarker, txnPartitions } = parts.coordinators;
   const { clock, random, areas, openSchemaValidator } = parts.environment;
@@ -51,7 +51,8 @@ export function nodeServices(parts: NodeComponents): Services {
   loader.onImage((image, changes) => validatedTopics.onImage(image, changes));
   return {
     reports: {
-      localReport: async (kind) => await parts.serviceHost().reportCollector?.own(kind) ?? null,
+      localReport: async (kind) =>
+        await parts.serviceHost().reportCollector?.localReport(kind) ?? null,
     },
     nodeId,
     clusterId,

@@ -95,8 +95,8 @@ Deno.test("ServiceHost: node reports require DESCRIBE on the cluster", async () 
   await using secured = await SecuredBroker.start({ "takhin.http.address": "127.0.0.1:0" });
   const { reports } = secured.node.broker.serviceHost;
   const admin = { ...CALLER, principal: userNamed("admin") };
-  assertEquals((await reports.ownClients(admin)).map(({ user }) => user), ["admin"]);
-  assertEquals((await reports.history(admin)).samples, []);
+  assertEquals((await reports.localClients(admin)).map(({ user }) => user), ["admin"]);
+  assertEquals((await reports.trafficHistory(admin)).samples, []);
   const alice = { ...CALLER, principal: userNamed("alice") };
   const { message } = await assertRejects(() => reports.clients(alice), KafkaError);
   assertMatch(message, /requires DESCRIBE on Cluster/);

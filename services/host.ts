@@ -25,7 +25,7 @@ export type {
   SubjectNameStrategy,
 } from "../protocol/records/schema_validator.ts";
 export { isInternalTopic, topicNameProblem } from "../storage/topic_partition.ts";
-export { type Caller, includes, type Role, ROLES } from "./host/caller.ts";
+export { type Caller, type Role, roleIncludes, ROLES } from "./host/caller.ts";
 export { ReadDeniedError } from "./host/read_denied.ts";
 export type * from "./host/reports.ts";
 

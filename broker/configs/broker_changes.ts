@@ -163,7 +163,7 @@ export function checkBrokerChange(
     STARTUP_ONLY_KEYS.filter((name) => values.has(name)),
   );
   // Per-broker values override cluster-wide ones, so only the effective values are validated.
-  const after = new BrokerConfig(config.given);
+  const after = new BrokerConfig(config.staticConfigs);
   const applicable = applicableValues(values, perBroker);
   if (perBroker) after.setDynamic(config.dynamicDefaults, applicable);
   else after.setDynamic(applicable, config.dynamicPerBroker);

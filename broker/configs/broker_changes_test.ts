@@ -82,7 +82,7 @@ Deno.test("dynamic configs: a thread pool can at most be halved or doubled", () 
 });
 
 Deno.test("dynamic configs: cluster-wide values that this broker overrides are not validated", () => {
-  const withOverrides = new BrokerConfig(config.given);
+  const withOverrides = new BrokerConfig(config.staticConfigs);
   withOverrides.setDynamic(new Map(), valuesOf({ "num.io.threads": "16", "max.connections": "5" }));
   const overridden = valuesOf({ "num.io.threads": "1", "max.connections": "0" });
   checkBrokerChange(overridden, false, withOverrides);

@@ -63,7 +63,9 @@ export class IgnoredSettings {
     this.isBroker = config.list("process.roles").includes("broker");
     // The default map names all four protocols, so a broker that counted it would accept the prefix
     // "ssl" for its listener SASL_SSL. A controller may share its file with brokers that use any of them.
-    const map = this.isBroker ? config.given.get(PROTOCOL_MAP) ?? "" : config.string(PROTOCOL_MAP);
+    const map = this.isBroker
+      ? config.staticConfigs.get(PROTOCOL_MAP) ?? ""
+      : config.string(PROTOCOL_MAP);
     this.listeners = new Set([
       ...endpoints.map(({ listener }) => listener),
       ...listenerNamesIn([map, ...config.list("controller.listener.names"), ...addedLater].join()),

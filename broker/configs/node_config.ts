@@ -45,7 +45,7 @@ export function checkNodeConfig(
   for (const endpoint of endpoints) requireHonored(endpoint.config, endpoint);
   const checks = new IgnoredSettings(config, endpoints, addedLater);
   const ignored: IgnoredKey[] = [];
-  for (const key of config.given.keys()) {
+  for (const key of config.staticConfigs.keys()) {
     const found = checks.check(key);
     if (found?.isUnsafe) throw new ConfigError(key, `${key}: ${found.reason}`);
     const { unused, type } = brokerConfigKey(key)!;

@@ -1,5 +1,5 @@
 /** API 38, CreateDelegationToken: handled by the controller (KIP-48, KIP-373). */
-import { createToken, noToken, tokenOwner } from "../../cluster/controller/delegation_tokens.ts";
+import { createToken, NO_TOKEN, tokenOwner } from "../../cluster/controller/delegation_tokens.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import {
   CreateDelegationToken,
@@ -38,7 +38,7 @@ function errorResponse(
     principalName: owner.name,
     tokenRequesterPrincipalType: principal.type,
     tokenRequesterPrincipalName: principal.name,
-    ...noToken,
+    ...NO_TOKEN,
   }, context);
 }
 

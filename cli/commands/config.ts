@@ -41,7 +41,7 @@ function shownValues(given: GivenConfig): ShownValue[] {
   const names = new Set([...Object.keys(BROKER_CONFIGS), ...given.keys()]);
   return [...names].sort().map((name) => {
     const sources = NODE_ID_NAMES.includes(name) ? [name, ...NODE_ID_NAMES] : [name];
-    const origin = config.given.has(name)
+    const origin = config.staticConfigs.has(name)
       ? sources.map((source) => given.get(source)).find((value) => value !== undefined)!.origin
       : null;
     const value = config.value(name);

@@ -155,7 +155,7 @@ async function requireSameCluster(cluster: ClusterClient, owner: MetaProperties)
 
 /** Takes the snapshot from the running broker or, if the node is stopped, from its directories. */
 async function create(args: Arguments): Promise<number> {
-  const chosen = selectedTopics(args);
+  const topicNames = selectedTopics(args);
   const directory = args.text("to");
   if (directory === undefined) {
     throw new ArgumentError("--to is required: the directory to write the snapshot to");
@@ -177,7 +177,7 @@ async function create(args: Arguments): Promise<number> {
     return await withCluster(args, async (cluster) => {
       await requireSameCluster(cluster, owner);
       return await takeSnapshot(
-        new BrokerSource(cluster, nodeId, chosen),
+        new BrokerSource(cluster, nodeId, topicNames),
         settings,
         owner,
         directory,
@@ -186,7 +186,7 @@ async function create(args: Arguments): Promise<number> {
   }
   try {
     printError("The node is stopped; reading end offsets from its log directories.");
-    const node = new StoppedNode({ ...settings, files: systemFiles, nodeId, chosen });
+    const node = new StoppedNode({ ...settings, files: systemFiles, nodeId, topicNames });
     return await takeSnapshot(node, settings, owner, directory);
   } finally {
     for (const lock of locks) lock.release();

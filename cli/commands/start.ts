@@ -21,8 +21,8 @@ export const start: Command = {
     const given = startConfig(args);
     if (count > 1) {
       // Imported lazily, so that the supervisor process does not load the broker's modules.
-      const { runNodes } = await import("../node/run_cluster.ts");
-      return await runNodes(
+      const { runCluster } = await import("../node/run_cluster.ts");
+      return await runCluster(
         valuesOf(given),
         count,
         nodeLog(usableConfig(given, ["CONTROLLER"])),

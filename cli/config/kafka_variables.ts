@@ -58,7 +58,7 @@ export function checkKafkaVariables(
     .filter(([name, value]) => isKafkaVariable(name) && value.trim() !== "");
   const toTakhinName = (name: string): string => name.replace(KAFKA_PREFIX, ENVIRONMENT_PREFIX);
   const listenerValues = [
-    ...LISTENER_KEYS.map((key) => config.given.get(key) ?? ""),
+    ...LISTENER_KEYS.map((key) => config.staticConfigs.get(key) ?? ""),
     ...variables.filter(([name]) => LISTENER_KEYS.map(environmentName).includes(toTakhinName(name)))
       .map(([, value]) => value),
   ];
@@ -79,7 +79,9 @@ export function checkKafkaVariables(
       continue;
     }
     const key = isKafkaKey(name) ? keyOfVariable(toTakhinName(name), listenerValues) : null;
-    if (key === null || [config.given.get(key)?.trim(), config.value(key)].includes(value)) {
+    if (
+      key === null || [config.staticConfigs.get(key)?.trim(), config.value(key)].includes(value)
+    ) {
       continue;
     }
     const isKnown = brokerConfigKey(key) !== undefined;

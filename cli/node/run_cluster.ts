@@ -77,7 +77,7 @@ function nodeEnvironment(): Record<string, string> {
  * Runs the cluster until `stop` resolves. Reports operator errors on one line, and returns the exit
  * code.
  */
-export async function runNodes(
+export async function runCluster(
   common: Configs,
   count: number,
   log: NodeLog,

@@ -3,10 +3,10 @@ import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";
 import { commitOffsets, committedOffsets } from "./group_offsets.ts";
-import { clusterOf } from "../testing/fake_groups.ts";
+import { startFakeCluster } from "../testing/fake_groups.ts";
 
 Deno.test("group offsets: all committed offsets are fetched by topic name", async () => {
-  await using test = clusterOf({
+  await using test = startFakeCluster({
     groups: { g: { committed: { t: { 0: 5, 2: 0 }, gone: { 1: 9 } } } },
   });
   const { client, fake: { brokers: [broker] } } = test;
@@ -20,7 +20,7 @@ Deno.test("group offsets: all committed offsets are fetched by topic name", asyn
 });
 
 Deno.test("group offsets: leader epoch and metadata are returned, and a partition without an offset is omitted", async () => {
-  await using test = clusterOf({});
+  await using test = startFakeCluster({});
   const partitions = [
     { partitionIndex: 0, committedOffset: 7, committedLeaderEpoch: 3, metadata: "by hand" },
     { partitionIndex: 1, committedOffset: -1, metadata: null },
@@ -36,7 +36,7 @@ Deno.test("group offsets: leader epoch and metadata are returned, and a partitio
 });
 
 Deno.test("group offsets: a group-level or partition-level error is thrown", async () => {
-  await using test = clusterOf({});
+  await using test = startFakeCluster({});
   const errorCode = ErrorCode.GROUP_AUTHORIZATION_FAILED;
   const failedPartition = { partitionIndex: 0, committedOffset: -1, errorCode, metadata: null };
   for (
@@ -52,7 +52,7 @@ Deno.test("group offsets: a group-level or partition-level error is thrown", asy
 });
 
 Deno.test("group offsets: a commit without membership follows a coordinator that moves", async () => {
-  await using test = clusterOf({ brokerCount: 2, groups: { g: { coordinator: 0 } } });
+  await using test = startFakeCluster({ brokerCount: 2, groups: { g: { coordinator: 0 } } });
   const { client, fake, backoffs } = test;
   await committedOffsets(client, "g");
   fake.groups.g.coordinator = 1;
@@ -72,7 +72,7 @@ Deno.test("group offsets: a commit without membership follows a coordinator that
 });
 
 Deno.test("group offsets: commit failures are reported per partition", async () => {
-  await using test = clusterOf({ groups: { g: { members: [{ memberId: "m" }] } } });
+  await using test = startFakeCluster({ groups: { g: { members: [{ memberId: "m" }] } } });
   const errorCode = ErrorCode.UNKNOWN_MEMBER_ID;
   const offset = { topic: "t", partition: 1, offset: 5 };
   const failed = await commitOffsets(test.client, "g", [offset]);

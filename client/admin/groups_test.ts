@@ -6,7 +6,7 @@ import { ListGroups } from "../../protocol/messages/16_list_groups.ts";
 import { DeleteGroups } from "../../protocol/messages/42_delete_groups.ts";
 import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group_describe.ts";
 import { deleteGroup, describeGroup, listGroups } from "./groups.ts";
-import { assignmentBytes, clusterOf } from "../testing/fake_groups.ts";
+import { assignmentBytes, startFakeCluster } from "../testing/fake_groups.ts";
 
 const ALL = { states: [], types: [] };
 
@@ -16,7 +16,7 @@ function codeSequence(...codes: number[]): () => number {
 }
 
 Deno.test("groups: the lists of all brokers are merged, sorted and deduplicated", async () => {
-  await using test = clusterOf({
+  await using test = startFakeCluster({
     brokerCount: 3,
     groups: {
       b: { coordinator: 1, type: "consumer", state: "Stable" },
@@ -36,7 +36,7 @@ Deno.test("groups: the lists of all brokers are merged, sorted and deduplicated"
 });
 
 Deno.test("groups: brokers apply the filters, and one that is too old causes UNSUPPORTED_VERSION", async () => {
-  await using test = clusterOf({ groups: { a: {}, b: { state: "Stable" } } });
+  await using test = startFakeCluster({ groups: { a: {}, b: { state: "Stable" } } });
   const { client, fake: { brokers: [broker] } } = test;
   const listed = await listGroups(client, { states: ["Stable"], types: ["Classic"] });
   assertEquals(listed.map(({ groupId }) => groupId), ["b"]);
@@ -53,7 +53,7 @@ Deno.test("groups: brokers apply the filters, and one that is too old causes UNS
 });
 
 Deno.test("groups: list, delete and describe are retried while the coordinator is loading", async () => {
-  await using test = clusterOf({ groups: { g: {} } });
+  await using test = startFakeCluster({ groups: { g: {} } });
   const { client, backoffs, fake: { brokers: [broker] } } = test;
   const busy = [ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.COORDINATOR_NOT_AVAILABLE];
   const nextListCode = codeSequence(...busy);
@@ -75,7 +75,7 @@ Deno.test("groups: list, delete and describe are retried while the coordinator i
 });
 
 Deno.test("groups: a group that has moved is described by its new coordinator", async () => {
-  await using test = clusterOf({
+  await using test = startFakeCluster({
     brokerCount: 2,
     groups: { g: { coordinator: 0, type: "consumer" } },
   });
@@ -87,7 +87,7 @@ Deno.test("groups: a group that has moved is described by its new coordinator", 
 });
 
 Deno.test("groups: FindCoordinator is retried a limited number of times", async () => {
-  await using test = clusterOf({ groups: { g: { type: "consumer" } } });
+  await using test = startFakeCluster({ groups: { g: { type: "consumer" } } });
   const { client, fake: { brokers: [broker] }, backoffs } = test;
   let missing = 3;
   const coordinator = { key: "g", nodeId: 0, host: "127.0.0.1", port: broker.port };
@@ -111,7 +111,7 @@ Deno.test("groups: FindCoordinator is retried a limited number of times", async 
 });
 
 Deno.test("groups: a consumer group is described with its epochs and target assignments", async () => {
-  await using test = clusterOf({
+  await using test = startFakeCluster({
     groups: {
       g: {
         type: "consumer",
@@ -149,10 +149,10 @@ Deno.test("groups: a consumer group is described with its epochs and target assi
 Deno.test("groups: a classic group is described even if ConsumerGroupDescribe is unsupported", async () => {
   const member = { memberId: "m", assignment: { t: [1, 0] } };
   const options = { groups: { g: { state: "Stable", assignor: "range", members: [member] } } };
-  await using modern = clusterOf(options);
-  await using old = clusterOf(options);
+  await using modern = startFakeCluster(options);
+  await using old = startFakeCluster(options);
   old.fake.brokers[0].on(ConsumerGroupDescribe, () => ({}), { min: 9, max: 9 });
-  await using disabled = clusterOf(options);
+  await using disabled = startFakeCluster(options);
   disabled.fake.brokers[0].on(ConsumerGroupDescribe, () => ({
     groups: [{ groupId: "g", errorCode: ErrorCode.UNSUPPORTED_VERSION }],
   }));
@@ -167,7 +167,7 @@ Deno.test("groups: a classic group is described even if ConsumerGroupDescribe is
 Deno.test("groups: a classic assignment is decoded in any version, and is null if malformed", async () => {
   const assignmentOf = async (bytes: Uint8Array, protocolType = "consumer") => {
     const members = [{ memberId: "m", assignmentBytes: bytes }];
-    await using test = clusterOf({ groups: { g: { protocolType, members } } });
+    await using test = startFakeCluster({ groups: { g: { protocolType, members } } });
     const { assignment } = (await describeGroup(test.client, "g")).members[0];
     return assignment && [...assignment];
   };
@@ -182,13 +182,13 @@ Deno.test("groups: a classic assignment is decoded in any version, and is null i
 });
 
 Deno.test("groups: a nonexistent group causes GROUP_ID_NOT_FOUND in all versions", async () => {
-  await using modern = clusterOf({ groups: { s: { type: "share" } } });
+  await using modern = startFakeCluster({ groups: { s: { type: "share" } } });
   for (const groupId of ["nix", "s"]) {
     const error = await assertRejects(() => describeGroup(modern.client, groupId), KafkaError);
     assertEquals(error.errorName, "GROUP_ID_NOT_FOUND");
     assertEquals(error.message, `Group ${groupId} is not a consumer group.`);
   }
-  await using old = clusterOf({});
+  await using old = startFakeCluster({});
   old.fake.brokers[0]
     .on(ConsumerGroupDescribe, () => ({}), { min: 9, max: 9 })
     .on(DescribeGroups, () => ({ groups: [{ groupId: "nix", groupState: "Dead" }] }), {
@@ -200,7 +200,7 @@ Deno.test("groups: a nonexistent group causes GROUP_ID_NOT_FOUND in all versions
 });
 
 Deno.test("groups: other errors are thrown without falling back to DescribeGroups", async () => {
-  await using test = clusterOf({});
+  await using test = startFakeCluster({});
   const errorCode = ErrorCode.GROUP_AUTHORIZATION_FAILED;
   const [broker] = test.fake.brokers;
   broker.on(ConsumerGroupDescribe, () => ({ groups: [{ groupId: "g", errorCode }] }));
@@ -210,7 +210,9 @@ Deno.test("groups: other errors are thrown without falling back to DescribeGroup
 });
 
 Deno.test("groups: deleting a nonempty or nonexistent group throws the specific error", async () => {
-  await using test = clusterOf({ groups: { empty: {}, used: { members: [{ memberId: "m" }] } } });
+  await using test = startFakeCluster({
+    groups: { empty: {}, used: { members: [{ memberId: "m" }] } },
+  });
   const { client, fake } = test;
   await deleteGroup(client, "empty");
   assertEquals(Object.keys(fake.groups), ["used"]);

@@ -278,7 +278,7 @@ export class FakeCluster implements AsyncDisposable {
 }
 
 /** Starts a fake cluster and a client that retries without backoff. */
-export function clusterOf(options: FakeClusterOptions) {
+export function startFakeCluster(options: FakeClusterOptions) {
   const fake = new FakeCluster(options);
   const { clock, backoffs } = noBackoffClock();
   const client = new ClusterClient({ bootstrapServers: fake.address, clock });

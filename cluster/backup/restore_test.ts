@@ -130,8 +130,14 @@ Deno.test("restore: a failed restore leaves the directory empty", async () => {
 });
 
 /** Returns a snapshot source for the restored directory. */
-function stopped(files: MemoryFiles, chosen: readonly string[] | null) {
-  return new StoppedNode({ files, nodeId: NODE, logDirs: [DATA], metadataLogDir: DATA, chosen });
+function stopped(files: MemoryFiles, topicNames: readonly string[] | null) {
+  return new StoppedNode({
+    files,
+    nodeId: NODE,
+    logDirs: [DATA],
+    metadataLogDir: DATA,
+    topicNames,
+  });
 }
 
 Deno.test("restore: a snapshot of a restored directory equals the original snapshot", async () => {

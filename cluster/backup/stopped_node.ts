@@ -33,7 +33,7 @@ export interface StoppedNodeOptions {
   readonly logDirs: readonly string[];
   readonly metadataLogDir: string;
   /** Topic names, or null for all topics. */
-  readonly chosen: readonly string[] | null;
+  readonly topicNames: readonly string[] | null;
 }
 
 export class StoppedNode implements SnapshotSource {
@@ -53,7 +53,7 @@ export class StoppedNode implements SnapshotSource {
   }
 
   topics(): Promise<SourceTopic[]> {
-    const { chosen: topicNames } = this.options;
+    const { topicNames } = this.options;
     const { topicsByName } = this.image;
     const names = topicNames ?? [...topicsByName.keys()].sort();
     return Promise.resolve(names.map((name) => {
@@ -81,7 +81,7 @@ export class StoppedNode implements SnapshotSource {
 
   startOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets> {
     const recorded = this.checkpoint(LOG_START_CHECKPOINT);
-    return this.forEach(topics, (topic, partition, name) => {
+    return this.collectOffsets(topics, (topic, partition, name) => {
       const { baseOffset } = this.segments(topic, partition)[0];
       return Math.max(baseOffset, recorded.get(name)?.offset ?? 0);
     });
@@ -90,7 +90,7 @@ export class StoppedNode implements SnapshotSource {
   /** After a clean shutdown, the recovery point equals the log end offset. */
   endOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets> {
     const recorded = this.checkpoint(RECOVERY_POINT_CHECKPOINT);
-    return this.forEach(topics, (topic, partition, name) => {
+    return this.collectOffsets(topics, (topic, partition, name) => {
       const end = recorded.get(name)?.offset;
       if (end === undefined) {
         throw new SnapshotError(`${RECOVERY_POINT_CHECKPOINT} has no entry for ${name}`);
@@ -103,7 +103,7 @@ export class StoppedNode implements SnapshotSource {
     return Promise.resolve(this.image.nextProducerId);
   }
 
-  private forEach(
+  private collectOffsets(
     topics: readonly SourceTopic[],
     offsetOf: (topic: SourceTopic, partition: number, name: string) => number,
   ): Promise<PartitionOffsets> {

@@ -26,7 +26,7 @@ class Fixture {
     controller: {
       isActive: true,
       inspect: (query) => query(this.cluster.context),
-      submit: (operation) => this.decide(operation),
+      submit: (operation) => this.submit(operation),
     },
     clock: this.clock,
     logger: silentLog,
@@ -36,7 +36,7 @@ class Fixture {
     lastLeader: () => this.lastLeader,
   });
 
-  private decide<R>(operation: ControllerOperation<R>): Promise<R> {
+  private submit<R>(operation: ControllerOperation<R>): Promise<R> {
     if (this.failure !== null) return Promise.reject(this.failure);
     return Promise.resolve(this.cluster.submit(operation));
   }

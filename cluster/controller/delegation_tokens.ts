@@ -60,7 +60,7 @@ export function createToken(
   };
   const fail = (errorCode: number) => ({
     records: [],
-    response: { ...principals, errorCode, ...noToken },
+    response: { ...principals, errorCode, ...NO_TOKEN },
   });
   const secret = config.text("delegation.token.secret.key");
   if (secret === null) return fail(ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED);
@@ -101,7 +101,7 @@ export function createToken(
 }
 
 /** The token fields of an error response. */
-export const noToken = {
+export const NO_TOKEN = {
   issueTimestampMs: NO_TIME,
   expiryTimestampMs: NO_TIME,
   maxTimestampMs: NO_TIME,

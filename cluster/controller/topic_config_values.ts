@@ -35,7 +35,7 @@ export function resolveTopicConfig(
       ConfigSource.DYNAMIC_BROKER_CONFIG,
     ],
     [configsOf(image, ConfigResourceType.BROKER, ""), ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG],
-    [config.given, ConfigSource.STATIC_BROKER_CONFIG],
+    [config.staticConfigs, ConfigSource.STATIC_BROKER_CONFIG],
   ];
   for (const [values, source] of layers) {
     for (const synonym of TOPIC_SYNONYMS[name] ?? []) {

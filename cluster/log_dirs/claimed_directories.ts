@@ -28,7 +28,7 @@ export interface ClaimedDirectories {
 }
 
 export interface ClaimOptions {
-  readonly folders: PartitionDirectories;
+  readonly partitionDirectories: PartitionDirectories;
   readonly directories: readonly LogDirectory[];
   readonly image: MetadataImage;
   readonly nodeId: number;
@@ -44,7 +44,7 @@ class Claim {
   constructor(private readonly options: ClaimOptions) {}
 
   *result(): Steps<ClaimedDirectories> {
-    const { folders: partitionDirectories, directories } = this.options;
+    const { partitionDirectories, directories } = this.options;
     for (const partitionDir of partitionDirectories.ofKind("unknown")) {
       this.warnUnknown(partitionDir);
     }
@@ -96,7 +96,7 @@ class Claim {
 
   /** A directory may belong to a deleted topic or to an earlier topic with the same name. */
   private isOurs(partitionDir: PartitionDirectory): boolean {
-    const { folders: partitionDirectories, image } = this.options;
+    const { partitionDirectories, image } = this.options;
     const parsed = parsePartitionDirectoryName(partitionDir.partition);
     const topic = parsed === null ? undefined : image.topicsByName.get(parsed.topic);
     const isReplica = this.directoryOf(partitionDir.partition) !== undefined;
@@ -120,7 +120,7 @@ class Claim {
   }
 
   private markStray(partitionDir: PartitionDirectory, reason: string): void {
-    const keptAs = this.options.folders.markStray(partitionDir);
+    const keptAs = this.options.partitionDirectories.markStray(partitionDir);
     this.options.logger.warn(`${reason}; renamed it as a stray log`, {
       folder: partitionDir.name,
       directory: partitionDir.directory.path,

@@ -69,12 +69,12 @@ Deno.test("a move stops a compaction that is in progress, so a deleted key stays
   put(node, "deleted", null);
   put(node, "last", "value");
   const slowDisk = Promise.withResolvers<void>();
-  node.files.slowness = slowDisk.promise;
+  node.files.diskDelay = slowDisk.promise;
   await compact(node);
   const { size } = logOf(node);
   move(node, "/b");
   const release = holdAssignments(node);
-  node.files.slowness = null;
+  node.files.diskDelay = null;
   slowDisk.resolve();
   await runIterations(node);
   assertEquals(logOf(node).size, size);

@@ -9,7 +9,7 @@ import { BrokerConfig } from "../../config/broker_config.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { runToCompletion } from "../../lib/async/pacer.ts";
 import { encodeMetadataRecord, type MetadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { type KnownQuorum, StoppedMember } from "../../raft/membership/sole_voter.ts";
+import { StoppedMember, type StoredQuorum } from "../../raft/membership/sole_voter.ts";
 import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";
 import { type MetaProperties, readMetaProperties } from "../../storage/manager/meta_properties.ts";
 import type { StandaloneLogOptions } from "../../storage/log/standalone_log.ts";
@@ -92,8 +92,8 @@ export class MetadataRecovery {
     return this.properties.nodeId;
   }
 
-  get known(): KnownQuorum {
-    return this.member.known;
+  get storedQuorum(): StoredQuorum {
+    return this.member.storedQuorum;
   }
 
   /**
@@ -101,7 +101,7 @@ export class MetadataRecovery {
    * voter or is the only one.
    */
   otherVoterIds(): number[] {
-    const { nodeId, known: { voterIds } } = this;
+    const { nodeId, storedQuorum: { voterIds } } = this;
     if (!voterIds.includes(nodeId)) {
       throw new DirectoryUnusableError(
         `node ${nodeId} is not a voter; run the recovery on one of the nodes ${
@@ -127,7 +127,10 @@ export class MetadataRecovery {
     );
     const values = Array.from(advancedRecords(image, gaps), encodeMetadataRecord);
     const epoch = advanceEpoch(member.highestEpoch, gaps.raftEpoch);
-    await member.restartAt({ epoch, endOffset: member.known.endOffset + gaps.offset }, values);
+    await member.restartAt(
+      { epoch, endOffset: member.storedQuorum.endOffset + gaps.offset },
+      values,
+    );
     await member.makeOnlyVoter({ id, directoryId: directoryId ?? "" });
   }
 

@@ -133,7 +133,7 @@ export class ReplicaManager {
     logs.removeDeletedDirectories(config.number("log.segment.delete.delay.ms"));
     const claimed = yield* claimDirectories({
       ...this.options,
-      folders: partitionDirectories,
+      partitionDirectories,
       directories,
       image,
     });

@@ -151,7 +151,7 @@ export class ReplicaFetcher implements PartitionWatcher {
   }
 
   /** Whether consumers may fetch from this follower (KIP-392). */
-  private get hasReaders(): boolean {
+  private get hasConsumers(): boolean {
     return this.options.config.text("replica.selector.class") !== null;
   }
 
@@ -168,7 +168,7 @@ export class ReplicaFetcher implements PartitionWatcher {
     // The first request must not be delayed, because its response establishes the session.
     const isFirst = !session.isEstablished && !session.isDenied;
     const bytesMax = config.number("replica.fetch.max.bytes");
-    const { number, request } = session.next(bytesMax, this.hasReaders);
+    const { number, request } = session.next(bytesMax, this.hasConsumers);
     this.inFlight++;
     try {
       const response = await send(Fetch, {
@@ -255,7 +255,7 @@ export class ReplicaFetcher implements PartitionWatcher {
       this.options.throttle.record(partition, records?.length ?? 0);
       if (partition.appendFetched(data)) this.unflushed.add(partition);
       else if (log.logStartOffset === logStartOffset) {
-        if (log.highWatermark === highWatermark || !this.hasReaders) return;
+        if (log.highWatermark === highWatermark || !this.hasConsumers) return;
       }
       const isInSync = log.logEndOffset >= data.highWatermark;
       if (this.options.throttle.shouldThrottle(partition, isInSync)) this.delay(followed);

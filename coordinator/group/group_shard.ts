@@ -99,7 +99,7 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
     if (changes.removedTopics.size === 0) return;
     this.removals.push({ topics: changes.removedTopics, endOffset: this.offsets.endOffset });
     this.context.timers.scheduleIfAbsent(DELETED_TOPICS_TIMER, 0, () => {
-      this.context.writeInBackground(this.offsets.deleteOfTopics(this.drainRemovedTopics()));
+      this.context.writeInBackground(this.offsets.deleteOffsetsOfTopics(this.drainRemovedTopics()));
       return EMPTY_RESULT;
     });
   }

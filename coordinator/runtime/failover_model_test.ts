@@ -139,7 +139,7 @@ class Model {
   }
 
   private apply(event: Event): void {
-    if (event.kind === "advance time") return this.pass(event.ms);
+    if (event.kind === "advance time") return this.advanceClocks(event.ms);
     const { elected } = this.replicas;
     const id = event.node === LEADER ? elected.leader : event.node;
     const node = this.nodes[id];
@@ -160,7 +160,7 @@ class Model {
     }
   }
 
-  private pass(ms: number): void {
+  private advanceClocks(ms: number): void {
     for (const { environment } of this.nodes) environment.clock.advance(ms);
   }
 
@@ -206,7 +206,7 @@ class Model {
       for (let node = 0; node < NODES; node++) this.replicas.fetch(node, 2);
       for (const node of this.nodes) await node.check();
     }
-    this.pass(6000);
+    this.advanceClocks(6000);
     for (const node of this.nodes) await node.check();
     if (this.failure !== null) throw this.failure;
     assertEquals(this.open, 0, "a request never completed");

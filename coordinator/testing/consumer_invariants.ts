@@ -6,7 +6,7 @@ import type { Group } from "../group/group.ts";
 import { GROUP_ID, type TestConsumerGroups } from "./test_consumer_groups.ts";
 
 /** A model consumer of either protocol. */
-export interface Worker {
+export interface ModelMember {
   readonly alive: boolean;
   readonly memberId: string;
   /** The partitions that it is consuming, by topic id. */
@@ -22,7 +22,7 @@ export class ConsumerInvariants {
   private epochs = { group: 0, assignment: 0 };
   private memberEpochs = new Map<string, number>();
 
-  check(test: TestConsumerGroups, consumers: readonly Worker[]): void {
+  check(test: TestConsumerGroups, consumers: readonly ModelMember[]): void {
     const group = test.store.find(GROUP_ID);
     checkOwners(group, consumers);
     if (!(group instanceof ConsumerGroup)) {
@@ -55,7 +55,7 @@ export class ConsumerInvariants {
 const keyOf = (topicId: string, partition: number) => `${topicId}/${partition}`;
 
 /** Checks that no two members are consuming the same partition. */
-function checkOwners(group: Group | undefined, consumers: readonly Worker[]): void {
+function checkOwners(group: Group | undefined, consumers: readonly ModelMember[]): void {
   const owners = new Map<string, string>();
   for (const consumer of consumers) {
     if (group?.hasMember(consumer.memberId) !== true) continue;
@@ -118,7 +118,7 @@ function normalizeMember(member: ConsumerMember): unknown {
 /** Checks that every partition of every subscribed topic is owned by exactly one subscriber. */
 export function checkComplete(
   test: TestConsumerGroups,
-  consumers: readonly Worker[],
+  consumers: readonly ModelMember[],
 ): void {
   const alive = consumers.filter((consumer) => consumer.alive);
   for (const name of test.topicNames()) {

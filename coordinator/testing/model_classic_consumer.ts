@@ -8,13 +8,13 @@ import type { JoinGroupResponse } from "../../protocol/messages/11_join_group.ts
 import type { SyncGroupResponse } from "../../protocol/messages/14_sync_group.ts";
 import type { PendingCall } from "../group/classic/testing/test_classic_groups.ts";
 import { assignedTopics, assignmentBytes, ClassicClient } from "./classic_client.ts";
-import type { Worker } from "./consumer_invariants.ts";
+import type { ModelMember } from "./consumer_invariants.ts";
 import { GROUP_ID, type TestConsumerGroups } from "./test_consumer_groups.ts";
 
 /** The next request to send, or the response being awaited. */
 type Stage = "join" | "joining" | "sync" | "syncing" | "heartbeat";
 
-export class ModelClassicConsumer implements Worker {
+export class ModelClassicConsumer implements ModelMember {
   alive = true;
   private client: ClassicClient;
   private stage: Stage = "join";

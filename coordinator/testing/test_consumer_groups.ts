@@ -121,7 +121,7 @@ export class TestConsumerGroups {
 
   // Metadata.
 
-  inRacks(...racks: (string | null)[]): void {
+  setRacks(...racks: (string | null)[]): void {
     this.racks = racks;
   }
 

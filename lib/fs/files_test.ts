@@ -366,7 +366,7 @@ Deno.test("memory files: a sync does not cover data written while it is in fligh
   files.createDirectory("/data");
   const file = files.openWrite("/data/a");
   const { promise, resolve } = Promise.withResolvers<void>();
-  files.slowness = promise;
+  files.diskDelay = promise;
   file.writeAt(bytes("before"), 0);
   const synced = file.syncData();
   file.writeAt(bytes(", meanwhile"), 6);

@@ -51,7 +51,7 @@ export class MemoryFiles implements FileSystem {
    * Simulates a slow disk: asynchronous syncs wait for this promise. If null, they complete
    * immediately.
    */
-  slowness: Promise<void> | null = null;
+  diskDelay: Promise<void> | null = null;
 
   /** Called for every fsync that would block the event loop. */
   onBlockingSync: (path: string) => void = () => {};
@@ -187,7 +187,7 @@ export class MemoryFiles implements FileSystem {
       syncData: async () => {
         enter("sync");
         const completeSync = file.startSync();
-        if (this.slowness !== null) await this.slowness;
+        if (this.diskDelay !== null) await this.diskDelay;
         completeSync();
       },
       sync: () => {
@@ -259,11 +259,11 @@ export class MemoryFiles implements FileSystem {
 
   /** Completes immediately unless `diskDelay` is set. */
   async replaceInBackground(path: string, content: Uint8Array): Promise<boolean> {
-    if (this.slowness !== null) {
+    if (this.diskDelay !== null) {
       const directory = this.directories.get(parentOf(path));
       if (directory === undefined) throw new FileSystemError("ENOENT", path);
       this.replacements.set(path, content);
-      await this.slowness;
+      await this.diskDelay;
       if (this.replacements.get(path) !== content) return false;
       this.replacements.delete(path);
       if (this.directories.get(parentOf(path)) !== directory) return false;
@@ -316,13 +316,13 @@ export class MemoryFiles implements FileSystem {
 
   async syncDisk(path: string): Promise<void> {
     this.injectFailure("sync", path);
-    if (this.slowness !== null) await this.slowness;
+    if (this.diskDelay !== null) await this.diskDelay;
     for (const file of this.files.values()) file.sync();
     this.inBackground(() => this.directories.forEach((_, each) => this.syncDirectory(each)));
   }
 
   async syncDirectoryInBackground(path: string): Promise<void> {
-    if (this.slowness !== null) await this.slowness;
+    if (this.diskDelay !== null) await this.diskDelay;
     this.inBackground(() => this.syncDirectory(path));
   }
 

@@ -30,20 +30,20 @@ export class ReplicatedLog {
   hasRecords = false;
 
   constructor(
-    readonly files: RaftLog,
+    readonly raftLog: RaftLog,
     readonly history: VoterHistory,
     readonly delivery: ListenerDelivery,
   ) {}
 
   get endOffset(): number {
-    return this.files.endOffset;
+    return this.raftLog.endOffset;
   }
 
   /** Rebuilds the derived state from the restored snapshot and the log after it. */
   replay(restored: RestoredSnapshot | null): void {
     if (restored !== null) this.history.restart(restored.id.endOffset - 1, restored.quorum);
     this.hasRecords = restored !== null && restored.id.endOffset > 0;
-    for (const batch of this.files.batches()) this.note(batch);
+    for (const batch of this.raftLog.batches()) this.note(batch);
   }
 
   private note(batch: BatchView): void {
@@ -63,7 +63,7 @@ export class ReplicatedLog {
       baseOffset,
       leaderEpoch: epoch,
     });
-    this.files.append(batch);
+    this.raftLog.append(batch);
     const lastOffset = baseOffset + values.length - 1;
     const sizeBytes = batch.length;
     this.hasRecords = true;
@@ -76,7 +76,7 @@ export class ReplicatedLog {
     const { leaderId, epoch, voters, grantingVoters } = change;
     const batchHeader = { baseOffset: this.endOffset, leaderEpoch: epoch, timestamp };
     const ids = (keys: readonly ReplicaKey[]) => keys.map(({ id }) => id);
-    this.files.append(leaderChangeBatch(leaderId, ids(voters), batchHeader, ids(grantingVoters)));
+    this.raftLog.append(leaderChangeBatch(leaderId, ids(voters), batchHeader, ids(grantingVoters)));
   }
 
   /** Appends a new voter set on the leader. Returns the last offset. */
@@ -84,7 +84,7 @@ export class ReplicatedLog {
     const batchHeader = { baseOffset: this.endOffset, leaderEpoch: epoch, timestamp };
     const level = this.history.latest.kraftVersion < DYNAMIC_VOTERS ? DYNAMIC_VOTERS : null;
     const bytes = votersBatch(voters, level, batchHeader);
-    this.files.append(bytes);
+    this.raftLog.append(bytes);
     for (const batch of batchesOf(bytes)) this.note(batch);
     return this.endOffset - 1;
   }
@@ -99,7 +99,7 @@ export class ReplicatedLog {
       if (batch.baseOffset !== this.endOffset) {
         return `offset ${batch.baseOffset} does not follow ${this.endOffset - 1}`;
       }
-      this.files.append(batch.bytes.subarray(batch.at, batch.end));
+      this.raftLog.append(batch.bytes.subarray(batch.at, batch.end));
       this.note(batch);
     }
     return null;
@@ -109,12 +109,12 @@ export class ReplicatedLog {
   truncate(endOffset: number): Promise<void> {
     this.history.truncate(endOffset);
     this.delivery.noteTruncated(endOffset);
-    return this.files.truncate(endOffset);
+    return this.raftLog.truncate(endOffset);
   }
 
   /** Replaces the log with a snapshot from the leader. */
   async restartFrom({ snapshot, install }: CopiedSnapshot): Promise<void> {
-    await this.files.restartFrom(snapshot.id, install);
+    await this.raftLog.restartFrom(snapshot.id, install);
     this.hasRecords = true;
     this.history.restart(snapshot.id.endOffset - 1, snapshot.quorum);
     this.delivery.noteTruncated(0);

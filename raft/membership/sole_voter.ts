@@ -25,7 +25,7 @@ export interface StoppedMemberOptions extends StandaloneLogOptions {
 }
 
 /** The quorum state on a stopped member's disk. */
-export interface KnownQuorum {
+export interface StoredQuorum {
   readonly epoch: number;
   readonly endOffset: number;
   /** Null with static voters (kraft.version 0), which are not stored in the log. */
@@ -52,7 +52,7 @@ export class StoppedMember {
     this.log.replay(this.raftLog.takeRestored());
   }
 
-  get known(): KnownQuorum {
+  get storedQuorum(): StoredQuorum {
     const { raftLog: { lastEpoch: epoch, endOffset }, log: { history } } = this;
     const { voters } = history.latest;
     const voterIds = voters?.map(({ voterId }) => voterId) ?? this.stored?.voterIds ?? [];
@@ -96,7 +96,7 @@ export class StoppedMember {
 
   /** Makes this member the only voter, in the epoch of `restartAt`. Resolves once that is fsynced. */
   async makeOnlyVoter({ id, directoryId }: ReplicaKey): Promise<void> {
-    const { options: { files, directory, clock }, log, known: { epoch, voters } } = this;
+    const { options: { files, directory, clock }, log, storedQuorum: { epoch, voters } } = this;
     const entry = voters?.find(({ voterId }) => voterId === id);
     // If the disk was replaced, the log still has the directory id of the old one.
     const self = {

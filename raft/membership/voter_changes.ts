@@ -18,7 +18,7 @@ import {
   type VoterEntry,
   voterEntry,
   withoutVoter,
-  withUpdated,
+  withUpdatedVoter,
   withVoter,
 } from "./voter_set.ts";
 
@@ -127,7 +127,7 @@ export class VoterChanges {
     this.requireEndpoint("Update", member);
     return this.change(
       limits,
-      (voters) => Promise.resolve(withUpdated(voters, voterEntry(member))),
+      (voters) => Promise.resolve(withUpdatedVoter(voters, voterEntry(member))),
     );
   }
 

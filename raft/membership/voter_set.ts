@@ -59,7 +59,7 @@ export function withoutVoter(voters: readonly VoterEntry[], removed: ReplicaKey)
 }
 
 /** Throws VOTER_NOT_FOUND. */
-export function withUpdated(voters: readonly VoterEntry[], updated: VoterEntry): VoterEntry[] {
+export function withUpdatedVoter(voters: readonly VoterEntry[], updated: VoterEntry): VoterEntry[] {
   const isOld = (voter: VoterEntry) => isSameReplica(keyOf(voter), keyOf(updated));
   if (!voters.some(isOld)) throw notFound("update", keyOf(updated), voters);
   return voters.map((voter) => isOld(voter) ? updated : voter);

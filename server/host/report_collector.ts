@@ -40,7 +40,7 @@ export class ReportCollector implements ClusterReports {
   ) {}
 
   /** Returns this node's report, without an authorization check. */
-  async own<K extends ReportKind>(kind: K): Promise<Reports[K]> {
+  async localReport<K extends ReportKind>(kind: K): Promise<Reports[K]> {
     const { view, view: { services: { pacer } } } = this;
     const builders: { [Kind in ReportKind]: () => Promise<Reports[Kind]> } = {
       clients: async () => await pacer.run(mergeClients(connectionReports(view))),
@@ -53,7 +53,7 @@ export class ReportCollector implements ClusterReports {
   /** Returns the reports of all active brokers, by ID. */
   private async gather<K extends ReportKind>(kind: K) {
     const { nodeId, clock, logger, image } = this.view.services;
-    const reports = new Map([[nodeId, await this.own(kind)]]);
+    const reports = new Map([[nodeId, await this.localReport(kind)]]);
     const missingNodes: number[] = [];
     if (image.brokers.size < 2) return { reports, missingNodes };
     using client = this.connect();
@@ -98,9 +98,9 @@ export class ReportCollector implements ClusterReports {
   }
 
   /** Returns the clients that are connected to this node. */
-  async ownClients(caller: Caller): Promise<readonly ClientReport[]> {
+  async localClients(caller: Caller): Promise<readonly ClientReport[]> {
     this.requireDescribeCluster(caller);
-    return await this.own("clients");
+    return await this.localReport("clients");
   }
 
   /**
@@ -124,7 +124,7 @@ export class ReportCollector implements ClusterReports {
   }
 
   /** Returns the total traffic of all brokers. */
-  async history(caller: Caller): Promise<TrafficReport> {
+  async trafficHistory(caller: Caller): Promise<TrafficReport> {
     this.requireDescribeCluster(caller);
     const { reports, missingNodes } = await this.gather("traffic");
     return { intervalMs: SAMPLE_MS, samples: summedSamples([...reports.values()]), missingNodes };

@@ -35,7 +35,7 @@ import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group
 import { ListConfigResources } from "../../protocol/messages/74_list_config_resources.ts";
 import { DescribeTopicPartitions } from "../../protocol/messages/75_describe_topic_partitions.ts";
 import type { Api } from "../../protocol/schema/schema.ts";
-import { includes, type Role } from "../../services/host/caller.ts";
+import { type Role, roleIncludes } from "../../services/host/caller.ts";
 
 const APIS_BY_ROLE: Readonly<Record<Exclude<Role, "admin">, readonly { readonly key: number }[]>> =
   {
@@ -95,7 +95,7 @@ function roleFor({ key }: Api, body: object): Role {
  */
 export function requireRole(role: Role, api: Api, body: object): void {
   const needed = roleFor(api, body);
-  if (includes(role, needed)) return;
+  if (roleIncludes(role, needed)) return;
   throw new KafkaError(
     "CLUSTER_AUTHORIZATION_FAILED",
     `This request requires the role "${needed}", but the API key has the role "${role}"`,

@@ -104,7 +104,7 @@ export class NodeHttp {
       this.listen("takhin.metrics.address", dedicated.metrics, metrics);
     }
     if (dedicated.health !== null) this.listen("takhin.health.address", dedicated.health, health);
-    const router = this.router = this.openMounts(nodeView, authenticator);
+    const router = this.router = this.createRouter(nodeView, authenticator);
     if (address) {
       const routes = new Map([
         ...router.routes,
@@ -168,7 +168,7 @@ export class NodeHttp {
     });
   }
 
-  private openMounts(
+  private createRouter(
     { state, services }: NodeView,
     authenticator: HttpAuthenticator,
   ): ServiceRouter {
@@ -246,7 +246,7 @@ export class NodeHttp {
    * Closes the HTTP services while the node still serves clients. Metrics and health checks stay
    * available.
    */
-  async closeMounts(): Promise<void> {
+  async closeServices(): Promise<void> {
     await Promise.all(this.http2Servers.map((server) => server.close()));
     await this.router?.close();
   }

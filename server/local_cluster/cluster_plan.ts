@@ -17,7 +17,7 @@ import {
   type NodeConfigs,
   nodeConfigs,
   portOf,
-  votersOf,
+  voterCountFor,
   withPort,
 } from "./node_configs.ts";
 
@@ -76,7 +76,7 @@ export function planCluster(
   const clusterId = config.text("cluster.id") ?? existing?.clusterId ?? randomUuid(random);
   const nodes = nodeConfigs({ ...common, listeners: listeners.join(",") }, {
     count,
-    voters: existing?.voters ?? votersOf(count),
+    voters: existing?.voters ?? voterCountFor(count),
     clusterId,
     host: Deno.hostname(),
     credential: generateNodeCredential(random),

@@ -60,7 +60,7 @@ function canReplicate(config: BrokerConfig, specs: readonly ListenerSpec[]): boo
   const listener = ListenerConfig.of(config, spec.name);
   if (hasSasl(spec.securityProtocol)) {
     const key = "sasl.mechanism.inter.broker.protocol";
-    return config.given.has(key) ||
+    return config.staticConfigs.has(key) ||
       listener.list("sasl.enabled.mechanisms").includes(config.string(key));
   }
   const usesCertificates = hasTls(spec.securityProtocol) &&

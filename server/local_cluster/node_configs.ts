@@ -46,7 +46,7 @@ export const NODES_MAX = CONTROLLER_PORT_STEP;
  * Returns the number of voters for a new cluster. An even number tolerates no additional failures,
  * and every voter has to write all metadata.
  */
-export function votersOf(count: number): number {
+export function voterCountFor(count: number): number {
   return count < 3 ? 1 : count < 5 ? 3 : 5;
 }
 

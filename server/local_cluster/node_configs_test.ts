@@ -1,7 +1,7 @@
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { type Configs, nodeConfigs, votersOf } from "./node_configs.ts";
+import { type Configs, nodeConfigs, voterCountFor } from "./node_configs.ts";
 
 const SHAPE = {
   count: 3,
@@ -83,7 +83,7 @@ Deno.test("nodeConfigs() chooses controller ports that no listener uses", () => 
 });
 
 Deno.test("nodeConfigs() makes non-voters broker-only, and lists the voters for them", () => {
-  assertEquals([1, 2, 3, 4, 5, 9].map(votersOf), [1, 1, 3, 3, 5, 5]);
+  assertEquals([1, 2, 3, 4, 5, 9].map(voterCountFor), [1, 1, 3, 3, 5, 5]);
   const last = nodeConfigs({}, { ...SHAPE, count: 4 })[3].configs;
   assertEquals(last["process.roles"], "broker");
   assertEquals(last["listeners"], "PLAINTEXT://127.0.0.1:9095");

@@ -87,8 +87,8 @@ export class Monitoring {
   /**
    * Closes the console and the other HTTP services while they can still complete their requests.
    */
-  async closeMounts(): Promise<void> {
-    await this.http?.closeMounts();
+  async closeHttpServices(): Promise<void> {
+    await this.http?.closeServices();
   }
 
   async close(): Promise<void> {

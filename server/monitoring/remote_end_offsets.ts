@@ -22,7 +22,7 @@ export type PartitionsByTopic = ReadonlyMap<string, ReadonlySet<number>>;
 export type EndOffsetsByTopic = ReadonlyMap<string, ReadonlyMap<number, number>>;
 
 /** Returns the end offsets of the partitions whose leaders respond. */
-export async function remoteEnds(
+export async function fetchRemoteEndOffsets(
   requested: PartitionsByTopic,
   { image, clock, logger }: Pick<Services, "image" | "clock" | "logger">,
   brokers: Pick<PeerConnections, "request">,

@@ -89,7 +89,7 @@ export function clientRoutes(
     const caller = await authenticator.authenticate(request, origin);
     if (caller instanceof Response) return caller;
     try {
-      return json(await reports.ownClients(caller));
+      return json(await reports.localClients(caller));
     } catch (error) {
       if (error instanceof KafkaError) return errorResponse(403, `${error.detail}.`);
       throw error;

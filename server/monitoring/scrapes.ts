@@ -42,13 +42,13 @@ const isDetail = ({ topic, group, names }: Selection): boolean =>
   topic !== null || group !== null || names.length > 0;
 
 export class Scrapes {
-  private readonly budget: SeriesLimiter;
+  private readonly limiter: SeriesLimiter;
   private readonly queue = new SerialQueue();
   private readonly cache = new Map<string, Promise<Chunks>>();
 
   constructor(private readonly view: NodeView) {
     const { config, logger } = view.services;
-    this.budget = new SeriesLimiter(
+    this.limiter = new SeriesLimiter(
       () => config.number("takhin.metrics.series.max"),
       (families) => {
         logger.warn("omitted metrics that exceed the series limit", {
@@ -83,7 +83,7 @@ export class Scrapes {
     // Without names there are few series, and they must not reset the limiter's record of what full
     // scrapes omitted.
     const isLimited = !isDetail(selection) && selection.showsNames;
-    const { served, leftOut } = isLimited ? this.budget.select(all) : { served: all, leftOut: [] };
+    const { served, leftOut } = isLimited ? this.limiter.select(all) : { served: all, leftOut: [] };
     const status = isDetail(selection) ? [] : [restrictedFamily(selection)];
     const text = new MetricsText(format);
     await pacer.run(writeAll(text, [...served, omittedFamily(leftOut), ...status]));

@@ -26,6 +26,6 @@ export function revocationError({ revocation }: Caller): KafkaError | null {
 }
 
 /** Whether `role` grants every permission of `required`. */
-export function includes(role: Role, required: Role): boolean {
+export function roleIncludes(role: Role, required: Role): boolean {
   return ROLES.indexOf(role) >= ROLES.indexOf(required);
 }

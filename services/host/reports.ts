@@ -89,14 +89,14 @@ export interface TopicHistory {
 /** Unless noted otherwise, each method throws CLUSTER_AUTHORIZATION_FAILED if the caller lacks Describe on the cluster. */
 export interface ClusterReports {
   /** This node's report, without an authorization check. */
-  own<K extends ReportKind>(kind: K): Promise<Reports[K]>;
+  localReport<K extends ReportKind>(kind: K): Promise<Reports[K]>;
   /** The clients of all brokers. Connections between nodes are included only if `withNodes` is set. */
   clients(
     caller: Caller,
     withNodes?: boolean,
   ): Promise<Gathered & { readonly clients: ClientReport[] }>;
   /** The traffic of all brokers, summed. */
-  history(caller: Caller): Promise<TrafficReport>;
+  trafficHistory(caller: Caller): Promise<TrafficReport>;
   /** Throws TOPIC_AUTHORIZATION_FAILED if the caller lacks DescribeConfigs on the topic. */
   topicHistory(caller: Caller, topic: TopicImage): Promise<TopicHistory>;
   /** Health problems of all brokers. `nodeId` is null for a problem of the whole cluster. */

@@ -7,7 +7,7 @@ import type { Call } from "./http/call.ts";
 
 const monitors = new WeakMap<ServiceHost, BrokerMonitor>();
 
-export function monitoredOf({ serviceHost, client }: Call): MonitoredCluster {
+export function monitoredCluster({ serviceHost, client }: Call): MonitoredCluster {
   let monitor = monitors.get(serviceHost);
   if (monitor === undefined) {
     const open = () => serviceHost.internalClient("rest-proxy");
@@ -20,7 +20,9 @@ export function monitoredOf({ serviceHost, client }: Call): MonitoredCluster {
 /** The start and end offset of a partition. Throws LEADER_NOT_AVAILABLE. */
 export async function partitionOffsets(call: Call, topic: string, partition: number) {
   const [earliest, latest] = await Promise.all(
-    [EARLIEST, LATEST].map((end) => requireOffsets(monitoredOf(call), topic, [partition], end)),
+    [EARLIEST, LATEST].map((end) =>
+      requireOffsets(monitoredCluster(call), topic, [partition], end)
+    ),
   );
   return { earliest: earliest.get(partition)!, latest: latest.get(partition)! };
 }

@@ -13,7 +13,7 @@ import { RegistryError } from "./core/errors.ts";
 import { type SchemaVerdict, validateSchemaUse } from "./core/schema_use.ts";
 import type { Registry } from "./registry.ts";
 import { type EncodeOptions, SchemaDataError } from "./schemas/parsed_schema.ts";
-import { type Header, headerOfGuid, markOf, PREFIX_BYTES } from "./schemas/payload.ts";
+import { type Header, markOf, PREFIX_BYTES, schemaIdHeaderName } from "./schemas/payload.ts";
 import type { RegisteredSchema, Serdes } from "./serdes.ts";
 
 /** Bounds each cache of lookups. */
@@ -59,7 +59,7 @@ function decodeHeaderNames(headers: readonly RecordHeader[]): Header[] {
 }
 
 function schemaHeaderIndex(headers: readonly RecordHeader[], isKey: boolean): number {
-  return headers.findLastIndex(([name]) => lenient.decode(name) === headerOfGuid(isKey));
+  return headers.findLastIndex(([name]) => lenient.decode(name) === schemaIdHeaderName(isKey));
 }
 
 /** Returns the error instead of throwing it if the data does not match. */

@@ -20,16 +20,16 @@ import type {
 import { withParsers } from "./schemas/parsers.ts";
 import {
   type Header,
-  headerOfGuid,
   markOf,
   type PayloadWithHeader,
   PREFIX_BYTES,
   renderDataOrError,
+  schemaIdHeaderName,
   type SchemaMark,
   withGuidHeader,
 } from "./schemas/payload.ts";
 
-export { type Header, headerOfGuid, type PayloadWithHeader } from "./schemas/payload.ts";
+export { type Header, type PayloadWithHeader, schemaIdHeaderName } from "./schemas/payload.ts";
 export type { DecodeOptions, EncodeOptions } from "./schemas/parsed_schema.ts";
 
 /** After a failed lookup, further misses do not catch up with the log for this long. */
@@ -157,7 +157,9 @@ export class Serdes {
   ): Promise<DecodedData | { readonly problem: string }> {
     const marked = markOf(payload, isKey, headers);
     if (marked === null) {
-      return { problem: `has no schema ID, as a prefix or in the header ${headerOfGuid(isKey)}` };
+      return {
+        problem: `has no schema ID, as a prefix or in the header ${schemaIdHeaderName(isKey)}`,
+      };
     }
     const { mark, data } = marked;
     const schema = await this.schemaOf(mark, topic, isKey);
@@ -219,7 +221,7 @@ export class Serdes {
 const instances = new WeakMap<ServiceHost, Serdes>();
 
 /** Returns the node's shared `Serdes`. Schemas are loaded on first use. */
-export function registryOf(serviceHost: ServiceHost): Serdes {
+export function sharedSerdes(serviceHost: ServiceHost): Serdes {
   let serdes = instances.get(serviceHost);
   if (serdes === undefined) {
     serdes = new Serdes(sharedRegistry(serviceHost), () => serviceHost.clock.monotonic());

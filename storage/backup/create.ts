@@ -167,7 +167,7 @@ class SnapshotCreator {
   private async tryPoint(): Promise<SnapshotPoint> {
     const { source, onStep } = this.options;
     const before = await source.topics();
-    this.keepOnly(before);
+    this.unpinAllExcept(before);
     for (const [topic, partition] of partitionsOf(before)) {
       onStep(`pinning ${topic.name}-${partition}`);
       await this.partition(topic, partition).pin();
@@ -186,7 +186,7 @@ class SnapshotCreator {
   }
 
   /** Unpins partitions that were deleted or re-created. */
-  private keepOnly(topics: readonly SourceTopic[]): void {
+  private unpinAllExcept(topics: readonly SourceTopic[]): void {
     const keys = new Set(partitionsOf(topics).map(([topic, i]) => keyOf(topic, i)));
     for (const [key, partition] of this.pinned) {
       if (keys.has(key)) continue;

@@ -15,7 +15,7 @@ export interface OffsetBounds {
   readonly endOffset: number;
 }
 
-export interface InspectedLog {
+export interface InspectedSegmentFile {
   readonly length: number;
   readonly crc32c: string;
   /** The number of records, excluding control batches. */
@@ -57,7 +57,11 @@ class ChecksummedFile implements BatchBytes {
  * Inspects a segment's log file. Batches are not decompressed, because their CRCs cover the
  * compressed bytes.
  */
-export function inspectLog(files: FileSystem, path: string, bounds: OffsetBounds): InspectedLog {
+export function inspectSegmentFile(
+  files: FileSystem,
+  path: string,
+  bounds: OffsetBounds,
+): InspectedSegmentFile {
   const handle = files.openRead(path);
   try {
     const file = new ChecksummedFile(handle);

@@ -5,7 +5,7 @@ import type { FileSystem } from "../../lib/fs/files.ts";
 import { readTransactionIndex, transactionIndexBytes } from "../segment/transaction_index.ts";
 import { batchesInFile } from "../segment/batches_in_file.ts";
 import { copyBytes, syncFile } from "./copy_file.ts";
-import { checksumOf, inspectLog } from "./inspect_log.ts";
+import { checksumOf, inspectSegmentFile } from "./inspect_log.ts";
 import type { SnapshotFile } from "./manifest.ts";
 import type { PinnedFile, PinnedPartition } from "./pinned_partition.ts";
 
@@ -81,7 +81,7 @@ class PartitionTrimmer {
     syncFile(files, log.path);
     const { name, baseOffset } = log.found;
     const endOffset = Math.min(nextBase, this.endOffset);
-    const { length, crc32c, records, problems } = inspectLog(files, log.path, {
+    const { length, crc32c, records, problems } = inspectSegmentFile(files, log.path, {
       baseOffset,
       endOffset,
     });

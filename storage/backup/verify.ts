@@ -6,7 +6,7 @@ import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { MalformedFileError } from "../text_formats.ts";
 import { LOG_SUFFIX } from "../segment/file_names.ts";
 import { readTransactionIndex } from "../segment/transaction_index.ts";
-import { checksumOf, inspectLog } from "./inspect_log.ts";
+import { checksumOf, inspectSegmentFile } from "./inspect_log.ts";
 import {
   readManifest,
   type SnapshotFile,
@@ -98,7 +98,7 @@ class PartitionCheck {
   }
 
   private checkLog(file: SnapshotFile, path: string, baseOffset: number, endOffset: number): void {
-    const inspected = inspectLog(this.files, path, { baseOffset, endOffset });
+    const inspected = inspectSegmentFile(this.files, path, { baseOffset, endOffset });
     this.compareChecksum(file, inspected.crc32c);
     for (const problem of inspected.problems) this.problem(file.name, problem);
     this.records += inspected.records;

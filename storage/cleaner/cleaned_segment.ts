@@ -78,7 +78,7 @@ export class CleanedSegment {
   finish(modifiedMs: number): void {
     const { segment } = this;
     const { files } = this.options;
-    segment.seal();
+    segment.finalize();
     segment.close();
     const [, , , transactionIndex] = segment.paths;
     if (this.transactions.length > 0) {

@@ -21,8 +21,8 @@ import { MissingKeyError } from "./missing_key.ts";
 import {
   COUNTER_BYTES,
   counterPosition,
+  encodeEnvelopePrefix,
   ENVELOPE_BYTES_MAX,
-  envelopeStart,
   hasSealedRecords,
   parseEnvelope,
   SALT_BYTES,
@@ -106,33 +106,33 @@ export class BatchCipher {
   seal(batch: BatchView): BatchView {
     const { bytes, at, size } = batch;
     if (batch.isControl || batch.recordCount === 0) {
-      const output = this.outputOf(size);
+      const output = this.outputBuffer(size);
       output.set(bytes.subarray(at, at + size));
       return new BatchView(output).setStored(size, true);
     }
     const { start, aead, key } = this.writing ??= this.beginRun();
     const recordsAt = BATCH_HEADER_BYTES + start.length + COUNTER_BYTES;
-    const output = this.outputOf(recordsAt + size - BATCH_HEADER_BYTES + AEAD_TAG_BYTES);
+    const output = this.outputBuffer(recordsAt + size - BATCH_HEADER_BYTES + AEAD_TAG_BYTES);
     output.set(bytes.subarray(at, at + BATCH_HEADER_BYTES));
     output.set(start, BATCH_HEADER_BYTES);
     const sealed = new BatchView(output);
     sealed.view.setUint32(recordsAt - COUNTER_BYTES, this.written);
     const plaintext = bytes.subarray(at + BATCH_HEADER_BYTES, at + size);
-    const input = this.inputOf(key, sealed, recordsAt);
+    const input = this.aeadInput(key, sealed, recordsAt);
     // Consume the counter value even if the batch is never stored.
     if (++this.written === RUN_BATCHES_MAX) this.writing = null;
     this.implementation().cipher.seal(aead, input, plaintext, output.subarray(recordsAt));
     return sealed.setStored(output.length, true);
   }
 
-  private outputOf(size: number): Uint8Array {
+  private outputBuffer(size: number): Uint8Array {
     if (size > REUSED_OUTPUT_BYTES_MAX) return new Uint8Array(size);
     if (size > this.output.length) this.output = new Uint8Array(Math.max(size, OUTPUT_BYTES_MIN));
     return this.output.subarray(0, size);
   }
 
   /** The nonce is the batch counter. The tag also authenticates the header and envelope. */
-  private inputOf(key: Uint8Array, { bytes, at }: BatchView, recordsAt: number): AeadInput {
+  private aeadInput(key: Uint8Array, { bytes, at }: BatchView, recordsAt: number): AeadInput {
     const { nonce, header } = this;
     header.bytes.set(bytes.subarray(at, at + recordsAt));
     header.clearStored();
@@ -145,13 +145,13 @@ export class BatchCipher {
     const { currentId } = this.keys;
     if (currentId === null) return this.throwMissingKey(MissingKeyError.forWrite());
     this.written = 0;
-    return this.runOf(
-      envelopeStart(this.implementation().aead, currentId, this.random.bytes(SALT_BYTES)),
+    return this.deriveRun(
+      encodeEnvelopePrefix(this.implementation().aead, currentId, this.random.bytes(SALT_BYTES)),
     );
   }
 
   /** Derives the key for batches with this envelope prefix. Throws `MissingKeyError`. */
-  private runOf(start: Uint8Array): Run {
+  private deriveRun(start: Uint8Array): Run {
     const { aead, keyId, salt } = parseEnvelope(start);
     const secret = this.keys.byId.get(keyId);
     if (secret === undefined) return this.throwMissingKey(MissingKeyError.forRead(keyId));
@@ -162,7 +162,7 @@ export class BatchCipher {
   private cachedRun(start: Uint8Array): Run {
     if (this.reading !== null && areEqual(this.reading.start, start)) return this.reading;
     const name = start.toHex();
-    const run = this.runs.get(name) ?? this.runOf(start);
+    const run = this.runs.get(name) ?? this.deriveRun(start);
     this.runs.set(name, run);
     return this.reading = run;
   }
@@ -188,7 +188,7 @@ export class BatchCipher {
     const sealed = bytes.subarray(at + recordsAt, at + size);
     const openedSize = BATCH_HEADER_BYTES + sealed.length - AEAD_TAG_BYTES;
     const plaintext = target.subarray(targetAt + BATCH_HEADER_BYTES, targetAt + openedSize);
-    const input = this.inputOf(key, batch, recordsAt);
+    const input = this.aeadInput(key, batch, recordsAt);
     if (!this.implementation().cipher.open(aead, input, sealed, plaintext)) {
       this.hasMismatch = true;
       this.onMismatch(parseEnvelope(start).keyId);

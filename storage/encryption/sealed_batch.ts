@@ -29,7 +29,7 @@ export const ENVELOPE_BYTES_MAX = 3 + ID_BYTES_MAX + SALT_BYTES + COUNTER_BYTES;
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
 /** Encodes the envelope up to the counter. All batches of a run share this prefix. */
-export function envelopeStart(aead: Aead, keyId: string, salt: Uint8Array): Uint8Array {
+export function encodeEnvelopePrefix(aead: Aead, keyId: string, salt: Uint8Array): Uint8Array {
   const id = encoder.encode(keyId);
   return Uint8Array.of(FORMAT, ALGORITHMS.indexOf(aead), id.length, ...id, ...salt);
 }

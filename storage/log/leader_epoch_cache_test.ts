@@ -30,7 +30,7 @@ Deno.test("leader epochs: each epoch starts at the offset of its first record", 
 Deno.test("leader epochs: an epoch truncated during a background write is not persisted", async () => {
   const { files, epochs } = cacheOf([1, 0]);
   const diskReady = Promise.withResolvers<void>();
-  files.slowness = diskReady.promise;
+  files.diskDelay = diskReady.promise;
   epochs.assign(2, 7);
   const persisted = epochs.persistInBackground();
   epochs.truncateFromEnd(7);
@@ -147,7 +147,7 @@ Deno.test("leader epochs: a background write in flight during close does not ove
   const { files, epochs } = cacheOf([1, 0]);
   const diskReady = Promise.withResolvers<void>();
   epochs.assign(2, 10);
-  files.slowness = diskReady.promise;
+  files.diskDelay = diskReady.promise;
   const persisted = epochs.persistInBackground();
   epochs.assign(3, 20);
   epochs.beginClosing(30);

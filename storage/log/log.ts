@@ -364,7 +364,7 @@ export class PartitionLog {
     this.parts.isClosing = true;
     const { segments, producerState, leaderEpochs } = this.parts;
     this.health.guard(() => {
-      segments.active.seal();
+      segments.active.finalize();
       producerState.takeSnapshot();
       leaderEpochs.beginClosing(this.logEndOffset);
     });

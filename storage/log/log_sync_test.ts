@@ -39,9 +39,9 @@ class Node {
   /** Stalls fsyncs until the returned function is called. */
   slowDown(): () => void {
     const { promise, resolve } = Promise.withResolvers<void>();
-    this.test.files.slowness = promise;
+    this.test.files.diskDelay = promise;
     return () => {
-      this.test.files.slowness = null;
+      this.test.files.diskDelay = null;
       resolve();
     };
   }

@@ -159,13 +159,13 @@ Deno.test("truncation: the recovery point moves back to the truncated segment", 
 Deno.test("truncation: an earlier fsync does not cover records appended afterward", async () => {
   const test = logOf(4);
   const diskReady = Promise.withResolvers<void>();
-  test.files.slowness = diskReady.promise;
+  test.files.diskDelay = diskReady.promise;
   const synced = test.log.sync();
   await settle();
   const truncation = test.log.truncateTo(4);
   test.append("other");
   diskReady.resolve();
-  test.files.slowness = null;
+  test.files.diskDelay = null;
   assertEquals(await synced, 0);
   await truncation;
   assertEquals(await test.log.sync(), 5);
@@ -292,7 +292,7 @@ Deno.test("truncation: records restored by a power failure are not attributed to
   const test = logOf(4);
   await test.log.sync();
   const diskReady = Promise.withResolvers<void>();
-  test.files.slowness = diskReady.promise;
+  test.files.diskDelay = diskReady.promise;
   await test.log.truncateTo(4, false);
   test.log.appendAsLeader(textBatch(["other"]), 7, "client");
   test.log.flush();

@@ -20,9 +20,9 @@ const settle = () => new Promise<void>(inNextIteration);
 /** Makes background fsyncs hang until the returned function is called. */
 function stall(files: MemoryFiles): () => Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
-  files.slowness = promise;
+  files.diskDelay = promise;
   return () => {
-    files.slowness = null;
+    files.diskDelay = null;
     resolve();
     return settle();
   };
@@ -151,7 +151,7 @@ Deno.test("checkpoints: a truncation outlasts a write in flight with the old off
   log.raiseHighWatermark(6);
   const resume = stall(node.files);
   node.manager.io.checkpoint("highWatermarks");
-  node.files.slowness = null;
+  node.files.diskDelay = null;
   let isDone = false;
   node.manager.truncateTo(log, 4).then(() => isDone = true);
   await settle();

@@ -214,7 +214,7 @@ Deno.test("checkpoints: a slow disk does not block appends, and stale offsets ne
     log.raiseHighWatermark(log.logEndOffset);
   };
   const slowDisk = Promise.withResolvers<void>();
-  node.files.slowness = slowDisk.promise;
+  node.files.diskDelay = slowDisk.promise;
   appendOne();
   node.clock.advance(HIGH_WATERMARK_MS);
   const before = checkpointText();
@@ -222,7 +222,7 @@ Deno.test("checkpoints: a slow disk does not block appends, and stale offsets ne
   assertEquals([log.highWatermark, checkpointText()], [2, before]);
   node.manager.io.checkpoint("highWatermarks");
   slowDisk.resolve();
-  node.files.slowness = null;
+  node.files.diskDelay = null;
   await new Promise<void>(inNextIteration);
   assertEquals(checkpointText(), "0\n1\ndemo 0 2\n");
   appendOne();

@@ -50,7 +50,7 @@ export interface ExaminedLog {
  * Returns the bounds for validating a segment: its offsets must be below the next base offset and
  * fit in its indexes.
  */
-export function startOf(segments: readonly Segment[], at: number): CheckStart {
+export function segmentCheckStart(segments: readonly Segment[], at: number): CheckStart {
   const { baseOffset } = segments[at];
   const nextBase = segments[at + 1]?.baseOffset ?? Infinity;
   const offsetLimit = Math.min(nextBase, baseOffset + 2 ** 31);
@@ -58,7 +58,7 @@ export function startOf(segments: readonly Segment[], at: number): CheckStart {
 }
 
 function limitsFor({ segments, onProgress }: ExaminedLog, at: number, nextOffset: number) {
-  const { offsetLimit } = startOf(segments, at);
+  const { offsetLimit } = segmentCheckStart(segments, at);
   return { nextOffset, offsetLimit, onProgress } satisfies SearchLimits;
 }
 
@@ -96,7 +96,7 @@ export function examineFaults(
     }
     lost.push(range);
     if (next === null) break;
-    const { offsetLimit } = startOf(log.segments, at);
+    const { offsetLimit } = segmentCheckStart(log.segments, at);
     const start = { position: next.position, nextOffset, offsetLimit };
     ({ fault, nextOffset } = checkBatches(segment, start, log.onBatch));
   }
@@ -135,7 +135,7 @@ function corruptionReason(
 /** Returns the path of the first later segment with a valid batch, or null. */
 function findLaterValidSegment(log: ExaminedLog, at: number): string | null {
   for (let i = at + 1; i < log.segments.length; i++) {
-    const { nextOffset, position } = startOf(log.segments, i);
+    const { nextOffset, position } = segmentCheckStart(log.segments, i);
     const found = findBatchFrom(log.segments[i], position, limitsFor(log, i, nextOffset));
     if (found !== null) return log.segments[i].logPath;
   }

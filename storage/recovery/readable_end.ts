@@ -3,7 +3,7 @@ import type { Segment } from "../segment/segment.ts";
 import { checkBatches } from "./batch_check.ts";
 import type { ReadableEnd } from "./corruption.ts";
 import { findBatchAfter } from "./find_batch.ts";
-import { startOf } from "./lost_ranges.ts";
+import { segmentCheckStart } from "./lost_ranges.ts";
 
 /** `onProgress` is called for each batch and may throw to abort the search. */
 export function readableEnd(segments: readonly Segment[], onProgress: () => void): ReadableEnd {
@@ -21,7 +21,7 @@ function readableEndOf(
 ): ReadableEnd | null {
   const segment = segments[at];
   let epoch: number | null = null;
-  for (let start = startOf(segments, at);;) {
+  for (let start = segmentCheckStart(segments, at);;) {
     const { fault, nextOffset } = checkBatches(segment, start, (batch) => {
       epoch = batch.leaderEpoch;
       onProgress();

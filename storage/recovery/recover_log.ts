@@ -23,7 +23,7 @@ import { partitionDirectoryName } from "../topic_partition.ts";
 import { checkBatches, type CheckedBatches, describeFault } from "./batch_check.ts";
 import type { LogCorruption } from "./corruption.ts";
 import { rewriteSegment } from "./rewrite_segment.ts";
-import { describeLost, examineFaults, type LostRange, startOf } from "./lost_ranges.ts";
+import { describeLost, examineFaults, type LostRange, segmentCheckStart } from "./lost_ranges.ts";
 import { readableEnd } from "./readable_end.ts";
 import { replayProducers } from "./recover_producers.ts";
 import { recoverTransactions } from "./recover_transactions.ts";
@@ -183,7 +183,7 @@ class LogRecovery {
   /** Writes a segment's rebuilt indexes. */
   private finish(at: number, { nextOffset }: CheckedBatches): void {
     const segment = this.segments[at];
-    segment.seal();
+    segment.finalize();
     if (nextOffset <= this.job.recoveryPoint) this.sync(...segment.paths.slice(0, 3));
     this.rewritten.push(segment.baseOffset);
   }
@@ -229,7 +229,7 @@ class LogRecovery {
     segment.resetIndexes();
     // The transaction index may be torn. It is rebuilt at the end.
     segment.transactionIndex.reset();
-    return checkBatches(segment, startOf(this.segments, at), (batch, position) => {
+    return checkBatches(segment, segmentCheckStart(this.segments, at), (batch, position) => {
       segment.indexBatch(batch, position);
       trackEpoch(batch);
       if (batch.isControl && batch.hasProducerId) this.withMarkers.add(segment.baseOffset);
@@ -342,7 +342,7 @@ class LogRecovery {
       if (corruption === null) throw error;
       if (job.hasCopies) {
         const at = segments.findIndex(({ logPath }) => logPath === corruption.path);
-        this.truncateLog(at, checkBatches(segments[at], startOf(segments, at), onBatch));
+        this.truncateLog(at, checkBatches(segments[at], segmentCheckStart(segments, at), onBatch));
         return this.recoverProducers();
       }
       return this.result(corruption);
@@ -358,7 +358,7 @@ class LogRecovery {
     const onBatch = onProgress;
     for (const at of segments.keys()) {
       if ((segments[at + 1]?.baseOffset ?? Infinity) <= offset) continue;
-      const checked = checkBatches(segments[at], startOf(segments, at), onBatch);
+      const checked = checkBatches(segments[at], segmentCheckStart(segments, at), onBatch);
       if (checked.fault === null) continue;
       const found = examineFaults({ job, segments, onBatch, onProgress }, at, checked);
       return Array.isArray(found) ? null : found;

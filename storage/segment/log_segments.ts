@@ -145,7 +145,7 @@ export class LogSegments {
 
   /** Closes the active segment and starts a new one at `baseOffset`. */
   roll(baseOffset: number): void {
-    this.active.seal();
+    this.active.finalize();
     this.add(this.newSegment(baseOffset).create());
   }
 

@@ -325,11 +325,11 @@ export class Segment {
   }
 
   /** Writes the log and indexes to their files. Called when the segment is rolled or closed. */
-  seal(): void {
+  finalize(): void {
     this.flush();
     if (this.preallocated) this.file().truncate(this.size);
     this.preallocated = false;
-    this.indexes.seal();
+    this.indexes.finalize();
     this.indexesUnsynced = true;
   }
 

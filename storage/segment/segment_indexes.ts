@@ -237,7 +237,7 @@ export class SegmentIndexes {
   }
 
   /** Writes both indexes to their files and releases their buffers. */
-  seal(): void {
+  finalize(): void {
     this.withRebuild(() => this.persist());
   }
 

@@ -73,7 +73,7 @@ Deno.test("segment: file names are the base offset padded to 20 digits", () => {
 Deno.test("segment: create() replaces the files of an earlier segment with the same base offset", () => {
   const { files, tail, segment } = createSegment();
   append(segment, BASE, 100);
-  segment.seal();
+  segment.finalize();
   segment.close();
   const reopened = segmentOn(files, tail).create();
   assertEquals([reopened.size, files.readFile(reopened.logPath).length], [0, 0]);
@@ -164,7 +164,7 @@ Deno.test("segment: a batch is indexed once more than index.interval.bytes prece
   append(segment, 1002, 100, 7000); // 200 bytes: equal to the interval.
   append(segment, 1003, 100, 7000); // 300 bytes: adds an entry.
   append(segment, 1004, 100, 7000);
-  segment.seal();
+  segment.finalize();
   assertEquals(indexEntries(files), "00000003" + "0000012c");
   const time = files.readFile(`${DIRECTORY}/${offsetFileName(BASE, ".timeindex")}`).toHex();
   assertEquals(time, "0000000000002328" + "00000001", "the max timestamp so far and its offset");
@@ -175,17 +175,17 @@ Deno.test("segment: finalize() adds the max timestamp to the time index only onc
   append(segment, 1000, 100, 5000);
   append(segment, 1001, 100, 9000);
   append(segment, 1002, 100, 8000);
-  segment.seal();
+  segment.finalize();
   assertEquals(segment.indexes.times.count, 1);
   assertEquals(segment.indexes.times.last, { timestamp: 9000, offset: 1001 });
-  segment.seal();
+  segment.finalize();
   assertEquals(segment.indexes.times.count, 1);
 });
 
 Deno.test("segment: open() restores the size and max timestamp", () => {
   const { files, tail, segment } = createSegment();
   const bytes = append(segment, 1000, 100, 5000);
-  segment.seal();
+  segment.finalize();
   segment.close();
   const reopened = segmentOn(files, tail).open();
   assertEquals([reopened.size, reopened.writtenSize], [100, 100]);
@@ -286,7 +286,7 @@ Deno.test("segment: syncData() also fsyncs the indexes of a finalized segment", 
   const { files, segment } = createSegment({ indexIntervalBytes: 50 });
   append(segment, 1000, 100, 5000);
   append(segment, 1001, 100, 9000);
-  segment.seal();
+  segment.finalize();
   await segment.syncData();
   files.crash();
   assertEquals(indexEntries(files), "00000001" + "00000064");

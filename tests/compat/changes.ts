@@ -15,7 +15,7 @@ export interface Changes {
 }
 
 /** Queries git. The paths are unknown outside a repository and in a clone without history. */
-export async function changesOf(): Promise<Changes> {
+export async function findChanges(): Promise<Changes> {
   const head = await git("rev-parse", "HEAD");
   if (head === null) return { head: "0", paths: null };
   const base = await baseOf(head);

@@ -3,7 +3,7 @@
  * broker on the other's log directories. It installs its dependencies and writes its files under
  * `.cache/compat`.
  */
-import { type Changes, changesOf } from "./changes.ts";
+import { type Changes, findChanges } from "./changes.ts";
 import { install } from "./install/mod.ts";
 import { KafkaTools } from "./kafka_tools.ts";
 import { runInLanes } from "./lanes.ts";
@@ -84,7 +84,7 @@ async function main(args: Arguments): Promise<number> {
     () => install(report.note.bind(report)),
   );
   if (!installed || args.options.has("--install")) return installed ? 0 : await totals.close();
-  const changes = await changesOf();
+  const changes = await findChanges();
   const { full, endSeconds } = planOf(args, changes);
   const kafkaTools = new KafkaTools();
   const names = Object.keys(PARTS).filter((name) =>

@@ -7,7 +7,7 @@ import { ListPartitionReassignments } from "../../../protocol/messages/46_list_p
 import { counted, printError, Progress } from "../../format/output.ts";
 import { chunks } from "../../chunks.ts";
 import type { PlacedPartition } from "./placement.ts";
-import { nameOf, readPartitions } from "./state.ts";
+import { partitionLabel, readPartitions } from "./state.ts";
 
 const TIMEOUT_MS = 30_000;
 
@@ -30,7 +30,7 @@ export async function reassigningPartitions(cluster: ClusterClient): Promise<Set
   return new Set(
     response.topics.flatMap(({ name: topic, partitions }) =>
       partitions.map(({ partitionIndex, replicas }) =>
-        nameOf({ topic, partition: partitionIndex, replicas })
+        partitionLabel({ topic, partition: partitionIndex, replicas })
       )
     ),
   );
@@ -56,7 +56,7 @@ export async function reassign(
       for (const { errorCode, errorMessage } of partitions) requireNoError(errorCode, errorMessage);
     }
   }
-  const selected = new Set(partitions.map(nameOf));
+  const selected = new Set(partitions.map(partitionLabel));
   let remaining = selected.size;
   const progress = new Progress(() => `${counted(remaining, "partition")} left to reassign`);
   for (;;) {

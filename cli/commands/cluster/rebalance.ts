@@ -18,7 +18,7 @@ import {
   planRebalance,
   planReplicationFactor,
 } from "./placement.ts";
-import { type ClusterNode, nameOf, readNodes, readPartitions } from "./state.ts";
+import { type ClusterNode, partitionLabel, readNodes, readPartitions } from "./state.ts";
 
 const OPTIONS = {
   ...CONNECT_OPTIONS,
@@ -36,8 +36,8 @@ function withChanges(
   partitions: readonly PlacedPartition[],
   changes: readonly PlacedPartition[],
 ): PlacedPartition[] {
-  const byName = new Map(changes.map((each) => [nameOf(each), each]));
-  return partitions.map((each) => byName.get(nameOf(each)) ?? each);
+  const byName = new Map(changes.map((each) => [partitionLabel(each), each]));
+  return partitions.map((each) => byName.get(partitionLabel(each)) ?? each);
 }
 
 /** Prints the plan and, unless this is a dry run, executes it. */
@@ -54,15 +54,15 @@ async function executePlan(args: Arguments, cluster: ClusterClient, plan: Plan):
   const partitions = all.filter(({ leader }) => leader !== null);
   const offline = all.filter(({ leader }) => leader === null);
   if (offline.length > 0) {
-    printError(`skipping offline partitions: ${offline.map(nameOf)}`);
+    printError(`skipping offline partitions: ${offline.map(partitionLabel)}`);
   }
   const changes = changedPartitions(partitions, plan(partitions, nodes));
-  const before = new Map(partitions.map((each) => [nameOf(each), each.replicas]));
+  const before = new Map(partitions.map((each) => [partitionLabel(each), each.replicas]));
   let newReplicas = 0;
   for (const change of changes) {
-    const old = before.get(nameOf(change))!;
+    const old = before.get(partitionLabel(change))!;
     newReplicas += change.replicas.filter((id) => !old.includes(id)).length;
-    printLine(`${nameOf(change)}  ${old} -> ${change.replicas}`);
+    printLine(`${partitionLabel(change)}  ${old} -> ${change.replicas}`);
   }
   const summary = `${counted(changes.length, "partition")} (${
     counted(newReplicas, "new replica")
@@ -147,10 +147,10 @@ export const clusterDrain: Command = {
         }
         const others = nodes.filter(({ id, isUp }) => isUp && id !== leaving);
         const changes = orInputError(() => planDrain(partitions, leaving, others));
-        const names = new Set(changes.map(nameOf));
+        const names = new Set(changes.map(partitionLabel));
         const placed = withChanges(partitions, changes);
         const ids = others.map(({ id }) => id);
-        return balanceLeaders(placed, ids, (each) => names.has(nameOf(each)));
+        return balanceLeaders(placed, ids, (each) => names.has(partitionLabel(each)));
       });
       return ExitCode.OK;
     });

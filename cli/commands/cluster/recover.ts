@@ -20,7 +20,7 @@ async function recover(directory: string, isApplied: boolean): Promise<number> {
   const environment = { files: systemFiles, clock: systemClock, random: systemRandom };
   const recovery = new MetadataRecovery(environment, directory);
   try {
-    const { nodeId, known: { epoch, endOffset, voters } } = recovery;
+    const { nodeId, storedQuorum: { epoch, endOffset, voters } } = recovery;
     printLine(`Node ${nodeId} has the metadata log up to epoch ${epoch}, offset ${endOffset}.`);
     printLine(`The other voters are ${recovery.otherVoterIds().join(", ")}.`);
     if (!isApplied) {

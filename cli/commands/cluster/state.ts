@@ -115,4 +115,4 @@ export async function readQuorum(cluster: ClusterClient): Promise<Quorum | null>
   }
 }
 
-export const nameOf = ({ topic, partition }: PlacedPartition) => `${topic}-${partition}`;
+export const partitionLabel = ({ topic, partition }: PlacedPartition) => `${topic}-${partition}`;

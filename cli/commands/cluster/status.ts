@@ -9,7 +9,7 @@ import {
   type ClusterNode,
   type ClusterPartition,
   latestReplica,
-  nameOf,
+  partitionLabel,
   type Quorum,
   readNodes,
   readPartitions,
@@ -87,7 +87,7 @@ function printPartitions(label: string, partitions: readonly ClusterPartition[])
   for (const partition of partitions.slice(0, SHOWN_MAX)) {
     const { leader, replicas, inSync } = partition;
     printLine(
-      `  ${nameOf(partition)}  leader ${leader ?? "none"}  replicas ${replicas}  ISR ` +
+      `  ${partitionLabel(partition)}  leader ${leader ?? "none"}  replicas ${replicas}  ISR ` +
         `${inSync.length === 0 ? "none" : inSync}`,
     );
   }

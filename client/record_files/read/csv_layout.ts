@@ -18,7 +18,7 @@ const COMMENT = /^\s*(?:# \S|#TYPE |\/\/)/;
 export interface Sample {
   readonly text: string;
   /** Whether the file ends here, so that the last row is complete. */
-  readonly isWhole: boolean;
+  readonly isComplete: boolean;
 }
 
 export interface CsvLayout {
@@ -61,7 +61,7 @@ function width({ cells }: CsvRow): number {
   return cells.findLastIndex((cell) => cell.trim() !== "") + 1;
 }
 
-function sampleRows({ text, isWhole: isComplete }: Sample, separator: string | null): CsvRow[] {
+function sampleRows({ text, isComplete }: Sample, separator: string | null): CsvRow[] {
   const parser = new CsvParser(separator, Infinity);
   const rows: CsvRow[] = [];
   try {

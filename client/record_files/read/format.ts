@@ -85,7 +85,7 @@ export class DetectingReader implements FormatReader {
     const text = start.slice(0, start.search(/[\r\n]/) + 1);
     if (context.options.table !== undefined || context.options.columns !== undefined) return null;
     if (JSON_LINE.test(text)) return null;
-    const layout = recordLayout({ text, isWhole: false }, context);
+    const layout = recordLayout({ text, isComplete: false }, context);
     return layout === null ? null : new CsvReader(layout, context);
   }
 
@@ -94,9 +94,9 @@ export class DetectingReader implements FormatReader {
     return format !== "csv" && columns === undefined;
   }
 
-  private detect(isWhole: boolean): FormatReader {
+  private detect(isComplete: boolean): FormatReader {
     const { context, context: { options } } = this;
-    const sample: Sample = { text: this.held.slice(0, SAMPLE_CHARACTERS), isWhole };
+    const sample: Sample = { text: this.held.slice(0, SAMPLE_CHARACTERS), isComplete };
     if (this.mayBeJson && JSON_START.test(sample.text)) return new JsonReader(context);
     if (options.columns !== undefined) {
       return new CsvReader(headerlessLayout(sample, options.columns.length, context), context);

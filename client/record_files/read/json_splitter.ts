@@ -152,7 +152,7 @@ export class JsonSplitter {
       this.endLine(text, at);
       return at + 1;
     }
-    if (this.state === "between") return this.begin(text, at);
+    if (this.state === "between") return this.startFragment(text, at);
     if (this.state === "junk" || character === " " || character === "\t") return at + 1;
     switch (this.state) {
       case "bracket":
@@ -180,7 +180,7 @@ export class JsonSplitter {
     }
   }
 
-  private begin(text: string, at: number): number {
+  private startFragment(text: string, at: number): number {
     const character = text[at];
     if (IGNORED_BETWEEN.includes(character)) return at + 1;
     this.start = at;

@@ -110,7 +110,7 @@ export class ClassicGroup implements Group {
    * Creates a stable group from the members of a group that used another protocol. The first member
    * is the leader. Selects `protocolName`; the caller may set assignments afterward.
    */
-  static ofMembers(
+  static fromMembers(
     groupId: string,
     protocolType: string,
     generation: number,

@@ -127,7 +127,7 @@ export class ClassicGroups {
   ): Result {
     const { context } = this.environment;
     const group = new ClassicGroup(request.groupId, { stateSinceMs: context.now() });
-    const record = this.records.ofNew(group);
+    const record = this.records.newGroupRecord(group);
     this.joins.join({ origin, request, group, respond });
     replaced?.cancelTimers(context.timers);
     return {

@@ -366,7 +366,7 @@ Deno.test("classic group: a converted group replaces the original when its recor
       assignment: bytes(`to ${memberId}`),
     })
   );
-  const group = ClassicGroup.ofMembers(GROUP, "consumer", 5, members, test.runtime.context.now());
+  const group = ClassicGroup.fromMembers(GROUP, "consumer", 5, members, test.runtime.context.now());
   const record = test.classic.adopt(group);
   test.classic.rebalance(group, "the last member of the other protocol left");
   test.runtime.run({ records: [record], response: undefined });

@@ -26,7 +26,7 @@ export class LiveRecords {
   }
 
   /** Builds the record of a newly created group. */
-  ofNew(group: ClassicGroup): GroupMetadataRecord {
+  newGroupRecord(group: ClassicGroup): GroupMetadataRecord {
     return this.writtenBy(group, newGroupRecord(group));
   }
 

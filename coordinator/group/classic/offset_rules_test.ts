@@ -37,7 +37,7 @@ function groupOf(protocolType: string, ...metadata: Uint8Array[]): ClassicGroup 
       protocols: [{ name: "range", metadata: each }],
     })
   );
-  return ClassicGroup.ofMembers(GROUP, protocolType, 1, members, NOW);
+  return ClassicGroup.fromMembers(GROUP, protocolType, 1, members, NOW);
 }
 
 Deno.test("offset commit: an empty group accepts non-member commits with any member or instance ID", () => {

@@ -67,7 +67,7 @@ Deno.test("metadata change: the epoch is not bumped if partitions and racks are 
 Deno.test("metadata change: different replica racks bump the epoch", () => {
   const test = withMember();
   const before = test.group().metadataHash;
-  test.inRacks("r0", "r1");
+  test.setRacks("r0", "r1");
   test.setTopic("topic", 2);
   assertEquals(test.heartbeat({ memberId: "a", memberEpoch: 2 }).memberEpoch, 3);
   assertNotEquals(test.group().metadataHash, before);

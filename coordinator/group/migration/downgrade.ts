@@ -99,7 +99,7 @@ export class Downgrades {
   ): GroupRecord[] {
     const { context } = this.env;
     const { groupId, groupEpoch } = group;
-    const classic = ClassicGroup.ofMembers(
+    const classic = ClassicGroup.fromMembers(
       groupId,
       CONSUMER_PROTOCOL_TYPE,
       groupEpoch,

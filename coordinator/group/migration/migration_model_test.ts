@@ -5,8 +5,8 @@ import { ErrorCode } from "../../../protocol/errors.ts";
 import {
   checkComplete,
   ConsumerInvariants,
+  type ModelMember,
   stateOf,
-  type Worker,
 } from "../../testing/consumer_invariants.ts";
 import { CONSUMER_FAULTS, type ConsumerFault } from "../../testing/consumer_faults.ts";
 import { ModelClassicConsumer } from "../../testing/model_classic_consumer.ts";
@@ -103,7 +103,7 @@ class Model {
   private readonly test: TestConsumerGroups;
   private readonly consumers: ModelConsumer[];
   private readonly classics: ModelClassicConsumer[];
-  private readonly all: readonly Worker[];
+  private readonly all: readonly ModelMember[];
   private readonly invariants = new ConsumerInvariants();
   private kind = "";
 

@@ -50,7 +50,7 @@ export function deleteOffsets(
 /** Returns tombstones for all of a group's offsets, including pending ones. */
 export function deleteAllOffsets(store: OffsetStore, groupId: string): GroupRecord[] {
   const records = Array.from(
-    store.ofGroup(groupId),
+    store.groupOffsets(groupId),
     ({ topic, partition }) => offsetTombstone(groupId, topic, partition),
   );
   for (const [topic, partitions] of store.pendingOf(groupId) ?? []) {
@@ -92,7 +92,7 @@ export function* deleteOffsetsOfTopics(
     }
     yield records;
   }
-  for (const chunk of store.ofTopics(new Set(byName.keys()))) {
+  for (const chunk of store.scanTopics(new Set(byName.keys()))) {
     yield chunk.filter(({ topic, offset }) => isOfDeletedTopic(topic, offset))
       .map(({ group, topic, partition }) => offsetTombstone(group, topic, partition));
   }

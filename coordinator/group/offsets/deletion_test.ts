@@ -107,7 +107,7 @@ Deno.test("topic deletion: keeps offsets committed while the deletion is in prog
   test.commit({ topics: { a: { 0: 5, 1: 6 }, b: { 0: 7 } } });
   const { endOffset } = test.offsets;
   test.commit({ topics: { a: { 1: 8 } } });
-  const chunks = test.offsets.deleteOfTopics([{ id: OLD_ID, name: "a", endOffset }]);
+  const chunks = test.offsets.deleteOffsetsOfTopics([{ id: OLD_ID, name: "a", endOffset }]);
   test.runtime.context.writeInBackground(chunks);
   assertEquals(test.committed(), ["a-1: 8", "b-0: 7"]);
 });

@@ -35,7 +35,7 @@ export function* expireOffsets(
     let hasOffsets = store.pendingOf(groupId) !== undefined ||
       (expiry === null && store.hasGroup(groupId));
     if (expiry !== null) {
-      for (const { topic, partition, offset } of store.ofGroup(groupId)) {
+      for (const { topic, partition, offset } of store.groupOffsets(groupId)) {
         if (
           isExpired(offset, expiry) && !expiry.retains(topic) &&
           !store.hasPending(groupId, topic, partition)

@@ -36,7 +36,7 @@ function stable(protocolType: string): { test: TestOffsets; group: ClassicGroup 
     sessionTimeoutMs: 1,
     protocols: [{ name: "range", metadata: Uint8Array.of(0, 0, ...subscription) }],
   });
-  const group = ClassicGroup.ofMembers(GROUP, protocolType, 1, [member], 0);
+  const group = ClassicGroup.fromMembers(GROUP, protocolType, 1, [member], 0);
   test.groups.set(group);
   return { test, group };
 }

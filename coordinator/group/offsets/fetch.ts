@@ -89,7 +89,7 @@ type RequestedTopics = NonNullable<RequestedGroup["topics"]>;
 
 /** Lists all of a group's committed partitions in request form. */
 function committedPartitions(store: OffsetStore, groupId: string): RequestedTopics {
-  const byTopic = Map.groupBy(store.ofGroup(groupId), ({ topic }) => topic);
+  const byTopic = Map.groupBy(store.groupOffsets(groupId), ({ topic }) => topic);
   return Array.from(byTopic, ([name, entries]) => ({
     name,
     topicId: ZERO_UUID,

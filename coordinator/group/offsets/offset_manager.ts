@@ -58,7 +58,7 @@ export class OffsetManager {
 
   /** Returns the number of committed offsets in a group. */
   offsetCount(groupId: string): number {
-    return [...this.store.ofGroup(groupId)].length;
+    return [...this.store.groupOffsets(groupId)].length;
   }
 
   /** See `commitOffsets`. */
@@ -112,7 +112,7 @@ export class OffsetManager {
   }
 
   /** See `deleteOffsetsOfTopics`. */
-  deleteOfTopics(topics: Iterable<DeletedTopic>): Iterable<GroupRecord[]> {
+  deleteOffsetsOfTopics(topics: Iterable<DeletedTopic>): Iterable<GroupRecord[]> {
     return deleteOffsetsOfTopics(this.store, topics);
   }
 

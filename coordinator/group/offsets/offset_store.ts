@@ -34,8 +34,8 @@ export class OffsetStore {
   }
 
   /** The committed offsets of a group. */
-  ofGroup(group: string): Iterable<OffsetEntry> {
-    return this.table.ofGroup(group);
+  groupOffsets(group: string): Iterable<OffsetEntry> {
+    return this.table.groupOffsets(group);
   }
 
   /** See `OffsetTable.visitGroup`. */
@@ -44,8 +44,8 @@ export class OffsetStore {
   }
 
   /** Scans the committed offsets of these topics in all groups. See `OffsetTable.scanTopics`. */
-  ofTopics(names: ReadonlySet<string>): Iterable<OffsetEntry[]> {
-    return this.table.ofTopics(names);
+  scanTopics(names: ReadonlySet<string>): Iterable<OffsetEntry[]> {
+    return this.table.scanTopics(names);
   }
 
   /** The log offset after the last replayed offset record. */
@@ -55,7 +55,7 @@ export class OffsetStore {
 
   /** Returns a group's partitions that have pending offsets, with their producer IDs. */
   pendingOf(group: string): GroupPartitions<ReadonlySet<number>> | undefined {
-    return this.producers.ofGroup(group);
+    return this.producers.groupPartitions(group);
   }
 
   get allPending(): IterableIterator<

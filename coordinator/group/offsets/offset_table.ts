@@ -169,7 +169,7 @@ export class OffsetTable {
   }
 
   /** Yields a group's offsets in the order in which their partitions were first committed. */
-  *ofGroup(group: string): Generator<OffsetEntry, void> {
+  *groupOffsets(group: string): Generator<OffsetEntry, void> {
     const number = this.groups.find(group);
     if (number < 0) return;
     const first = this.first[number];
@@ -197,7 +197,7 @@ export class OffsetTable {
    * Yields the offsets of these topics in all groups, in chunks that may be empty. Changes made
    * between chunks are visible only in rows that have not been scanned yet.
    */
-  *ofTopics(names: ReadonlySet<string>): Generator<OffsetEntry[], void> {
+  *scanTopics(names: ReadonlySet<string>): Generator<OffsetEntry[], void> {
     const numbers = new Set(Array.from(names, (name) => this.topics.find(name)));
     numbers.delete(-1);
     if (numbers.size === 0) return;

@@ -58,12 +58,12 @@ Deno.test("OffsetTable: behaves like a map under random operations", () => {
     }
     for (const group of ["g", "h", "i", "j"]) {
       const expected = remaining.filter((entry) => entry.group === group);
-      assertEquals(byKey(table.ofGroup(group)), byKey(expected));
+      assertEquals(byKey(table.groupOffsets(group)), byKey(expected));
       assertEquals(table.hasGroup(group), expected.length > 0);
     }
     for (const topics of [["a"], ["b", "d"], ["e"], []]) {
       const expected = remaining.filter((entry) => topics.includes(entry.topic));
-      assertEquals(byKey([...table.ofTopics(new Set(topics))].flat()), byKey(expected));
+      assertEquals(byKey([...table.scanTopics(new Set(topics))].flat()), byKey(expected));
     }
   }));
 });
@@ -73,10 +73,10 @@ Deno.test("OffsetTable: lists a group's offsets in order of first commit", () =>
   for (const partition of [3, 1, 2]) table.set("g", "a", partition, offsetOf(1));
   table.set("h", "a", 0, offsetOf(1));
   table.set("g", "a", 1, offsetOf(2));
-  assertEquals(Array.from(table.ofGroup("g"), ({ partition }) => partition), [3, 1, 2]);
+  assertEquals(Array.from(table.groupOffsets("g"), ({ partition }) => partition), [3, 1, 2]);
   table.delete("g", "a", 3);
   table.set("g", "a", 3, offsetOf(3));
-  assertEquals(Array.from(table.ofGroup("g"), ({ partition }) => partition), [1, 2, 3]);
+  assertEquals(Array.from(table.groupOffsets("g"), ({ partition }) => partition), [1, 2, 3]);
 });
 
 Deno.test("NameInterner: reuses a number after its last reference is released", () => {

@@ -21,7 +21,7 @@ export class PartitionTable<V> {
   }
 
   /** Returns a group's values, or undefined if it has none. */
-  ofGroup(group: string): GroupPartitions<V> | undefined {
+  groupPartitions(group: string): GroupPartitions<V> | undefined {
     return this.groups.get(group);
   }
 

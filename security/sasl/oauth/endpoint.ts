@@ -67,7 +67,7 @@ export class Endpoint {
   }
 
   /** An endpoint with Strimzi's `oauth.ssl.*` and timeout options. Throws `ConfigError`. */
-  static ofStrimzi(option: string, options: OAuthOptions, files: FileSystem): Endpoint {
+  static fromStrimziOptions(option: string, options: OAuthOptions, files: FileSystem): Endpoint {
     const text = options.text(option) ?? options.reject(option, "is required");
     const url = parseEndpointUrl(text, (problem) => options.reject(option, problem));
     const seconds = (name: string) => options.integer(name, 0) || STRIMZI_TIMEOUT_SECONDS;

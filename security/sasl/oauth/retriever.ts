@@ -93,7 +93,7 @@ async function strimziRetriever(
   if (path !== null) return () => readDocument(path, files).trim();
   const token = options.text("oauth.access.token");
   if (token !== null) return () => token;
-  const endpoint = Endpoint.ofStrimzi("oauth.token.endpoint.uri", options, files);
+  const endpoint = Endpoint.fromStrimziOptions("oauth.token.endpoint.uri", options, files);
   await endpoint.readTls();
   const required = (name: string) => options.text(name) ?? options.reject(name, "is required");
   const grant = {

@@ -83,7 +83,7 @@ function readJwks(options: OAuthOptions, files: FileSystem): JwksSettings {
     return id === null || secret === null ? null : basicAuthorization(id, secret);
   };
   return {
-    endpoint: Endpoint.ofStrimzi("oauth.jwks.endpoint.uri", options, files),
+    endpoint: Endpoint.fromStrimziOptions("oauth.jwks.endpoint.uri", options, files),
     policy: { refreshMs, expiryMs, minPauseMs, backoffMs: 1_000, backoffMaxMs: 10_000 },
     keyUse: options.boolean("oauth.jwks.ignore.key.use", false) ? "any" : "sig",
     headers() {

@@ -47,7 +47,12 @@ export class AuthenticationThrottle {
   constructor(private readonly clock: Clock, private readonly failureDelayMs: () => number) {}
 
   /** Queues `check`. Rejects with its error, or with `TooManyAuthenticationsError`. */
-  password<T>(host: string, user: string, exists: boolean, check: () => Promise<T>): Promise<T> {
+  checkPassword<T>(
+    host: string,
+    user: string,
+    exists: boolean,
+    check: () => Promise<T>,
+  ): Promise<T> {
     return this.byUser.run(`${host} ${user}`, async () => {
       // While unknown names get 429, so do incorrect passwords: the status must not reveal which users exist.
       const isOverloaded = this.unknown.isFull(host);
@@ -67,7 +72,7 @@ export class AuthenticationThrottle {
   }
 
   /** Delays the rejection of a credential that cannot be guessed. Rejects with `TooManyAuthenticationsError`. */
-  rejection(host: string): Promise<void> {
+  delayRejection(host: string): Promise<void> {
     return this.unknown.run(host, () => this.delay());
   }
 

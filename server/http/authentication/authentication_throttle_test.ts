@@ -13,7 +13,7 @@ Deno.test("AuthenticationThrottle: an address gets one guess per delay, and user
   const throttle = new AuthenticationThrottle(clock, () => DELAY_MS);
   const checked: string[] = [];
   const guess = (host: string, user: string) =>
-    throttle.password(host, user, true, () => {
+    throttle.checkPassword(host, user, true, () => {
       checked.push(`${host} ${user}`);
       return Promise.reject(new Error("incorrect"));
     }).catch(() => {});

@@ -218,7 +218,7 @@ export class HttpAuthenticator {
     if (cached !== null) return cached;
     const authenticated = await this.deduplicate([host, user, password], () => {
       const check = () => verifier.authenticatePassword(user, password);
-      return this.throttle.password(host, user, verifier.hasUser(user), check);
+      return this.throttle.checkPassword(host, user, verifier.hasUser(user), check);
     });
     this.passwords.add(host, user, password, authenticated);
     return authenticated;
@@ -227,9 +227,9 @@ export class HttpAuthenticator {
   private byToken(token: string, { host }: RemoteClient): Promise<AuthenticatedIdentity> {
     return this.deduplicate([host, token], async () => {
       try {
-        return await this.options.verifier.token(token);
+        return await this.options.verifier.authenticateToken(token);
       } catch (error) {
-        if (isAuthenticationError(error)) await this.throttle.rejection(host);
+        if (isAuthenticationError(error)) await this.throttle.delayRejection(host);
         throw error;
       }
     });
@@ -288,7 +288,9 @@ export class HttpAuthenticator {
     try {
       if (!isAuthenticationError(error)) throw error;
       // A failed password or token check has already been delayed.
-      if (!(error instanceof SaslAuthenticationError)) await this.throttle.rejection(remote.host);
+      if (!(error instanceof SaslAuthenticationError)) {
+        await this.throttle.delayRejection(remote.host);
+      }
       log.recordFailure(this.clientOf(remote), "HTTP", error.message);
       const message = error instanceof SaslAuthenticationError
         ? error.clientMessage ?? "Authentication failed: invalid credentials."

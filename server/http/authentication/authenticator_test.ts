@@ -4,7 +4,7 @@ import { systemRandom } from "../../../lib/random.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
 import { createApiKey } from "../../../security/api_keys.ts";
 import { parsePrincipal, principalText } from "../../../security/principal.ts";
-import { type HttpService, includes, type Role, ROLES } from "../../../services/host.ts";
+import { type HttpService, type Role, roleIncludes, ROLES } from "../../../services/host.ts";
 import { SECURED } from "../../../tests/support/secured_broker.ts";
 import { type Configs, TestBroker } from "../../../tests/support/test_broker.ts";
 
@@ -89,7 +89,7 @@ Deno.test("HttpAuthenticator: a local client has full access, and may still auth
     assertEquals(await server.get(basic("anyone", key)), holder);
     assertEquals(await server.get({ cookie: `a=b; takhin_key=${key}` }), holder);
   }
-  assertEquals(ROLES.map((role) => includes(role, "read")), [false, true, true, true]);
+  assertEquals(ROLES.map((role) => roleIncludes(role, "read")), [false, true, true, true]);
   // The cluster has no users, so the password is ignored.
   assertEquals(await server.get(basic("alice", "pw")), ANONYMOUS_ADMIN);
 });

@@ -17,7 +17,7 @@ const KEY_BYTES = 32;
 
 interface Entry {
   readonly digest: Uint8Array;
-  readonly proven: AuthenticatedIdentity;
+  readonly identity: AuthenticatedIdentity;
   /** When the bucket is full again, on the monotonic clock. */
   refilledMs: number;
 }
@@ -41,10 +41,10 @@ export class PasswordCache {
   /** Null if the password has to be checked. */
   find(host: string, user: string, password: string): AuthenticatedIdentity | null {
     const entry = this.entries.get(keyOf(host, user));
-    if (entry === undefined || entry.proven.revocation?.()) return null;
+    if (entry === undefined || entry.identity.revocation?.()) return null;
     const nowMs = this.clock.monotonic();
     if (entry.refilledMs - nowMs > (MISMATCH_BURST - 1) * MISMATCH_REFILL_MS) return null;
-    if (timingSafeEqual(this.digest(password), entry.digest)) return entry.proven;
+    if (timingSafeEqual(this.digest(password), entry.digest)) return entry.identity;
     entry.refilledMs = Math.max(entry.refilledMs, nowMs) + MISMATCH_REFILL_MS;
     return null;
   }
@@ -55,6 +55,6 @@ export class PasswordCache {
     const refilledMs = entries.get(key)?.refilledMs ?? -Infinity;
     entries.delete(key);
     if (entries.size >= ENTRIES_MAX) entries.delete(entries.keys().next().value!);
-    entries.set(key, { digest: this.digest(password), proven: identity, refilledMs });
+    entries.set(key, { digest: this.digest(password), identity, refilledMs });
   }
 }

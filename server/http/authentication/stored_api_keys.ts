@@ -60,7 +60,7 @@ interface CachedRead {
 }
 
 export class StoredApiKeys {
-  private reading: CachedRead | null = null;
+  private cached: CachedRead | null = null;
 
   constructor(private readonly sources: Sources) {}
 
@@ -71,14 +71,14 @@ export class StoredApiKeys {
   get(): Promise<KeyValues> {
     const { raft, image, pacer } = this.sources;
     const endOffset = raft.logEndOffset;
-    const previous = this.reading;
+    const previous = this.cached;
     // The log is opened before the preceding snapshot is loaded, so the image is part of the cache
     // key.
     if (previous?.endOffset === endOffset && previous.image === image) return previous.values;
     const values = Promise.resolve(pacer.run(keyValues(raft, image)));
-    const cached = this.reading = { endOffset, image, values };
+    const cached = this.cached = { endOffset, image, values };
     values.catch(() => {
-      if (this.reading === cached) this.reading = null;
+      if (this.cached === cached) this.cached = null;
     });
     return values;
   }

@@ -163,7 +163,7 @@ export const TopicDeleted = z.object({
 }).meta({ id: "TopicDeleted" });
 export type TopicDeleted = z.infer<typeof TopicDeleted>;
 
-export const EmptyTopicQuery = z.strictObject({
+export const PurgeTopicQuery = z.strictObject({
   ...dryRunQuery,
   partition: queryList(queryInteger(0, 0x7fffffff)).optional().meta({
     description: "Partitions to purge (default: all)",

@@ -200,7 +200,7 @@ export async function* watch(
 ): AsyncGenerator<WatchResponse> {
   const caller = callerOf(context);
   for (let lastTime = Number(after); !context.signal.aborted;) {
-    const history = await serviceHost.reports.history(caller);
+    const history = await serviceHost.reports.trafficHistory(caller);
     const { intervalMs, samples, missingNodes } = await withFencedBrokers(serviceHost, history);
     const fresh = samples.filter(({ timestamp }) => timestamp > lastTime);
     if (fresh.length > 0 || lastTime < 0) {

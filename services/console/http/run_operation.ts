@@ -1,6 +1,6 @@
 /** Validates and runs operations, for HTTP requests, gRPC calls and live channels. */
 import { z } from "zod";
-import { includes } from "../../host.ts";
+import { roleIncludes } from "../../host.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { ApiContext } from "./context.ts";
 import type { Operation } from "./operation.ts";
@@ -28,7 +28,7 @@ function requireRole(
   { serviceHost, caller }: ApiContext,
 ): void {
   const callerRole = caller.role;
-  if (includes(callerRole, role)) return;
+  if (roleIncludes(callerRole, role)) return;
   serviceHost.auditOf(caller).roleDenied(`${method.toUpperCase()} ${path}`);
   const message = `This operation requires the role "${role}", but you have "${callerRole}"`;
   throw new KafkaError("CLUSTER_AUTHORIZATION_FAILED", message);

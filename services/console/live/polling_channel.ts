@@ -43,7 +43,7 @@ export class ChangeTracker {
   private summary = "";
 
   /** Returns the changed items and the names of removed ones, or null if nothing changed. */
-  ofList({ items, total, unavailableCoordinators }: ListBody, nameField: string) {
+  diffList({ items, total, unavailableCoordinators }: ListBody, nameField: string) {
     const now = new Map<string, string>();
     const changed: ResponseBody[] = [];
     for (const item of items) {
@@ -69,7 +69,7 @@ export class ChangeTracker {
   }
 
   /** Returns the changed fields, or null if nothing changed. */
-  ofFields(body: ResponseBody): ResponseBody | null {
+  diffFields(body: ResponseBody): ResponseBody | null {
     const changed: [string, unknown][] = [];
     for (const [field, value] of Object.entries(body)) {
       const text = JSON.stringify(value);
@@ -138,11 +138,11 @@ export class PollingChannel implements Channel {
     const { channel, outlet } = this.context;
     const { nameField } = this.options;
     if (nameField === null) {
-      const changes = this.changes.ofFields(body);
+      const changes = this.changes.diffFields(body);
       if (changes !== null) outlet.send({ type: "changes", channel, changes });
       return;
     }
-    const changed = this.changes.ofList(body as ListBody, nameField);
+    const changed = this.changes.diffList(body as ListBody, nameField);
     if (changed !== null) outlet.send({ type: "list", channel, ...changed });
   }
 

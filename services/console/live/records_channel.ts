@@ -136,7 +136,7 @@ export class RecordsChannel implements Channel {
         if (hidesAborted && record.transaction === "aborted") continue;
         const decoded = await this.view.decode(record);
         if (this.matcher.matches(decoded)) {
-          const shown = this.view.shown(partition, decoded);
+          const shown = this.view.renderDecoded(partition, decoded);
           items.push(shown);
           characters += (shown.key?.data.length ?? 0) + (shown.value?.data.length ?? 0) + 500;
           next = record.offset + 1;

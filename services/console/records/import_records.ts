@@ -79,11 +79,11 @@ async function openSchemas(
 ): Promise<ImportSchemas> {
   const { RegistrySchemas } = await import("../../registry/import_schemas.ts");
   const { sharedRegistry } = await import("../../registry/registry.ts");
-  const { registryOf } = await import("../../registry/serdes.ts");
+  const { sharedSerdes } = await import("../../registry/serdes.ts");
   return new RegistrySchemas({
     topic,
     registry: sharedRegistry(serviceHost),
-    serdes: registryOf(serviceHost),
+    serdes: sharedSerdes(serviceHost),
     key: { message: keyMessage, messageOption: "keyMessage=" },
     value: { message, messageOption: "message=" },
   });

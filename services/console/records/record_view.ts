@@ -125,14 +125,14 @@ export class RecordView {
   }
 
   /** Decodes a record and renders it as JSON. */
-  show(partition: number, record: StoredRecord): RecordJson | Promise<RecordJson> {
+  render(partition: number, record: StoredRecord): RecordJson | Promise<RecordJson> {
     const decoded = this.decode(record);
     return decoded instanceof Promise
-      ? decoded.then((decoded) => this.shown(partition, decoded))
-      : this.shown(partition, decoded);
+      ? decoded.then((decoded) => this.renderDecoded(partition, decoded))
+      : this.renderDecoded(partition, decoded);
   }
 
-  shown(partition: number, decoded: DecodedRecord): RecordJson {
+  renderDecoded(partition: number, decoded: DecodedRecord): RecordJson {
     const { record } = decoded;
     const { topic, keyFormat = "auto", valueFormat = "auto" } = this.options;
     const { bytesMax = SHOWN_BYTES_MAX, withOriginal } = this.options;

@@ -31,7 +31,7 @@ function masksOf(...rules: string[]): Masks {
 function show(input: Partial<RecordInput>, options: Partial<RecordViewOptions> = {}): RecordJson {
   const view = new RecordView({ topic: "orders", masks: masksOf(), ...options });
   const [{ records }] = storedBatches(fetched(buildBatch([{ timestamp: 1, ...input }])), 0);
-  return view.show(3, records[0]) as RecordJson;
+  return view.render(3, records[0]) as RecordJson;
 }
 
 Deno.test("RecordView: renders the key, value, timestamp and headers in order", () => {

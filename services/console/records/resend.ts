@@ -33,7 +33,7 @@ const SKIPPED_ERRORS: readonly ErrorName[] = [
   "TOPIC_AUTHORIZATION_FAILED",
 ];
 
-export interface ResendOptions {
+export interface ReplayOptions {
   readonly client: ClusterClient;
   readonly topic: string;
   readonly request: ResendRequest;
@@ -69,7 +69,7 @@ export class DeadLetterReplay {
   private records = 0;
   private bytes = 0;
 
-  constructor(private readonly options: ResendOptions) {}
+  constructor(private readonly options: ReplayOptions) {}
 
   /** Throws `KafkaError`. */
   async run(): Promise<Resent> {

@@ -36,8 +36,8 @@ export function masksOf(
 /** Decodes records with schemas from the registry, which is loaded on first use. */
 function decoder(serviceHost: ServiceHost): DecodeBySchema {
   return async ({ mark, data }, topic, isKey) => {
-    const { registryOf } = await import("../../registry/serdes.ts");
-    const schema = await registryOf(serviceHost).schemaOf(mark, topic, isKey);
+    const { sharedSerdes } = await import("../../registry/serdes.ts");
+    const schema = await sharedSerdes(serviceHost).schemaOf(mark, topic, isKey);
     const rendered = schema && renderData(schema.parsed, data, { logicalTypes: true });
     if (schema === null || rendered === null) return null;
     const { id, type, subject, isAmbiguous } = schema;

@@ -24,7 +24,7 @@ export class ByteSearch {
     return false;
   }
 
-  is(bytes: Uint8Array): boolean {
+  equals(bytes: Uint8Array): boolean {
     return bytes.length === this.pattern.length && this.isIn(bytes);
   }
 }

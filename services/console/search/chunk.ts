@@ -177,7 +177,7 @@ export async function searchChunk(chunk: Chunk): Promise<ChunkResult> {
       if (filter.isolation === "committed" && !isCommitted) continue;
       const decoded = view.decode(record);
       if (decoded instanceof Promise || !matcher.matches(decoded)) continue;
-      const text = writer.format(view.shown(partition, decoded));
+      const text = writer.format(view.renderDecoded(partition, decoded));
       matches.add({ offset: record.offset, timestamp: record.timestamp, text });
       if (keep === "first" && matches.isFull) {
         lastTime = Math.max(lastTime, record.timestamp);

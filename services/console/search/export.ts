@@ -1,5 +1,5 @@
 /** Streams all records that a search matches as an HTTP response body. */
-import { type Caller, includes, type Role, type ServiceHost } from "../../host.ts";
+import { type Caller, type Role, roleIncludes, type ServiceHost } from "../../host.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { blockedPartitions, type ExportOptions, ExportText } from "./export_text.ts";
 import { openScan } from "./open_scan.ts";
@@ -134,7 +134,7 @@ async function streamOf(
 function requireExport(serviceHost: ServiceHost, caller: Caller): void {
   const { role } = caller;
   const needed = serviceHost.config.text("takhin.export.role")!;
-  if (needed !== "none" && includes(role, needed as Role)) return;
+  if (needed !== "none" && roleIncludes(role, needed as Role)) return;
   serviceHost.auditOf(caller).roleDenied("Export");
   const message = needed === "none"
     ? "Exports are disabled (takhin.export.role=none)"

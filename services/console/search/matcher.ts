@@ -66,7 +66,7 @@ export class Matcher {
   private hasKey(bytes: Uint8Array | null, decoded: Decoded | null): boolean {
     if (this.keys === null) return true;
     if (bytes === null) return false;
-    return decoded?.json === this.filter.key || this.keys.some((key) => key.is(bytes));
+    return decoded?.json === this.filter.key || this.keys.some((key) => key.equals(bytes));
   }
 
   private hasHeaders(headers: DecodedRecord["record"]["headers"]): boolean {

@@ -33,7 +33,7 @@ function yieldingToProducers(serviceHost: ServiceHost, search: SearchChunk): Sea
 }
 
 function searchInWorker(serviceHost: ServiceHost, worker: SearchInWorker): SearchChunk {
-  const registry = async () => (await import("../../registry/serdes.ts")).registryOf(serviceHost);
+  const registry = async () => (await import("../../registry/serdes.ts")).sharedSerdes(serviceHost);
   return withSchemas(registry, (chunk) =>
     // The worker takes ownership of the buffer, which other requests may share.
     worker.search({ ...chunk, fetched: { ...chunk.fetched, bytes: chunk.fetched.bytes.slice() } }));

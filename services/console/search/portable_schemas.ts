@@ -12,9 +12,9 @@ import type {
 } from "../../registry/schemas/parsed_schema.ts";
 import { parserOf, withParsers } from "../../registry/schemas/parsers.ts";
 import {
-  headerOfGuid,
   PREFIX_BYTES,
   renderData,
+  schemaIdHeaderName,
   type SchemaMark,
 } from "../../registry/schemas/payload.ts";
 import type { DecodeBySchema } from "../records/record_view.ts";
@@ -88,7 +88,7 @@ export async function schemaReader(schemas: readonly PortableSchema[]): Promise<
 }
 
 const GUID_HEADERS = [true, false].map((isKey) =>
-  new ByteSearch(new TextEncoder().encode(headerOfGuid(isKey)))
+  new ByteSearch(new TextEncoder().encode(schemaIdHeaderName(isKey)))
 );
 const cursor = new RecordCursor();
 

@@ -2,7 +2,7 @@ import { createTopic } from "../../../tests/support/test_broker.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
-import { registryOf } from "../../registry/serdes.ts";
+import { sharedSerdes } from "../../registry/serdes.ts";
 import { Search, type SearchRequest } from "../api/searches.ts";
 import { ConsoleNode } from "../http/testing/console_node.ts";
 import { Deadline, waitFor } from "../../../lib/testing/wait.ts";
@@ -124,7 +124,7 @@ Deno.test("search: filters by time, key, header and tombstone, and finds out-of-
 
 Deno.test("search: records with a schema are matched by their decoded content", async () => {
   await using api = await start(1, { "takhin.mask.fields": "email" });
-  const registry = registryOf(api.node.broker.serviceHost);
+  const registry = sharedSerdes(api.node.broker.serviceHost);
   const text = JSON.stringify({
     type: "record",
     name: "Order",

@@ -54,7 +54,7 @@ export async function availabilityOf(
   const [unfenced, fenced, problems, responded] = await Promise.all([
     nodes.client.nodes(),
     fencedBrokers(serviceHost),
-    serviceHost.reports.own("problems"),
+    serviceHost.reports.localReport("problems"),
     nodes.queryAll(async (node) => {
       await nodes.client.sendToNode(node, Metadata, { topics: [] });
       return [node.id];

@@ -1,7 +1,7 @@
 import { produceBatch, RECORD_TIME_MS } from "../../../tests/support/wire_records.ts";
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records/builder.ts";
-import { registryOf } from "../../registry/serdes.ts";
+import { sharedSerdes } from "../../registry/serdes.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 
 const V2 = "application/vnd.kafka.v2+json";
@@ -39,7 +39,7 @@ async function write(proxy: ProxyNode, topic: string, ...records: Partial<Record
 
 Deno.test("proxy: consumers read keys and values whose schema ID or GUID is in a header", async () => {
   await using proxy = await ProxyNode.start();
-  const serdes = registryOf(proxy.node.broker.serviceHost);
+  const serdes = sharedSerdes(proxy.node.broker.serviceHost);
   for (const [i, [type, text, value, hex, indexes]] of CASES.entries()) {
     const topic = `t${i}`;
     const { id, guid } = await serdes.resolve({ subject: `${topic}-value`, type, text });
@@ -89,7 +89,11 @@ Deno.test("proxy: a consumer reports why a record cannot be decoded", async () =
   await using proxy = await ProxyNode.start();
   const text = 'syntax = "proto3"; import "google/protobuf/any.proto"; ' +
     "message M { google.protobuf.Any any = 1; }";
-  await registryOf(proxy.node.broker.serviceHost).resolve({ subject: "s", type: "PROTOBUF", text });
+  await sharedSerdes(proxy.node.broker.serviceHost).resolve({
+    subject: "s",
+    type: "PROTOBUF",
+    text,
+  });
   const reasons = [
     ["7b7d", "has no schema ID"],
     ["000000006300", "schema ID 99, which is not registered"],

@@ -83,8 +83,8 @@ function serializationError(reason: string): HttpError {
 
 /** Loads the registry lazily, for the first record that needs it. */
 async function serdesOf(serviceHost: ServiceHost): Promise<Serdes> {
-  const { registryOf } = await import("../../registry/serdes.ts");
-  return registryOf(serviceHost);
+  const { sharedSerdes } = await import("../../registry/serdes.ts");
+  return sharedSerdes(serviceHost);
 }
 
 export class RecordSchemas {

@@ -7,7 +7,7 @@ import { type Assigned, Consumer, type ConsumerRecord } from "../../../client/co
 import { originTopics } from "../../../client/dead_letters.ts";
 import { type OffsetAndMetadata, partitionName } from "../../../client/admin/group_offsets.ts";
 import type { StartPosition } from "../../../client/consumer/reader.ts";
-import { type Caller, includes, ReadDeniedError, type ServiceHost } from "../../host.ts";
+import { type Caller, ReadDeniedError, roleIncludes, type ServiceHost } from "../../host.ts";
 import { appliesToTopic, type Mask, masksForRole } from "../../../config/mask_fields.ts";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";
 import type { Format } from "./media_types.ts";
@@ -145,7 +145,7 @@ export class ConsumerInstance implements AsyncDisposable {
    */
   private async maybeAutoCommit(): Promise<void> {
     const { serviceHost: { logger }, groupId, caller } = this.options;
-    if (!this.settings.autoCommit || !includes(caller.role, "write")) return;
+    if (!this.settings.autoCommit || !roleIncludes(caller.role, "write")) return;
     await this.commitConsumed().catch((error) => {
       logger.warn("REST proxy consumer failed to auto-commit offsets", {
         group: groupId,

@@ -2,7 +2,7 @@
  * The consumer instances on this node. Each belongs to the principal that created it, and expires
  * when idle.
  */
-import { type Caller, includes, type ServiceHost } from "../../host.ts";
+import { type Caller, roleIncludes, type ServiceHost } from "../../host.ts";
 import { every, type Timer } from "../../../lib/async/clock.ts";
 import { HttpError } from "../http/errors.ts";
 import { ConsumerInstance, type InstanceSettings } from "./consumer_instance.ts";
@@ -79,7 +79,7 @@ export class ConsumerInstances implements AsyncDisposable {
     // A key that is created again under the same name does not inherit the revoked key's instances.
     if (entry === undefined || entry.lastCaller.revocation?.()) throw instanceNotFound();
     const { instance } = entry;
-    if (!includes(caller.role, instance.caller.role)) {
+    if (!roleIncludes(caller.role, instance.caller.role)) {
       throw new HttpError(
         403,
         40301,

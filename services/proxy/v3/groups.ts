@@ -17,7 +17,7 @@ import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import type { ProxyOperation } from "../http/app.ts";
 import type { Call } from "../http/call.ts";
 import { notFound } from "../http/errors.ts";
-import { monitoredOf } from "../monitored.ts";
+import { monitoredCluster } from "../monitored.ts";
 import { CLUSTER, collection, JSON_ONLY, related, requireCluster, resource } from "./resources.ts";
 import {
   ASSIGNMENT,
@@ -46,7 +46,7 @@ async function findGroup(call: Call, message: string): Promise<GroupDescription>
   const id = call.param("group");
   requireCluster(call, `Cluster ${call.param("cluster")} could not be found.`);
   try {
-    return await readGroup(monitoredOf(call), id, () => describeGroup(call.client, id));
+    return await readGroup(monitoredCluster(call), id, () => describeGroup(call.client, id));
   } catch (error) {
     if (error instanceof KafkaError && NOT_FOUND_ERRORS.includes(error.errorName)) {
       throw notFound(message);
@@ -153,7 +153,7 @@ async function lagsOf(
     await Promise.all([...byTopic].map(async ([topic, offsetsOfTopic]) => {
       const partitions = offsetsOfTopic.map(({ partition }) => partition);
       const { offsets, unavailable } = await availableOffsets(
-        monitoredOf(call),
+        monitoredCluster(call),
         topic,
         partitions,
         LATEST,
@@ -235,7 +235,7 @@ export const GROUP_OPERATIONS: readonly ProxyOperation[] = [
     async run(call) {
       requireCluster(call, `Cluster ${call.param("cluster")} could not be found.`);
       const partitions = call.serviceHost.topics.get(GROUP_METADATA_TOPIC)?.partitions ?? [];
-      const groups = await describeAllGroups(monitoredOf(call), partitions);
+      const groups = await describeAllGroups(monitoredCluster(call), partitions);
       const data = groups.map((group) => groupData(call, group));
       return collection(call, "KafkaConsumerGroupList", ["consumer-groups"], data);
     },

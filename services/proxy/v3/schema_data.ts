@@ -6,7 +6,7 @@ import {
   TYPE_NAMES,
 } from "../records/schemas.ts";
 import type { RegisteredSchema } from "../../registry/serdes.ts";
-import { headerOfGuid } from "../../registry/schemas/payload.ts";
+import { schemaIdHeaderName } from "../../registry/schemas/payload.ts";
 import type { RecordData, RecordFields } from "./record_fields.ts";
 import type { Serialized } from "./record_producer.ts";
 
@@ -64,7 +64,9 @@ export function schemaBytes(
     text: choice.schema,
     type: choice.format && SCHEMA_TYPES[choice.format],
   };
-  const index = headers.findLastIndex(([name]) => decoder.decode(name) === headerOfGuid(isKey));
+  const index = headers.findLastIndex(([name]) =>
+    decoder.decode(name) === schemaIdHeaderName(isKey)
+  );
   if (index >= 0) return writeWithHeader(schemas, request, data, index);
   const schema = schemas.cached(request);
   if (schema === null) return findAndWrite(schemas, request, data);

@@ -2,7 +2,7 @@
  * Authorizes registry requests by the caller's role and ACLs on the `_schemas` topic: Read allows
  * reading schemas, Write allows registering them, and so on.
  */
-import { type Caller, includes, type Role, type ServiceHost } from "../../host.ts";
+import { type Caller, type Role, roleIncludes, type ServiceHost } from "../../host.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { AUDIT_REQUEST } from "../audit.ts";
@@ -38,7 +38,7 @@ export async function requirePermission(
   permission: Permission,
 ): Promise<void> {
   const role = ROLES[permission];
-  if (!includes(caller.role, role)) {
+  if (!roleIncludes(caller.role, role)) {
     serviceHost.auditOf(caller).roleDenied(AUDIT_REQUEST);
     throw new RegistryError(
       FORBIDDEN,

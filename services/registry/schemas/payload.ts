@@ -18,7 +18,7 @@ const FIRST_MESSAGE = Uint8Array.of(0);
 
 export type Header = readonly [name: string, value: Uint8Array | null];
 
-export function headerOfGuid(isKey: boolean): string {
+export function schemaIdHeaderName(isKey: boolean): string {
   return isKey ? "__key_schema_id" : "__value_schema_id";
 }
 
@@ -38,7 +38,7 @@ export function markOf(
   isKey: boolean,
   headers: readonly Header[],
 ): MarkedPayload | null {
-  const name = headerOfGuid(isKey);
+  const name = schemaIdHeaderName(isKey);
   const header = headers.findLast((header) => header[0] === name)?.[1];
   const marked = header ? markAtStart(header) : null;
   if (marked === null) return payload[0] === MAGIC_ID ? markAtStart(payload) : null;
@@ -73,7 +73,7 @@ export function withGuidHeader(
   const split = type === "PROTOBUF" ? messageIndexesLength(data) : 0;
   const id = Uint8Array.fromHex(guid.replaceAll("-", ""));
   const value = concatenate([Uint8Array.of(MAGIC_GUID), id, data.subarray(0, split)]);
-  return { payload: data.subarray(split), header: [headerOfGuid(isKey), value] };
+  return { payload: data.subarray(split), header: [schemaIdHeaderName(isKey), value] };
 }
 
 /** The size in bytes of Protobuf message indexes: a zigzag varint count, followed by that many varints. */

@@ -115,14 +115,14 @@ export class ModeledNode implements Environment {
   private stallDisk(): void {
     if (this.isSlow) return;
     const { promise, resolve } = Promise.withResolvers<void>();
-    this.files.slowness = promise;
+    this.files.diskDelay = promise;
     this.speedUp = resolve;
   }
 
   private resumeDisk(): void {
     // Compaction may have been waiting for an fsync.
     if (this.isSlow) { for (const log of this.logs) log.noteCleanable(0); }
-    this.files.slowness = null;
+    this.files.diskDelay = null;
     this.speedUp?.();
     this.speedUp = null;
   }
@@ -285,7 +285,7 @@ export class ModeledNode implements Environment {
     this.activeManager = null;
     for (const log of this.logs) log.detach();
     this.manager.abandon();
-    this.files.slowness = null;
+    this.files.diskDelay = null;
     this.speedUp = null;
     this.noteCompacted();
     await this.begin(files, shutdown);

@@ -99,7 +99,7 @@ const REQUIRED_APIS: Readonly<Record<string, readonly number[]>> = {
  * whose APIs Takhin supports. Calls `skip` for each unsupported suite. Throws if `selected`
  * contains an unknown suite.
  */
-export function setsOf(
+export function selectSuites(
   selected: readonly string[] | undefined,
   all: boolean,
   skip: (suite: string, why: string) => void,

@@ -9,7 +9,7 @@
  */
 import { NODE_CONFIGS } from "../differential/groups/node_configs.ts";
 import { STATIC_CONFIGS } from "../differential/static_configs.ts";
-import { differential as runSuites, setsOf } from "../differential/run.ts";
+import { differential as runSuites, selectSuites } from "../differential/run.ts";
 import { SECURITY_CONFIGS } from "../differential/security/setup.ts";
 import { TRANSACTION_CONFIGS } from "../differential/transactions/setup.ts";
 import { type Pair, withPair } from "../pair.ts";
@@ -51,7 +51,7 @@ const SUITES_SMALL = 8;
 
 export async function differential(report: Report): Promise<void> {
   const selected = Deno.env.get("COMPAT_SETS");
-  const all = setsOf(selected?.split(","), isKafka, report.skip.bind(report));
+  const all = selectSuites(selected?.split(","), isKafka, report.skip.bind(report));
   const suites = selected === undefined ? report.sample(all, SUITES_SMALL) : all;
   const pairs = Map.groupBy(
     suites,

@@ -7,7 +7,7 @@ import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { errorName } from "../../../protocol/errors.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { openSchemaValidator, REGISTRY } from "../../../services/registry/mount.ts";
-import { registryOf } from "../../../services/registry/serdes.ts";
+import { sharedSerdes } from "../../../services/registry/serdes.ts";
 import { compatFile, PYTHON } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { type Report, requireSame } from "../report.ts";
@@ -42,7 +42,7 @@ export async function registry(report: Report): Promise<void> {
     const lines = new TextDecoder().decode(await run(program, "encode", new Map())).trim();
     return new Map(lines.split("\n").map((line) => line.split("=") as [Type, string]));
   };
-  const serdes = registryOf(node.broker.serviceHost);
+  const serdes = sharedSerdes(node.broker.serviceHost);
   const payloadsBy = new Map<string, Payloads>();
 
   await report.check("confluent-kafka for Python writes all types", async () => {

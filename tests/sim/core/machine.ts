@@ -375,9 +375,9 @@ export class Machine {
     if (running === null) return;
     sim.log(`the disk of node ${this.id} stalls`);
     sim.count("disk stalled");
-    running.disk.slowness = until;
+    running.disk.diskDelay = until;
     await until;
-    running.disk.slowness = null;
+    running.disk.diskDelay = null;
   }
 
   hang(): void {

@@ -28,13 +28,13 @@ export class GuideMachines implements AsyncDisposable {
 
   /** `settings` holds extra configs that the test needs and the guide does not mention. */
   constructor(
-    readonly folder: TemporaryDirectory,
+    readonly directory: TemporaryDirectory,
     private readonly settings: Readonly<Record<string, string>>,
   ) {}
 
   /** Node 1 uses `d`, the name of the data directory in the archives of earlier releases. */
   dataDirectory(id: number): string {
-    return this.folder.join(id === 1 ? "d" : `node-${id}`);
+    return this.directory.join(id === 1 ? "d" : `node-${id}`);
   }
 
   address(id: number, guidePort = "9092"): string {
@@ -64,7 +64,7 @@ export class GuideMachines implements AsyncDisposable {
       const isAdvertised = line.startsWith("advertised.listeners=");
       return this.localize(isAdvertised ? line.replaceAll("kafka-1", `kafka-${id}`) : line, id);
     });
-    const file = this.folder.join(`node-${id}.properties`);
+    const file = this.directory.join(`node-${id}.properties`);
     await Deno.writeTextFile(file, lines.join("\n"));
     return await this.startProcess(id, { "listeners": null, "log.dirs": null }, ["--config", file]);
   }

@@ -1,6 +1,6 @@
 /** Masks and search filters see Avro logical types and top-level bytes as the console shows them. */
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { registryOf } from "../../../services/registry/serdes.ts";
+import { sharedSerdes } from "../../../services/registry/serdes.ts";
 import { HttpNode } from "./http_node.ts";
 import { assertNoSecret, SECRET } from "./secret.ts";
 
@@ -23,7 +23,7 @@ async function write(
   json: string,
 ): Promise<void> {
   await fixture.createTopics(topic);
-  const serdes = registryOf(fixture.node.broker.serviceHost);
+  const serdes = sharedSerdes(fixture.node.broker.serviceHost);
   const text = JSON.stringify(schema);
   const registered = await serdes.resolve({ subject: `${topic}-value`, type: "AVRO", text });
   const value = serdes.encode(registered, json, { logicalTypes: true });

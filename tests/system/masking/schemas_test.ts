@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { concatenate } from "../../../lib/bytes.ts";
 import type { SchemaType } from "../../../services/registry/schemas/parsed_schema.ts";
-import { registryOf } from "../../../services/registry/serdes.ts";
+import { sharedSerdes } from "../../../services/registry/serdes.ts";
 import { HttpNode } from "./http_node.ts";
 import { assertNoSecret, encode, SECRET } from "./secret.ts";
 
@@ -116,7 +116,7 @@ async function encodeWithSchema(
   subject: string,
   [, type, schema, data]: Case,
 ): Promise<Uint8Array> {
-  const serdes = registryOf(fixture.node.broker.serviceHost);
+  const serdes = sharedSerdes(fixture.node.broker.serviceHost);
   const text = typeof schema === "string" ? schema : JSON.stringify(schema);
   return serdes.encode(await serdes.resolve({ subject, type, text }), JSON.stringify(data));
 }

@@ -12,7 +12,7 @@ import { EndTxn } from "../../../protocol/messages/26_end_txn.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records/builder.ts";
 import type { Record } from "../../../protocol/records/read.ts";
-import { type RegisteredSchema, registryOf } from "../../../services/registry/serdes.ts";
+import { type RegisteredSchema, sharedSerdes } from "../../../services/registry/serdes.ts";
 import type { SampleSchema } from "./samples.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
@@ -49,7 +49,7 @@ export class RecordFilesFixture implements AsyncDisposable {
 
   register({ type, text }: SampleSchema): Promise<RegisteredSchema> {
     const subject = `subject-${this.count++}`;
-    return registryOf(this.api.node.broker.serviceHost).resolve({ subject, type, text });
+    return sharedSerdes(this.api.node.broker.serviceHost).resolve({ subject, type, text });
   }
 
   async produce(topic: string, records: readonly RecordInput[], partition = 0): Promise<void> {

@@ -3,7 +3,7 @@ import { concatenate } from "../../../lib/bytes.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { SchemaType } from "../../../services/registry/schemas/parsed_schema.ts";
-import { headerOfGuid } from "../../../services/registry/schemas/payload.ts";
+import { schemaIdHeaderName } from "../../../services/registry/schemas/payload.ts";
 
 export const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 const hex = (text: string): Uint8Array => Uint8Array.fromHex(text.replaceAll(" ", ""));
@@ -131,7 +131,9 @@ export function records(ids: readonly SchemaIds[]): fc.Arbitrary<Required<Record
     headers: [
       ...headers,
       ...[key, value].flatMap(({ schemaHeader }, i) =>
-        schemaHeader === undefined ? [] : [[encode(headerOfGuid(i === 0)), schemaHeader] as const]
+        schemaHeader === undefined
+          ? []
+          : [[encode(schemaIdHeaderName(i === 0)), schemaHeader] as const]
       ),
     ],
     timestamp,

@@ -26,7 +26,7 @@ const SETTINGS = {
 
 /** Uses each feature that creates an internal topic. */
 async function createInternalTopics(machines: GuideMachines, node: NodeProcess): Promise<void> {
-  const schemaFile = machines.folder.join("s.avsc");
+  const schemaFile = machines.directory.join("s.avsc");
   await Deno.writeTextFile(schemaFile, '"string"');
   await machines.run(`takhin schema register s-value ${schemaFile}`);
   await machines.run("takhin topic create audited");

@@ -206,7 +206,7 @@ export class TestOffsets {
   deleteTopics(...topics: readonly Omit<DeletedTopic, "endOffset">[]): void {
     const { endOffset } = this.offsets;
     const deleted = topics.map((topic) => ({ ...topic, endOffset }));
-    this.runtime.context.writeInBackground(this.offsets.deleteOfTopics(deleted));
+    this.runtime.context.writeInBackground(this.offsets.deleteOffsetsOfTopics(deleted));
   }
 
   /** Expires offsets as the shard does. Returns the groups that can be deleted. */

@@ -36,7 +36,7 @@ const history = operation({
   role: "view",
   response: History,
   run: async (_, { serviceHost, caller }) =>
-    withFencedBrokers(serviceHost, await serviceHost.reports.history(caller)),
+    withFencedBrokers(serviceHost, await serviceHost.reports.trafficHistory(caller)),
 });
 
 const SORTED_BY_NUMBER = ["connections", "produced", "fetched", "throttledMs"];

@@ -4,7 +4,7 @@ import { fetchBatches } from "../../../../client/consumer/fetch.ts";
 import { Producer } from "../../../../client/producer/producer.ts";
 import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
 import type { RecordInput } from "../../../../protocol/records/builder.ts";
-import { registryOf } from "../../../registry/serdes.ts";
+import { sharedSerdes } from "../../../registry/serdes.ts";
 import { CONSOLE } from "../../mount.ts";
 import { storedBatches } from "../../records/stored_records.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
@@ -56,7 +56,7 @@ async function assertRejected(api: ConsoleNode, record: object, field: string, r
 }
 
 function register(api: ConsoleNode, type: "AVRO" | "PROTOBUF", text: string) {
-  return registryOf(api.node.broker.serviceHost).resolve({ subject: "t-value", type, text });
+  return sharedSerdes(api.node.broker.serviceHost).resolve({ subject: "t-value", type, text });
 }
 
 Deno.test("produce: fields omitted next to a source keep their original bytes", async () => {

@@ -3,8 +3,8 @@ import { z } from "zod";
 import { PAGE_LIMIT } from "../../api/common.ts";
 import {
   ChangeQuery,
-  EmptyTopicQuery,
   NewTopic,
+  PurgeTopicQuery,
   TopicChanged,
   TopicCreated,
   TopicDeleted,
@@ -106,7 +106,7 @@ const purge = operation({
   summary: "Delete all records of a topic, or those before an offset",
   role: "admin",
   params,
-  query: EmptyTopicQuery,
+  query: PurgeTopicQuery,
   response: TopicEmptied,
   run({ params: { topic }, query: { dryRun = false, partition: partitions, before } }, context) {
     const range = { partitions, before: before === undefined ? before : Number(before) };

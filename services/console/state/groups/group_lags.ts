@@ -64,7 +64,7 @@ export async function groupLags(
   ]);
   const { pacer } = serviceHost;
   const lags = await pacer.run(lagsOf(byGroup, serviceHost.topics, offsets));
-  await state.times.find([...lags.values()].flatMap(({ waiting }) => waiting));
+  await state.times.load([...lags.values()].flatMap(({ waiting }) => waiting));
   return {
     byGroup: await pacer.run(secondsOf(state, lags)),
     isComplete: unavailableCoordinators.length === 0 &&

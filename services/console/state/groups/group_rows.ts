@@ -63,7 +63,7 @@ export async function rowsFrom(
   const state = stateOf(serviceHost);
   const { topics } = serviceHost;
   const lags = groups.map(({ groupId }) => lagOf(committed.get(groupId) ?? [], topics, offsets));
-  await state.times.find(lags.flatMap(({ waiting }) => waiting));
+  await state.times.load(lags.flatMap(({ waiting }) => waiting));
   return groups.map((group, i) => {
     const { lag, waiting, unavailable } = lags[i];
     const isComplete = committed.has(group.groupId) && unavailable.length === 0;

@@ -47,7 +47,7 @@ export class RecordTimes {
   constructor(private readonly nodes: Nodes) {}
 
   /** Loads the timestamps that are not cached yet, so that `at` can return them. */
-  async find(positions: Iterable<Position>): Promise<void> {
+  async load(positions: Iterable<Position>): Promise<void> {
     const missing = new Map<string, Position>();
     for (const position of positions) {
       const key = keyOf(position);

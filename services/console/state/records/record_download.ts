@@ -35,7 +35,7 @@ export async function downloadPart(
     valueFormat: format,
     bytesMax: isDecoded ? Infinity : 1,
   });
-  const { encoding, masked, data } = (await view.show(position.partition, record))[part]!;
+  const { encoding, masked, data } = (await view.render(position.partition, record))[part]!;
   if (isDecoded) {
     if (encoding === "hex" && !masked) return { bytes, extension: "bin" };
     const type = encoding === "text" ? "txt" : "json";

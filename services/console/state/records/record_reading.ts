@@ -133,7 +133,7 @@ export async function recordsPage(
   const yielder = new EventLoopYielder(serviceHost);
   const items: Record[] = [];
   for (const { partition, record } of page.records) {
-    items.push(await view.show(partition, record));
+    items.push(await view.render(partition, record));
     await yielder.yieldIfDue();
   }
   const unresolved = [...cursor.positions.keys()].filter((partition) => !resolved.has(partition));
@@ -167,5 +167,5 @@ export async function fullRecord(
     valueFormat: query.valueAs,
     bytesMax: Infinity,
   });
-  return await view.show(partition, record);
+  return await view.render(partition, record);
 }

@@ -14,8 +14,8 @@ export interface Encoded {
 }
 
 async function serdesOf(serviceHost: ServiceHost): Promise<Serdes> {
-  const { registryOf } = await import("../../../registry/serdes.ts");
-  return registryOf(serviceHost);
+  const { sharedSerdes } = await import("../../../registry/serdes.ts");
+  return sharedSerdes(serviceHost);
 }
 
 /** Converts a `RegistryError` to the API's error; the console would report it as an internal error. */

@@ -1,7 +1,7 @@
 /** The stored record from which a new record copies the fields that were not edited. */
 import { originTopics } from "../../../../client/dead_letters.ts";
 import { sameBytes } from "../../../../lib/bytes.ts";
-import { headerOfGuid } from "../../../registry/schemas/payload.ts";
+import { schemaIdHeaderName } from "../../../registry/schemas/payload.ts";
 import type { Record, RecordPart } from "../../api/records.ts";
 import { Problem } from "../../http/problem.ts";
 import type { DecodedRecord } from "../../records/record_view.ts";
@@ -41,7 +41,7 @@ export async function readSource(
     view: () =>
       viewed ??= withRegistry(async () => {
         const decoded = await view.decode(record);
-        return { decoded, shown: view.shown(position.partition, decoded) };
+        return { decoded, shown: view.renderDecoded(position.partition, decoded) };
       }),
   };
 }
@@ -49,7 +49,7 @@ export async function readSource(
 const names = new TextDecoder();
 
 export function isSchemaHeader([name]: RawHeader, part: RecordPart): boolean {
-  return names.decode(name) === headerOfGuid(part === "key");
+  return names.decode(name) === schemaIdHeaderName(part === "key");
 }
 
 /** Whether both header lists identify the same schema for a key or value, or none. */

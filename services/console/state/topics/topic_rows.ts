@@ -121,7 +121,7 @@ export async function topicRows(
     const reading = consumersOf(topic.name);
     return { topic, logOffsets, reading, candidates: stragglers(topic, logOffsets, reading) };
   }));
-  await state.times.find(rows.flatMap(({ candidates }) => candidates.map((each) => each.position)));
+  await state.times.load(rows.flatMap(({ candidates }) => candidates.map((each) => each.position)));
   return await serviceHost.pacer.run(
     mapInSteps(rows, ({ topic, logOffsets, reading, candidates }) => {
       const { name, id, partitions } = topic;
@@ -190,7 +190,7 @@ async function sortValues(
     serviceHost.describeFilter(caller, "GROUP"),
   );
   const positions = await serviceHost.pacer.run(positionsOf(topics, offsetsOf, consumersOf));
-  await state.times.find([...positions.values()].flat());
+  await state.times.load([...positions.values()].flat());
   return (topic) =>
     lowerBound(
       secondsSince(state, positions.get(topic.name) ?? []),

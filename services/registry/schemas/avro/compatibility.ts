@@ -46,13 +46,13 @@ class Resolution {
    * Results by reader and writer type. A pair whose comparison is in progress has an empty result,
    * which stops recursion.
    */
-  private readonly known = new Map<AvroType, Map<AvroType, Incompatibility[]>>();
+  private readonly cache = new Map<AvroType, Map<AvroType, Incompatibility[]>>();
   /** A reader field that matches two writer fields fails the whole comparison, at any depth. */
   ambiguous: Incompatibility | null = null;
 
   compare(reader: AvroType, writer: AvroType, path: Path): Incompatibility[] {
-    let writers = this.known.get(reader);
-    if (writers === undefined) this.known.set(reader, writers = new Map());
+    let writers = this.cache.get(reader);
+    if (writers === undefined) this.cache.set(reader, writers = new Map());
     const cached = writers.get(writer);
     if (cached !== undefined) return cached;
     writers.set(writer, []);

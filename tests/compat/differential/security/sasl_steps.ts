@@ -63,5 +63,5 @@ export const getPrincipal: Step = async (connection) => {
   return [errorName(response.errorCode), response.principalType, response.principalName];
 };
 
-export const pause = (ms: number): Step => () =>
+export const sleepStep = (ms: number): Step => () =>
   new Promise((resolve) => setTimeout(() => resolve("later"), ms));

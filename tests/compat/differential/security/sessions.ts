@@ -6,7 +6,7 @@ import {
   getPrincipal,
   getTopicCount,
   handshake,
-  pause,
+  sleepStep,
   type Step,
 } from "./sasl_steps.ts";
 import { bearerToken, GOOD } from "./sasl_messages.ts";
@@ -46,7 +46,14 @@ export function* sessionCases(): Generator<[title: string, ...steps: Step[]]> {
   yield ["reauthenticate with an unknown mechanism", alice, handshake("X"), getPrincipal];
   yield ["reauthenticate with handshake v0", alice, handshake("OAUTHBEARER", 0), getTopicCount];
   yield ["reauthenticate twice immediately", alice, alice, alice, getPrincipal];
-  yield ["reauthenticate twice with a delay", alice, alice, pause(REPEAT_MS), alice, getPrincipal];
+  yield [
+    "reauthenticate twice with a delay",
+    alice,
+    alice,
+    sleepStep(REPEAT_MS),
+    alice,
+    getPrincipal,
+  ];
   yield [
     "reauthenticate with garbage",
     alice,
@@ -75,12 +82,24 @@ export function* sessionCases(): Generator<[title: string, ...steps: Step[]]> {
     "request after expiration",
     short,
     getTopicCount,
-    pause(EXPIRATION_WAIT_MS),
+    sleepStep(EXPIRATION_WAIT_MS),
     getTopicCount,
   ];
-  yield ["ApiVersions after expiration", short, pause(EXPIRATION_WAIT_MS), getApiVersions];
-  yield ["reauthenticate after expiration", short, pause(EXPIRATION_WAIT_MS), alice, getPrincipal];
-  yield ["reauthenticate before expiration", short, alice, pause(EXPIRATION_WAIT_MS), getPrincipal];
+  yield ["ApiVersions after expiration", short, sleepStep(EXPIRATION_WAIT_MS), getApiVersions];
+  yield [
+    "reauthenticate after expiration",
+    short,
+    sleepStep(EXPIRATION_WAIT_MS),
+    alice,
+    getPrincipal,
+  ];
+  yield [
+    "reauthenticate before expiration",
+    short,
+    alice,
+    sleepStep(EXPIRATION_WAIT_MS),
+    getPrincipal,
+  ];
   yield [
     "PLAIN again, without expiration",
     byPassword("alice"),
@@ -92,8 +111,8 @@ export function* sessionCases(): Generator<[title: string, ...steps: Step[]]> {
   yield ["SCRAM again as another user", scram, byPassword("bob", "SCRAM-SHA-256"), getPrincipal];
   yield ["SCRAM again with a wrong password", scram, wrongPassword, getPrincipal];
   yield ["SCRAM, then a token", scram, alice, getPrincipal];
-  yield ["SCRAM after expiration", scram, pause(EXPIRATION_WAIT_MS), getPrincipal];
-  yield ["SCRAM again after expiration", scram, pause(EXPIRATION_WAIT_MS), scram, getPrincipal];
+  yield ["SCRAM after expiration", scram, sleepStep(EXPIRATION_WAIT_MS), getPrincipal];
+  yield ["SCRAM again after expiration", scram, sleepStep(EXPIRATION_WAIT_MS), scram, getPrincipal];
   yield [
     "SCRAM, then PLAIN",
     byPassword("alice", "SCRAM-SHA-256"),

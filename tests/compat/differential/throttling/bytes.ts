@@ -6,7 +6,13 @@ import type { Json } from "../../../../protocol/codec/json.ts";
 import { buildBatch } from "../../../../protocol/records/builder.ts";
 import { fill } from "../topics_setup.ts";
 import { versionsOf } from "../target.ts";
-import { about, type Parts, type ThrottledClients, throttleMs, USER } from "./throttled_clients.ts";
+import {
+  about,
+  type QuotaEntity,
+  type ThrottledClients,
+  throttleMs,
+  USER,
+} from "./throttled_clients.ts";
 
 const TOPIC_IDS_VERSION = 13;
 
@@ -47,7 +53,7 @@ function fetchBody({ name, topicId }: Topic, version: number) {
   };
 }
 
-const clientEntity = (clientId: string): Parts => [["client-id", clientId]];
+const clientEntity = (clientId: string): QuotaEntity => [["client-id", clientId]];
 
 /** Throttle times match to the millisecond because the client has no earlier samples. */
 async function testExact(clients: ThrottledClients, topic: Topic): Promise<void> {
@@ -57,7 +63,7 @@ async function testExact(clients: ThrottledClients, topic: Topic): Promise<void>
   const fetches = versionsOf(Fetch)
     .filter((version) => version >= FIRST_FETCH_VERSION)
     .map((version) => ({ version, id: clients.unique(`fetch${version}`) }));
-  await clients.limit([
+  await clients.setQuotas([
     ...produces.map(({ id }) => [clientEntity(id), "producer_byte_rate", RATE] as const),
     ...fetches.map(({ id }) => [clientEntity(id), "consumer_byte_rate", RATE] as const),
   ]);
@@ -94,7 +100,7 @@ async function testMuting(clients: ThrottledClients, topic: Topic): Promise<void
     { label: "with acks=0", acks: 0, id: clients.unique("muted0") },
   ];
   const bytes = RATE * 11;
-  await clients.limit(
+  await clients.setQuotas(
     cases.map(({ id }) => [clientEntity(id), "producer_byte_rate", RATE] as const),
   );
   for (const { label, acks, id } of cases) {
@@ -117,7 +123,7 @@ async function testPrecedence(clients: ThrottledClients, topic: Topic): Promise<
     (_, i) => clients.unique(`client${i + 1}`),
   );
   const key = "producer_byte_rate";
-  const rates: (readonly [Parts, number])[] = [
+  const rates: (readonly [QuotaEntity, number])[] = [
     [[["user", USER], ["client-id", c1]], 1100],
     [[["user", USER], ["client-id", null]], 1200],
     [[["user", USER]], 1300],
@@ -127,7 +133,7 @@ async function testPrecedence(clients: ThrottledClients, topic: Topic): Promise<
     [[["client-id", c7]], 1700],
     [[["client-id", null]], 1800],
   ];
-  await clients.limit(rates.map(([parts, rate]) => [parts, key, rate] as const));
+  await clients.setQuotas(rates.map(([parts, rate]) => [parts, key, rate] as const));
   const send = async (
     id: string,
     level: number,

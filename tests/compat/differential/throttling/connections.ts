@@ -41,7 +41,7 @@ async function connectOnce(clients: ThrottledClients): Promise<{ served: boolean
 
 async function testAddress(clients: ThrottledClients): Promise<void> {
   const { target } = clients;
-  await clients.limit([[[["ip", target.host]], "connection_creation_rate", 1]]);
+  await clients.setQuotas([[[["ip", target.host]], "connection_creation_rate", 1]]);
   const outcomes = await Promise.all(
     Array.from({ length: CONNECTIONS }, () => connectOnce(clients)),
   );

@@ -126,7 +126,7 @@ export async function testMutations(clients: ThrottledClients): Promise<void> {
     ...DELETE_VERSIONS.map((version) => `delete${version}`),
     "auto",
   ];
-  await clients.limit(
+  await clients.setQuotas(
     ids.map((id) =>
       [[["client-id", clients.unique(id)]], "controller_mutation_rate", RATE] as const
     ),

@@ -26,7 +26,7 @@ const BODIES: Readonly<Record<number, Draft<Message>>> = {
 
 export async function testRequests(clients: ThrottledClients): Promise<void> {
   const id = clients.unique("requests");
-  await clients.limit([[[["client-id", id]], "request_percentage", PERCENT]]);
+  await clients.setQuotas([[[["client-id", id]], "request_percentage", PERCENT]]);
   for (const { api, min, max } of API_TABLE) {
     if (!api.listeners.includes("broker")) continue;
     const last = api.key === AddPartitionsToTxn.key ? BATCHED_VERSION - 1 : max;

@@ -8,7 +8,7 @@ import { until } from "../dynamic_configs.ts";
 import { describeRequest, type Target, TIMEOUT_MS } from "../target.ts";
 
 /** The types and names of a quota entity. A null name is the default entity. */
-export type Parts = readonly (readonly [type: string, name: string | null])[];
+export type QuotaEntity = readonly (readonly [type: string, name: string | null])[];
 
 /** The user name of an unauthenticated client on both brokers. */
 export const USER = "ANONYMOUS";
@@ -24,7 +24,7 @@ let count = 0;
 export class ThrottledClients {
   private readonly prefix = `throttled${Date.now().toString(36)}x${count++}.`;
   private readonly connections: ClientConnection[] = [];
-  private readonly limits: (readonly [Parts, string])[] = [];
+  private readonly limits: (readonly [QuotaEntity, string])[] = [];
 
   constructor(readonly target: Target) {}
 
@@ -42,22 +42,24 @@ export class ThrottledClients {
   }
 
   /** Sets one quota per entity and waits until the broker has applied them. */
-  async limit(quotas: readonly (readonly [Parts, key: string, value: number])[]): Promise<void> {
+  async setQuotas(
+    quotas: readonly (readonly [QuotaEntity, key: string, value: number])[],
+  ): Promise<void> {
     this.limits.push(...quotas.map(([parts, key]) => [parts, key] as const));
     await this.alter(quotas);
     const expected = new Set(quotas.map(([parts, key]) => nameOf(parts, key)));
-    await until(async () => (await this.known()).isSupersetOf(expected));
+    await until(async () => (await this.describeQuotas()).isSupersetOf(expected));
   }
 
   /** Removes quotas and waits until the broker has applied the change. */
-  async removeQuotas(quotas: readonly (readonly [Parts, key: string])[]): Promise<void> {
+  async removeQuotas(quotas: readonly (readonly [QuotaEntity, key: string])[]): Promise<void> {
     await this.alter(quotas.map(([parts, key]) => [parts, key, null] as const));
     const removed = new Set(quotas.map(([parts, key]) => nameOf(parts, key)));
-    await until(async () => (await this.known()).isDisjointFrom(removed));
+    await until(async () => (await this.describeQuotas()).isDisjointFrom(removed));
   }
 
   private async alter(
-    quotas: readonly (readonly [Parts, key: string, value: number | null])[],
+    quotas: readonly (readonly [QuotaEntity, key: string, value: number | null])[],
   ): Promise<void> {
     const { entries } = await this.target.get(AlterClientQuotas, 1, {
       entries: quotas.map(([parts, key, value]) => ({
@@ -70,7 +72,7 @@ export class ThrottledClients {
     if (failed !== undefined) throw new Error(`${this.target.name}: ${failed.errorMessage}`);
   }
 
-  private async known(): Promise<Set<string>> {
+  private async describeQuotas(): Promise<Set<string>> {
     const { entries } = await this.target.get(DescribeClientQuotas, 1, {
       components: [],
       strict: false,
@@ -109,7 +111,7 @@ export class ThrottledClients {
   }
 }
 
-function nameOf(parts: Parts, key: string): string {
+function nameOf(parts: QuotaEntity, key: string): string {
   return JSON.stringify([parts.toSorted(([a], [b]) => a < b ? -1 : 1), key]);
 }
 

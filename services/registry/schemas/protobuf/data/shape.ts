@@ -53,18 +53,18 @@ export class ProtobufShapes {
       const { oneof } = field;
       const groups = oneof === undefined ? [] : [oneof.name, oneof.localName];
       const aliases = names.flatMap((name) => [[name], ...groups.map((group) => [group, name])]);
-      yield [field.jsonName, { aliases, shape: this.ofField(field) }];
+      yield [field.jsonName, { aliases, shape: this.fieldShape(field) }];
     }
     for (const extension of this.registry) {
       if (extension.kind !== "extension" || extension.extendee.typeName !== message.typeName) {
         continue;
       }
       const aliases = [...namesOf(extension), extension.typeName].map((name) => [name]);
-      yield [extension.jsonName, { aliases, shape: this.ofField(extension) }];
+      yield [extension.jsonName, { aliases, shape: this.fieldShape(extension) }];
     }
   }
 
-  private ofField(
+  private fieldShape(
     { fieldKind, message }: Pick<DescField, "fieldKind" | "message">,
   ): JsonShape | null {
     const shape = this.of(message);
