@@ -8,7 +8,7 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import type { Decoded, Draft } from "../../protocol/schema/schema.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
-import { acknowledged } from "../produce/acknowledgement.ts";
+import { acknowledged } from "../produce/acknowledgment.ts";
 import { ReplicaCluster } from "../../tests/support/replication/replica_cluster.ts";
 
 const ACKS_ALL = -1;

@@ -11,7 +11,7 @@ import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inSteps, inStepsIfLarge, inStepsThen } from "../dispatch/incremental.ts";
 import { LeaderHints } from "./shared/leader_hints.ts";
 import { CloseConnectionError } from "../network/connection.ts";
-import { acknowledged } from "../produce/acknowledgement.ts";
+import { acknowledged } from "../produce/acknowledgment.ts";
 import {
   appendAll,
   checkWholeRequest,

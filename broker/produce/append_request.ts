@@ -15,7 +15,7 @@ import { RecordValidationError } from "../../storage/log/record_validator.ts";
 import { boundedTopicName, isInternalTopic } from "../../storage/topic_partition.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import { CloseConnectionError } from "../network/connection.ts";
-import type { Write } from "./acknowledgement.ts";
+import type { Write } from "./acknowledgment.ts";
 import type { PartitionRecords, Verification, Verifications } from "./partition_records.ts";
 
 /** The first Produce version that allows zstd (KIP-110). */

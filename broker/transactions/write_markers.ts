@@ -18,7 +18,7 @@ import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
-import { acknowledged } from "../produce/acknowledgement.ts";
+import { acknowledged } from "../produce/acknowledgment.ts";
 
 export interface MarkerWriterOptions {
   readonly replicas: ReplicaManager;

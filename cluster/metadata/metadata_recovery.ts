@@ -9,7 +9,7 @@ import { BrokerConfig } from "../../config/broker_config.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { runToCompletion } from "../../lib/async/pacer.ts";
 import { encodeMetadataRecord, type MetadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { StoppedMember, type StoredQuorum } from "../../raft/membership/sole_voter.ts";
+import { StoppedMember, type StoredQuorum } from "../../raft/membership/stopped_member.ts";
 import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";
 import { type MetaProperties, readMetaProperties } from "../../storage/manager/meta_properties.ts";
 import type { StandaloneLogOptions } from "../../storage/log/standalone_log.ts";

@@ -5,7 +5,7 @@ import type { FileSystem } from "../../lib/fs/files.ts";
 import { readTransactionIndex, transactionIndexBytes } from "../segment/transaction_index.ts";
 import { batchesInFile } from "../segment/batches_in_file.ts";
 import { copyBytes, syncFile } from "./copy_file.ts";
-import { checksumOf, inspectSegmentFile } from "./inspect_log.ts";
+import { checksumOf, inspectSegmentFile } from "./inspect_segment_file.ts";
 import type { SnapshotFile } from "./manifest.ts";
 import type { PinnedFile, PinnedPartition } from "./pinned_partition.ts";
 

@@ -6,7 +6,7 @@ import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { MalformedFileError } from "../text_formats.ts";
 import { LOG_SUFFIX } from "../segment/file_names.ts";
 import { readTransactionIndex } from "../segment/transaction_index.ts";
-import { checksumOf, inspectSegmentFile } from "./inspect_log.ts";
+import { checksumOf, inspectSegmentFile } from "./inspect_segment_file.ts";
 import {
   readManifest,
   type SnapshotFile,

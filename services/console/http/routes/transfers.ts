@@ -15,7 +15,7 @@ import { findTarget, requireWriteAccess } from "../../../../client/record_files/
 import { KafkaError } from "../../../../protocol/errors.ts";
 import { createImport } from "../../records/import_records.ts";
 import { importsOf } from "../../records/imports.ts";
-import { DeadLetterReplay } from "../../records/resend.ts";
+import { DeadLetterReplay } from "../../records/dead_letter_replay.ts";
 import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
 import { maskingClientOf, masksOf, viewOf } from "../../records/view_of.ts";
 import { Matcher } from "../../search/matcher.ts";

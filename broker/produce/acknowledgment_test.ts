@@ -3,7 +3,7 @@ import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
-import { acknowledged } from "./acknowledgement.ts";
+import { acknowledged } from "./acknowledgment.ts";
 
 /** A fake replicated partition with only the members that `acknowledged` uses. */
 class FakePartition {
