@@ -26,8 +26,8 @@ export class Durations {
   private before = new Float64Array(COUNTS);
   private last = new Float64Array(COUNTS);
 
-  constructor(private readonly numbers: CounterStore) {
-    this.at = numbers.allocate(SLOTS);
+  constructor(private readonly store: CounterStore) {
+    this.at = store.allocate(SLOTS);
   }
 
   record(ms: number): void {
@@ -38,14 +38,14 @@ export class Durations {
       if (ms <= boundsMs[middle]) high = middle;
       else low = middle + 1;
     }
-    const { values } = this.numbers;
+    const { values } = this.store;
     values[this.at + low]++;
     values[this.at + SUM] += ms;
   }
 
   /** A view of the non-cumulative counts for each of `BOUNDS_S` and the overflow bucket. */
   get counts(): Float64Array {
-    return this.numbers.values.subarray(this.at, this.at + COUNTS);
+    return this.store.values.subarray(this.at, this.at + COUNTS);
   }
 
   get count(): number {
@@ -53,7 +53,7 @@ export class Durations {
   }
 
   get sumMs(): number {
-    return this.numbers.values[this.at + SUM];
+    return this.store.values[this.at + SUM];
   }
 
   /**

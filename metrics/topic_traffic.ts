@@ -26,14 +26,14 @@ const SLOTS = Object.keys(TRAFFIC).length;
 /** The counters of one topic. Every update is also added to the all-topics total. */
 export class TopicTraffic {
   constructor(
-    private readonly numbers: CounterStore,
+    private readonly store: CounterStore,
     private readonly total: number,
     /** The index of the topic's first slot, or of the discard slots after the topic is deleted. */
     public at: number,
   ) {}
 
   private add(slot: number, amount: number): void {
-    const { values } = this.numbers;
+    const { values } = this.store;
     values[this.at + slot] += amount;
     values[this.total + slot] += amount;
   }
@@ -80,7 +80,7 @@ export class TopicTraffic {
   }
 
   value(kind: TrafficKind): number {
-    return this.numbers.values[this.at + TRAFFIC[kind]];
+    return this.store.values[this.at + TRAFFIC[kind]];
   }
 }
 
@@ -91,16 +91,16 @@ export class TopicTrafficRegistry {
   /** The total of all topics, including deleted ones. */
   readonly total: TopicTraffic;
 
-  constructor(private readonly numbers: CounterStore) {
-    this.discardSlots = numbers.allocate(SLOTS);
-    this.total = new TopicTraffic(numbers, this.discardSlots, numbers.allocate(SLOTS));
+  constructor(private readonly store: CounterStore) {
+    this.discardSlots = store.allocate(SLOTS);
+    this.total = new TopicTraffic(store, this.discardSlots, store.allocate(SLOTS));
   }
 
   /** Returns the counters of a topic. Callers should cache the result. */
   of(topic: string): TopicTraffic {
     let traffic = this.topics.get(topic);
     if (traffic === undefined) {
-      traffic = new TopicTraffic(this.numbers, this.total.at, this.numbers.allocate(SLOTS));
+      traffic = new TopicTraffic(this.store, this.total.at, this.store.allocate(SLOTS));
       this.topics.set(topic, traffic);
     }
     return traffic;
@@ -111,7 +111,7 @@ export class TopicTrafficRegistry {
     const traffic = this.topics.get(topic);
     if (traffic === undefined) return;
     this.topics.delete(topic);
-    this.numbers.release(traffic.at, SLOTS);
+    this.store.release(traffic.at, SLOTS);
     traffic.at = this.discardSlots;
   }
 

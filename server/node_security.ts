@@ -63,7 +63,7 @@ export class NodeSecurity {
   /** Responds to a request with an error. Set once the request handlers exist. */
   reject: RejectRequest | null = null;
   /** The authorization and audit services for request handlers. */
-  readonly authorization: Pick<Services, "authorizer" | "accessLog" | "audit">;
+  readonly authorization: Pick<Services, "authorizer" | "denialLog" | "audit">;
   /** Null if `takhin.audit.topic` is not set. */
   readonly auditTopic: AuditTopic | null;
   readonly authenticationLog: AuthenticationLog;
@@ -106,8 +106,8 @@ export class NodeSecurity {
     this.auditTopic = topic === "" ? null : new AuditTopic({ topic, clock, logger, onFinish });
     const audit = new AuditLog(config, { files, clock, logger, topic: this.auditTopic });
     this.authenticationLog = new AuthenticationLog(audit.output);
-    const accessLog = new DenialLog(audit.output, clock);
-    this.authorization = { authorizer: createAuthorizer(config), accessLog, audit };
+    const denialLog = new DenialLog(audit.output, clock);
+    this.authorization = { authorizer: createAuthorizer(config), denialLog, audit };
     this.peers = new PeerSecurity(config, environment);
     const { authorizer } = this.authorization;
     this.revoked = new RevokedConnections({

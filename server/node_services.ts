@@ -41,7 +41,7 @@ export interface NodeComponents {
 export function nodeServices(parts: NodeComponents): Services {
   const { nodeId, clusterId, config, pacer, logs, replicas, waitingFetches, quotas, counts } =
     parts;
-  const { channel: controllerChannel, heartbeatManager: brokerWatch, producerIds } = parts.control;
+  const { channel: controllerChannel, heartbeatManager, producerIds } = parts.control;
   const { loader, controller, raft } = parts.metadata;
   const { groups, transactions, writeMarker, txnPartitions } = parts.coordinators;
   const { clock, random, areas, openSchemaValidator } = parts.environment;
@@ -68,7 +68,7 @@ export function nodeServices(parts: NodeComponents): Services {
     logs,
     controller,
     controllerChannel,
-    brokerWatch,
+    heartbeatManager,
     raft,
     groups,
     transactions,

@@ -45,7 +45,7 @@ function isRelayed(api: string, context: RequestContext): boolean {
   const id = Number(/\d+$/.exec(clientId?.slice(0, NAME_BYTES_MAX) ?? "")?.[0]);
   return clientId === nodeClientId(id) && (image.brokers.has(id) || image.controllers.has(id)) &&
     client.listener === interBrokerListener(config) &&
-    (Access.of(api, context)?.sees("CLUSTER_ACTION", "CLUSTER") ?? true);
+    (Access.of(api, context)?.permitsQuietly("CLUSTER_ACTION", "CLUSTER") ?? true);
 }
 
 /** Without this check, any client could bypass the rate limit with requests that time out. */
@@ -53,7 +53,7 @@ function isPrivileged(api: string, context: RequestContext): boolean {
   const access = Access.of(api, context);
   return access === null ||
     (["CREATE", "DELETE", "ALTER", "ALTER_CONFIGS"] as const).some((operation) =>
-      access.sees(operation, "CLUSTER") || access.permitsAny(operation, "TOPIC") ||
+      access.permitsQuietly(operation, "CLUSTER") || access.permitsAny(operation, "TOPIC") ||
       access.permitsAny(operation, "GROUP")
     );
 }
@@ -128,7 +128,7 @@ export function audited(handler: ApiHandler): ApiHandler {
       return response = handler.handle(request, context);
     } finally {
       if (response instanceof Promise) endRequestAfter(response, context);
-      else services.accessLog.endRequest(client);
+      else services.denialLog.endRequest(client);
     }
   };
   if (!(name in CHANGE_APIS)) return { ...handler, handle: logDenials };
@@ -140,6 +140,6 @@ export function audited(handler: ApiHandler): ApiHandler {
 }
 
 function endRequestAfter(response: Promise<unknown>, { services, client }: RequestContext): void {
-  const end = () => services.accessLog.endRequest(client);
+  const end = () => services.denialLog.endRequest(client);
   response.then(end, end);
 }

@@ -86,7 +86,7 @@ export class RevokedConnections {
       if (!client.isDisconnected) {
         const reason = revocation === null ? certificateExpiry(client, nowMs) : revocation();
         if (reason === null) continue;
-        this.revoked(watch, reason);
+        this.onRevoked(watch, reason);
       }
       this.watches.delete(client);
     }
@@ -94,7 +94,7 @@ export class RevokedConnections {
     if (this.watches.size === 0) this.close();
   }
 
-  private revoked(watch: Watch, reason: string): void {
+  private onRevoked(watch: Watch, reason: string): void {
     const { client } = watch;
     const principal = principalText(client.principal);
     if (!this.isPeer(watch)) {

@@ -46,8 +46,8 @@ export class Access {
     const codes = [AclOperation[operation], ResourceType[type]] as const;
     if (this.permissions.permits(...codes, name)) return true;
     const action = { api: this.api, operation: codes[0], resourceType: codes[1], name };
-    const { services: { accessLog }, client } = this.context;
-    accessLog.recordDenial(client, action, () => this.permissions.explain(...codes, name));
+    const { services: { denialLog }, client } = this.context;
+    denialLog.recordDenial(client, action, () => this.permissions.explain(...codes, name));
     return false;
   }
 
@@ -55,7 +55,7 @@ export class Access {
    * Like `permits`, but does not log a denial. Use it for resources that the client did not name,
    * such as list elements.
    */
-  sees(operation: OperationName, type: ResourceTypeName, name = CLUSTER_NAME): boolean {
+  permitsQuietly(operation: OperationName, type: ResourceTypeName, name = CLUSTER_NAME): boolean {
     return this.permissions.permits(AclOperation[operation], ResourceType[type], name);
   }
 

@@ -18,7 +18,7 @@ const { TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZ
   ErrorCode;
 
 const createTopics = guard(CreateTopics, function* (request, access) {
-  const mayCreateAny = access.sees("CREATE", "CLUSTER");
+  const mayCreateAny = access.permitsQuietly("CREATE", "CLUSTER");
   const duplicates = yield* duplicatesInSteps(
     mayCreateAny ? [] : request.topics,
     ({ name }) => name,
@@ -39,7 +39,7 @@ const createTopics = guard(CreateTopics, function* (request, access) {
     *complete(response) {
       const created = yield* mapInSteps(response.topics ?? [], (topic) => {
         const isVisible = (topic.errorCode ?? 0) !== 0 ||
-          access.sees("DESCRIBE_CONFIGS", "TOPIC", topic.name);
+          access.permitsQuietly("DESCRIBE_CONFIGS", "TOPIC", topic.name);
         if (isVisible) return topic;
         const { numPartitions: _, replicationFactor: __, ...rest } = topic;
         return { ...rest, configs: [], topicConfigErrorCode: TOPIC_AUTHORIZATION_FAILED };
@@ -60,7 +60,7 @@ function deletionDenial(name: string | null, topicId: string, access: Access) {
   if (isById === (name !== null)) return null;
   const topic = isById ? topicNameOf(image, topicId) : name!;
   if (topic === undefined) return null;
-  const mayDescribe = access.sees("DESCRIBE", "TOPIC", topic);
+  const mayDescribe = access.permitsQuietly("DESCRIBE", "TOPIC", topic);
   if (mayDescribe && !image.topicsByName.has(topic)) return null;
   if (access.permits("DELETE", "TOPIC", topic) && (mayDescribe || isById)) return null;
   return {
@@ -72,7 +72,7 @@ function deletionDenial(name: string | null, topicId: string, access: Access) {
 }
 
 const deleteTopics = guard(DeleteTopics, function* (request, access) {
-  if (access.sees("DELETE", "CLUSTER")) return { request };
+  if (access.permitsQuietly("DELETE", "CLUSTER")) return { request };
   const failed: NonNullable<ReturnType<typeof deletionDenial>>[] = [];
   const mayDelete = (name: string | null, topicId: string) => {
     const denial = deletionDenial(name, topicId, access);

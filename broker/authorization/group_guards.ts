@@ -75,13 +75,13 @@ const describeGroups = guard(DescribeGroups, function* (request, access) {
 });
 
 const listGroups = guard(ListGroups, (request, access) => {
-  if (access.sees("DESCRIBE", "CLUSTER")) return { request };
+  if (access.permitsQuietly("DESCRIBE", "CLUSTER")) return { request };
   return {
     request,
     *complete(response) {
       const groups = yield* filterInSteps(
         response.groups ?? [],
-        ({ groupId }) => access.sees("DESCRIBE", "GROUP", groupId),
+        ({ groupId }) => access.permitsQuietly("DESCRIBE", "GROUP", groupId),
       );
       return { ...response, groups };
     },
@@ -132,7 +132,7 @@ function* mayDescribeTopicsOf({ members = [] }: DescribedGroup, access: Access):
     const assigned = [assignment, targetAssignment]
       .flatMap((each) => each?.topicPartitions ?? []).map(({ topicName }) => topicName ?? "");
     for (const topic of subscribedTopicNames.concat(assigned)) {
-      if (!access.sees("DESCRIBE", "TOPIC", topic)) return false;
+      if (!access.permitsQuietly("DESCRIBE", "TOPIC", topic)) return false;
       yield;
     }
   }

@@ -51,7 +51,7 @@ export const onCluster = <Q extends Fields, S extends Fields>(
   ...oneOf: OperationName[]
 ): Guard =>
   guard(api, (request, access) => {
-    if (!oneOf.some((operation) => access.sees(operation, "CLUSTER"))) {
+    if (!oneOf.some((operation) => access.permitsQuietly(operation, "CLUSTER"))) {
       access.require(oneOf[0], "CLUSTER");
     }
     return { request };

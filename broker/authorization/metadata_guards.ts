@@ -35,7 +35,7 @@ type RequestedTopic = NonNullable<MetadataRequest["topics"]>[number];
 function isForbiddenCreation(topic: string, request: MetadataRequest, access: Access): boolean {
   const { image, config } = access.context.services;
   if (!request.allowAutoTopicCreation || !config.boolean("auto.create.topics.enable")) return false;
-  return !image.topicsByName.has(topic) && !access.sees("CREATE", "CLUSTER") &&
+  return !image.topicsByName.has(topic) && !access.permitsQuietly("CREATE", "CLUSTER") &&
     !access.permits("CREATE", "TOPIC", topic);
 }
 
@@ -65,7 +65,10 @@ const metadata = guard(Metadata, function* (request, access) {
     *complete(response) {
       const listed = isAllDenied ? [] : response.topics ?? [];
       const visible = isAll
-        ? yield* filterInSteps(listed, ({ name }) => access.sees("DESCRIBE", "TOPIC", name ?? ""))
+        ? yield* filterInSteps(
+          listed,
+          ({ name }) => access.permitsQuietly("DESCRIBE", "TOPIC", name ?? ""),
+        )
         : listed;
       const described = yield* mapInSteps(
         visible,
@@ -91,7 +94,7 @@ const describeTopicPartitions = guard(DescribeTopicPartitions, function* (reques
     : request.topics;
   const [allowed, denied] = yield* authorizeEach(
     requested,
-    ({ name }) => access[isAll ? "sees" : "permits"]("DESCRIBE", "TOPIC", name),
+    ({ name }) => access[isAll ? "permitsQuietly" : "permits"]("DESCRIBE", "TOPIC", name),
     ({ name }) => ({ errorCode: TOPIC_AUTHORIZATION_FAILED, name }),
   );
   const { cursor } = request;

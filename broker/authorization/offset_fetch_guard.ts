@@ -26,7 +26,7 @@ interface RequestedTopic extends Topic {
 function mayDescribe(
   { name = "", topicId = ZERO_UUID }: Topic,
   access: Access,
-  method: "permits" | "sees",
+  method: "permits" | "permitsQuietly",
 ): boolean {
   const topic = access.topicName(name, topicId);
   return topic === undefined || access[method]("DESCRIBE", "TOPIC", topic);
@@ -75,7 +75,10 @@ function* completeGroup<
   if (topics !== null) {
     return denied.length === 0 ? group : { ...group, topics: fetched.concat(denied) };
   }
-  const visible = yield* filterInSteps(fetched, (each) => mayDescribe(each, access, "sees"));
+  const visible = yield* filterInSteps(
+    fetched,
+    (each) => mayDescribe(each, access, "permitsQuietly"),
+  );
   return { ...group, topics: visible };
 }
 

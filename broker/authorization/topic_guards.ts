@@ -39,20 +39,21 @@ function hasTransactionalRecords({ topicData }: ProduceRequest): boolean {
 const produce = guard(Produce, (request, access) => {
   const { transactionalId, topicData } = request;
   if (
-    transactionalId !== null && !access.sees("WRITE", "TRANSACTIONAL_ID", transactionalId) &&
+    transactionalId !== null &&
+    !access.permitsQuietly("WRITE", "TRANSACTIONAL_ID", transactionalId) &&
     hasTransactionalRecords(request)
   ) {
     access.require("WRITE", "TRANSACTIONAL_ID", transactionalId);
   }
   const isAuthorized = !access.context.isLarge &&
-    topicData.every((topic) => mayWrite(topic, access, "sees"));
+    topicData.every((topic) => mayWrite(topic, access, "permitsQuietly"));
   return isAuthorized ? { request } : authorizeProduce(request, access);
 });
 
 function mayWrite(
   { name, topicId }: ProduceRequest["topicData"][number],
   access: Access,
-  method: "permits" | "sees",
+  method: "permits" | "permitsQuietly",
 ): boolean {
   const topic = access.topicName(name, topicId);
   return topic === undefined || access[method]("WRITE", "TOPIC", topic);
@@ -95,7 +96,7 @@ const listOffsets = guard(ListOffsets, function* (request, access) {
 });
 
 const offsetForLeaderEpoch = guard(OffsetForLeaderEpoch, function* (request, access) {
-  if (access.sees("CLUSTER_ACTION", "CLUSTER")) return { request };
+  if (access.permitsQuietly("CLUSTER_ACTION", "CLUSTER")) return { request };
   const [topics, denied] = yield* authorizeEach(
     request.topics,
     ({ topic }) => access.permits("DESCRIBE", "TOPIC", topic),

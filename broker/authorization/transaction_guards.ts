@@ -36,7 +36,9 @@ const BROKERS_ONLY_VERSION = 4;
 const initProducerId = guard(InitProducerId, (request, access) => {
   const { transactionalId } = request;
   if (transactionalId !== null) access.require("WRITE", "TRANSACTIONAL_ID", transactionalId);
-  else if (!access.sees("IDEMPOTENT_WRITE", "CLUSTER") && !access.permitsAny("WRITE", "TOPIC")) {
+  else if (
+    !access.permitsQuietly("IDEMPOTENT_WRITE", "CLUSTER") && !access.permitsAny("WRITE", "TOPIC")
+  ) {
     access.require("IDEMPOTENT_WRITE", "CLUSTER");
   }
   if (request.enable2Pc) {
@@ -99,7 +101,9 @@ const describeTransactions = guard(DescribeTransactions, function* (request, acc
     *complete(response) {
       const states = yield* mapInSteps(response.transactionStates ?? [], (state) => ({
         ...state,
-        topics: state.topics?.filter(({ topic }) => access.sees("DESCRIBE", "TOPIC", topic)),
+        topics: state.topics?.filter(({ topic }) =>
+          access.permitsQuietly("DESCRIBE", "TOPIC", topic)
+        ),
       }));
       return { ...response, transactionStates: [...denied, ...states] };
     },
@@ -112,7 +116,8 @@ const listTransactions = guard(ListTransactions, (request, access) => ({
   *complete(response) {
     const transactionStates = yield* filterInSteps(
       response.transactionStates ?? [],
-      ({ transactionalId }) => access.sees("DESCRIBE", "TRANSACTIONAL_ID", transactionalId),
+      ({ transactionalId }) =>
+        access.permitsQuietly("DESCRIBE", "TRANSACTIONAL_ID", transactionalId),
     );
     return { ...response, transactionStates };
   },

@@ -53,7 +53,7 @@ export interface Services {
   /** Usable only while this node is the active controller. Otherwise use `controllerChannel`. */
   readonly controller: Controller;
   readonly controllerChannel: ControllerChannel;
-  readonly brokerWatch: BrokerHeartbeatManager;
+  readonly heartbeatManager: BrokerHeartbeatManager;
   readonly raft: RaftNode;
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
@@ -69,7 +69,7 @@ export interface Services {
   readonly quotas: QuotaManagers;
   /** Null if authorization is disabled. */
   readonly authorizer: Authorizer | null;
-  readonly accessLog: DenialLog;
+  readonly denialLog: DenialLog;
   readonly audit: AuditLog;
   readonly counts: NodeCounters;
   readonly telemetry: ClientTelemetry;

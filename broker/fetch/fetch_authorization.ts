@@ -18,7 +18,7 @@ export function failedPartition(index: number, errorCode: number): PartitionData
   return { partitionIndex: index, errorCode, highWatermark: -1, records: NO_RECORDS };
 }
 
-export interface SortedPartitions {
+export interface ClassifiedPartitions {
   readonly readable: readonly FetchPartition[];
   readonly failed: FetchResult[];
 }
@@ -29,14 +29,15 @@ export function mayReplicate(context: RequestContext): boolean {
 }
 
 /** Splits the partitions into the readable ones and error responses for the others. */
-export function* sortPartitions(
+export function* classifyPartitions(
   partitions: Iterable<FetchPartition>,
   context: RequestContext,
   isReplica: boolean,
-): Steps<SortedPartitions> {
+): Steps<ClassifiedPartitions> {
   const { services } = context;
   const access = Access.of(Fetch.name, context);
-  const isDeniedReplica = isReplica && access?.sees("CLUSTER_ACTION", "CLUSTER") === false;
+  const isDeniedReplica = isReplica &&
+    access?.permitsQuietly("CLUSTER_ACTION", "CLUSTER") === false;
   const errorOf = ({ topic, index }: FetchPartition) => {
     if (isDeniedReplica) return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
     if (topic === null) return ErrorCode.UNKNOWN_TOPIC_ID;
@@ -63,7 +64,7 @@ export function* sortPartitions(
  * can evict another, so a client needs at least one readable partition to create it.
  */
 export function mayKeepSession(
-  { readable, failed }: SortedPartitions,
+  { readable, failed }: ClassifiedPartitions,
   isIncremental: boolean,
   { services }: RequestContext,
 ): boolean {

@@ -9,12 +9,12 @@ import { Fetch, type FetchRequest, type FetchResponse } from "../../protocol/mes
 import type { Message } from "../../protocol/schema/schema.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import {
+  type ClassifiedPartitions,
+  classifyPartitions,
   failedPartition,
   mayKeepSession,
   mayReplicate,
   NO_RECORDS,
-  type SortedPartitions,
-  sortPartitions,
 } from "../fetch/fetch_authorization.ts";
 import type { FetchPartition, PartitionData } from "../fetch/fetch_partition.ts";
 import type { FetchResult } from "../fetch/fetch_sessions.ts";
@@ -166,7 +166,7 @@ function readInSteps(
 
 /** Reads the partitions of a fetch. Adds partitions that became active meanwhile, but are unreadable, to `failed`. */
 async function read(
-  { readable, failed }: SortedPartitions,
+  { readable, failed }: ClassifiedPartitions,
   idle: IdlePartitions | null,
   params: FetchParams,
   context: RequestContext,
@@ -176,7 +176,7 @@ async function read(
   let partitions = readable;
   if (idle !== null) {
     const activated = runToCompletion(
-      sortPartitions(idle.activated, context, params.replicaId >= 0),
+      classifyPartitions(idle.activated, context, params.replicaId >= 0),
     );
     for (const result of activated.failed) failed.push(result);
     partitions = readable.filter((each) => !idle.has(each) && !idle.activated.has(each))
@@ -269,7 +269,7 @@ export const fetch = apiHandler({
     const { idle = null } = session;
     const classifying = inStepsIfLarge(
       context,
-      sortPartitions(session.partitions, context, isReplica),
+      classifyPartitions(session.partitions, context, isReplica),
     );
     const classified = classifying instanceof Promise ? await classifying : classifying;
     const hints = new LeaderHints(services, client.listener);

@@ -38,7 +38,7 @@ export const deleteTopics = apiHandler({
     const quota = mutationQuota(context, STRICT_QUOTA_VERSION);
     const access = Access.of(DeleteTopics.name, context);
     const mayDelete = (topic: string) =>
-      access === null || access.sees("DELETE", "CLUSTER") ||
+      access === null || access.permitsQuietly("DELETE", "CLUSTER") ||
       access.permits("DELETE", "TOPIC", topic);
     return services.controller.submit(
       (controllerContext) => decide(request, controllerContext, quota, mayDelete),

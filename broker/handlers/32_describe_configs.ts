@@ -82,7 +82,8 @@ function* describeAll(
 }
 
 function isNode(context: RequestContext): boolean {
-  return Access.of(DescribeConfigs.name, context)?.sees("CLUSTER_ACTION", "CLUSTER") ?? true;
+  return Access.of(DescribeConfigs.name, context)?.permitsQuietly("CLUSTER_ACTION", "CLUSTER") ??
+    true;
 }
 
 export const describeConfigs = apiHandler({

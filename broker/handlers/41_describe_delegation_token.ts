@@ -60,8 +60,8 @@ export const describeDelegationToken = apiHandler({
         return false;
       }
       return isOwnerOrRenewer(token, principalText(principal)) || access === null ||
-        access.sees("DESCRIBE", "DELEGATION_TOKEN", token.tokenId) ||
-        access.sees("DESCRIBE_TOKENS", "USER", token.owner);
+        access.permitsQuietly("DESCRIBE", "DELEGATION_TOKEN", token.tokenId) ||
+        access.permitsQuietly("DESCRIBE_TOKENS", "USER", token.owner);
     };
     const tokens = await inSteps(context, filterInSteps(image.delegationTokens.values(), isListed));
     return {

@@ -6,13 +6,13 @@ import { apiHandler } from "../dispatch/api_handler.ts";
 
 export const brokerRegistration = apiHandler({
   api: BrokerRegistration,
-  handle(request, { services: { controller, brokerWatch, nodeId }, client }) {
+  handle(request, { services: { controller, heartbeatManager, nodeId }, client }) {
     const { brokerId, logDirs } = request;
     // This node holds the lock on its data directory, so no earlier incarnation of it is still
     // running.
     const isAlive = brokerId === nodeId
       ? !client.isInProcess
-      : brokerWatch.isAlive(brokerId, logDirs);
+      : heartbeatManager.isAlive(brokerId, logDirs);
     return controller.registerBroker(request, isAlive);
   },
   failed({ code, message }, { brokerId }, { services: { logger } }) {

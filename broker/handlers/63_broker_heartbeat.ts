@@ -7,10 +7,10 @@ import { apiHandler } from "../dispatch/api_handler.ts";
 
 export const brokerHeartbeat = apiHandler({
   api: BrokerHeartbeat,
-  handle(request, { services: { controller, brokerWatch }, client }) {
+  handle(request, { services: { controller, heartbeatManager }, client }) {
     const { brokerId, brokerEpoch } = request;
-    brokerWatch.onHeartbeat(brokerId, brokerEpoch);
-    client.onDisconnected ??= () => brokerWatch.connectionLost(brokerId, brokerEpoch);
+    heartbeatManager.onHeartbeat(brokerId, brokerEpoch);
+    client.onDisconnected ??= () => heartbeatManager.connectionLost(brokerId, brokerEpoch);
     return controller.heartbeat(request);
   },
   failed: ({ code }) => ({ errorCode: code }),

@@ -42,7 +42,8 @@ export const listTransactions = apiHandler({
       producerIds,
       durationMs: durationFilter,
       // The client's pattern never runs on a hidden ID, where its duration would reveal the ID.
-      matches: (id) => access?.sees("DESCRIBE", "TRANSACTIONAL_ID", id) !== false && matches(id),
+      matches: (id) =>
+        access?.permitsQuietly("DESCRIBE", "TRANSACTIONAL_ID", id) !== false && matches(id),
     });
     return {
       errorCode: ErrorCode.NONE,

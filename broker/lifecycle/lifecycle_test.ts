@@ -5,8 +5,8 @@ import {
   FakeController,
   HEARTBEAT_MS,
   lifecycle,
+  LifecycleFixture,
   nextIteration,
-  Node,
   SESSION_MS,
   TIMEOUT_MS,
 } from "../testing/test_lifecycle.ts";
@@ -32,7 +32,7 @@ Deno.test("BrokerLifecycle: registers with the previous epoch only if all direct
 
 Deno.test("BrokerLifecycle: sends heartbeats with its metadata offset until it is unfenced", async () => {
   const controller = new FakeController(3);
-  const node = new Node(controller, []);
+  const node = new LifecycleFixture(controller, []);
   await node.lifecycle.registerBroker([]);
   node.metadataEnd = 10;
   const unfencing = node.lifecycle.unfence();
@@ -48,7 +48,7 @@ Deno.test("BrokerLifecycle: sends heartbeats with its metadata offset until it i
 
 Deno.test("BrokerLifecycle: a periodic heartbeat during unfencing does not request fencing", async () => {
   const controller = new FakeController(1);
-  const node = new Node(controller, []);
+  const node = new LifecycleFixture(controller, []);
   await node.lifecycle.registerBroker([]);
   controller.heartbeats.length = 0;
   controller.isUnresponsive = true;
@@ -59,7 +59,7 @@ Deno.test("BrokerLifecycle: a periodic heartbeat during unfencing does not reque
 });
 
 Deno.test("BrokerLifecycle: unfencing times out if the controller never allows it", async () => {
-  const node = new Node(new FakeController(Infinity), []);
+  const node = new LifecycleFixture(new FakeController(Infinity), []);
   await node.lifecycle.registerBroker([]);
   const unfencing = node.advanceUntil(node.lifecycle.unfence(), 10_000);
   await assertRejects(() => unfencing, Error, "timed out waiting for the controller to unfence");
@@ -68,7 +68,7 @@ Deno.test("BrokerLifecycle: unfencing times out if the controller never allows i
 Deno.test("BrokerLifecycle: reports cordoned directories at startup and on every change", async () => {
   const controller = new FakeController(2);
   const clean = { clean: true, brokerEpoch: 1 };
-  const node = new Node(controller, [clean, clean]);
+  const node = new LifecycleFixture(controller, [clean, clean]);
   const { lifecycle: broker, directories } = node;
   const reported = () => controller.heartbeats.map(({ cordonedLogDirs }) => cordonedLogDirs);
   const report = async () => {
@@ -96,7 +96,7 @@ Deno.test("BrokerLifecycle: reports cordoned directories at startup and on every
 
 Deno.test("BrokerLifecycle: retries a controlled shutdown until it is approved, unless there is no controller", async () => {
   const controller = new FakeController(2);
-  const node = new Node(controller, []);
+  const node = new LifecycleFixture(controller, []);
   const { lifecycle: broker } = node;
   await broker.shutDown();
   assertEquals(controller.heartbeats.length, 0, "the broker is not registered yet");
@@ -121,7 +121,7 @@ const CLEAN: DirectoryState = { clean: true, brokerEpoch: 1 };
 /** Returns an unfenced broker with two log directories. */
 async function runningNode() {
   const controller = new FakeController(1);
-  const node = new Node(controller, [CLEAN, CLEAN]);
+  const node = new LifecycleFixture(controller, [CLEAN, CLEAN]);
   await node.lifecycle.registerBroker([]);
   await node.lifecycle.unfence();
   controller.heartbeats.length = 0;
@@ -130,7 +130,7 @@ async function runningNode() {
 
 Deno.test("BrokerLifecycle: does not register directories that are offline at startup", async () => {
   const controller = new FakeController(1);
-  const node = new Node(controller, [CLEAN, CLEAN]);
+  const node = new LifecycleFixture(controller, [CLEAN, CLEAN]);
   Object.assign(node.directories[0], { isOffline: true, id: "" });
   await node.lifecycle.registerBroker([]);
   await node.lifecycle.unfence();
@@ -161,7 +161,7 @@ Deno.test("BrokerLifecycle: reports a failed directory immediately, and only onc
 
 Deno.test("BrokerLifecycle: reports a directory that fails during unfencing right afterward", async () => {
   const controller = new FakeController(1);
-  const node = new Node(controller, [CLEAN, CLEAN]);
+  const node = new LifecycleFixture(controller, [CLEAN, CLEAN]);
   await node.lifecycle.registerBroker([]);
   const unfencing = node.lifecycle.unfence();
   node.directories[1].isOffline = true;
@@ -176,7 +176,7 @@ Deno.test("BrokerLifecycle: reports a directory that fails during unfencing righ
 
 Deno.test("BrokerLifecycle: reports a directory that has already failed before unfencing", async () => {
   const controller = new FakeController(2);
-  const node = new Node(controller, [CLEAN, CLEAN]);
+  const node = new LifecycleFixture(controller, [CLEAN, CLEAN]);
   await node.lifecycle.registerBroker([]);
   node.directories[1].isOffline = true;
   await node.advanceUntil(node.lifecycle.unfence());
@@ -215,7 +215,7 @@ Deno.test("BrokerLifecycle: reports no directory failures during shutdown", asyn
 
 Deno.test("BrokerLifecycle: a restarted broker waits for the session of its earlier incarnation to expire", async () => {
   const controller = new FakeController(1);
-  const node = new Node(controller, []);
+  const node = new LifecycleFixture(controller, []);
   controller.registrationErrors.push(ErrorCode.DUPLICATE_BROKER_REGISTRATION);
   controller.registrationErrors.push(ErrorCode.DUPLICATE_BROKER_REGISTRATION);
   await node.advanceUntil(node.lifecycle.registerBroker([]));
@@ -227,7 +227,7 @@ Deno.test("BrokerLifecycle: a restarted broker waits for the session of its earl
 Deno.test("BrokerLifecycle: assumes that it may be fenced if its metadata is stale for too long", async () => {
   const { node: { lifecycle }, node } = await runningNode();
   assertEquals(lifecycle.isInSession, false);
-  node.informedMs = node.clock.monotonic();
+  node.caughtUpMs = node.clock.monotonic();
   node.clock.advance(SESSION_MS / 10);
   assertEquals(lifecycle.isInSession, true);
   node.clock.advance(SESSION_MS / 10);
@@ -267,7 +267,7 @@ Deno.test("BrokerLifecycle: the broker exits if it loses its registration", asyn
 
 Deno.test("BrokerLifecycle: waits for a slow controlled shutdown while the metadata quorum responds", async () => {
   const { controller, node } = await runningNode();
-  node.informedMs = Infinity;
+  node.caughtUpMs = Infinity;
   controller.failure = new KafkaError("REQUEST_TIMED_OUT");
   const stopping = node.lifecycle.shutDown();
   await nextIteration();

@@ -4,9 +4,9 @@ import { TopicTrafficRegistry } from "../../metrics/topic_traffic.ts";
 import { RequestMetrics } from "./request_metrics.ts";
 
 export class NodeCounters {
-  private readonly numbers = new CounterStore();
-  readonly topics = new TopicTrafficRegistry(this.numbers);
-  readonly requests = new RequestMetrics(this.numbers);
+  private readonly store = new CounterStore();
+  readonly topics = new TopicTrafficRegistry(this.store);
+  readonly requests = new RequestMetrics(this.store);
   /** The number of Produce requests that are waiting for acknowledgment. */
   unacknowledged = 0;
 }

@@ -19,23 +19,23 @@ export class RequestCounts {
   private readonly errors: number;
   private readonly codes: (CountCodes | undefined)[] = [];
   private readonly countError = (code: number) => {
-    this.numbers.values[this.errors + code - ERROR_CODE_MIN]++;
+    this.store.values[this.errors + code - ERROR_CODE_MIN]++;
   };
 
   constructor(
-    private readonly numbers: CounterStore,
+    private readonly store: CounterStore,
     readonly name: string,
     private readonly response: Message,
     /** The metrics that also include these requests: FetchConsumer is part of Fetch. */
     readonly parent: RequestCounts | null = null,
   ) {
-    this.versions = numbers.allocate(parseVersions(response.versions).max + 1);
-    this.errors = numbers.allocate(CODES);
-    this.durations = new Durations(numbers);
+    this.versions = store.allocate(parseVersions(response.versions).max + 1);
+    this.errors = store.allocate(CODES);
+    this.durations = new Durations(store);
   }
 
   received(version: number): void {
-    this.numbers.values[this.versions + version]++;
+    this.store.values[this.versions + version]++;
     this.parent?.received(version);
   }
 
@@ -54,21 +54,21 @@ export class RequestCounts {
   /** The request count per API version. */
   get byVersion(): Float64Array {
     const { max } = parseVersions(this.response.versions);
-    return this.numbers.values.subarray(this.versions, this.versions + max + 1);
+    return this.store.values.subarray(this.versions, this.versions + max + 1);
   }
 
   /** The total number of requests, and of errors in their responses. */
   get totals(): { readonly requests: number; readonly errors: number } {
     let [requests, errors] = [0, 0];
     for (const count of this.byVersion) requests += count;
-    const { values } = this.numbers;
+    const { values } = this.store;
     for (let at = this.errors; at < this.errors + CODES; at++) errors += values[at];
     return { requests, errors: errors - values[this.errors - ERROR_CODE_MIN] };
   }
 
   /** The count of each error code that has been returned. */
   get byError(): { readonly code: number; readonly count: number }[] {
-    const counts = this.numbers.values.subarray(this.errors, this.errors + CODES);
+    const counts = this.store.values.subarray(this.errors, this.errors + CODES);
     return Array.from(counts, (count, i) => ({ code: i + ERROR_CODE_MIN, count }))
       .filter(({ count }) => count > 0);
   }
@@ -82,16 +82,16 @@ export class RequestMetrics {
   /** Exposed because only Produce has requests without a response. */
   readonly produce: RequestCounts;
 
-  constructor(private readonly numbers: CounterStore) {
+  constructor(private readonly store: CounterStore) {
     const response = Fetch.response as Message;
     const fetch = this.ofApi(Fetch);
-    this.fromConsumers = new RequestCounts(numbers, "FetchConsumer", response, fetch);
-    this.fromFollowers = new RequestCounts(numbers, "FetchFollower", response, fetch);
+    this.fromConsumers = new RequestCounts(store, "FetchConsumer", response, fetch);
+    this.fromFollowers = new RequestCounts(store, "FetchFollower", response, fetch);
     this.produce = this.ofApi(Produce);
   }
 
   private ofApi({ key, name, response }: Pick<Api, "key" | "name"> & { response: unknown }) {
-    return this.apis[key] ??= new RequestCounts(this.numbers, name, response as Message);
+    return this.apis[key] ??= new RequestCounts(this.store, name, response as Message);
   }
 
   /** Returns the metrics of a request's API. Fetch is split into consumers and followers. */

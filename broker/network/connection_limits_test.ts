@@ -12,7 +12,7 @@ Deno.test("connection limits: at max.connections, a new client waits until anoth
     assertEquals(await Promise.all([second.request(4), third.request(5)]), [4, 5]);
     assertEquals(served.server.connectionCount, 2);
     second.socket.closeWrite();
-    assertEquals(await first.response(), 3);
+    assertEquals(await first.respond(), 3);
   }
   await served.untilConnections(1);
 });
@@ -26,7 +26,7 @@ Deno.test("connection limits: at the descriptor limit, a new client waits and a 
   await third.send(request(3));
   assertEquals([await first.request(4), await second.request(5)], [4, 5]);
   first.socket.closeWrite();
-  assertEquals(await third.response(), 3);
+  assertEquals(await third.respond(), 3);
   const lines = served.logger.of("connection limit reached; new clients must wait");
   assertEquals(lines.length, 1, "the warning is rate-limited");
   assert(String(lines[0].fields.remedy).includes("ulimit -n"));
@@ -41,12 +41,12 @@ Deno.test("connection limits: dynamic config changes take effect immediately", a
   await second.send(request(2));
   const many = { "max.connections": "9" };
   config.setDynamic(new Map(Object.entries(many)), new Map());
-  assertEquals(await second.response(), 2, "the waiting client gets the new slot");
+  assertEquals(await second.respond(), 2, "the waiting client gets the new slot");
   const isServed = async (limits: Record<string, string>) => {
     config.setDynamic(new Map(Object.entries({ ...many, ...limits })), new Map());
     using next = await served.connect();
     await next.send(request(3)).catch(() => {}); // The connection may already be closed.
-    return await next.response() === 3;
+    return await next.respond() === 3;
   };
   const perIp = "max.connections.per.ip";
   assertEquals(await isServed({ [perIp]: "2" }), false);
@@ -60,7 +60,7 @@ Deno.test("connection limits: at max.connections.per.ip, a connection is rejecte
     using first = await served.connect();
     assertEquals(await first.request(1), 1);
     using second = await served.connect();
-    assertEquals(await second.response(), null);
+    assertEquals(await second.respond(), null);
     const [{ fields }] = served.logger.of("connection rejected");
     assertEquals(fields.client, "127.0.0.1");
     assert(String(fields.reason).includes("max.connections.per.ip"));
@@ -81,5 +81,5 @@ Deno.test("connection limits: max.connections.per.ip.overrides applies to the li
   using second = await served.connect();
   assertEquals([await first.request(1), await second.request(2)], [1, 2]);
   using third = await served.connect();
-  assertEquals(await third.response(), null);
+  assertEquals(await third.respond(), null);
 });

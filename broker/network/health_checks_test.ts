@@ -25,7 +25,7 @@ for (const protocol of ["PLAINTEXT", "SSL"]) {
       };
       await using served = new TestServer({ security }).start();
       using peer = await served.connect();
-      assertEquals(await peer.response(), null);
+      assertEquals(await peer.respond(), null);
       await served.untilConnections(0);
       assertEquals(served.logger.closeReasons, []);
     });

@@ -69,7 +69,7 @@ class Fixture implements AsyncDisposable {
   /** Resolves with the response to a 200 KB request, or undefined if it takes more than `waitMs` on the clock. */
   async produce(peer: Peer, waitMs = 0): Promise<number | null | undefined> {
     let response: number | null | undefined;
-    peer.send(frameStart(200_000)).then(() => peer.response()).then(
+    peer.send(frameStart(200_000)).then(() => peer.respond()).then(
       (id) => response = id,
       () => {},
     );
@@ -116,7 +116,7 @@ Deno.test("overload: a waiting request is not buried by newer stalled requests o
   };
   await stall(40);
   let response: number | null | undefined;
-  producer.send(frameStart(200_000)).then(() => producer.response()).then((id) => response = id);
+  producer.send(frameStart(200_000)).then(() => producer.respond()).then((id) => response = id);
   await fixture.settle();
   await stall(10);
   fixture.clock.advance(100);
@@ -134,7 +134,7 @@ Deno.test("overload: the largest unauthenticated senders are closed when their b
   assertEquals(await fixture.produce(producer), 0);
   await waitUntil(() => fixture.served.server.connectionCount <= 70);
   await small.send(new Uint8Array(1_004));
-  assertEquals(await small.response(), 0);
+  assertEquals(await small.respond(), 0);
   assertEquals(await small.request(PASSWORD), PASSWORD);
 });
 
@@ -174,7 +174,7 @@ for (
     await fixture.authenticated();
     await fixture.settle();
     assertEquals(fixture.served.server.connectionCount, 11);
-    assertEquals(await idle[0].response(), null);
+    assertEquals(await idle[0].respond(), null);
     assertEquals([await idle[1].request(1), await producer.request(2)], [1, 2]);
   });
 }
@@ -186,7 +186,7 @@ Deno.test("overload: a reconnect storm waits in the backlog, and no client is ev
   // One client authenticates every 100 ms, so the oldest waits much longer than the grace period.
   for (const peer of peers) {
     await peer.send(request(PASSWORD));
-    assertEquals(await peer.response(), PASSWORD);
+    assertEquals(await peer.respond(), PASSWORD);
     fixture.clock.advance(100);
   }
 });

@@ -124,7 +124,7 @@ export class Server {
     this.connections.size > UNPACED_CONNECTIONS_MAX ? this.closings.wait() : null;
   private idleCheck: Timer | null = null;
   /** Called for each connection that has closed. */
-  private onEnded: ((connection: Connection) => void) | null = null;
+  private onClosed: ((connection: Connection) => void) | null = null;
   /** Callbacks that wake sleeping accept loops. */
   private readonly sleepers = new Set<() => void>();
   private readonly throttled: ThrottledConnections;
@@ -321,7 +321,7 @@ export class Server {
     connection.client.pendingAuthentication?.closed();
     this.accepted.get(connection.client.listener)!.ended++;
     this.limits.closed(connection.client.host);
-    this.onEnded?.(connection);
+    this.onClosed?.(connection);
   }
 
   private closeIdle(): void {
@@ -361,7 +361,7 @@ export class Server {
     for (const connection of open) connection.drain();
     const empty = new Promise<void>((resolve) => {
       if (open.size === 0) resolve();
-      this.onEnded = (connection) => {
+      this.onClosed = (connection) => {
         open.delete(connection);
         if (open.size === 0) resolve();
       };

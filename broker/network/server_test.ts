@@ -32,7 +32,7 @@ Deno.test("server: a malformed request closes only its connection", async () => 
   using bad = await served.connect();
   assertEquals(await good.request(1), 1);
   await bad.send(Uint8Array.of(0x7f, 0xff, 0xff, 0xff));
-  assertEquals(await bad.response(), null);
+  assertEquals(await bad.respond(), null);
   assertEquals(await good.request(2), 2);
   assertEquals(served.logger.closeReasons.length, 1);
   const [{ fields }] = served.logger.of("connection closed");
@@ -85,7 +85,7 @@ Deno.test("server: accepts nothing before start(), which can start a single role
       "listeners": "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
       "controller.listener.names": "CONTROLLER",
     },
-    response: (id, client) => {
+    respond: (id, client) => {
       seen.push(`${client.listener} ${client.role} ${client.host}`);
       return heartbeat(id);
     },
@@ -97,7 +97,7 @@ Deno.test("server: accepts nothing before start(), which can start a single role
   assertEquals(await controller.request(2), 2);
   assertEquals(seen, ["CONTROLLER controller 127.0.0.1"]);
   served.server.start("broker");
-  assertEquals(await early.response(), 1);
+  assertEquals(await early.respond(), 1);
   assertEquals(seen[1], "PLAINTEXT broker 127.0.0.1");
 });
 
@@ -112,7 +112,7 @@ Deno.test("server: a connection that is idle for connections.max.idle.ms is clos
   assertEquals(await active.request(3), 3);
   assertEquals(served.server.connectionCount, 2);
   clock.advance(10_000);
-  assertEquals(await idle.response(), null);
+  assertEquals(await idle.respond(), null);
   assertEquals(await active.request(4), 4);
   const [reason] = served.logger.closeReasons;
   assert(String(reason).includes("connections.max.idle.ms"), String(reason));
@@ -147,16 +147,16 @@ Deno.test("server: closes a stalled request if another is waiting for its memory
   }
   const reason = "a slow request holds memory that other connections are waiting for";
   assertEquals(served.logger.closeReasons, [reason]);
-  assertEquals(await stalled.response(), null);
+  assertEquals(await stalled.respond(), null);
   await sending;
-  assertEquals(await waiting.response(), 0);
+  assertEquals(await waiting.respond(), 0);
 });
 
 Deno.test("server: draining sends in-flight responses before closing", async () => {
   const pending = Promise.withResolvers<void>();
   const started = Promise.withResolvers<void>();
   await using served = new TestServer({
-    response: async (id) => {
+    respond: async (id) => {
       started.resolve();
       await pending.promise;
       return heartbeat(id);
@@ -169,10 +169,10 @@ Deno.test("server: draining sends in-flight responses before closing", async () 
   await served.untilConnections(2);
   served.server.stopListening();
   const drained = served.server.drain("broker");
-  assertEquals(await idle.response(), null);
+  assertEquals(await idle.respond(), null);
   pending.resolve();
-  assertEquals(await busy.response(), 7);
-  assertEquals(await busy.response(), null);
+  assertEquals(await busy.respond(), 7);
+  assertEquals(await busy.respond(), null);
   await drained;
   assertEquals(served.server.connectionCount, 0);
 });
@@ -182,7 +182,7 @@ Deno.test("server: draining waits at most 10 seconds for a response", async () =
   const started = Promise.withResolvers<void>();
   await using served = new TestServer({
     clock,
-    response: () => {
+    respond: () => {
       started.resolve();
       return new Promise(() => {});
     },
@@ -194,7 +194,7 @@ Deno.test("server: draining waits at most 10 seconds for a response", async () =
   const drained = served.server.drain("broker");
   clock.advance(10_000);
   await drained;
-  assertEquals(await busy.response(), null);
+  assertEquals(await busy.respond(), null);
 });
 
 Deno.test("server: connections are refused after stopListening()", async () => {
@@ -239,7 +239,7 @@ Deno.test("server: a connection that exceeds the per-IP rate limit is closed aft
   using second = await served.connect();
   await clock.untilScheduled(DELAY_MS, 2);
   let closed = false;
-  const end = second.response().then((response) => {
+  const end = second.respond().then((response) => {
     closed = true;
     return response;
   });
@@ -265,5 +265,5 @@ Deno.test("server: delayed and throttled connections are closed with the listene
   using queued = await served.connect();
   await clock.untilScheduled(DELAY_MS, 3);
   await served[Symbol.asyncDispose]();
-  for (const each of [refused, delayed, queued]) assertEquals(await each.response(), null);
+  for (const each of [refused, delayed, queued]) assertEquals(await each.respond(), null);
 });

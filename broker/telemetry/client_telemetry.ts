@@ -46,7 +46,7 @@ export interface ClientInstance {
   lastPushedMs: number;
   /** Set if the client's last push had the terminating flag. */
   isTerminating: boolean;
-  numbers: ReadonlyMap<TrackedMetricName, number>;
+  values: ReadonlyMap<TrackedMetricName, number>;
 }
 
 export interface ClientTelemetryOptions {
@@ -103,7 +103,7 @@ export class ClientTelemetry {
       lastSubscribedMs: -Infinity,
       lastPushedMs: -Infinity,
       isTerminating: false,
-      numbers: cached?.numbers ?? new Map(),
+      values: cached?.values ?? new Map(),
     };
     this.instances.set(id, instance);
     if (this.instances.size > INSTANCES_MAX) {
@@ -154,7 +154,7 @@ export class ClientTelemetry {
     } finally {
       instance.isTerminating = terminating;
     }
-    if (metrics.length > 0) instance.numbers = parseTrackedMetrics(request);
+    if (metrics.length > 0) instance.values = parseTrackedMetrics(request);
   }
 
   private requireAcceptable(request: PushTelemetryRequest, instance: ClientInstance): void {

@@ -81,11 +81,11 @@ export function lifecycle(
   controller: FakeController,
   directoryStates: readonly DirectoryState[] = [],
 ): BrokerLifecycle {
-  return new Node(controller, directoryStates).lifecycle;
+  return new LifecycleFixture(controller, directoryStates).lifecycle;
 }
 
 /** A broker's lifecycle and log directories, and the callbacks that it has invoked. */
-export class Node {
+export class LifecycleFixture {
   readonly clock = new ManualClock();
   readonly logger = new LogRecorder();
   readonly unreported: number[] = [];
@@ -108,7 +108,7 @@ export class Node {
   }
 
   hasQuorum = true;
-  informedMs = -Infinity;
+  caughtUpMs = -Infinity;
 
   constructor(controller: FakeController, directoryStates: readonly DirectoryState[]) {
     this.directories = directoryStates.map((state, i) => ({
@@ -129,7 +129,7 @@ export class Node {
       clusterId: "cluster",
       incarnationId: "incarnation",
       directories: this.directories as unknown as LogDirectory[],
-      caughtUpMs: () => this.informedMs,
+      caughtUpMs: () => this.caughtUpMs,
       metadataEnd: () => this.metadataEnd,
       clock: this.clock,
       logger: this.logger,

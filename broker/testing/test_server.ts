@@ -36,7 +36,7 @@ export class Peer implements Disposable {
   /**
    * Returns the correlation ID of the next response, or null if the server closes the connection.
    */
-  async response(): Promise<number | null> {
+  async respond(): Promise<number | null> {
     const bytes = new Uint8Array(10);
     for (let at = 0; at < bytes.length;) {
       const read = await this.socket.read(bytes.subarray(at)).catch(() => null);
@@ -48,7 +48,7 @@ export class Peer implements Disposable {
 
   async request(correlationId: number): Promise<number | null> {
     await this.send(request(correlationId));
-    return await this.response();
+    return await this.respond();
   }
 
   [Symbol.dispose](): void {
@@ -61,7 +61,7 @@ interface Settings {
   readonly clock?: Clock;
   readonly descriptors?: number;
   readonly security?: ConnectionSecurity;
-  readonly response?: (id: number, client: Client) => Outcome | Promise<Outcome>;
+  readonly respond?: (id: number, client: Client) => Outcome | Promise<Outcome>;
 }
 
 const ONE_LISTENER = { listeners: "PLAINTEXT://127.0.0.1:0" };
@@ -103,8 +103,7 @@ export class TestServer implements AsyncDisposable {
   readonly rates = createRates();
 
   constructor(settings: Settings = {}) {
-    const { configs = {}, clock = systemClock, descriptors = 1000, response: respond = heartbeat } =
-      settings;
+    const { configs = {}, clock = systemClock, descriptors = 1000, respond = heartbeat } = settings;
     const entries = Object.entries({ ...ONE_LISTENER, ...configs });
     this.config = new BrokerConfig(checkBrokerConfigs(entries));
     this.server = new Server({

@@ -165,7 +165,7 @@ Deno.test("MarkerChannel: never retries a marker early if it could end the produ
   test.transactionVersion = 0;
   written.push(test.write(1001, 2));
   await nextIteration();
-  assertEquals(test.peers.requests.map(({ isPrompt }) => isPrompt), [true, false]);
+  assertEquals(test.peers.requests.map(({ failFast }) => failFast), [true, false]);
   test.respond(0);
   test.respond(1);
   await Promise.all(written);

@@ -8,7 +8,7 @@ import type { Caller, CallerAudit } from "../../services/host.ts";
 
 export class HttpAudit implements CallerAudit {
   constructor(
-    private readonly services: Pick<Services, "audit" | "accessLog">,
+    private readonly services: Pick<Services, "audit" | "denialLog">,
     private readonly caller: Pick<Caller, "principal" | "host" | "role">,
   ) {}
 
@@ -26,7 +26,7 @@ export class HttpAudit implements CallerAudit {
 
   /** Logs an authorization failure. `fields` must be short. */
   denied(request: string, fields: LogFields): void {
-    this.services.accessLog.log({ ...this.origin(request), ...fields });
+    this.services.denialLog.log({ ...this.origin(request), ...fields });
   }
 
   /** Logs that the caller's role does not allow a request. */

@@ -11,7 +11,7 @@ const NO_FLOW: FlowReport = { bytes: 0, topics: [] };
 
 /** Yields one report per connection to this node. */
 export function* connectionReports({ server, services }: NodeView): Iterable<ClientReport> {
-  const pushed = new Map(services.telemetry.all.map(({ client, numbers }) => [client, numbers]));
+  const pushed = new Map(services.telemetry.all.map(({ client, values }) => [client, values]));
   const nodeIds = [services.nodeId];
   for (const client of [...server.clients]) {
     const { clientId, host, listener, software, activityIfAny: activity } = client;

@@ -59,7 +59,7 @@ export async function fetchMetadata(
 ): Promise<FetchResponse> {
   if (version < METADATA_FETCH_VERSION) throw new KafkaError("UNSUPPORTED_VERSION");
   requireSameCluster(request, services);
-  services.brokerWatch.onFetch(request.replicaState.replicaId);
+  services.heartbeatManager.onFetch(request.replicaState.replicaId);
   const response = await handlePeerRequest(PEER_CODECS.fetch, services.raft, request);
   return forVersion(response, version, Fetch as Api);
 }

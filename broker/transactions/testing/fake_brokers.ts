@@ -9,7 +9,7 @@ export interface PendingRequest<Q extends Fields, S extends Fields> {
   /**
    * Whether the request fails early if the peer is unresponsive; undefined for the API's default.
    */
-  readonly isPrompt?: boolean;
+  readonly failFast?: boolean;
   respond(body: Decoded<Message<S>>): void;
   /** Fails the request with a lost connection. */
   disconnect(): void;
@@ -31,7 +31,7 @@ export class FakeBrokers<Q extends Fields, S extends Fields> {
       this.requests.push({
         to,
         body: body as unknown as Draft<Message<Q>>,
-        isPrompt: failFast,
+        failFast,
         respond: (response) => resolve(response as unknown as Decoded<Message<OtherS>>),
         disconnect: () => reject(new PeerUnreachableError(`lost connection to node ${to}`)),
       });

@@ -29,13 +29,13 @@ interface Sum {
 export function telemetryFamilies({ services: { telemetry } }: NodeView): Family[] {
   const sums = new Map<string, Sum>();
   const softwareNames = new Set<string>();
-  for (const { client: { software }, numbers } of telemetry.all) {
+  for (const { client: { software }, values } of telemetry.all) {
     const reportedName = software?.name ?? "unknown";
     const clientSoftwareName = softwareNames.has(reportedName) || softwareNames.size < SOFTWARE_MAX
       ? reportedName
       : "other";
     softwareNames.add(clientSoftwareName);
-    for (const [metric, value] of numbers) {
+    for (const [metric, value] of values) {
       const text = labels({ clientSoftwareName, metric });
       const sum = sums.get(text) ?? { labels: text, sum: 0, count: 0 };
       sum.sum += value;
