@@ -66,7 +66,7 @@ Deno.test("snapshot: shows progress on a terminal", async () => {
   const args = ["snapshot", "create", "--all-topics", "--to", to, ...fixture.address];
   const { code, err } = await runWith({ isTerminal: true }, ...args).finally(restoreInterval);
   assertEquals(code, 0, err);
-  assertStringIncludes(err, "taking orders-1");
+  assertStringIncludes(err, "pinning orders-1");
   assertStringIncludes(err, "checking orders-1");
 });
 

@@ -207,7 +207,7 @@ Deno.test("produce: a dry run reports size, partition and schema, and writes not
     }],
   });
   assertEquals(await stored(api), []);
-  await assertRejected(api, { value: { ...value, data: '"x"' } }, "value", /64 bits/);
+  await assertRejected(api, { value: { ...value, data: '"x"' } }, "value", /64-bit integer/);
 
   const configs = { "cleanup.policy": "compact", "max.message.bytes": "200" };
   await api.request("PATCH", "/topics/t", { configs });
