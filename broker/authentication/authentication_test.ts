@@ -156,7 +156,7 @@ Deno.test("SASL: initial.users applies only to a new cluster", async () => {
 
 Deno.test("SASL: PLAIN users can be changed dynamically, and an invalid config changes nothing", async () => {
   await using node = await start();
-  const admin = await node.connect();
+  let admin = await node.connect();
   await authenticate(admin, ADMIN);
   const alter = async (value: string) => {
     const name = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
@@ -182,6 +182,9 @@ Deno.test("SASL: PLAIN users can be changed dynamically, and an invalid config c
       false,
     ],
   );
+  // The node closes connections that authenticated with the old password.
+  admin = await node.connect();
+  await authenticate(admin, { mechanism: "PLAIN", user: "admin", password: "new" });
   assertEquals((await alter(`${MODULE} required;`))?.includes("plain.sasl.jaas.config"), true);
   assertEquals(await canAuthenticate("carol", "c"), true);
   const resource = { resourceType: 4, resourceName: "1", configurationKeys: null };

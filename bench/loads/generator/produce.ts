@@ -92,7 +92,7 @@ export async function flood(spec: FloodSpec): Promise<FloodResult> {
     Array.from({ length: spec.connections }, async () => {
       const { socket } = await RawConnection.connect(spec.port);
       let written = 0;
-      while (performance.now() < endMs) written += await socket.write(bytes);
+      do written += await socket.write(bytes); while (performance.now() < endMs);
       await socket.closeWrite();
       while (await socket.read(new Uint8Array(1)) !== null);
       socket.close();
