@@ -162,8 +162,8 @@ export class Server {
   }
 
   /** The memory lent for requests and for responses. */
-  get bufferBytes(): { readonly requests: number; readonly answers: number } {
-    return { requests: this.inputPool.size, answers: this.outputPool.size };
+  get bufferBytes(): { readonly requests: number; readonly responses: number } {
+    return { requests: this.inputPool.size, responses: this.outputPool.size };
   }
 
   /** Binds all listeners without accepting connections yet. Throws `ListenError`. */

@@ -13,7 +13,7 @@ export class ArgumentError extends Error {
 export interface Option {
   /**
    * The placeholder shown in the help, such as `FILE`. If absent, the option is a boolean flag. If
-   * it contains FILE, DIR or FOLDER, `~` in the value expands to the home directory.
+   * it contains FILE or DIR, `~` in the value expands to the home directory.
    */
   readonly value?: string;
   /** The single-letter alias. */
@@ -85,7 +85,7 @@ export function readArguments(args: readonly string[], options: Options): Argume
   for (const name of names.filter(takesValue)) {
     const values = [parsed[name]].flat();
     if (values.includes("")) throw new ArgumentError(`--${name} needs a value`);
-    if (typeof parsed[name] === "string" && /FILE|DIR|FOLDER/.test(options[name].value!)) {
+    if (typeof parsed[name] === "string" && /FILE|DIR/.test(options[name].value!)) {
       parsed[name] = expandPath(name, parsed[name]);
     }
   }

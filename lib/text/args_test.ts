@@ -6,7 +6,7 @@ const OPTIONS: Options = {
   offset: { value: "N", letter: "o", summary: "" },
   header: { value: "K=V", letter: "H", repeated: true, summary: "" },
   verbose: { letter: "v", summary: "" },
-  "data-folders": { value: "FOLDER,...", summary: "" },
+  "data-dirs": { value: "DIR,...", summary: "" },
 };
 
 const read = (...args: string[]) => readArguments(args, OPTIONS);
@@ -69,7 +69,7 @@ Deno.test("arguments: an unknown option is rejected", () => {
   assertThrows(() => read("--tpoic", "a"), ArgumentError, "unknown option --tpoic");
   assertThrows(() => read("-x"), ArgumentError, "unknown option -x");
   assertThrows(() => read("--topik", "a"), ArgumentError, "did you mean --topic?");
-  assertThrows(() => read("--folders=a"), ArgumentError, "did you mean --data-folders?");
+  assertThrows(() => read("--dirs=a"), ArgumentError, "did you mean --data-dirs?");
   const { message } = assertThrows(() => read("--strange"), ArgumentError);
   assertEquals(message, "unknown option --strange");
 });
@@ -83,7 +83,7 @@ Deno.test("arguments: an option without a value is rejected", () => {
 
 Deno.test("arguments: ~ expands to the home directory only in path options", () => {
   const home = Deno.env.get("HOME");
-  assertEquals(read("--data-folders=~/a,./~,~b").text("data-folders"), `${home}/a,./~,~b`);
+  assertEquals(read("--data-dirs=~/a,./~,~b").text("data-dirs"), `${home}/a,./~,~b`);
   for (const value of ["FILE", "DIR", "DIR,..."]) {
     const args = readArguments(["--path=~/a"], { path: { value, summary: "" } });
     assertEquals(args.text("path"), `${home}/a`, value);

@@ -56,7 +56,11 @@ async function start() {
   const produceResult = async (topic: string, ...records: Partial<RecordInput>[]) =>
     (await produce(topic, records))[0];
   return {
-    ...{ node, client, registry, produce, produceResult },
+    node,
+    client,
+    registry,
+    produce,
+    produceResult,
     [Symbol.asyncDispose]: () => node[Symbol.asyncDispose](),
   };
 }
@@ -116,7 +120,10 @@ Deno.test("schema validation: a schema that another node has just registered is 
   await register(registry, "orders-value", record("First"));
   const { clock, pacer, logger } = broker.serviceHost;
   const otherRegistry = new Registry({
-    ...{ clock, pacer, logger, replicationFactor: 1 },
+    clock,
+    pacer,
+    logger,
+    replicationFactor: 1,
     connect: () => broker.serviceHost.internalClient("elsewhere"),
   });
   for (let i = 0; i < 20; i++) {

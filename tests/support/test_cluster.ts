@@ -75,7 +75,10 @@ export class TestCluster implements AsyncDisposable {
       `CONTROLLER://${TestCluster.controllerAddress(id)}`,
     ];
     return node.broker = await startBroker({
-      ...{ files, logger, listen, connect },
+      files,
+      logger,
+      listen,
+      connect,
       config: {
         "node.id": `${id}`,
         "cluster.id": CLUSTER_ID,

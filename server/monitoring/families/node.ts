@@ -116,7 +116,7 @@ function eventLoopFamilies({ eventLoop }: NodeView): Family[] {
 
 function waitingFamilies({ services, server }: NodeView): Family[] {
   const { waitingFetches, counts, fetchSessions } = services;
-  const { requests, answers } = server.bufferBytes;
+  const { requests, responses } = server.bufferBytes;
   return [
     rows(
       NODE_METRICS.purgatory,
@@ -129,7 +129,7 @@ function waitingFamilies({ services, server }: NodeView): Family[] {
     single(NODE_METRICS.sessionEvictions, fetchSessions.evictions),
     rows(
       NODE_METRICS.buffers,
-      [["requests", requests], ["answers", answers]] as const,
+      [["requests", requests], ["answers", responses]] as const,
       ([pool]) => labels({ pool }),
       ([, bytes]) => bytes,
     ),

@@ -32,7 +32,8 @@ async function start(configs: Record<string, string> = {}): Promise<Node & Async
   const baseUrl = node.broker.httpUrl!;
   const grpcAddress = String(served.fields.address);
   return {
-    ...{ node, grpcAddress },
+    node,
+    grpcAddress,
     transports: {
       grpc: createGrpcTransport({ baseUrl: `http://${grpcAddress}` }),
       grpcWeb: createGrpcWebTransport({ baseUrl, httpVersion: "1.1" }),

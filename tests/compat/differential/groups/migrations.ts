@@ -130,18 +130,18 @@ async function unexpectedIds(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
   const consumer = new ConsumerMember(client, "consumer", groupId, { serverAssignor: "range" });
   await consumer.join("a consumer joins", LATEST_HEARTBEAT);
-  const nobody = new ClassicMember(client, "nobody", groupId, consumerFields());
-  nobody.memberId = "nobody";
-  await nobody.join("an unknown id joins");
+  const unknownMember = new ClassicMember(client, "nobody", groupId, consumerFields());
+  unknownMember.memberId = "nobody";
+  await unknownMember.join("an unknown id joins");
   await describeGroup(client, "with an unknown id", groupId);
   await consumer.heartbeat("the unknown id with the consumer protocol", {
     memberId: "nobody",
-    memberEpoch: nobody.generationId,
+    memberEpoch: unknownMember.generationId,
     ...LATEST_HEARTBEAT,
   });
-  await nobody.heartbeat("the unknown id with the classic protocol");
+  await unknownMember.heartbeat("the unknown id with the classic protocol");
   await describeGroup(client, "with two consumer protocol members", groupId);
-  await nobody.leave("it leaves");
+  await unknownMember.leave("it leaves");
   const impostor = new ClassicMember(client, "thief", groupId, consumerFields());
   impostor.memberId = "consumer";
   await impostor.join("the consumer joins by the classic protocol");
