@@ -5,11 +5,11 @@
 import { joinPath } from "../lib/fs/files.ts";
 import { PROJECT, takhin } from "./brokers/takhin.ts";
 import { RAW, Results, TAKHIN } from "./results.ts";
-import { compactionMeasure } from "./storage/compaction.ts";
-import { indexMeasures } from "./storage/indexes.ts";
-import { logMeasures } from "./storage/logs.ts";
+import { compactionMeasurement } from "./storage/compaction.ts";
+import { indexMeasurements } from "./storage/indexes.ts";
+import { logMeasurements } from "./storage/logs.ts";
 import type { Measurement } from "./storage/measure.ts";
-import { recoveryMeasure } from "./storage/recovery.ts";
+import { recoveryMeasurement } from "./storage/recovery.ts";
 
 const NOTE =
   "One log in one process, except for recovery and compaction, which run a full node. Raw is " +
@@ -17,13 +17,13 @@ const NOTE =
   "without checksums, indexes or validation.";
 
 async function measures(directory: string): Promise<Measurement[]> {
-  const logs = await logMeasures(directory);
+  const logs = await logMeasurements(directory);
   const file = joinPath(directory, `file-0/${"0".repeat(20)}.log`);
   return [
     ...logs,
-    ...indexMeasures(directory),
-    await recoveryMeasure(takhin(TAKHIN, PROJECT), directory),
-    compactionMeasure(directory, file),
+    ...indexMeasurements(directory),
+    await recoveryMeasurement(takhin(TAKHIN, PROJECT), directory),
+    compactionMeasurement(directory, file),
   ];
 }
 

@@ -45,7 +45,7 @@ function fail(key: BrokerConfigName, problem: string): never {
   throw new ConfigError(key, `${key}: ${problem}`);
 }
 
-/** Checks a configuration for contradictions. Throws `ConfigError`. */
+/** Checks a configuration for conflicting settings. Throws `ConfigError`. */
 export function requireConsistent(config: BrokerConfig): void {
   requireOrder(config);
   requireLogValues(config);

@@ -1,6 +1,6 @@
 /**
  * The settings that a node needs before it can start, derived from a configuration that has been
- * checked for contradictions.
+ * checked for conflicting settings.
  */
 import type { BrokerConfig } from "./broker_config.ts";
 import type { BrokerConfigName } from "./broker/mod.ts";

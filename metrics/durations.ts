@@ -20,7 +20,7 @@ const COUNTS = BOUNDS_S.length + 1;
 const SUM = COUNTS;
 const SLOTS = COUNTS + 1;
 
-export class Durations {
+export class LatencyHistogram {
   private readonly at: number;
   /** The counts at the last two calls of `rotate`. */
   private before = new Float64Array(COUNTS);

@@ -8,7 +8,7 @@ import type { Family } from "./family.ts";
 const READMISSION_RATIO = 0.8;
 
 export class SeriesLimiter {
-  private leftOut: ReadonlySet<string> = new Set();
+  private omitted: ReadonlySet<string> = new Set();
 
   /** `onOmitted` is called with the families that are newly omitted. */
   constructor(
@@ -17,22 +17,22 @@ export class SeriesLimiter {
   ) {}
 
   /** Splits the families into those that fit and those that are omitted. */
-  select(families: readonly Family[]): { served: Family[]; leftOut: Family[] } {
+  select(families: readonly Family[]): { served: Family[]; omitted: Family[] } {
     let remaining = this.seriesMax();
     const served: Family[] = [];
-    const leftOut: Family[] = [];
+    const omitted: Family[] = [];
     for (const family of families) {
-      const limit = this.leftOut.has(family.name) ? remaining * READMISSION_RATIO : remaining;
-      if (family.count > limit) leftOut.push(family);
+      const limit = this.omitted.has(family.name) ? remaining * READMISSION_RATIO : remaining;
+      if (family.count > limit) omitted.push(family);
       else {
         served.push(family);
         remaining -= family.count;
       }
     }
-    const names = leftOut.map(({ name }) => name);
-    const newlyOmitted = names.filter((name) => !this.leftOut.has(name));
-    this.leftOut = new Set(names);
+    const names = omitted.map(({ name }) => name);
+    const newlyOmitted = names.filter((name) => !this.omitted.has(name));
+    this.omitted = new Set(names);
     if (newlyOmitted.length > 0) this.onOmitted(newlyOmitted);
-    return { served, leftOut };
+    return { served, omitted };
   }
 }

@@ -39,7 +39,7 @@ export class TopicTraffic {
   }
 
   /** Counts an attempt to append a batch on the leader. */
-  producing(): void {
+  recordProduceRequest(): void {
     this.add(TRAFFIC.produced, 1);
   }
 
@@ -56,7 +56,7 @@ export class TopicTraffic {
     this.add(TRAFFIC.bytesRejected, bytes);
   }
 
-  fetching(): void {
+  recordFetchRequest(): void {
     this.add(TRAFFIC.fetched, 1);
   }
 

@@ -223,7 +223,7 @@ export class QuorumDriver {
       logger.debug("request to voter failed", { voter: to, error: String(error) });
       if (error instanceof PeerUnreachableError) this.step({ kind: "disconnected", from: to });
     }
-    if (reply?.leaderAddress) addresses.note(reply.response.leaderId, reply.leaderAddress);
+    if (reply?.leaderAddress) addresses.learn(reply.response.leaderId, reply.leaderAddress);
     const response = reply?.response ?? null;
     this.step({ kind: "response", from: to, request, response }, reply?.records);
   }

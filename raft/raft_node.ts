@@ -312,7 +312,7 @@ export class RaftNode {
     const address = endpoints.find(({ name }) => name === this.options.peers?.listenerName);
     const { leaderId } = reply.response;
     const isAccepted = request.kind === "beginEpoch" && request.leaderId === leaderId;
-    if (isAccepted && address !== undefined) this.addresses?.note(leaderId, address);
+    if (isAccepted && address !== undefined) this.addresses?.learn(leaderId, address);
     return reply;
   }
 

@@ -62,7 +62,7 @@ async function compact(node: MeasuredNode, client: ClusterClient): Promise<[numb
 }
 
 /** `file` is read for the baseline. */
-export function compactionMeasure(directory: string, file: string): Measurement {
+export function compactionMeasurement(directory: string, file: string): Measurement {
   const data = joinPath(directory, "compaction");
   return {
     figure: { name: "compaction, vs. reading from the page cache", unit: "MB/s", digits: 0 },

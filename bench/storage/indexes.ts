@@ -16,7 +16,7 @@ const LOOKUPS = 1_000_000;
 const STEP = 786_433;
 const MILLION = 1e6;
 
-function lookupMeasure(name: string, lookup: (value: number) => unknown): Measurement {
+function lookupMeasurement(name: string, lookup: (value: number) => unknown): Measurement {
   const entries = Int32Array.from({ length: ENTRIES }, (_, i) => i * RECORDS_PER_ENTRY);
   const end = entries[ENTRIES - 1];
   let last: unknown;
@@ -42,7 +42,7 @@ function lookupMeasure(name: string, lookup: (value: number) => unknown): Measur
   };
 }
 
-export function indexMeasures(directory: string): Measurement[] {
+export function indexMeasurements(directory: string): Measurement[] {
   const offsets = new OffsetIndex(systemFiles, joinPath(directory, "i.index"), 0, INDEX_BYTES_MAX);
   const times = new TimeIndex(systemFiles, joinPath(directory, "i.timeindex"), 0, INDEX_BYTES_MAX);
   offsets.reset();
@@ -52,7 +52,7 @@ export function indexMeasures(directory: string): Measurement[] {
     times.maybeAppend(i * RECORDS_PER_ENTRY, i * RECORDS_PER_ENTRY);
   }
   return [
-    lookupMeasure("offset index", (offset) => offsets.lookup(offset)),
-    lookupMeasure("time index", (timestamp) => times.lookup(timestamp)),
+    lookupMeasurement("offset index", (offset) => offsets.lookup(offset)),
+    lookupMeasurement("time index", (timestamp) => times.lookup(timestamp)),
   ];
 }

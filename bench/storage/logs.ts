@@ -40,7 +40,7 @@ const LOOKUP_BYTES = 8 * 1024;
 /** A large stride, so that consecutive offsets or positions are far apart. */
 const STEP = 786_433;
 
-function appendMeasure(
+function appendMeasurement(
   directory: string,
   [name, records, total]: (typeof APPENDS)[number],
 ): Measurement {
@@ -65,7 +65,7 @@ function appendMeasure(
 }
 
 /** Fsyncs each batch before appending the next. */
-function syncMeasure(directory: string): Measurement {
+function syncMeasurement(directory: string): Measurement {
   const batch = createBatch(RECORD_BYTES, RECORDS_PER_BATCH);
   return {
     figure: { name: "append and fsync, batches of 16 KiB", unit: "1/s", digits: 0 },
@@ -84,7 +84,7 @@ function syncMeasure(directory: string): Measurement {
   };
 }
 
-function diskMeasure(directory: string): Measurement {
+function diskMeasurement(directory: string): Measurement {
   return {
     figure: { name: "raw disk: 256 MiB write and one fsync", unit: "MB/s" },
     async run() {
@@ -114,7 +114,7 @@ function readAll(log: PartitionLog, target: Uint8Array): number {
   return (performance.now() - startMs) / 1000;
 }
 
-function tailMeasure(directory: string): Measurement {
+function tailMeasurement(directory: string): Measurement {
   const log = openLog(directory, "tail", new TailCache(TAIL_BYTES_MAX));
   fill(log, TAIL_BYTES);
   const target = new Uint8Array(READ_BYTES);
@@ -136,7 +136,7 @@ function tailMeasure(directory: string): Measurement {
 }
 
 /** Measures file reads with a warm and a cold page cache, and offset lookups. */
-async function fileMeasures(directory: string): Promise<Measurement[]> {
+async function fileMeasurements(directory: string): Promise<Measurement[]> {
   const log = openLog(directory, "file", new TailCache(MIB));
   fill(log, FILE_BYTES);
   await log.sync(); // Dirty pages cannot be dropped from the page cache.
@@ -191,12 +191,12 @@ async function fileMeasures(directory: string): Promise<Measurement[]> {
 }
 
 /** Creates the logs in `directory`. */
-export async function logMeasures(directory: string): Promise<Measurement[]> {
+export async function logMeasurements(directory: string): Promise<Measurement[]> {
   return [
-    diskMeasure(directory),
-    ...APPENDS.map((each) => appendMeasure(directory, each)),
-    syncMeasure(directory),
-    tailMeasure(directory),
-    ...await fileMeasures(directory),
+    diskMeasurement(directory),
+    ...APPENDS.map((each) => appendMeasurement(directory, each)),
+    syncMeasurement(directory),
+    tailMeasurement(directory),
+    ...await fileMeasurements(directory),
   ];
 }

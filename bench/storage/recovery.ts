@@ -37,7 +37,7 @@ async function start(kind: BrokerKind, directory: string): Promise<[Broker, numb
 }
 
 /** Creates the broker's directory in `parent` and fills its log. */
-export async function recoveryMeasure(kind: BrokerKind, parent: string): Promise<Measurement> {
+export async function recoveryMeasurement(kind: BrokerKind, parent: string): Promise<Measurement> {
   const directory = joinPath(parent, "recovery");
   await Deno.mkdir(directory);
   await kind.prepare(directory);

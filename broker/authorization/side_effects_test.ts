@@ -58,7 +58,7 @@ Deno.test("fetch session: another principal can neither use nor close it", async
   assertEquals((await fetch(secured.admin, { sessionId, sessionEpoch: 1 })).errorCode, NONE);
 });
 
-Deno.test("fetch session: it is dropped when it holds too many unknown partitions", async () => {
+Deno.test("fetch session: is dropped when it holds too many unknown partitions", async () => {
   await using secured = await SecuredBroker.start();
   const { admin } = secured;
   await createTopic(admin, "t");

@@ -10,7 +10,7 @@ import type { PartitionRead } from "./read_partitions.ts";
  */
 export function countReads(reads: readonly PartitionRead[], topics: TopicTrafficRegistry): void {
   for (const { partition, source } of reads) {
-    (source?.traffic ?? topics.of(partition.topic!)).fetching();
+    (source?.traffic ?? topics.of(partition.topic!)).recordFetchRequest();
   }
 }
 

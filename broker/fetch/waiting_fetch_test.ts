@@ -153,7 +153,7 @@ Deno.test("waiting fetch: completes before the node shuts down", async () => {
   await closed;
 });
 
-Deno.test("waiting fetch: it does not wait if its client disconnected while it was decoded", async () => {
+Deno.test("waiting fetch: does not wait if its client disconnected while the request was being decoded", async () => {
   await using fixture = await ManualClockNode.start();
   const client = new Client("127.0.0.1", 1, "PLAINTEXT", "broker");
   client.markDisconnected();

@@ -69,7 +69,7 @@ export interface LifecycleOptions {
   readonly logger: LogOutput;
   /** Called if a failed log directory could not be reported to the controller in time. */
   readonly onUnreported: (timeoutMs: number) => void;
-  /** Called if the controller no longer knows this incarnation, which then can never serve again. */
+  /** Called if the controller no longer recognizes this incarnation, which can then never serve again. */
   readonly onFatal: (error: Error) => void;
 }
 

@@ -1,5 +1,5 @@
 /** Request counts, errors and latencies (Kafka's `RequestMetrics`). */
-import { Durations } from "../../metrics/durations.ts";
+import { LatencyHistogram } from "../../metrics/durations.ts";
 import type { CounterStore } from "../../metrics/counter_store.ts";
 import { ERROR_CODE_MAX } from "../../protocol/errors.ts";
 import { Fetch, type FetchRequest } from "../../protocol/messages/01_fetch.ts";
@@ -14,7 +14,7 @@ const CODES = ERROR_CODE_MAX - ERROR_CODE_MIN + 1;
 
 /** The metrics of one API. */
 export class RequestCounts {
-  readonly durations: Durations;
+  readonly durations: LatencyHistogram;
   private readonly versions: number;
   private readonly errors: number;
   private readonly codes: (CountCodes | undefined)[] = [];
@@ -31,7 +31,7 @@ export class RequestCounts {
   ) {
     this.versions = store.allocate(parseVersions(response.versions).max + 1);
     this.errors = store.allocate(CODES);
-    this.durations = new Durations(store);
+    this.durations = new LatencyHistogram(store);
   }
 
   received(version: number): void {

@@ -4,8 +4,8 @@
  *
  * Two more budgets keep stalled senders from blocking requests of their own size (ADR 17). Partial
  * buffers hold the start of a request until enough has arrived to reserve all of it. Overflow
- * buffers let a waiter overtake a queue that may consist of stalled senders: the newest waiter of
- * the group that has the fewest.
+ * buffers let a waiter overtake a queue that may consist of stalled senders. They go to the newest
+ * waiter in the group with the fewest waiters.
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import { BufferPool } from "./buffer_pool.ts";

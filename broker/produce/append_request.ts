@@ -315,7 +315,7 @@ function appendPartition(
     }
     const traffic = services.counts.topics.of(topic);
     // Otherwise the partition has already counted the request.
-    if (partition === undefined) traffic.producing();
+    if (partition === undefined) traffic.recordProduceRequest();
     countFailure(error, records.length, traffic);
     return notAppended(requested, failureResponse(index, error, partition));
   }

@@ -27,7 +27,7 @@ const AS_INT = 6;
 /** Any client may push, and a push is read without yielding. A metric takes about ten fields. */
 const FIELDS_MAX = 200_000;
 
-/** Longer names are truncated, in bytes. */
+/** Names are truncated to this many bytes. */
 const NAME_BYTES_MAX = 256;
 
 type OnField = (field: number, type: number, at: number, length: number) => void;

@@ -18,7 +18,7 @@ import {
 import { chunks } from "../chunks.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
-import { counted, printLine } from "../format/output.ts";
+import { pluralize, printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
 
 const RESOURCES = {
@@ -162,7 +162,7 @@ export const aclAdd: Command = {
     return withCluster(args, async (cluster) => {
       const { results } = await cluster.request(CreateAcls, { creations });
       for (const { errorCode, errorMessage } of results) requireNoError(errorCode, errorMessage);
-      printLine(`Added ${counted(creations.length, "ACL")}.`);
+      printLine(`Added ${pluralize(creations.length, "ACL")}.`);
       return ExitCode.OK;
     });
   },
@@ -190,7 +190,7 @@ export const aclRemove: Command = {
         requireNoError(errorCode, errorMessage);
       }
       const count = filterResults.flatMap(({ matchingAcls }) => matchingAcls).length;
-      printLine(`Removed ${counted(count, "ACL")}.`);
+      printLine(`Removed ${pluralize(count, "ACL")}.`);
       return ExitCode.OK;
     });
   },

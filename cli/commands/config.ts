@@ -6,7 +6,7 @@ import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts"
 import { environmentName } from "../config/keys.ts";
 import { CONFIG_OPTIONS, givenConfig, requireUsable } from "../config/options.ts";
 import { type GivenConfig, type Origin, originText, valuesOf } from "../config/sources.ts";
-import { counted, printError, printLine } from "../format/output.ts";
+import { pluralize, printError, printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
 
 export const configCheck: Command = {
@@ -19,7 +19,7 @@ export const configCheck: Command = {
     for (const { key, reason } of await requireUsable(given)) {
       printError(`${key} has no effect: ${reason}`);
     }
-    printLine(`The configuration is valid: ${counted(given.size, "key is", "keys are")} set.`);
+    printLine(`The configuration is valid: ${pluralize(given.size, "key is", "keys are")} set.`);
     return ExitCode.OK;
   },
 };

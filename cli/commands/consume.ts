@@ -8,7 +8,7 @@ import {
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { type Command, ExitCode, onlyArgument, PROGRAM, timestamp } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
-import { BufferedOutput, counted, printError, Progress } from "../format/output.ts";
+import { BufferedOutput, pluralize, printError, Progress } from "../format/output.ts";
 import type { Serdes } from "../../services/registry/serdes.ts";
 import {
   ISOLATION_OPTION,
@@ -115,7 +115,7 @@ async function read(args: Arguments, serdes?: Serdes): Promise<number> {
   const write = recordWriter(args, output);
   return await withCluster(args, async (cluster, config) => {
     const partitions = selectedPartitions(args, await cluster.topic(topic));
-    const progress = new Progress(() => `${counted(reader.count, "record")} read`);
+    const progress = new Progress(() => `${pluralize(reader.count, "record")} read`);
     const warn = (message: string) => printError(`${PROGRAM}: ${message}`);
     const reader = new TopicReader(cluster, topic, {
       max,
@@ -137,7 +137,7 @@ async function read(args: Arguments, serdes?: Serdes): Promise<number> {
       progress.end();
     }
     if (reader.blocked.length > 0) warn(openTransactionWarning(reader.blocked));
-    if (Deno.stderr.isTerminal()) printError(`${counted(reader.count, "record")} read.`);
+    if (Deno.stderr.isTerminal()) printError(`${pluralize(reader.count, "record")} read.`);
     return ExitCode.OK;
   });
 }

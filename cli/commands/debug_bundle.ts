@@ -14,7 +14,7 @@ import { CONFIG_OPTIONS, givenConfig } from "../config/options.ts";
 import { valuesOf } from "../config/sources.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { HTTP_AUTH_OPTIONS, httpCredentials, httpUrl } from "../connection/http_credentials.ts";
-import { counted, printError, printLine } from "../format/output.ts";
+import { pluralize, printError, printLine } from "../format/output.ts";
 
 const MIB = 1024 * 1024;
 
@@ -144,7 +144,7 @@ export const debugBundle: Command = {
     for (const { name, incomplete } of bundle.reports) {
       if (incomplete !== null) printError(`${name} is incomplete: ${incomplete}`);
     }
-    printLine(`Wrote ${path} (${counted(bundle.reports.length, "part")}).`);
+    printLine(`Wrote ${path} (${pluralize(bundle.reports.length, "part")}).`);
     return ExitCode.OK;
   },
 };

@@ -30,7 +30,7 @@ import { type BatchBytes, scanBatches } from "../../storage/segment/segment_scan
 import { TIME_ENTRY_BYTES } from "../../storage/segment/time_index.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { type Command, ExitCode } from "../command.ts";
-import { BufferedOutput, counted, printError } from "../format/output.ts";
+import { BufferedOutput, pluralize, printError } from "../format/output.ts";
 import { displayText } from "../format/record_text.ts";
 
 /** Opens a segment for reading in chunks. */
@@ -348,7 +348,7 @@ export const dumpLog: Command = {
       } else problems += dump.file(path, suffix);
     }
     if (problems === 0) return ExitCode.OK;
-    printError(`${counted(problems, "problem")} found.`);
+    printError(`${pluralize(problems, "problem")} found.`);
     return ExitCode.FAILED;
   },
 };

@@ -4,7 +4,7 @@ import { BatchView } from "../../protocol/records/batch.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
 import { TEST_CIPHER } from "../../storage/testing/test_cipher.ts";
-import { counted } from "../format/output.ts";
+import { pluralize } from "../format/output.ts";
 import { lines, run } from "../testing/run.ts";
 
 const TIME_MS = 1_700_000_000_000;
@@ -89,7 +89,7 @@ async function problemsIn(name: string, content: Uint8Array, segment: Uint8Array
   const reported = lines(err).map((line) => line.replaceAll(`${directory.path}/${name}: `, ""));
   const summary = reported.pop();
   if (summary === undefined) assertEquals(code, 0);
-  else assertEquals([code, summary], [1, `${counted(reported.length, "problem")} found.`]);
+  else assertEquals([code, summary], [1, `${pluralize(reported.length, "problem")} found.`]);
   return reported;
 }
 

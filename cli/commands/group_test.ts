@@ -236,7 +236,7 @@ Deno.test("group members: reports an empty group on standard error", async () =>
 Deno.test("group: an unknown group prints Kafka's error on one line and exits with 1", async () => {
   await using fixture = withGroups({ groups: { shared: { type: "share" } } });
   for (const command of ["describe", "members"]) {
-    for (const name of ["nix", "shared"]) {
+    for (const name of ["unknown", "shared"]) {
       const { code, out, err } = await fixture.group(command, name);
       assertEquals([code, out], [1, ""]);
       assertEquals(err, `takhin: GROUP_ID_NOT_FOUND: Group ${name} is not a consumer group.\n`);
@@ -247,11 +247,11 @@ Deno.test("group: an unknown group prints Kafka's error on one line and exits wi
 Deno.test("group delete: reports each group, and exits with 1 if any deletion fails", async () => {
   await using fixture = withGroups({ groups: { a: {}, b: {}, ...GROUPS() } });
   const { group, fake } = fixture;
-  const { code, out, err } = await group("delete", "a", "classic", "nix", "b");
+  const { code, out, err } = await group("delete", "a", "classic", "unknown", "b");
   assertEquals([code, out], [1, "Deleted group a.\nDeleted group b.\n"]);
   assertEquals(lines(err), [
     "takhin: NON_EMPTY_GROUP: classic: The group is not empty.",
-    "takhin: GROUP_ID_NOT_FOUND: nix: The group id does not exist.",
+    "takhin: GROUP_ID_NOT_FOUND: unknown: The group id does not exist.",
   ]);
   assertEquals(Object.keys(fake.groups), ["classic", "modern"]);
   fake.groups.a = {};

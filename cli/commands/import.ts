@@ -19,7 +19,7 @@ import {
   WRITE_OPTIONS,
 } from "../records/import_run.ts";
 import { InputFile } from "../format/input_file.ts";
-import { counted, printError, printLine } from "../format/output.ts";
+import { pluralize, printError, printLine } from "../format/output.ts";
 import { choice } from "../records/read_options.ts";
 
 const OPTION_NAMES = {
@@ -91,7 +91,7 @@ function printPlan({ detected, preview, records, tombstones, rejected }: ImportR
     );
   }
   printLine(
-    `Dry run: ${counted(records, "record")} to write (${counted(tombstones, "tombstone")}), ` +
+    `Dry run: ${pluralize(records, "record")} to write (${pluralize(tombstones, "tombstone")}), ` +
       `${rejected} rejected.`,
   );
 }
@@ -166,7 +166,7 @@ export const importCommand: Command = {
       if (failure !== null) throw failure;
       if (report.rejected > 0) {
         printError(
-          `${counted(report.rejected, "record")} rejected. To write only those, fix them in ` +
+          `${pluralize(report.rejected, "record")} rejected. To write only those, fix them in ` +
             `place and repeat this with --resume ${report.resumeToken}`,
         );
       }

@@ -14,7 +14,7 @@ import {
 import { finishSwaps, repairLog } from "../../storage/recovery/repair_log.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { type Command, ExitCode, InputError, onlyArgument } from "../command.ts";
-import { counted, printLine } from "../format/output.ts";
+import { pluralize, printLine } from "../format/output.ts";
 
 const NO_LOCK: FileLock = { release() {} };
 
@@ -33,8 +33,8 @@ function lockLogDirectory(directory: string): FileLock {
 function printCorruption({ segments, files, ...inspection }: LogInspection): number {
   const batches = segments.reduce((sum, segment) => sum + segment.batches, 0);
   printLine(
-    `${inspection.directory}: ${counted(segments.length, "segment")}, ` +
-      counted(batches, "valid batch", "valid batches"),
+    `${inspection.directory}: ${pluralize(segments.length, "segment")}, ` +
+      pluralize(batches, "valid batch", "valid batches"),
   );
   let bytes = 0;
   let regions = 0;
@@ -52,7 +52,7 @@ function printCorruption({ segments, files, ...inspection }: LogInspection): num
   regions += files.length;
   if (regions === 0) printLine("No corruption found.");
   else {printLine(
-      `Found ${counted(regions, "corrupt region")} (${counted(bytes, "byte")} of batches).`,
+      `Found ${pluralize(regions, "corrupt region")} (${pluralize(bytes, "byte")} of batches).`,
     );}
   return regions;
 }
@@ -93,7 +93,7 @@ export const logRepair: Command = {
       for (const path of repairLog(systemFiles, systemClock, inspection)) {
         printLine(`Saved corrupt data to ${path}`);
       }
-      const written = counted(corruptSegments(inspection).length, "segment was", "segments were");
+      const written = pluralize(corruptSegments(inspection).length, "segment was", "segments were");
       printLine(`${written} rewritten. You can start the node now.`);
       return ExitCode.OK;
     } finally {

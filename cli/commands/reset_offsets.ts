@@ -27,7 +27,7 @@ import {
 } from "../command.ts";
 import { CONNECT_OPTIONS, withMonitoredCluster } from "../connection/connect.ts";
 import { formatOffset, parseOffsets } from "../format/offset_file.ts";
-import { counted, printError, printLine } from "../format/output.ts";
+import { pluralize, printError, printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
 
 /** The position to reset to. */
@@ -138,7 +138,7 @@ async function requireNoMembers(monitored: MonitoredCluster, groupId: string): P
     if (state === "Empty") return;
     throw new KafkaError(
       "NON_EMPTY_GROUP",
-      `group ${groupId} is ${state} with ${counted(members.length, "member")}; offsets ` +
+      `group ${groupId} is ${state} with ${pluralize(members.length, "member")}; offsets ` +
         "can only be reset if the group is inactive, so stop its consumers first",
     );
   } catch (error) {
@@ -325,7 +325,7 @@ export const groupResetOffsets: Command = {
       printResets(done, asFile);
       if (done.length < resets.length) return ExitCode.FAILED;
       printError(
-        `Reset the offsets of ${counted(done.length, "partition")}.`,
+        `Reset the offsets of ${pluralize(done.length, "partition")}.`,
       );
       return ExitCode.OK;
     });

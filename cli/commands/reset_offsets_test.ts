@@ -132,7 +132,7 @@ Deno.test("group reset-offsets: reports an invalid offset file", async () => {
   const cases: [text: string, expected: string][] = [
     ["orders,0,8\norders,one,2\n", 'line 2: "orders,one,2" is not of the form'],
     ["orders,2,8\n", "UNKNOWN_TOPIC_OR_PARTITION: orders has no partition 2"],
-    ["nix,0,8\n", "UNKNOWN_TOPIC_OR_PARTITION: topic nix"],
+    ["unknown,0,8\n", "UNKNOWN_TOPIC_OR_PARTITION: topic unknown"],
     ["other,orders,0,8\n", "has no offsets for group g"],
   ];
   for (const [text, expected] of cases) {
@@ -224,7 +224,7 @@ Deno.test("group reset-offsets: a planning failure prints one line and exits wit
   const cases: [group: string, args: string[], expected: string][] = [
     ["g", ["--all-topics", "--to-latest"], "group g has no committed offsets"],
     ["g", ["-t", "audit", "--shift", "1"], "cannot shift audit-0: it has no committed offset"],
-    ["g", ["-t", "nix", "--to-latest"], "UNKNOWN_TOPIC_OR_PARTITION: topic nix"],
+    ["g", ["-t", "unknown", "--to-latest"], "UNKNOWN_TOPIC_OR_PARTITION: topic unknown"],
     ["gone", ["--all-topics", "--to-latest"], "UNKNOWN_TOPIC_OR_PARTITION: topic deleted"],
   ];
   for (const [group, args, expected] of cases) {

@@ -13,7 +13,7 @@ import type { RegistryState, StoredSchema } from "../../services/registry/core/s
 import { ALL_CONTEXTS } from "../../services/registry/core/subjects.ts";
 import { type Command, ExitCode, JSON_OPTION, keyValue, onlyArgument } from "../command.ts";
 import { CONNECT_OPTIONS } from "../connection/connect.ts";
-import { counted, print, printLine } from "../format/output.ts";
+import { pluralize, print, printLine } from "../format/output.ts";
 import { readSchemaFile, SCHEMA_FILE_OPTIONS } from "../format/schema_file.ts";
 import { withRegistry } from "../connection/schema_registry.ts";
 import { table } from "../format/table.ts";
@@ -190,7 +190,7 @@ export const schemaDelete: Command = {
           : deleteVersion(state, subject, version, permanent)
       );
       const description = Array.isArray(deleted)
-        ? `subject ${subject} (${counted(deleted.length, "version")})`
+        ? `subject ${subject} (${pluralize(deleted.length, "version")})`
         : `version ${deleted} of ${subject}`;
       printLine(`${permanent ? "Permanently deleted" : "Deleted"} ${description}.`);
       return ExitCode.OK;

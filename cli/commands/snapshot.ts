@@ -21,7 +21,7 @@ import { verifySnapshot } from "../../storage/backup/verify.ts";
 import { type Command, ExitCode, onlyArgument, PROGRAM } from "../command.ts";
 import { CONFIG_OPTIONS, configFrom } from "../config/options.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
-import { counted, printError, printLine, Progress } from "../format/output.ts";
+import { pluralize, printError, printLine, Progress } from "../format/output.ts";
 import { BrokerSource } from "../connection/snapshot_source.ts";
 import { VERSION } from "../../lib/version.ts";
 
@@ -85,9 +85,9 @@ function summaryOf(topics: readonly SnapshotTopic[]): string {
   const partitions = topics.flatMap((topic) => topic.partitions);
   const records = partitions.reduce((sum, partition) => sum + partition.records, 0);
   return [
-    counted(topics.length, "topic"),
-    counted(partitions.length, "partition"),
-    counted(records, "record"),
+    pluralize(topics.length, "topic"),
+    pluralize(partitions.length, "partition"),
+    pluralize(records, "record"),
   ].join(", ");
 }
 
@@ -246,7 +246,7 @@ function verifyAndReport(directory: string, onPartition: (line: string) => void)
   const snapshot = verifySnapshot(systemFiles, directory, ({ name }, partition, records) => {
     const { startOffset, endOffset } = partition;
     const bounds = `offsets ${startOffset} to ${endOffset}`;
-    onPartition(`${name}-${partition.partition}  ${bounds}  ${counted(records, "record")}`);
+    onPartition(`${name}-${partition.partition}  ${bounds}  ${pluralize(records, "record")}`);
   });
   for (const problem of snapshot.problems) printError(problem);
   return snapshot.problems.length === 0 ? snapshot : null;

@@ -17,7 +17,7 @@ import {
   PROGRAM,
 } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
-import { counted, printError, printLine } from "../format/output.ts";
+import { pluralize, printError, printLine } from "../format/output.ts";
 
 const TIMEOUT_MS = 30_000;
 
@@ -77,7 +77,7 @@ export const topicCreate: Command = {
         return ExitCode.OK;
       }
       requireNoError(errorCode, errorMessage);
-      printLine(`Created topic ${name} with ${counted(numPartitions, "partition")}.`);
+      printLine(`Created topic ${name} with ${pluralize(numPartitions, "partition")}.`);
       return ExitCode.OK;
     }),
 };

@@ -101,12 +101,12 @@ Deno.test("topic: describe and delete report an unknown topic once and continue"
   const { topic } = fixture;
   for (const name of ["a", "b"]) await topic("create", name);
   const unknown =
-    "takhin: UNKNOWN_TOPIC_OR_PARTITION: topic nix: This server does not host this topic-partition.\n";
-  const shown = await topic("describe", "a", "nix", "b", "--json");
+    "takhin: UNKNOWN_TOPIC_OR_PARTITION: topic unknown: This server does not host this topic-partition.\n";
+  const shown = await topic("describe", "a", "unknown", "b", "--json");
   assertEquals([shown.code, lines(shown.out).length, shown.err], [1, 2, unknown]);
-  const deleted = await topic("delete", "a", "nix", "b");
+  const deleted = await topic("delete", "a", "unknown", "b");
   assertEquals([deleted.code, deleted.out], [1, "Deleted topic a.\nDeleted topic b.\n"]);
-  assertEquals(deleted.err.match(/nix/g)?.length, 1, deleted.err);
+  assertEquals(deleted.err.match(/unknown/g)?.length, 1, deleted.err);
   assertEquals(deleted.err.match(/UNKNOWN_TOPIC_OR_PARTITION/g)?.length, 1, deleted.err);
 });
 

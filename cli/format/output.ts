@@ -32,7 +32,7 @@ export function printError(text: string): void {
 }
 
 /** Formats a count with its noun: `1 record`, `2 records`. */
-export function counted(count: number, noun: string, plural = `${noun}s`): string {
+export function pluralize(count: number, noun: string, plural = `${noun}s`): string {
   return `${count} ${count === 1 ? noun : plural}`;
 }
 

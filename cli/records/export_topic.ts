@@ -14,7 +14,7 @@ import type { Arguments } from "../../lib/text/args.ts";
 import type { Serdes } from "../../services/registry/serdes.ts";
 import { ExitCode, PROGRAM } from "../command.ts";
 import { withCluster } from "../connection/connect.ts";
-import { counted, print, printError, Progress } from "../format/output.ts";
+import { pluralize, print, printError, Progress } from "../format/output.ts";
 import { writeFileAtomically } from "../format/output_file.ts";
 import { isolationFrom, openTransactionWarning, selectedPartitions } from "./read_options.ts";
 import { withSerdes } from "../connection/schema_registry.ts";
@@ -40,7 +40,7 @@ export function exportTopic(args: Arguments, request: ExportRequest): Promise<nu
       else await writeFileAtomically(file, (write) => writeAll(text, write));
       if (blocked.length > 0) printError(`${PROGRAM}: ${openTransactionWarning(blocked)}`);
       if (file !== undefined || Deno.stderr.isTerminal()) {
-        printError(`${counted(text.records, "record")} exported.`);
+        printError(`${pluralize(text.records, "record")} exported.`);
       }
       return ExitCode.OK;
     }));
@@ -76,7 +76,7 @@ async function openScan(
 }
 
 async function writeAll(text: ExportText, write: (chunk: string) => void): Promise<void> {
-  const progress = new Progress(() => `${counted(text.records, "record")} exported`);
+  const progress = new Progress(() => `${pluralize(text.records, "record")} exported`);
   try {
     while (!text.isDone) {
       write(await text.next());

@@ -15,7 +15,7 @@ import {
 } from "../../protocol/records/compression/compression.ts";
 import { ExitCode, InputError, PROGRAM } from "../command.ts";
 import { withCluster } from "../connection/connect.ts";
-import { counted, OutputClosedError, printError, Progress } from "../format/output.ts";
+import { OutputClosedError, pluralize, printError, Progress } from "../format/output.ts";
 import { choice } from "./read_options.ts";
 import { onInterrupt } from "../node/signals.ts";
 
@@ -135,8 +135,8 @@ export async function runPass(
   const yielder = new EventLoopYielder({ clock, pacer }, EVENT_LOOP_HELD_MS_MAX);
   const progress = new Progress(() =>
     options.dryRun
-      ? `${counted(job.report.records, "record")} checked`
-      : `${counted(job.report.written, "record")} written`
+      ? `${pluralize(job.report.records, "record")} checked`
+      : `${pluralize(job.report.written, "record")} written`
   );
   let job: RecordImport;
   try {
@@ -160,17 +160,19 @@ export function printNotes({ warnings, skipped, alreadyWritten }: ImportReport):
   for (const { line, message } of warnings) {
     printError(`${PROGRAM}: warning: ${line === null ? "" : `line ${line}: `}${message}`);
   }
-  if (skipped > 0) printError(`${counted(skipped, "aborted, pending or control record")} skipped.`);
-  if (alreadyWritten > 0) printError(`${counted(alreadyWritten, "record")} skipped by --resume.`);
+  if (skipped > 0) {
+    printError(`${pluralize(skipped, "aborted, pending or control record")} skipped.`);
+  }
+  if (alreadyWritten > 0) printError(`${pluralize(alreadyWritten, "record")} skipped by --resume.`);
 }
 
 /** Prints what was written and, after a failure, how to continue. */
 export function printOutcome({ report, failure }: Pass, topic: string): void {
   printNotes(report);
-  printError(`${counted(report.written, "record")} written to ${topic}.`);
+  printError(`${pluralize(report.written, "record")} written to ${topic}.`);
   for (const { partition, records, firstLine, lastLine } of report.unconfirmed) {
     printError(
-      `Unconfirmed: ${counted(records, "record")} for partition ${partition}, from lines ` +
+      `Unconfirmed: ${pluralize(records, "record")} for partition ${partition}, from lines ` +
         `${firstLine} to ${lastLine}. They may be in the topic, and resuming sends them again.`,
     );
   }

@@ -16,7 +16,7 @@ Deno.test("group offsets: all committed offsets are fetched by topic name", asyn
   assertEquals(committed.get("t-0"), expected);
   const [{ version, body }] = broker.received.filter(({ api }) => api === OffsetFetch.name);
   assertEquals([version, body.groups[0].topics, body.requireStable], [9, null, false]);
-  assertEquals((await committedOffsets(client, "nix")).size, 0);
+  assertEquals((await committedOffsets(client, "unknown")).size, 0);
 });
 
 Deno.test("group offsets: leader epoch and metadata are returned, and a partition without an offset is omitted", async () => {

@@ -183,7 +183,7 @@ Deno.test("groups: a classic assignment is decoded in any version, and is null i
 
 Deno.test("groups: a nonexistent group causes GROUP_ID_NOT_FOUND in all versions", async () => {
   await using modern = startFakeCluster({ groups: { s: { type: "share" } } });
-  for (const groupId of ["nix", "s"]) {
+  for (const groupId of ["unknown", "s"]) {
     const error = await assertRejects(() => describeGroup(modern.client, groupId), KafkaError);
     assertEquals(error.errorName, "GROUP_ID_NOT_FOUND");
     assertEquals(error.message, `Group ${groupId} is not a consumer group.`);
@@ -191,12 +191,15 @@ Deno.test("groups: a nonexistent group causes GROUP_ID_NOT_FOUND in all versions
   await using old = startFakeCluster({});
   old.fake.brokers[0]
     .on(ConsumerGroupDescribe, () => ({}), { min: 9, max: 9 })
-    .on(DescribeGroups, () => ({ groups: [{ groupId: "nix", groupState: "Dead" }] }), {
+    .on(DescribeGroups, () => ({ groups: [{ groupId: "unknown", groupState: "Dead" }] }), {
       min: 0,
       max: 5,
     });
-  const error = await assertRejects(() => describeGroup(old.client, "nix"), KafkaError);
-  assertEquals([error.errorName, error.message], ["GROUP_ID_NOT_FOUND", "Group nix not found."]);
+  const error = await assertRejects(() => describeGroup(old.client, "unknown"), KafkaError);
+  assertEquals([error.errorName, error.message], [
+    "GROUP_ID_NOT_FOUND",
+    "Group unknown not found.",
+  ]);
 });
 
 Deno.test("groups: other errors are thrown without falling back to DescribeGroups", async () => {
@@ -216,7 +219,9 @@ Deno.test("groups: deleting a nonempty or nonexistent group throws the specific 
   const { client, fake } = test;
   await deleteGroup(client, "empty");
   assertEquals(Object.keys(fake.groups), ["used"]);
-  for (const [groupId, expected] of [["used", "NON_EMPTY_GROUP"], ["nix", "GROUP_ID_NOT_FOUND"]]) {
+  for (
+    const [groupId, expected] of [["used", "NON_EMPTY_GROUP"], ["unknown", "GROUP_ID_NOT_FOUND"]]
+  ) {
     const error = await assertRejects(() => deleteGroup(client, groupId), KafkaError);
     assertEquals(error.errorName, expected);
   }

@@ -34,7 +34,7 @@ export interface ExportWriter {
   /** The text before the first record. */
   readonly header: string;
   readonly lineEnd: string;
-  /** One record, without the line end. */
+  /** One record, without a trailing newline. */
   format(record: WrittenRecord): string;
 }
 

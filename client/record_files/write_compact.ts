@@ -3,7 +3,7 @@ import { parseExactJson } from "../../lib/text/exact_json.ts";
 import type { Record } from "../../protocol/records/read.ts";
 import { formatOriginal } from "./original.ts";
 
-/** A key or value as its schema decodes it. */
+/** A key or value decoded with its schema. */
 export interface SchemaRendering {
   readonly json: string;
   readonly id: number;
@@ -46,7 +46,7 @@ function fields(
   return { [name]: value, [`${name}Schema`]: { id, message }, [`${name}Original`]: original };
 }
 
-/** One record, without the line end. */
+/** One record, without a trailing newline. */
 export function formatCompact(topic: string, partition: number, record: CompactRecord): string {
   const { transaction } = record;
   return JSON.stringify({

@@ -160,9 +160,9 @@ Deno.test("moves: a failure of the target directory does not affect the current 
     for (let i = 0; i < 5; i++) await node.runIteration();
     assertEquals([node.values("t"), logOf(node).directory], [["a", "b"], "/a/t-0"], operation);
     assertEquals(node.assignedDirectory, "id-of-/a", "even if the target was already reported");
-    const later = node.crashed().start(...node.committed);
-    await later.until(isMoved(later, "/b"));
-    assertEquals(later.values("t"), ["a", "b"], "the move resumes after a restart");
+    const restarted = node.crashed().start(...node.committed);
+    await restarted.until(isMoved(restarted, "/b"));
+    assertEquals(restarted.values("t"), ["a", "b"], "the move resumes after a restart");
   }
 });
 
@@ -177,9 +177,9 @@ Deno.test("moves: a failure of the source directory suspends the move until a re
   assertEquals(node.errorOf("t"), "KAFKA_STORAGE_ERROR");
   assertMatch(node.partitionDirs("/b")[0], FUTURE);
   assertEquals(errorOf(() => move(node, "/c")), "KAFKA_STORAGE_ERROR");
-  const later = node.crashed().start(...node.committed);
-  await later.until(isMoved(later, "/b"));
-  assertEquals(later.values("t"), ["a"]);
+  const restarted = node.crashed().start(...node.committed);
+  await restarted.until(isMoved(restarted, "/b"));
+  assertEquals(restarted.values("t"), ["a"]);
 });
 
 Deno.test("moves: corrupt batches are not copied", async () => {

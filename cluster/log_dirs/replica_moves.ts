@@ -180,7 +180,7 @@ export class ReplicaMoves {
   remove(log: PartitionLog): void {
     const move = this.moves.get(log.name);
     if (move !== undefined) this.end(move);
-    // The log manager no longer knows a log whose directory has failed, and would leave its copy.
+    // The log manager stops tracking a log whose directory has failed, so drop its future log here.
     if (log.isOffline) this.options.logs.futures.drop(log.partition);
   }
 

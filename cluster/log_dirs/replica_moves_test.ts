@@ -42,9 +42,9 @@ Deno.test("moves: a log moves to another directory with all of its records", asy
   assertEquals(partitionDirsOf(node), [[], ["t-0"], []]);
   node.append("t", "d");
   assertEquals(node.values("t"), ["a", "b", "c", "d"]);
-  const again = node.crashed().start(...node.committed);
-  assertEquals(again.values("t"), ["a", "b", "c", "d"]);
-  assertEquals(again.assigned, []);
+  const restarted = node.crashed().start(...node.committed);
+  assertEquals(restarted.values("t"), ["a", "b", "c", "d"]);
+  assertEquals(restarted.assigned, []);
 });
 
 Deno.test("moves: update the checkpoints of both directories", async () => {
@@ -142,7 +142,7 @@ function whenMoved(node: TestReplicas, capture: () => MemoryFiles): () => Memory
 Deno.test("moves: with flush.messages=1, acknowledged records are fsynced in the new directory", async () => {
   const node = nodeWith({ "flush.messages": "1" });
   node.append("t", "a");
-  const captured = whenMoved(node, () => poweredOff(node));
+  const captured = whenMoved(node, () => filesAfterPowerLoss(node));
   const replica = node.replicas.require("t", 0);
   let acknowledged: number | null = null;
   node.beforeAssignment = async () => {
@@ -156,8 +156,8 @@ Deno.test("moves: with flush.messages=1, acknowledged records are fsynced in the
     return isMoved(node, "/b")();
   });
   assertEquals(acknowledged, 0);
-  const later = node.crashed(DIRECTORIES, captured()).start(...node.committed);
-  assertEquals(later.values("t"), ["a", "b"]);
+  const restarted = node.crashed(DIRECTORIES, captured()).start(...node.committed);
+  assertEquals(restarted.values("t"), ["a", "b"]);
 });
 
 Deno.test("moves: deleted records stay deleted after a kill right after the move", async () => {
@@ -167,11 +167,11 @@ Deno.test("moves: deleted records stay deleted after a kill right after the move
   const captured = whenMoved(node, () => node.files.copy());
   move(node, "/b");
   await node.until(isMoved(node, "/b"));
-  const later = node.crashed(DIRECTORIES, captured()).start(...node.committed);
-  assertEquals(logOf(later).logStartOffset, 2);
+  const restarted = node.crashed(DIRECTORIES, captured()).start(...node.committed);
+  assertEquals(logOf(restarted).logStartOffset, 2);
 });
 
-function poweredOff(node: TestReplicas): MemoryFiles {
+function filesAfterPowerLoss(node: TestReplicas): MemoryFiles {
   const files = node.files.copy();
   files.crash();
   return files;
@@ -202,8 +202,8 @@ Deno.test("moves: the new log detects duplicates, even of deleted records", asyn
   assertEquals(logOf(node).segments.first.baseOffset, 6);
   move(node, "/b");
   await node.until(isMoved(node, "/b"));
-  const again = replica.append(producerBatch(7, 0, 2).bytes, "client", 1);
-  assertEquals([again.duplicate, again.firstOffset], [true, 2]);
+  const retry = replica.append(producerBatch(7, 0, 2).bytes, "client", 1);
+  assertEquals([retry.duplicate, retry.firstOffset], [true, 2]);
   const next = replica.append(producerBatch(7, 0, 4).bytes, "client", 1);
   assertEquals([next.duplicate, next.firstOffset], [false, 7]);
   node.logs.endIteration();
@@ -228,8 +228,8 @@ Deno.test("moves: preserve the log start offset and leader epochs without record
   assertEquals([log.logStartOffset, log.logEndOffset], [1, 3]);
   assertEquals(log.leaderEpochs.all, all);
   assertEquals(errorOf(() => void log.read(0, 10, 3, true)), "OFFSET_OUT_OF_RANGE");
-  const again = node.crashed().start(...node.committed);
-  assertEquals([logOf(again).logStartOffset, logOf(again).logEndOffset], [1, 3]);
+  const restarted = node.crashed().start(...node.committed);
+  assertEquals([logOf(restarted).logStartOffset, logOf(restarted).logEndOffset], [1, 3]);
 });
 
 Deno.test("moves: an empty log keeps its nonzero start offset", async () => {
@@ -240,8 +240,8 @@ Deno.test("moves: an empty log keeps its nonzero start offset", async () => {
   await node.until(isMoved(node, "/b"));
   assertEquals([logOf(node).logStartOffset, logOf(node).logEndOffset], [2, 2]);
   node.append("t", "c");
-  const again = node.crashed().start(...node.committed);
-  assertEquals([logOf(again).logStartOffset, logOf(again).logEndOffset], [2, 3]);
+  const restarted = node.crashed().start(...node.committed);
+  assertEquals([logOf(restarted).logStartOffset, logOf(restarted).logEndOffset], [2, 3]);
 });
 
 Deno.test("moves: records deleted during the move are not in the new log", async () => {

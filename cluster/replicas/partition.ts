@@ -333,7 +333,7 @@ export class Partition extends Watchable {
     acks: number,
     transaction?: TransactionContext,
   ): AppendInfo {
-    this.traffic.producing();
+    this.traffic.recordProduceRequest();
     this.requireServing(NO_LEADER_EPOCH, true);
     if (this.host.isStopped) {
       throw new KafkaError("NOT_LEADER_OR_FOLLOWER", "The broker is shutting down");

@@ -65,12 +65,12 @@ export class IsrProposals {
 
   private send(): void {
     if (this.isInFlight || this.isStopped) return;
-    const batch = this.takeOpen();
+    const batch = this.nextBatch();
     if (batch.length === 0) return;
     this.isInFlight = true;
     this.sendRequest(batch).then((succeeded) => {
       if (succeeded) this.sendNext();
-      else this.later(RETRY_MS, () => this.sendNext());
+      else this.runAfter(RETRY_MS, () => this.sendNext());
     });
   }
 
@@ -79,7 +79,7 @@ export class IsrProposals {
     this.send();
   }
 
-  private later(delayMs: number, run: () => void): void {
+  private runAfter(delayMs: number, run: () => void): void {
     if (this.isStopped) return;
     const timer = this.options.clock.schedule(delayMs, () => {
       this.timers.delete(timer);
@@ -88,7 +88,7 @@ export class IsrProposals {
     this.timers.add(timer);
   }
 
-  private takeOpen(): IsrProposal[] {
+  private nextBatch(): IsrProposal[] {
     const open: IsrProposal[] = [];
     for (const [key, proposal] of this.pending) {
       if (!proposal.isOpen) this.pending.delete(key);
@@ -151,7 +151,7 @@ export class IsrProposals {
       }
     }
     if (stale.length === 0) return;
-    this.later(STALE_RETRY_MS, () => {
+    this.runAfter(STALE_RETRY_MS, () => {
       for (const proposal of stale) {
         // Do not replace a newer proposal that the leader is waiting for.
         if (!this.pending.has(keyOf(proposal.topicId, proposal.partition))) this.add(proposal);

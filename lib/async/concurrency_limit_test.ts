@@ -4,7 +4,7 @@ import { ManualClock } from "../testing/manual_clock.ts";
 import { ConcurrencyLimit } from "./concurrency_limit.ts";
 import { STEP_MS_MAX } from "./pacer.ts";
 
-Deno.test("ConcurrencyLimit: tasks start in order as slots are freed, also by a failure", async () => {
+Deno.test("ConcurrencyLimit: tasks start in order as slots are freed, including by a failure", async () => {
   const limit = new ConcurrencyLimit(2, new ManualClock());
   const started: number[] = [];
   const tasks = Array.from({ length: 4 }, () => Promise.withResolvers<number>());

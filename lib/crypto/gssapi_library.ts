@@ -8,13 +8,13 @@ const LIBRARIES: Partial<Record<typeof Deno.build.os, string>> = {
   darwin: "/System/Library/Frameworks/GSS.framework/GSS",
 };
 
-const CALL = ["buffer"] as const;
+const MINOR_STATUS = ["buffer"] as const;
 
 const SYMBOLS = {
   // Reads the keytab, so it runs off the event loop.
   gss_accept_sec_context: {
     parameters: [
-      ...CALL, // minor status
+      ...MINOR_STATUS,
       "buffer", // context
       "pointer", // credential
       "buffer", // input token
@@ -32,7 +32,7 @@ const SYMBOLS = {
   // Requests tickets over the network, so it runs off the event loop.
   gss_init_sec_context: {
     parameters: [
-      ...CALL,
+      ...MINOR_STATUS,
       "pointer", // credential
       "buffer", // context
       "pointer", // target
@@ -49,10 +49,10 @@ const SYMBOLS = {
     result: "u32",
     nonblocking: true,
   },
-  gss_import_name: { parameters: [...CALL, "buffer", "buffer", "buffer"], result: "u32" },
+  gss_import_name: { parameters: [...MINOR_STATUS, "buffer", "buffer", "buffer"], result: "u32" },
   gss_acquire_cred_from: {
     parameters: [
-      ...CALL,
+      ...MINOR_STATUS,
       "pointer", // name
       "u32", // lifetime
       "pointer", // mechanisms
@@ -66,10 +66,13 @@ const SYMBOLS = {
     nonblocking: true,
     optional: true, // Only MIT's library has it.
   },
-  gss_canonicalize_name: { parameters: [...CALL, "pointer", "buffer", "buffer"], result: "u32" },
+  gss_canonicalize_name: {
+    parameters: [...MINOR_STATUS, "pointer", "buffer", "buffer"],
+    result: "u32",
+  },
   gss_inquire_context: {
     parameters: [
-      ...CALL,
+      ...MINOR_STATUS,
       "pointer", // context
       "buffer", // initiator name
       "buffer", // acceptor name
@@ -81,21 +84,24 @@ const SYMBOLS = {
     ],
     result: "u32",
   },
-  gss_release_cred: { parameters: [...CALL, "buffer"], result: "u32" },
-  gss_display_name: { parameters: [...CALL, "pointer", "buffer", "pointer"], result: "u32" },
+  gss_release_cred: { parameters: [...MINOR_STATUS, "buffer"], result: "u32" },
+  gss_display_name: {
+    parameters: [...MINOR_STATUS, "pointer", "buffer", "pointer"],
+    result: "u32",
+  },
   gss_wrap: {
-    parameters: [...CALL, "pointer", "i32", "u32", "buffer", "pointer", "buffer"],
+    parameters: [...MINOR_STATUS, "pointer", "i32", "u32", "buffer", "pointer", "buffer"],
     result: "u32",
   },
   gss_unwrap: {
-    parameters: [...CALL, "pointer", "buffer", "buffer", "pointer", "pointer"],
+    parameters: [...MINOR_STATUS, "pointer", "buffer", "buffer", "pointer", "pointer"],
     result: "u32",
   },
-  gss_release_buffer: { parameters: [...CALL, "buffer"], result: "u32" },
-  gss_release_name: { parameters: [...CALL, "buffer"], result: "u32" },
-  gss_delete_sec_context: { parameters: [...CALL, "buffer", "pointer"], result: "u32" },
+  gss_release_buffer: { parameters: [...MINOR_STATUS, "buffer"], result: "u32" },
+  gss_release_name: { parameters: [...MINOR_STATUS, "buffer"], result: "u32" },
+  gss_delete_sec_context: { parameters: [...MINOR_STATUS, "buffer", "pointer"], result: "u32" },
   gss_display_status: {
-    parameters: [...CALL, "u32", "i32", "pointer", "buffer", "buffer"],
+    parameters: [...MINOR_STATUS, "u32", "i32", "pointer", "buffer", "buffer"],
     result: "u32",
   },
 } as const satisfies Deno.ForeignLibraryInterface;

@@ -25,7 +25,7 @@ interface ReplicaState extends Progress {
  */
 const OBSERVERS_MAX = 1000;
 
-/** An observer that has not fetched for this long is no longer reported, in milliseconds. */
+/** An observer that has not fetched for this many milliseconds is no longer reported. */
 const OBSERVER_MS_MAX = 300_000;
 
 export class Followers {
@@ -51,18 +51,23 @@ export class Followers {
    * Records a fetch. `endOffset` is null if the replica's log does not match the leader's.
    * `leaderEnd` is the leader's log end offset.
    */
-  note(replica: ReplicaKey, endOffset: number | null, leaderEnd: number, nowMs: number): void {
+  recordFetch(
+    replica: ReplicaKey,
+    endOffset: number | null,
+    leaderEnd: number,
+    nowMs: number,
+  ): void {
     const key = this.key(replica);
     const previous = this.progress.get(key);
     const isBehind = endOffset === null || endOffset < leaderEnd;
-    const wasReached = endOffset !== null && previous !== undefined &&
+    const reachedPreviousEnd = endOffset !== null && previous !== undefined &&
       endOffset >= previous.leaderEnd;
     const caughtUpMs = !isBehind
       ? nowMs
-      : wasReached
+      : reachedPreviousEnd
       ? previous.lastFetchMs
       : previous?.caughtUpMs ?? -1;
-    const now: ReplicaState = {
+    const state: ReplicaState = {
       replica,
       leaderEnd,
       caughtUpMs,
@@ -70,8 +75,8 @@ export class Followers {
       endOffset: endOffset ?? previous?.endOffset ?? 0,
     };
     this.progress.delete(key);
-    this.progress.set(key, now);
-    this.latest.set(replica.id, now);
+    this.progress.set(key, state);
+    this.latest.set(replica.id, state);
     if (this.progress.size > OBSERVERS_MAX) this.evictOldest();
   }
 

@@ -75,13 +75,13 @@ export class Leadership {
   }
 
   /** Updates a replica's progress from its fetch. */
-  note(request: FetchRequest, nowMs: number): void {
+  recordFetch(request: FetchRequest, nowMs: number): void {
     const { log } = this.options;
     const agrees = outcomeFor(log, request).kind === "records";
     const endOffset = agrees ? request.fetchOffset : null;
     // Negative ids belong to tools, which are not replicas.
     if (request.replica.id >= 0) {
-      this.followers.note(request.replica, endOffset, log.endOffset, nowMs);
+      this.followers.recordFetch(request.replica, endOffset, log.endOffset, nowMs);
     }
   }
 
@@ -93,7 +93,7 @@ export class Leadership {
 
   /** Records that a replica is alive while it fetches a snapshot. */
   noteAlive(replica: ReplicaKey, nowMs: number): void {
-    this.followers.note(replica, null, this.options.log.endOffset, nowMs);
+    this.followers.recordFetch(replica, null, this.options.log.endOffset, nowMs);
   }
 
   /** Responds immediately if there is new data for the replica, and delays the fetch otherwise. */

@@ -318,7 +318,7 @@ export class Quorum {
   private handleFetch(request: FetchRequest, token: number, nowMs: number): void {
     const { role } = this;
     if (role.kind !== "leader" || request.epoch !== this.epoch) return this.rejectFetch(token);
-    role.note(request, nowMs);
+    role.recordFetch(request, nowMs);
     this.advance(nowMs);
     if (this.role !== role) this.rejectFetch(token);
     else this.effects.push(...role.handleFetch(request, token, this.committed, nowMs));
@@ -360,7 +360,7 @@ export class Quorum {
     if (request.kind === "vote") {
       if (role.kind !== (request.preVote ? "prospective" : "candidate")) return;
       // A failed request counts as a rejected vote.
-      role.note(from, response?.kind === "vote" && response.isGranted);
+      role.recordVote(from, response?.kind === "vote" && response.isGranted);
       this.countVotes(role, nowMs);
     } else if (response?.kind === "fetch" && isFetch) {
       this.handleFetchResponse(from, response, nowMs);

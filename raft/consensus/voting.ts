@@ -68,7 +68,7 @@ export class Candidacy {
     this.deadlineMs = Math.min(this.deadlineMs, deadlineMs);
   }
 
-  note(from: number, isGranted: boolean): void {
+  recordVote(from: number, isGranted: boolean): void {
     (isGranted ? this.granted : this.rejected).add(from);
   }
 

@@ -27,7 +27,7 @@ function controlBatch(
 }
 
 /**
- * Builds a new leader's first batch. It always has version 0, also with dynamic voters: the schema
+ * Builds a new leader's first batch. It always has version 0, even with dynamic voters: the schema
  * defines a version 1 with directory IDs, but Kafka 4.3 fails to start on a log that contains it.
  */
 export function leaderChangeBatch(

@@ -43,16 +43,16 @@ export class ReplicatedLog {
   replay(restored: RestoredSnapshot | null): void {
     if (restored !== null) this.history.restart(restored.id.endOffset - 1, restored.quorum);
     this.hasRecords = restored !== null && restored.id.endOffset > 0;
-    for (const batch of this.raftLog.batches()) this.note(batch);
+    for (const batch of this.raftLog.batches()) this.trackBatch(batch);
   }
 
-  private note(batch: BatchView): void {
+  private trackBatch(batch: BatchView): void {
     if (!batch.isControl) {
       this.hasRecords = true;
       return this.delivery.noteAppended(committedBatch(batch));
     }
     for (const { offset, key, value } of readRecords(batch)) {
-      this.history.note(offset, key![3], value!);
+      this.history.applyControlRecord(offset, key![3], value!);
     }
   }
 
@@ -85,7 +85,7 @@ export class ReplicatedLog {
     const level = this.history.latest.kraftVersion < DYNAMIC_VOTERS ? DYNAMIC_VOTERS : null;
     const bytes = votersBatch(voters, level, batchHeader);
     this.raftLog.append(bytes);
-    for (const batch of batchesOf(bytes)) this.note(batch);
+    for (const batch of batchesOf(bytes)) this.trackBatch(batch);
     return this.endOffset - 1;
   }
 
@@ -100,7 +100,7 @@ export class ReplicatedLog {
         return `offset ${batch.baseOffset} does not follow ${this.endOffset - 1}`;
       }
       this.raftLog.append(batch.bytes.subarray(batch.at, batch.end));
-      this.note(batch);
+      this.trackBatch(batch);
     }
     return null;
   }

@@ -90,7 +90,7 @@ function parseSnapshot(bytes: Uint8Array): Snapshot {
       }
       const type = key![3];
       if (type === ControlType.SNAPSHOT_FOOTER) complete = true;
-      else history.note(0, type, value!);
+      else history.applyControlRecord(0, type, value!);
     }
   }
   if (!complete || read !== bytes.length) throw new Error("the snapshot is incomplete");

@@ -67,8 +67,8 @@ Deno.test("metadata log: committed records cannot be truncated", async () => {
 Deno.test("voter history: truncation reverts the changes in the truncated records", () => {
   const history = new VoterHistory();
   const level = (kRaftVersion: number) => encodeBytes(KRaftVersionRecord, 0, { kRaftVersion });
-  history.note(4, ControlType.KRAFT_VERSION, level(1));
-  history.note(9, ControlType.KRAFT_VERSION, level(2));
+  history.applyControlRecord(4, ControlType.KRAFT_VERSION, level(1));
+  history.applyControlRecord(9, ControlType.KRAFT_VERSION, level(2));
   assertEquals(history.endOffset, 10);
   history.truncate(10);
   assertEquals(history.latest.kraftVersion, 2);

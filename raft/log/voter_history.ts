@@ -64,7 +64,7 @@ export class VoterHistory {
   }
 
   /** Applies a control record. Unrelated control records are ignored. */
-  note(offset: number, type: number, value: Uint8Array): void {
+  applyControlRecord(offset: number, type: number, value: Uint8Array): void {
     if (type === ControlType.KRAFT_VERSION) {
       const { kRaftVersion } = decodeBytes(KRaftVersionRecord, 0, value);
       this.set(offset, { ...this.latest, kraftVersion: kRaftVersion });

@@ -268,7 +268,7 @@ export class VoterChanges {
         `Aborted add voter operation for ${formatReplicaKey(replica)} since it is lagging behind`,
       );
     }
-    addresses.note(replica.id, addresses.peerEndpoint(endpoints)!);
+    addresses.learn(replica.id, addresses.peerEndpoint(endpoints)!);
     const request = { clientSoftwareName: "takhin", clientSoftwareVersion: "1" };
     await peers.transport.request(replica.id, ApiVersions, request).catch((error) => {
       throw timedOut(

@@ -52,13 +52,13 @@ export class MemberAddresses {
   }
 
   /** Caches an address that a peer reported. */
-  note(id: number, { host, port }: Address): void {
+  learn(id: number, { host, port }: Address): void {
     if (id < 0) return;
     this.evictStale();
     this.learned.set(id, { host, port });
   }
 
-  /** Drops an address from `note` that turned out to be wrong. */
+  /** Drops an address from `learn` that turned out to be wrong. */
   evict(id: number): void {
     this.learned.delete(id);
   }

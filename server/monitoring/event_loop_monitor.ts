@@ -1,7 +1,7 @@
 /** Measures event loop load: the idle ratio and the timer delay. */
 import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
 import { threadCpuMs } from "../../lib/os/process_usage.ts";
-import { Durations } from "../../metrics/durations.ts";
+import { LatencyHistogram } from "../../metrics/durations.ts";
 import { CounterStore } from "../../metrics/counter_store.ts";
 
 /** The interval at which the timer delay is sampled. */
@@ -11,7 +11,7 @@ const TICK_MS = 100;
 const RECENT_TICKS = 600;
 
 export class EventLoopMonitor {
-  readonly delays = new Durations(new CounterStore());
+  readonly delays = new LatencyHistogram(new CounterStore());
   private readonly recentMs = new Float32Array(RECENT_TICKS);
   private ticks = 0;
   private readonly timer: Timer;

@@ -83,10 +83,10 @@ export class Scrapes {
     // Without names there are few series, and they must not reset the limiter's record of what full
     // scrapes omitted.
     const isLimited = !isDetail(selection) && selection.showsNames;
-    const { served, leftOut } = isLimited ? this.limiter.select(all) : { served: all, leftOut: [] };
+    const { served, omitted } = isLimited ? this.limiter.select(all) : { served: all, omitted: [] };
     const status = isDetail(selection) ? [] : [restrictedFamily(selection)];
     const text = new MetricsText(format);
-    await pacer.run(writeAll(text, [...served, omittedFamily(leftOut), ...status]));
+    await pacer.run(writeAll(text, [...served, omittedFamily(omitted), ...status]));
     return text.finish();
   }
 

@@ -216,7 +216,7 @@ Deno.test("checkpoints: a log that lost records acknowledges nothing while they 
   assertEquals(node.crashed().open("t").highWatermark, 2);
 });
 
-Deno.test("partition.metadata: it is fsynced with the first record, also after a kill", async () => {
+Deno.test("partition.metadata: is fsynced with the first record, even after a kill", async () => {
   const first = new TestManager();
   first.append(first.open("t"), "a");
   const node = first.crashed();

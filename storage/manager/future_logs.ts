@@ -123,7 +123,7 @@ export class FutureLogs {
 
   /**
    * Fsyncs a future log that has caught up, with its leader epochs and log start offset, and then calls
-   * `onSynced`. The fsyncs of the current log wait until that returns, or the future log of a topic with
+   * `onSynced`. The fsyncs of the current log wait until it returns; otherwise the future log of a topic with
    * `flush.messages=1` might never become replaceable.
    */
   syncCopy(log: PartitionLog, onSynced: () => void): Promise<void> {

@@ -150,7 +150,7 @@ Deno.test("recoverLog: truncates at the first fault if other replicas have the r
   const cases: [string, (bytes: Uint8Array) => Uint8Array | void][] = [
     ["a flipped bit", flip(BATCH + 70)],
     ["a hole", (bytes) => void bytes.fill(0, BATCH, 2 * BATCH)],
-    ["a torn end", (bytes) => bytes.slice(0, BATCH + 50)],
+    ["a torn write", (bytes) => bytes.slice(0, BATCH + 50)],
   ];
   for (const [name, change] of cases) {
     const test = segmented(11);

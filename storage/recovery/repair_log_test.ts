@@ -37,7 +37,7 @@ const offsets = (test: TestLog) => test.records().map(({ offset }) => offset);
 const allBut = (end: number, ...removed: number[]) =>
   Array.from({ length: end }, (_, i) => i).filter((offset) => !removed.includes(offset));
 
-Deno.test("repairLog: finds and changes nothing in an intact log", async () => {
+Deno.test("repairLog: reports no corruption in an intact log and leaves it unchanged", async () => {
   const test = segmented(8);
   await test.log.close();
   const before = test.files.copy();
@@ -100,7 +100,7 @@ Deno.test("repairLog: a segment without valid batches becomes empty, and reads s
   assertEquals(offsets(test), allBut(9, 3, 4, 5));
 });
 
-Deno.test("repairLog: truncates a torn end below the recovery point", () => {
+Deno.test("repairLog: truncates a torn write below the recovery point", () => {
   const test = segmented(5);
   rewrite(test, 3, (bytes) => bytes.slice(0, 150));
   assertThrows(() => test.crash({ recoveryPoint: 5 }), CorruptLogError);

@@ -60,7 +60,7 @@ Deno.test("offset index: is full when another entry would exceed its size limit"
   assertEquals(index.isFull, true);
 });
 
-Deno.test("offset index: truncateTo() removes entries at or after the offset, also from the file", () => {
+Deno.test("offset index: truncateTo() removes entries at or after the offset from memory and from the file", () => {
   const truncated = (offset: number) => {
     const { files, index } = indexOf([1003, 70], [1010, 200], [1020, 300]);
     index.persist();

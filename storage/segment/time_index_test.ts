@@ -67,7 +67,7 @@ Deno.test("time index: the last slot is reserved for the segment's max timestamp
   assertEquals(index.isFull, true);
 });
 
-Deno.test("time index: truncateTo() removes entries at or after the offset, also from the file", () => {
+Deno.test("time index: truncateTo() removes entries at or after the offset from memory and from the file", () => {
   const { files, index } = indexOf([500, 1003], [600, 1010], [700, 1020]);
   index.persist();
   index.truncateTo(1010);

@@ -4,7 +4,7 @@
  */
 import { mustRun } from "../compat/processes.ts";
 
-const DISK = "1g";
+const DISK_SIZE = "1g";
 /** The maximum free space on a full disk, in bytes. */
 const FREE_BYTES = 64 * 1024;
 const ATTEMPTS_MAX = 20;
@@ -12,7 +12,7 @@ const ATTEMPTS_MAX = 20;
 /** Mounts a tmpfs on a directory. The process must have its own mount namespace. */
 export async function mountDisk(directory: string): Promise<void> {
   await Deno.mkdir(directory, { recursive: true });
-  await mustRun(["mount", "-t", "tmpfs", "-o", `size=${DISK}`, "tmpfs", directory]);
+  await mustRun(["mount", "-t", "tmpfs", "-o", `size=${DISK_SIZE}`, "tmpfs", directory]);
 }
 
 async function usedBytes(directory: string): Promise<number> {
@@ -35,5 +35,5 @@ export async function fillDisk(directory: string): Promise<void> {
 }
 
 export async function expandDisk(directory: string): Promise<void> {
-  await mustRun(["mount", "-o", `remount,size=${DISK}`, directory]);
+  await mustRun(["mount", "-o", `remount,size=${DISK_SIZE}`, directory]);
 }

@@ -4,7 +4,7 @@ import { ErrorCode } from "../../../protocol/errors.ts";
 import { ElectLeaders } from "../../../protocol/messages/43_elect_leaders.ts";
 import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
 import { ListPartitionReassignments } from "../../../protocol/messages/46_list_partition_reassignments.ts";
-import { counted, printError, Progress } from "../../format/output.ts";
+import { pluralize, printError, Progress } from "../../format/output.ts";
 import { chunks } from "../../chunks.ts";
 import type { PlacedPartition } from "./placement.ts";
 import { partitionLabel, readPartitions } from "./state.ts";
@@ -58,7 +58,7 @@ export async function reassign(
   }
   const selected = new Set(partitions.map(partitionLabel));
   let remaining = selected.size;
-  const progress = new Progress(() => `${counted(remaining, "partition")} left to reassign`);
+  const progress = new Progress(() => `${pluralize(remaining, "partition")} left to reassign`);
   for (;;) {
     const moving = await cluster.withRetries(() => reassigningPartitions(cluster));
     remaining = selected.intersection(moving).size;

@@ -5,7 +5,7 @@ import type { Arguments } from "../../../lib/text/args.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { type Command, ExitCode, InputError, noArguments, onlyArgument } from "../../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
-import { counted, printError, printLine } from "../../format/output.ts";
+import { pluralize, printError, printLine } from "../../format/output.ts";
 import { balanceLeaders } from "./leadership.ts";
 import { printMinIsrChanges } from "./min_isr.ts";
 import { nodeId } from "./node_id.ts";
@@ -45,7 +45,7 @@ async function executePlan(args: Arguments, cluster: ClusterClient, plan: Plan):
   const moving = await reassigningPartitions(cluster);
   if (moving.size > 0) {
     throw new InputError(
-      `${counted(moving.size, "reassignment is", "reassignments are")} in progress; retry ` +
+      `${pluralize(moving.size, "reassignment is", "reassignments are")} in progress; retry ` +
         "after completion",
     );
   }
@@ -64,13 +64,13 @@ async function executePlan(args: Arguments, cluster: ClusterClient, plan: Plan):
     newReplicas += change.replicas.filter((id) => !old.includes(id)).length;
     printLine(`${partitionLabel(change)}  ${old} -> ${change.replicas}`);
   }
-  const summary = `${counted(changes.length, "partition")} (${
-    counted(newReplicas, "new replica")
+  const summary = `${pluralize(changes.length, "partition")} (${
+    pluralize(newReplicas, "new replica")
   })`;
   if (args.has("dry-run")) return printLine(`Would reassign ${summary}.`);
   await reassign(cluster, changes);
   const elected = await electPreferred(cluster);
-  printLine(`Reassigned ${summary} and elected ${counted(elected, "preferred leader")}.`);
+  printLine(`Reassigned ${summary} and elected ${pluralize(elected, "preferred leader")}.`);
 }
 
 /** Must run after the replicas are copied: until then, a higher minimum would block acks=all. */

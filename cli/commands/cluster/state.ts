@@ -101,12 +101,12 @@ export function latestReplica(
  * brokers hold the request until there is a leader. Throws non-retriable errors.
  */
 export async function readQuorum(cluster: ClusterClient): Promise<Quorum | null> {
-  const limit = Promise.withResolvers<null>();
-  const timer = setTimeout(() => limit.resolve(null), LEADER_MS_MAX);
+  const timeout = Promise.withResolvers<null>();
+  const timer = setTimeout(() => timeout.resolve(null), LEADER_MS_MAX);
   const request = describeQuorum(cluster);
   request.catch(() => {}); // The request may fail after the timeout, when it is no longer awaited.
   try {
-    return await Promise.race([request, limit.promise]);
+    return await Promise.race([request, timeout.promise]);
   } catch (error) {
     if (isRetriableError(error)) return null;
     throw error;

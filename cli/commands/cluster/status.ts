@@ -2,7 +2,7 @@
 import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../../command.ts";
 import { CONNECT_OPTIONS, withMonitoredCluster } from "../../connection/connect.ts";
-import { counted, printError, printLine } from "../../format/output.ts";
+import { pluralize, printError, printLine } from "../../format/output.ts";
 import { table } from "../../format/table.ts";
 import { printMinIsrOneTopics, readMinIsrOneTopics } from "./min_isr.ts";
 import {
@@ -143,8 +143,8 @@ export const clusterStatus: Command = {
       const parts = [
         `cluster ${clusterId}`,
         quorum === null ? "no controller" : `controller ${controller} (epoch ${epoch})`,
-        counted(nodes.length, "node"),
-        counted(partitions.length, "partition"),
+        pluralize(nodes.length, "node"),
+        pluralize(partitions.length, "partition"),
       ];
       printLine(`${parts.join("  ")}\n`);
       if (quorum === null) {

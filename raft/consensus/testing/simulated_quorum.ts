@@ -89,7 +89,7 @@ export class SimulatedQuorum {
   }
 
   /** Runs a callback after `delayMs`, unless the member has crashed or restarted by then. */
-  private later(delayMs: number, member: Member, run: () => void): void {
+  private runAfter(delayMs: number, member: Member, run: () => void): void {
     const { incarnation } = member;
     const atMs = this.nowMs + delayMs;
     const guarded = () => {
@@ -149,7 +149,7 @@ export class SimulatedQuorum {
     );
     for (const other of this.members) {
       if (other === member || !this.reaches(member, other)) continue;
-      this.later(
+      this.runAfter(
         this.between(0, 20),
         other,
         () => this.handle(other, { kind: "disconnected", from: member.id }),
@@ -204,7 +204,7 @@ export class SimulatedQuorum {
     if (deadlineMs === member.tickMs || deadlineMs === Infinity) return;
     member.tickMs = deadlineMs;
     const delayMs = Math.max(0, deadlineMs / member.clockRate - this.nowMs) + 0.01;
-    this.later(delayMs, member, () => {
+    this.runAfter(delayMs, member, () => {
       if (member.tickMs !== deadlineMs) return;
       member.tickMs = Infinity;
       this.handle(member, { kind: "tick" });
@@ -228,9 +228,9 @@ export class SimulatedQuorum {
     member.isFlushing = true;
     const { endOffset } = log;
     if (this.options.fault === "unsynced records count toward a majority") {
-      this.later(0, member, () => this.notifyFlushed(member, endOffset));
+      this.runAfter(0, member, () => this.notifyFlushed(member, endOffset));
     }
-    this.later(this.between(0.1, this.chance(0.05) ? 300 : 5), member, () => {
+    this.runAfter(this.between(0.1, this.chance(0.05) ? 300 : 5), member, () => {
       member.isFlushing = false;
       log.durableOffset = Math.min(endOffset, log.endOffset);
       this.notifyFlushed(member, log.durableOffset);
@@ -265,19 +265,19 @@ export class SimulatedQuorum {
       case "appendFetched":
         log.append(fetched);
         if (fetched.length === 0) {
-          this.later(0, member, () => this.notifyFlushed(member, log.endOffset));
+          this.runAfter(0, member, () => this.notifyFlushed(member, log.endOffset));
         }
         return;
       case "truncate":
         this.checker.onTruncate(member, effect.endOffset);
         log.truncate(effect.endOffset);
-        return this.later(
+        return this.runAfter(
           this.between(0, 5),
           member,
           () => this.notifyFlushed(member, log.endOffset),
         );
       case "fetchSnapshot":
-        return this.later(this.between(5, 500), member, () => {
+        return this.runAfter(this.between(5, 500), member, () => {
           const source = this.members.find(({ id }) => id === effect.from)!;
           const isHealthy = source.quorum !== null && this.reaches(source, member);
           if (isHealthy) log.restoreFrom(source.disk.log);
@@ -295,10 +295,10 @@ export class SimulatedQuorum {
     const message = { request, from, incarnation: from.incarnation, to: target };
     const copies = this.chance(0.02) ? 2 : 1;
     // The request times out if no response arrives.
-    this.later(FETCH_MS, from, () => this.complete(message, null, []));
+    this.runAfter(FETCH_MS, from, () => this.complete(message, null, []));
     for (let i = 0; i < copies; i++) {
       if (this.chance(this.lossRate) || !this.reaches(from, target)) continue;
-      this.later(this.delayMs(), target, () => {
+      this.runAfter(this.delayMs(), target, () => {
         const token = this.token++;
         this.tokens.set(token, message);
         this.handle(target, { kind: "request", request, token });
@@ -320,7 +320,7 @@ export class SimulatedQuorum {
       ? member.disk.log.from((response.outcome as { offset: number }).offset, this.fetchRecordsMax)
       : [];
     if (this.chance(this.lossRate)) return;
-    this.later(this.delayMs(), from, () => this.complete(message, response, records));
+    this.runAfter(this.delayMs(), from, () => this.complete(message, response, records));
   }
 
   private readonly settled = new Set<PeerRequest>();

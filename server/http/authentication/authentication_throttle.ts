@@ -54,7 +54,8 @@ export class AuthenticationThrottle {
     check: () => Promise<T>,
   ): Promise<T> {
     return this.byUser.run(`${host} ${user}`, async () => {
-      // While unknown names get 429, so do incorrect passwords: the status must not reveal which users exist.
+      // If unknown usernames are getting 429, incorrect passwords must get it too, so that the
+      // status does not reveal which users exist.
       const isOverloaded = this.unknown.isFull(host);
       if (isOverloaded && !exists) {
         await this.delay();

@@ -2,7 +2,7 @@
  * Exports durations as Prometheus histograms, which can be aggregated, and as summaries, which
  * match Kafka's metrics.
  */
-import { BOUNDS_S, type Durations } from "../../../metrics/durations.ts";
+import { BOUNDS_S, type LatencyHistogram } from "../../../metrics/durations.ts";
 import { type Descriptor, type Family, labels } from "../../../metrics/family.ts";
 
 /** Three bucket bounds per decade are exported. The others only improve the quantiles. */
@@ -14,7 +14,7 @@ const QUANTILE_VALUES = QUANTILES.map(Number);
 
 export interface Measured {
   readonly labels: Readonly<Record<string, string>>;
-  readonly durations: Durations;
+  readonly durations: LatencyHistogram;
 }
 
 export function histogramFamily(descriptor: Descriptor, all: readonly Measured[]): Family {

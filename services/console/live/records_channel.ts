@@ -114,12 +114,12 @@ export class RecordsChannel implements Channel {
     });
   }
 
-  private async take({ partition, fetched, offset, leftOut }: TailChunk): Promise<number> {
+  private async take({ partition, fetched, offset, skipped: gap }: TailChunk): Promise<number> {
     const { outlet } = this.context;
     const hidesAborted = this.request.filter?.isolation === "committed";
     this.yielder.resetSlice();
     let next = offset;
-    let skipped = leftOut;
+    let skipped = gap;
     let items: Record[] = [];
     let characters = 0;
     const flush = async () => {

@@ -45,7 +45,7 @@ export interface TailChunk {
   readonly fetched: FetchedBatches;
   readonly offset: number;
   /** The number of offsets skipped before `offset`. */
-  readonly leftOut: number;
+  readonly skipped: number;
 }
 
 /** Lets a tail continue with the other partitions during an outage. */
@@ -71,7 +71,7 @@ export interface RecordTailOptions {
 
 export class RecordTail {
   private readonly fetcher: Fetcher;
-  private readonly leftOut = new Map<number, number>();
+  private readonly skipped = new Map<number, number>();
   /** Partitions in which the subscriber has caught up at least once. */
   private readonly caughtUp = new Set<number>();
   private closed = false;
@@ -156,9 +156,9 @@ export class RecordTail {
     }
     const { clock, take } = this.options;
     const startMs = clock.monotonic();
-    const leftOut = this.leftOut.get(partition) ?? 0;
-    const next = await take({ partition, fetched: batches, offset, leftOut });
-    this.leftOut.delete(partition);
+    const skipped = this.skipped.get(partition) ?? 0;
+    const next = await take({ partition, fetched: batches, offset, skipped });
+    this.skipped.delete(partition);
     this.fetcher.advance(fetched, next);
     const isSlow = clock.monotonic() - startMs > SLOW_MS;
     if (isSlow && this.caughtUp.has(partition)) await this.skipToNearEnd(partition, next);
@@ -178,7 +178,7 @@ export class RecordTail {
   }
 
   private countSkipped(partition: number, count: number): void {
-    this.leftOut.set(partition, (this.leftOut.get(partition) ?? 0) + count);
+    this.skipped.set(partition, (this.skipped.get(partition) ?? 0) + count);
   }
 
   /**

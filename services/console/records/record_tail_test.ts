@@ -37,7 +37,7 @@ async function follow(
   afterChunk: (seen: number) => Promise<void>,
 ) {
   const seen: number[] = [];
-  let leftOut = 0;
+  let skipped = 0;
   const tail: RecordTail = new RecordTail({
     client: node.client,
     clock,
@@ -45,14 +45,14 @@ async function follow(
     offsets: new Map([[0, 0]]),
     async take(chunk) {
       seen.push(...offsetsIn(chunk));
-      leftOut += chunk.leftOut;
+      skipped += chunk.skipped;
       if (seen.at(-1) === last) tail.close();
       await afterChunk(seen.length);
       return seen.at(-1)! + 1;
     },
   });
   await tail.run();
-  return { seen, leftOut };
+  return { seen, skipped };
 }
 
 Deno.test("tail: a slow subscriber that had caught up skips ahead and is notified of the gap", async () => {
@@ -60,14 +60,14 @@ Deno.test("tail: a slow subscriber that had caught up skips ahead and is notifie
   await node.write(1);
   let clockOffsetMs = 0;
   const clock: Clock = { ...systemClock, monotonic: () => systemClock.monotonic() + clockOffsetMs };
-  const { seen, leftOut } = await follow(node, 30_001, clock, async (count) => {
+  const { seen, skipped } = await follow(node, 30_001, clock, async (count) => {
     if (count === 1) await node.write(1); // The subscriber has now caught up once.
     if (count !== 2) return;
     await node.write(30_000);
     clockOffsetMs += 60_000;
   });
-  assert(leftOut > 10_000, String(leftOut));
-  assertEquals(seen.length + leftOut, 30_002);
+  assert(skipped > 10_000, String(skipped));
+  assertEquals(seen.length + skipped, 30_002);
 });
 
 Deno.test("tail: a slow subscriber that has not caught up yet skips nothing", async () => {
@@ -75,9 +75,9 @@ Deno.test("tail: a slow subscriber that has not caught up yet skips nothing", as
   await node.write(30_000);
   let clockOffsetMs = 0;
   const clock: Clock = { ...systemClock, monotonic: () => systemClock.monotonic() + clockOffsetMs };
-  const { seen, leftOut } = await follow(node, 29_999, clock, () => {
+  const { seen, skipped } = await follow(node, 29_999, clock, () => {
     clockOffsetMs += 60_000;
     return Promise.resolve();
   });
-  assertEquals([seen.length, leftOut], [30_000, 0]);
+  assertEquals([seen.length, skipped], [30_000, 0]);
 });

@@ -15,9 +15,9 @@ async function start(partitions: number, configs: Record<string, string> = {}) {
   return api;
 }
 
-type Written = Partial<RecordInput> & { readonly text?: string; readonly partition?: number };
+type TestRecord = Partial<RecordInput> & { readonly text?: string; readonly partition?: number };
 
-async function produce(api: ConsoleNode, records: Iterable<Written>): Promise<void> {
+async function produce(api: ConsoleNode, records: Iterable<TestRecord>): Promise<void> {
   using client = api.client();
   const producer = new Producer(client, { topic: "orders" });
   await producer.start();

@@ -59,7 +59,7 @@ export interface SendOptions {
    * Compares only the number of assigned partitions, because the assignment depends on hash map
    * order.
    */
-  readonly counted?: boolean;
+  readonly countsOnly?: boolean;
   readonly timeoutMs?: number;
 }
 
@@ -67,7 +67,7 @@ export interface SendOptions {
 interface Slot {
   readonly label: string;
   readonly request: string;
-  readonly counted: boolean;
+  readonly countsOnly: boolean;
   response: Json;
 }
 
@@ -216,13 +216,13 @@ export class ScenarioClient {
     { name }: Api,
     version: number,
     body: object,
-    { counted = false }: SendOptions,
+    { countsOnly = false }: SendOptions,
   ): Slot {
     const level = version === this.level ? "" : `@${this.level}`;
     return {
       label: `${name} v${version}${level} ${this.title}: ${label}`,
       request: describeRequest(body),
-      counted,
+      countsOnly,
       response: null,
     };
   }
@@ -300,8 +300,8 @@ export class ScenarioClient {
       for (const [generated, name] of names) text = text.replaceAll(generated, name);
       return text.replaceAll(GENERATED_UUID, "-#?");
     };
-    for (const { label, request, response, counted } of this.slots) {
-      const named = normalizeLists(JSON.parse(renamed(JSON.stringify(response))), counted);
+    for (const { label, request, response, countsOnly } of this.slots) {
+      const named = normalizeLists(JSON.parse(renamed(JSON.stringify(response))), countsOnly);
       await this.target.save(label, renamed(request), named);
     }
   }
@@ -352,18 +352,18 @@ function defaultResponse<Q extends Fields, S extends Fields>(
 }
 
 /**
- * Sorts lists that represent sets. If `counted` is set, replaces partition lists with their length.
+ * Sorts lists that represent sets. If `countsOnly` is set, replaces partition lists with their length.
  */
-function normalizeLists(json: Json, counted: boolean, key = ""): Json {
+function normalizeLists(json: Json, countsOnly: boolean, key = ""): Json {
   if (Array.isArray(json)) {
     if (key === "subscribedTopicNames") return json.sort();
     if (key !== "partitions" || !json.every((item) => typeof item === "number")) {
-      return json.map((item) => normalizeLists(item, counted));
+      return json.map((item) => normalizeLists(item, countsOnly));
     }
-    return counted ? `(${json.length})` : json.sort((a, b) => a - b);
+    return countsOnly ? `(${json.length})` : json.sort((a, b) => a - b);
   }
   if (json === null || typeof json !== "object") return json;
   return Object.fromEntries(
-    Object.entries(json).map(([name, value]) => [name, normalizeLists(value, counted, name)]),
+    Object.entries(json).map(([name, value]) => [name, normalizeLists(value, countsOnly, name)]),
   );
 }

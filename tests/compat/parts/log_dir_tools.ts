@@ -53,25 +53,29 @@ const COMMANDS: readonly ToolCommand[] = [
     expected: /^$/,
   },
   {
-    line: `${reassign} OWN/to-0.json --execute`,
+    line: `${reassign} BROKER/to-0.json --execute`,
     expected:
       /Successfully started moving log directory to DATA\/0 for replica moved-0 with broker 1/,
     normalize: withoutCurrent,
   },
-  { line: `${reassign} OWN/to-0.json --verify`, expected: /completed successfully/, settles: true },
-  { line: logDirs, expected: /moved-0/, normalize: normalizeLogDirs },
-  { line: `${reassign} OWN/to-0.json --execute`, expected: /Successfully started moving/ },
   {
-    line: `${reassign} OWN/to-1.json --execute --replica-alter-log-dirs-throttle 1`,
+    line: `${reassign} BROKER/to-0.json --verify`,
+    expected: /completed successfully/,
+    settles: true,
+  },
+  { line: logDirs, expected: /moved-0/, normalize: normalizeLogDirs },
+  { line: `${reassign} BROKER/to-0.json --execute`, expected: /Successfully started moving/ },
+  {
+    line: `${reassign} BROKER/to-1.json --execute --replica-alter-log-dirs-throttle 1`,
     expected: /replica-alter-dir throttle limit was set to 1 B\/s/,
   },
   { line: brokerConfigs, expected: /replica\.alter\.log\.dirs\.io\.max\.bytes\.per\.second=1 / },
   {
-    line: `${reassign} OWN/to-1.json --verify --preserve-throttles`,
+    line: `${reassign} BROKER/to-1.json --verify --preserve-throttles`,
     expected: /Reassignment of replica moved-0-1 is still in progress/,
   },
   {
-    line: `${reassign} OWN/to-2.json --verify --preserve-throttles`,
+    line: `${reassign} BROKER/to-2.json --verify --preserve-throttles`,
     expected: /is being moved to log dir DATA\/1 instead of DATA\/2/,
   },
   {
@@ -81,27 +85,27 @@ const COMMANDS: readonly ToolCommand[] = [
       normalizeLogDirs(output).replaceAll(/"(size|offsetLag)":\d+/g, "(progress)"),
   },
   {
-    line: `${reassign} OWN/to-1.json --cancel --preserve-throttles`,
+    line: `${reassign} BROKER/to-1.json --cancel --preserve-throttles`,
     expected: /Successfully started moving log directory to DATA\/0/,
   },
   {
-    line: `${reassign} OWN/to-1.json --verify --preserve-throttles`,
+    line: `${reassign} BROKER/to-1.json --verify --preserve-throttles`,
     expected: /is not being moved from log dir DATA\/0 to DATA\/1/,
   },
   { line: logDirs, expected: /"isFuture":false/, normalize: normalizeLogDirs },
-  { line: `${reassign} OWN/to-1.json --execute`, expected: /Successfully started moving/ },
+  { line: `${reassign} BROKER/to-1.json --execute`, expected: /Successfully started moving/ },
   {
-    line: `${reassign} OWN/to-2.json --execute --replica-alter-log-dirs-throttle 1000000000`,
+    line: `${reassign} BROKER/to-2.json --execute --replica-alter-log-dirs-throttle 1000000000`,
     expected: /Successfully started moving log directory to DATA\/2/,
   },
   {
-    line: `${reassign} OWN/to-2.json --verify`,
+    line: `${reassign} BROKER/to-2.json --verify`,
     expected: /completed successfully\.[\s\S]*Clearing broker-level throttles/,
     settles: true,
   },
   { line: brokerConfigs, expected: /^Dynamic configs for broker 1 are:\n$/ },
   { line: logDirs, expected: /moved-0/, normalize: normalizeLogDirs },
-  { line: `${reassign} OWN/to-3.json --execute`, expected: /LogDirNotFoundException/ },
+  { line: `${reassign} BROKER/to-3.json --execute`, expected: /LogDirNotFoundException/ },
   { line: `kafka-get-offsets --topic ${TOPIC}`, expected: /^moved:0:6\n/ },
   {
     line: `kafka-console-consumer --topic ${TOPIC} --partition 0 --offset earliest ` +
@@ -110,11 +114,11 @@ const COMMANDS: readonly ToolCommand[] = [
   },
   // This move is still in progress when the brokers stop.
   {
-    line: `${reassign} OWN/to-0.json --execute --replica-alter-log-dirs-throttle 1`,
+    line: `${reassign} BROKER/to-0.json --execute --replica-alter-log-dirs-throttle 1`,
     expected: /Successfully started moving/,
   },
   {
-    line: `${reassign} OWN/to-0.json --verify --preserve-throttles`,
+    line: `${reassign} BROKER/to-0.json --verify --preserve-throttles`,
     expected: /is still in progress/,
   },
 ];

@@ -10,7 +10,7 @@ import { CheckError, type Report, requireSame, requireTrue } from "../report.ts"
 export interface ToolCommand {
   /**
    * The tool and its arguments. An argument that starts with `FILES/` refers to a shared input
-   * file, `OWN/` to a per-broker input file, and `DATA/` to files under the broker's `log.dirs`.
+   * file, `BROKER/` to a per-broker input file, and `DATA/` to files under the broker's `log.dirs`.
    */
   readonly line: string;
   readonly input?: string;
@@ -141,7 +141,7 @@ export class ToolPair {
 /** Expands a path placeholder. Paths that match a `*` are joined with commas. */
 async function pathsOf(word: string, site: NodeSite): Promise<string> {
   const { data } = site;
-  if (word.startsWith("OWN/")) return brokerCommandFile(site, word.slice("OWN/".length));
+  if (word.startsWith("BROKER/")) return brokerCommandFile(site, word.slice("BROKER/".length));
   if (word.startsWith("FILES/")) return commandFile(word.slice("FILES/".length));
   if (!word.startsWith("DATA/")) return word;
   const [prefix, suffix] = joinPath(data, word.slice("DATA/".length)).split("*");

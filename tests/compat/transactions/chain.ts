@@ -192,7 +192,7 @@ export class Chain implements AsyncDisposable {
 
   /** Checks that the committed offsets equal the input's end offsets. */
   private async requireOffsets(): Promise<void> {
-    using client = new ClusterClient({ bootstrapServers: this.bootstrap(), clientId: "judge" });
+    using client = new ClusterClient({ bootstrapServers: this.bootstrap(), clientId: "verifier" });
     const committed = await committedOffsets(client, this.group);
     for (const [partition, size] of this.sizes.entries()) {
       const found = committed.get(partitionName(this.input, partition))?.offset;

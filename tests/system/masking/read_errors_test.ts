@@ -32,7 +32,7 @@ async function assertReadsFail(
   assertMatch(await fixture.subscribe({ subscribe: "records:t", from: "oldest" }), cause);
 }
 
-Deno.test("reads without the READ ACL get 403, also for an empty topic", async () => {
+Deno.test("reads without the READ ACL get 403, even for an empty topic", async () => {
   await using fixture = await HttpNode.start(SECURED);
   using client = fixture.node.broker.serviceHost.internalClient("test");
   await client.request(CreateTopics, {

@@ -1,4 +1,4 @@
-/** `cluster recover` with a broker-only node that followed the lost majority further than the survivor did. */
+/** `cluster recover` with a broker-only node whose metadata log is ahead of the surviving controller's. */
 import { recoverMetadata } from "../../../cluster/metadata/metadata_recovery.ts";
 import { readStoredImage } from "../../../cluster/metadata/stored_image.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
@@ -70,7 +70,7 @@ class Disaster implements AsyncDisposable {
     await this.cluster.startNode(this.broker, configs);
   }
 
-  /** Creates a topic whose only replica is on the broker-only node, and waits until that leads it. */
+  /** Creates a topic whose only replica is on the broker-only node, and waits until that node is its leader. */
   async createTopic(name: string): Promise<void> {
     const assignments = [{ partitionIndex: 0, brokerIds: [this.broker.id] }];
     await this.cluster.connect(this.broker).request(CreateTopics, 7, {
@@ -127,32 +127,32 @@ class Disaster implements AsyncDisposable {
 
 for (const isInSnapshot of [false, true]) {
   const where = isInSnapshot ? "snapshot" : "log";
-  Deno.test(`recovery: a restarted broker drops the fork in its ${where}, and no id or epoch is reused`, async () => {
+  Deno.test(`recovery: a restarted broker drops the diverged metadata in its ${where}, and no id or epoch is reused`, async () => {
     await using disaster = await Disaster.start(
       isInSnapshot ? { "metadata.log.max.record.bytes.between.snapshots": "1" } : {},
     );
     const { broker, survivor } = disaster;
-    // The restart advances the broker epoch and the partition's epochs in the fork.
+    // The restart advances the broker epoch and the partition's epochs in the diverged log.
     kill(broker);
     await disaster.startBroker();
     const producerId = await disaster.newProducerId();
-    const forkOffset = storedImageOf(survivor).offset + 1;
+    const divergenceOffset = storedImageOf(survivor).offset + 1;
     const snapshots = () => listSnapshots(broker.files, metadataLogOf(broker));
     if (isInSnapshot) {
-      await waitUntil(() => snapshots().some(({ endOffset }) => endOffset > forkOffset));
+      await waitUntil(() => snapshots().some(({ endOffset }) => endOffset > divergenceOffset));
     }
     disaster.loseMajority();
     kill(broker);
-    const fork = storedImageOf(broker);
+    const diverged = storedImageOf(broker);
 
     await disaster.recover();
     const recovered = storedImageOf(survivor);
-    const [before, after] = [fork, recovered].map((each) =>
+    const [before, after] = [diverged, recovered].map((each) =>
       each.topicsByName.get("kept")!.partitions[0]
     );
     assert(after.leaderEpoch > before.leaderEpoch, "a leader epoch is reused");
     assert(after.partitionEpoch > before.partitionEpoch, "a partition epoch is reused");
-    assert(recovered.offset > fork.offset, "a broker epoch can be reused");
+    assert(recovered.offset > diverged.offset, "a broker epoch can be reused");
     await disaster.startBroker();
     await disaster.assertConverged("kept");
     assert(await disaster.newProducerId() > producerId, "a producer id is reused");

@@ -97,13 +97,13 @@ Deno.test("a replica with an unreadable leader epoch checkpoint is replicated ag
     for (const id of NODE_IDS) corrupt(cluster, id, garble, `t${id}`);
     await cluster.start(...NODE_IDS);
     for (const id of NODE_IDS) await assertReplicated(cluster, `t${id}`);
-    const aside = cluster.node(1).disk.paths.filter((path) =>
+    const strays = cluster.node(1).disk.paths.filter((path) =>
       /t1-0\.\w+-stray\/0+\.log$/.test(path)
     );
-    assertEquals(aside.length, 1, "the corrupt log is kept");
+    assertEquals(strays.length, 1, "the corrupt log is kept");
   }));
 
-Deno.test("a replica that knows of its loss waits for a stopped replica, also after a restart", () =>
+Deno.test("a replica that detected its own data loss waits for a stopped replica, even after a restart", () =>
   ScriptedCluster.run({}, async (cluster) => {
     await cluster.createTopic("t", [1, 2], { "min.insync.replicas": "1" });
     await cluster.produce("t", VALUES);
@@ -119,7 +119,7 @@ Deno.test("a replica that knows of its loss waits for a stopped replica, also af
     assertEquals(cluster.valuesOn(1, "t"), VALUES);
   }));
 
-Deno.test("the last ISR member leads again after a kill although another replica stays stopped", () =>
+Deno.test("the last ISR member leads again after a kill even if another replica stays stopped", () =>
   ScriptedCluster.run({}, async (cluster) => {
     await cluster.createTopic("t", [1, 2], { "min.insync.replicas": "1" });
     await cluster.stop(2);

@@ -34,7 +34,7 @@ async function filesWith(directory: string, text: string): Promise<string[]> {
   return found;
 }
 
-Deno.test("encryption: records are readable by clients but not on disk, also after a restart or a crash", async () => {
+Deno.test("encryption: records are readable by clients but not on disk, even after a restart or a crash", async () => {
   await using node = await TestBroker.start(withKeys(`a=${FIRST}`));
   const client = await node.connect();
   await createTopic(client, "secret", ENCRYPTED);
@@ -93,7 +93,7 @@ Deno.test("encryption: a fetch response is bounded, and the next fetch returns t
   assertEquals(counts, [9, 3]);
 });
 
-Deno.test("encryption: it is rejected for internal topics and on a node without keys", async () => {
+Deno.test("encryption: is rejected for internal topics and on a node without keys", async () => {
   await using node = await TestBroker.start();
   const client = await node.connect();
   await assertRejects(

@@ -130,7 +130,7 @@ Deno.test("Kafka directory: a group keeps its offsets and can commit new ones", 
   assertEquals(await node.stop(), 0);
 });
 
-Deno.test("Kafka directory: every record is readable, also after new records are appended", async () => {
+Deno.test("Kafka directory: every record is readable, even after new records are appended", async () => {
   const partitions = await readExpected();
   await using directory = await TemporaryDirectory.create();
   const dataDirectory = await unpackDirectory(directory);

@@ -34,7 +34,7 @@ Deno.test("batch: returns a result for each operation and continues after a fail
   assertEquals(asViewer.body.results[0].status, 403);
 });
 
-Deno.test("reassignments: invalid requests are rejected, also in a dry run", async () => {
+Deno.test("reassignments: invalid requests are rejected, even in a dry run", async () => {
   await using api = await ConsoleNode.start();
   await api.request("POST", "/topics", { name: "a" });
   const move = (replicas: number[] | null) => ({

@@ -187,7 +187,7 @@ async function partitionRow(
   const ends = offsets.get(name) ?? { beginnings: [], ends: [], unavailable: [] };
   const [beginning, end] = [ends.beginnings[partition] ?? null, ends.ends[partition] ?? null];
   const lag = committedOffset === null ? null : lagAt(committedOffset.offset, ends, partition);
-  const waiting = committedOffset === null || topic === undefined
+  const unconsumed = committedOffset === null || topic === undefined
     ? null
     : firstUnconsumed(topic, ends, partition, committedOffset.offset);
   const memberId = owners.get(key) ?? null;
@@ -199,7 +199,7 @@ async function partitionRow(
     beginning: beginning === null ? null : String(beginning),
     end: end === null ? null : String(end),
     lag,
-    lagSeconds: lag === null ? null : secondsSince(state, waiting === null ? [] : [waiting]),
+    lagSeconds: lag === null ? null : secondsSince(state, unconsumed === null ? [] : [unconsumed]),
     trend: lag === null ? null : state.trends.observe(`${group.groupId}/${key}`, lag),
     memberId,
     problems: committedOffset === null || topic === undefined

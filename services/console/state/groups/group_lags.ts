@@ -11,7 +11,7 @@ import { type TopicOffsets, unknownOffsets } from "../topics/topic_offsets.ts";
 
 interface GroupLag {
   readonly lag: number;
-  readonly waiting: readonly Position[];
+  readonly unconsumed: readonly Position[];
   readonly unavailable: TopicPartitions[];
 }
 
@@ -21,7 +21,7 @@ export function lagOf(
   offsets: ReadonlyMap<string, TopicOffsets>,
 ): GroupLag {
   let lag = 0;
-  const waiting: Position[] = [];
+  const unconsumed: Position[] = [];
   const unavailable: TopicPartitions[] = [];
   for (const each of committed) {
     const topic = topics.get(each.topic);
@@ -31,9 +31,9 @@ export function lagOf(
       unavailable.push({ topic: topic.name, partitions: ascending(inTopic.unavailable) });
     }
     lag += inTopic.lag;
-    waiting.push(...inTopic.waiting);
+    unconsumed.push(...inTopic.unconsumed);
   }
-  return { lag, waiting, unavailable };
+  return { lag, unconsumed, unavailable };
 }
 
 /** Both are a `lowerBound`. */
@@ -64,7 +64,7 @@ export async function groupLags(
   ]);
   const { pacer } = serviceHost;
   const lags = await pacer.run(lagsOf(byGroup, serviceHost.topics, offsets));
-  await state.times.load([...lags.values()].flatMap(({ waiting }) => waiting));
+  await state.times.load([...lags.values()].flatMap(({ unconsumed }) => unconsumed));
   return {
     byGroup: await pacer.run(secondsOf(state, lags)),
     isComplete: unavailableCoordinators.length === 0 &&
@@ -77,12 +77,12 @@ function* secondsOf(
   lags: ReadonlyMap<string, GroupLag>,
 ): Steps<Map<string, ReportedLag>> {
   const found = new Map<string, ReportedLag>();
-  for (const [groupId, { lag, waiting, unavailable }] of lags) {
+  for (const [groupId, { lag, unconsumed, unavailable }] of lags) {
     yield;
     const isComplete = unavailable.length === 0;
     found.set(groupId, {
       lag: lowerBound(lag, isComplete),
-      seconds: lowerBound(secondsSince(state, waiting), isComplete),
+      seconds: lowerBound(secondsSince(state, unconsumed), isComplete),
     });
   }
   return found;

@@ -68,7 +68,7 @@ export async function listedGroups(
 }
 
 /** Returns the committed offsets by group, omitting groups whose coordinator is unavailable. */
-export async function committedBy(
+export async function fetchCommittedOffsets(
   nodes: Nodes,
   groups: Iterable<ListedGroup>,
 ): Promise<Map<string, readonly CommittedTopic[]>> {
@@ -115,7 +115,7 @@ export async function topicConsumersOf(
   nodes: Nodes,
   listing: GroupListing,
 ): Promise<TopicConsumers> {
-  const byGroup = await committedBy(nodes, listing.byId.values());
+  const byGroup = await fetchCommittedOffsets(nodes, listing.byId.values());
   const missing = listing.byId.values().filter(({ groupId }) => !byGroup.has(groupId));
   return {
     byGroup,

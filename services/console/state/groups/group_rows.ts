@@ -7,7 +7,7 @@ import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer
 import type { SortOrder } from "../../api/common.ts";
 import type { Group, GROUP_SORTS, Groups } from "../../api/groups.ts";
 import { type ClusterState, stateOf } from "../cluster_state.ts";
-import { committedBy, type CommittedTopic, type ListedGroup } from "./group_offsets.ts";
+import { type CommittedTopic, fetchCommittedOffsets, type ListedGroup } from "./group_offsets.ts";
 import { lagOf } from "./group_lags.ts";
 import { secondsSince } from "./lag.ts";
 import { type Entry, pageOf, type SortValue } from "../page.ts";
@@ -63,16 +63,16 @@ export async function rowsFrom(
   const state = stateOf(serviceHost);
   const { topics } = serviceHost;
   const lags = groups.map(({ groupId }) => lagOf(committed.get(groupId) ?? [], topics, offsets));
-  await state.times.load(lags.flatMap(({ waiting }) => waiting));
+  await state.times.load(lags.flatMap(({ unconsumed }) => unconsumed));
   return groups.map((group, i) => {
-    const { lag, waiting, unavailable } = lags[i];
+    const { lag, unconsumed, unavailable } = lags[i];
     const isComplete = committed.has(group.groupId) && unavailable.length === 0;
     return {
       ...group,
       members: members.get(group.groupId) ?? null,
       topics: committed.get(group.groupId)?.length ?? null,
       lag: lowerBound(lag, isComplete),
-      lagSeconds: lowerBound(secondsSince(state, waiting), isComplete),
+      lagSeconds: lowerBound(secondsSince(state, unconsumed), isComplete),
       trend: isComplete ? state.trends.observe(group.groupId, lag) : null,
       unavailablePartitions: unavailable,
     };
@@ -86,7 +86,7 @@ async function groupRows(
 ): Promise<Group[]> {
   const state = stateOf(serviceHost);
   const [committed, members] = await Promise.all([
-    committedBy(state.nodes, groups),
+    fetchCommittedOffsets(state.nodes, groups),
     memberCounts(state, groups),
   ]);
   const names = new Set([...committed.values()].flat().map(({ topic }) => topic));

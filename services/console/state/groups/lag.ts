@@ -50,7 +50,7 @@ export function secondsSince(
 export interface TopicLag {
   /** The sum over the available partitions. */
   readonly lag: number;
-  readonly waiting: readonly Position[];
+  readonly unconsumed: readonly Position[];
   /** Partitions with a committed offset whose end offset is unknown. */
   readonly unavailable: readonly number[];
 }
@@ -62,16 +62,16 @@ export function topicLag(
   offsets: TopicOffsets,
 ): TopicLag {
   let lag = 0;
-  const waiting: Position[] = [];
+  const unconsumed: Position[] = [];
   const unavailable: number[] = [];
   for (const [i, partition] of partitions.entries()) {
     const partitionLag = lagAt(committed[i], offsets, partition);
     if (partitionLag === null) unavailable.push(partition);
     else lag += partitionLag;
     const position = firstUnconsumed(topic, offsets, partition, committed[i]);
-    if (position !== null) waiting.push(position);
+    if (position !== null) unconsumed.push(position);
   }
-  return { lag, waiting, unavailable };
+  return { lag, unconsumed, unavailable };
 }
 
 /** A group's lag in a topic, as a `lowerBound`. */

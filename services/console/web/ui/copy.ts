@@ -1,4 +1,4 @@
-/** Copies text to the clipboard, also on pages served over plain HTTP. */
+/** Copies text to the clipboard, even on pages served over plain HTTP. */
 
 /** The Clipboard API exists only in secure contexts; a copy event works everywhere. */
 function copyByEvent(text: string): boolean {

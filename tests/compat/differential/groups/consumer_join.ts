@@ -171,7 +171,7 @@ async function fullGroup(client: ScenarioClient): Promise<void> {
   await late.leave("one too many leaves");
   await new ConsumerMember(client, "member 0", groupId).join("a member joins again");
   await new ConsumerMember(client, "member 1", groupId).leave("a member leaves");
-  await late.join("join after a member left", { counted: true });
+  await late.join("join after a member left", { countsOnly: true });
 }
 
 async function described(client: ScenarioClient): Promise<void> {

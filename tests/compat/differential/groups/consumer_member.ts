@@ -78,8 +78,8 @@ export class ConsumerMember {
   }
 
   private async send(label: string, body: Fields, rest: Fields & SendOptions): Promise<void> {
-    const { as = this.name, version, counted, ...fields } = rest;
-    const options = { as, version, counted };
+    const { as = this.name, version, countsOnly, ...fields } = rest;
+    const options = { as, version, countsOnly };
     const request = { ...body, ...fields };
     const response = await this.client.send(label, ConsumerGroupHeartbeat, request, options);
     if (request.memberId === this.memberId) this.update(response);

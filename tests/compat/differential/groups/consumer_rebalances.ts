@@ -59,11 +59,11 @@ async function threeConsumers(client: ScenarioClient): Promise<void> {
     await describe(client, `${serverAssignor}, three`, groupId);
     await members[1].leave(`${members[1].name} leaves`);
     await settle([members[0], members[2]]);
-    const counted = { counted: serverAssignor === "uniform" };
-    await describe(client, `${serverAssignor}, two are left`, groupId, counted);
+    const countsOnly = { countsOnly: serverAssignor === "uniform" };
+    await describe(client, `${serverAssignor}, two are left`, groupId, countsOnly);
     await members[1].join(`${members[1].name} rejoins`);
     await settle(members);
-    await describe(client, `${serverAssignor}, three again`, groupId, counted);
+    await describe(client, `${serverAssignor}, three again`, groupId, countsOnly);
   }
 }
 
@@ -114,14 +114,14 @@ async function assignors(client: ScenarioClient): Promise<void> {
   const members: ConsumerMember[] = [];
   for (const [name, serverAssignor] of preferences) {
     const member = new ConsumerMember(client, name, groupId, { serverAssignor });
-    await member.join(`${name} joins`, { counted: true });
+    await member.join(`${name} joins`, { countsOnly: true });
     members.push(member);
     await settle(members);
-    if (name !== "two") await describe(client, `with ${name}`, groupId, { counted: true });
+    if (name !== "two") await describe(client, `with ${name}`, groupId, { countsOnly: true });
   }
   await members[0].heartbeat("one changes its assignor", { serverAssignor: "uniform" });
   await settle(members);
-  await describe(client, "after the assignor change", groupId, { counted: true });
+  await describe(client, "after the assignor change", groupId, { countsOnly: true });
   await members[0].heartbeat("unknown assignor", { serverAssignor: "sticky" });
 }
 

@@ -27,7 +27,7 @@ const useText = texts({
   deleteDescription: "Clients will no longer be able to authenticate as this user.",
   setPreview: (name: string) => `Sets the SCRAM credentials of ${name}.`,
   deletePreview: (name: string) => `Deletes the SCRAM credentials of ${name}.`,
-  updated: (name: string) => `Password of ${name} changed.`,
+  updated: (name: string) => `Password changed for ${name}.`,
   empty: "No SCRAM users yet",
   emptyHint: "SCRAM users are stored in the cluster metadata. Other users are defined in broker " +
     "config files.",

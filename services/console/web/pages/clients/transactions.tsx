@@ -24,12 +24,12 @@ const useText = texts({
   duration: "Duration",
   topics: "Topics",
   abort: "Abort",
-  title: (id: string) => `Abort the transaction of ${id}?`,
+  title: (id: string) => `Abort the open transaction for ${id}?`,
   description:
     "Its records will never be visible to read_committed consumers, and the producer will " +
     "get an error.",
   preview: (topics: string) => `Aborts the transaction in ${topics}.`,
-  done: (id: string) => `Transaction of ${id} aborted.`,
+  done: (id: string) => `Transaction aborted for ${id}.`,
   empty: "No transactional producers",
   emptyHint: "Transactions appear here. An open transaction blocks read_committed consumers.",
 }, {

@@ -8,7 +8,7 @@ import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 
 const useText = texts({
   committed: (format: string) => `Export all as ${format}`,
-  uncommitted: (format: string) => `Export with uncommitted (${format})`,
+  uncommitted: (format: string) => `Export as ${format}, including uncommitted`,
   blocked: (n: number) =>
     `The export stops at an open transaction in ${pluralize(n, "partition")}. ` +
     "To include later records, export with uncommitted records or wait until it ends.",

@@ -26,7 +26,7 @@ const useText = texts({
   linkCopied: "Link copied.",
   linkNotCopied: "Not copied: the browser denied access to the clipboard.",
   showAll: "Show all",
-  truncated: (size: string) => `Only the start of ${size} is shown.`,
+  truncated: (size: string) => `Only the start is shown. The full size is ${size}.`,
   close: "Close",
   format: "Format",
   auto: "Auto",
