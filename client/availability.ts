@@ -7,7 +7,7 @@ import { partitionName } from "./admin/group_offsets.ts";
 import { listOffsets } from "./consumer/reader.ts";
 
 /** An error message names at most this many partitions. */
-const NAMED_MAX = 10;
+const LISTED_PARTITIONS_MAX = 10;
 
 export interface MonitoredCluster {
   readonly cluster: ClusterClient;
@@ -21,8 +21,12 @@ export function partitionsUnavailableError(
   topic: string,
   partitions: readonly number[],
 ): KafkaError {
-  const names = partitions.slice(0, NAMED_MAX).map((each) => partitionName(topic, each));
-  const more = partitions.length > NAMED_MAX ? ` and ${partitions.length - NAMED_MAX} more` : "";
+  const names = partitions.slice(0, LISTED_PARTITIONS_MAX).map((each) =>
+    partitionName(topic, each)
+  );
+  const more = partitions.length > LISTED_PARTITIONS_MAX
+    ? ` and ${partitions.length - LISTED_PARTITIONS_MAX} more`
+    : "";
   return new KafkaError(
     "LEADER_NOT_AVAILABLE",
     `No leader is available for ${names.join(", ")}${more}`,

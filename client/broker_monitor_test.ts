@@ -11,7 +11,7 @@ function setUp(probe: () => Promise<unknown>) {
   const client: Partial<ClusterClient> = { sendToNode: probe as never, close() {} };
   const open = () => client as ClusterClient;
   const monitor = new BrokerMonitor({ open, clock });
-  const settle = () => new Promise((resolve) => setTimeout(resolve));
+  const flushTasks = () => new Promise((resolve) => setTimeout(resolve));
   return {
     /** Starts a read. Its `outcome` is the value or the error message. */
     read(response: Promise<string>) {
@@ -21,10 +21,10 @@ function setUp(probe: () => Promise<unknown>) {
       return read;
     },
     async elapse(ms: number) {
-      await settle();
+      await flushTasks();
       for (let passed = 0; passed < ms; passed += STEP_MS) {
         clock.advance(STEP_MS);
-        await settle();
+        await flushTasks();
       }
     },
   };

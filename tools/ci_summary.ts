@@ -24,14 +24,14 @@ export function lineCoverage(lcov: string): { covered: number; lines: number } {
 }
 
 /** Returns the `<testcase>` elements of a JUnit file, including their content. */
-function casesOf(xml: string): string[] {
+function parseTestCases(xml: string): string[] {
   return [...xml.matchAll(/<testcase\b(?:[^>]*\/>|[\s\S]*?<\/testcase>)/g)].map(([text]) => text);
 }
 
 const hasFailed = (testCase: string) => /<(failure|error)\b/.test(testCase);
 
 export function junitCounts(xml: string): Counts {
-  const cases = casesOf(xml);
+  const cases = parseTestCases(xml);
   const failed = cases.filter(hasFailed).length;
   const skipped = cases.filter((text) => /<skipped\b/.test(text)).length;
   return { passed: cases.length - failed - skipped, failed, skipped };
@@ -39,7 +39,7 @@ export function junitCounts(xml: string): Counts {
 
 /** Returns the names of the failed test cases in a JUnit file. */
 export function junitFailures(xml: string): string[] {
-  return casesOf(xml).filter(hasFailed).map((text) => /\bname="([^"]*)"/.exec(text)![1]);
+  return parseTestCases(xml).filter(hasFailed).map((text) => /\bname="([^"]*)"/.exec(text)![1]);
 }
 
 export function addCounts(a: Counts, b: Counts): Counts {

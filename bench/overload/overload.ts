@@ -30,7 +30,7 @@ const PRODUCE_INTERVAL_MS = 25;
 const OTHER_INTERVAL_MS = 200;
 
 /** The probes continue after the load has exited, while the node closes its connections. */
-const AFTERMATH_MS = 300;
+const COOLDOWN_MS = 300;
 
 /** A case or a probe that takes longer ends the run. */
 const TIMEOUT_MS = 60_000;
@@ -47,10 +47,10 @@ async function longestMs(
   intervalMs: number,
   attempt: () => Promise<void>,
 ): Promise<number> {
-  let isOver = false;
-  load.then(() => isOver = true, () => isOver = true);
+  let isDone = false;
+  load.then(() => isDone = true, () => isDone = true);
   let longest = 0;
-  for (; !isOver; await sleep(intervalMs)) {
+  for (; !isDone; await sleep(intervalMs)) {
     const startMs = performance.now();
     if (await awaitWithTimeout(systemClock, TIMEOUT_MS, attempt()) === null) {
       throw new ProgramError(`the node did not respond within ${TIMEOUT_MS} ms`);
@@ -113,7 +113,7 @@ class OverloadRun {
     ];
     const load = run([...program, String(index), JSON.stringify(this.ports)], {
       timeoutMs: TIMEOUT_MS,
-    }).finally(() => sleep(AFTERMATH_MS));
+    }).finally(() => sleep(COOLDOWN_MS));
     this.httpFailures = 0;
     const [count, produceMs, connectMs] = await Promise.all([
       load,

@@ -62,10 +62,10 @@ export class Nodes implements AsyncDisposable {
     this.running.set(id, await Broker.start(kind, directory, port, START_TIMEOUT_MS));
   }
 
-  async stop(id: number, how: "stop" | "kill"): Promise<void> {
+  async stop(id: number, method: "stop" | "kill"): Promise<void> {
     const broker = this.running.get(id)!;
     this.running.delete(id);
-    await broker[how]();
+    await broker[method]();
   }
 
   /** Deletes the data directory of a stopped node. */

@@ -15,11 +15,13 @@ export const configCheck: Command = {
   usage: "config check [--config FILE] [--set KEY=VALUE]...",
   options: CONFIG_OPTIONS,
   async run(args) {
-    const given = givenConfig(args);
-    for (const { key, reason } of await requireUsable(given)) {
+    const rawConfig = givenConfig(args);
+    for (const { key, reason } of await requireUsable(rawConfig)) {
       printError(`${key} has no effect: ${reason}`);
     }
-    printLine(`The configuration is valid: ${pluralize(given.size, "key is", "keys are")} set.`);
+    printLine(
+      `The configuration is valid: ${pluralize(rawConfig.size, "key is", "keys are")} set.`,
+    );
     return ExitCode.OK;
   },
 };
@@ -27,7 +29,7 @@ export const configCheck: Command = {
 /** Two names of one key: setting either sets both. */
 const NODE_ID_NAMES = ["node.id", "broker.id"];
 
-interface ShownValue {
+interface EffectiveValue {
   readonly name: string;
   /** Null if the key is unset or secret. */
   readonly value: string | null;
@@ -36,13 +38,13 @@ interface ShownValue {
 }
 
 /** Returns every key with its effective value, sorted by name. */
-function shownValues(given: GivenConfig): ShownValue[] {
-  const config = new BrokerConfig(checkBrokerConfigs(Object.entries(valuesOf(given))));
-  const names = new Set([...Object.keys(BROKER_CONFIGS), ...given.keys()]);
+function effectiveValues(rawConfig: GivenConfig): EffectiveValue[] {
+  const config = new BrokerConfig(checkBrokerConfigs(Object.entries(valuesOf(rawConfig))));
+  const names = new Set([...Object.keys(BROKER_CONFIGS), ...rawConfig.keys()]);
   return [...names].sort().map((name) => {
     const sources = NODE_ID_NAMES.includes(name) ? [name, ...NODE_ID_NAMES] : [name];
     const origin = config.staticConfigs.has(name)
-      ? sources.map((source) => given.get(source)).find((value) => value !== undefined)!.origin
+      ? sources.map((source) => rawConfig.get(source)).find((value) => value !== undefined)!.origin
       : null;
     const value = config.value(name);
     const isSecret = value !== null && brokerConfigKey(name)!.type === "password";
@@ -61,16 +63,16 @@ export const configShow: Command = {
   },
   notes: "Secrets are hidden. Use kafka-configs to see dynamic changes on a running node.",
   run(args) {
-    const shown = shownValues(givenConfig(args))
+    const values = effectiveValues(givenConfig(args))
       .filter(({ origin }) => origin !== null || !args.has("given"));
     if (args.has("json")) {
-      for (const { name, value, isSecret: secret, origin } of shown) {
-        const { source = "default", name: place = null, line = null } = origin ?? {};
-        printLine(JSON.stringify({ name, value, secret, source, place, line }));
+      for (const { name, value, isSecret: secret, origin } of values) {
+        const { source = "default", name: location = null, line = null } = origin ?? {};
+        printLine(JSON.stringify({ name, value, secret, source, place: location, line }));
       }
       return ExitCode.OK;
     }
-    const rows = shown.map(({ name, value, isSecret, origin }) => [
+    const rows = values.map(({ name, value, isSecret, origin }) => [
       name,
       origin === null ? "default" : originText(origin),
       isSecret ? "(hidden)" : value === "" ? '""' : value,

@@ -109,8 +109,8 @@ export const debugBundle: Command = {
   async run(args) {
     const sinceMs = Date.now() - duration(args.text("since") ?? "24h");
     const intervalMs = (args.integer("interval", 0) ?? INTERVAL_S) * 1000;
-    const given = givenConfig(args);
-    const config = new BrokerConfig(new Map(Object.entries(valuesOf(given))));
+    const rawConfig = givenConfig(args);
+    const config = new BrokerConfig(new Map(Object.entries(valuesOf(rawConfig))));
     const path = args.text("to") ?? defaultPath();
     if (systemFiles.exists(path)) throw new ArgumentError(`--to: ${path} already exists`);
     const credentials = httpCredentials(args);
@@ -126,20 +126,20 @@ export const debugBundle: Command = {
     await withCluster(args, async (cluster) => {
       // Metrics are sampled twice so that rates can be computed.
       await bundle.add(httpPart(config, "metrics-1.txt", "/metrics", credentials));
-      const later = new Promise<void>((resolve) => setTimeout(resolve, intervalMs));
+      const intervalElapsed = new Promise<void>((resolve) => setTimeout(resolve, intervalMs));
       // Structured parts come first, so that the anonymizer learns names before they appear in free
       // text.
       const parts = [
         ...kafkaParts(cluster),
         ...directoryParts(systemFiles, config, sinceMs),
         httpPart(config, "health.json", "/health", credentials),
-        ...machineParts(given),
-        httpPart(config, "metrics-2.txt", "/metrics", credentials, later),
+        ...machineParts(rawConfig),
+        httpPart(config, "metrics-2.txt", "/metrics", credentials, intervalElapsed),
       ];
       for (const part of parts) await bundle.add(part);
     }, localListener(config));
-    const made = new Date().toISOString();
-    await bundle.end({ made, takhin: VERSION, anonymized: isAnonymous });
+    const createdAt = new Date().toISOString();
+    await bundle.end({ made: createdAt, takhin: VERSION, anonymized: isAnonymous });
     await target.close();
     for (const { name, incomplete } of bundle.reports) {
       if (incomplete !== null) printError(`${name} is incomplete: ${incomplete}`);

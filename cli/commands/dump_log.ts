@@ -132,13 +132,13 @@ class Dump {
    * missing. Ignores trailing zero entries, because Kafka preallocates the active index.
    */
   private openIndex(path: string, entryBytes: number) {
-    const base = baseOffsetOf(path);
+    const base = parseBaseOffset(path);
     const logPath = path.replace(/\.[a-z]+$/, ".log");
     if (!systemFiles.exists(logPath)) {
       this.problem(path, `its segment ${logPath} does not exist`);
       return null;
     }
-    const view = viewOf(path);
+    const view = readFileView(path);
     if (view.byteLength % entryBytes !== 0) {
       this.problem(
         path,
@@ -265,13 +265,13 @@ function recordLine(record: Record, batch: BatchView, isMetadata: boolean): stri
     `value: ${displayText(record.value)}`;
 }
 
-function baseOffsetOf(path: string): number {
+function parseBaseOffset(path: string): number {
   const digits = /(\d{20})\.[a-z]+$/.exec(path);
   if (digits === null) throw new ArgumentError(`${path}: the file name is not a base offset`);
   return Number(digits[1]);
 }
 
-function viewOf(path: string): DataView {
+function readFileView(path: string): DataView {
   const bytes = systemFiles.readFile(path);
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -115,10 +115,10 @@ Deno.test("dump-log: finds no problems in files written by Takhin", async () => 
 });
 
 Deno.test("dump-log: prints encrypted records only with --keys", async () => {
-  const { bytes: sealed } = TEST_CIPHER.seal(new BatchView(log(1)));
+  const { bytes: encrypted } = TEST_CIPHER.seal(new BatchView(log(1)));
   const key = new Uint8Array(32).fill(1).toBase64();
   await using directory = await TestDirectory.with([
-    [`${BASE}.log`, sealed.slice()],
+    [`${BASE}.log`, encrypted.slice()],
     ["keys", bytes(`a=${key}`)],
     ["other", bytes("a=b")],
   ]);

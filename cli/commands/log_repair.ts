@@ -24,8 +24,8 @@ const NO_LOCK: FileLock = { release() {} };
 function lockLogDirectory(directory: string): FileLock {
   const lock = joinPath(directory.replace(/\/[^/]*$/, "") || "/", LOCK_FILE);
   if (!systemFiles.exists(lock)) return NO_LOCK;
-  const held = lockFile(lock);
-  if (held !== null) return held;
+  const acquired = lockFile(lock);
+  if (acquired !== null) return acquired;
   throw new InputError(`${directory} is in use by a running node; stop the node first`);
 }
 

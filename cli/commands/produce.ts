@@ -23,7 +23,7 @@ const encoder = new TextEncoder();
 /** After this many rejected lines, the input is assumed to be in the wrong format. */
 const REJECTED_LINES_MAX = 100;
 
-type Read = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<ReadItem>;
+type InputReader = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<ReadItem>;
 
 /** Returns the line's record, the reason why it has none, or null for a line to skip. */
 type LineParser = (line: Uint8Array) => FileRecord | string | null;
@@ -35,17 +35,17 @@ function lineParser(args: Arguments): LineParser {
   });
   const key = args.text("key");
   const fixedKey = key === undefined ? null : encoder.encode(key);
-  const recordOf = (key: Uint8Array | null, value: Uint8Array) => (
+  const createRecord = (key: Uint8Array | null, value: Uint8Array) => (
     { key, value, headers, timestamp: undefined, partition: undefined }
   );
   const separator = separatorFrom(args);
-  if (separator === undefined) return (value) => recordOf(fixedKey, value);
+  if (separator === undefined) return (value) => createRecord(fixedKey, value);
   const separatorBytes = encoder.encode(separator);
   return (line) => {
     if (line.length === 0) return null;
     const at = indexOf(line, separatorBytes);
     if (at < 0) return `key separator ${JSON.stringify(separator)} not found`;
-    return recordOf(line.subarray(0, at), line.subarray(at + separatorBytes.length));
+    return createRecord(line.subarray(0, at), line.subarray(at + separatorBytes.length));
   };
 }
 
@@ -56,7 +56,7 @@ function indexOf(bytes: Uint8Array, needle: Uint8Array): number {
   return -1;
 }
 
-function textReader(args: Arguments): Read {
+function textReader(args: Arguments): InputReader {
   if (args.text("encoding") !== undefined) throw new ArgumentError("--encoding requires --json");
   const parse = lineParser(args);
   return async function* (chunks) {
@@ -74,7 +74,7 @@ function textReader(args: Arguments): Read {
   };
 }
 
-function jsonReader(args: Arguments): Read {
+function jsonReader(args: Arguments): InputReader {
   const encoding = encodingFrom(args);
   return (chunks) =>
     readRecordFile(chunks, {
@@ -141,7 +141,7 @@ export const produce: Command = {
     const partition = args.integer("partition", 0);
     const parse = args.has("json") ? jsonReader(args) : textReader(args);
     let rejected = 0;
-    const read: Read = async function* (chunks) {
+    const read: InputReader = async function* (chunks) {
       for await (const item of parse(chunks)) {
         if (rejected >= REJECTED_LINES_MAX) {
           throw new InputError(`stopped after ${rejected} rejected lines`);

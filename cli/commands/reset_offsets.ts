@@ -53,12 +53,14 @@ const TARGETS = ["to-earliest", "to-latest", "to-time", "shift", "to-offset", "f
 
 /** Throws `ArgumentError` unless exactly one target option is set. */
 function targetFrom(args: Arguments): Target {
-  const given = TARGETS.filter((name) => args.has(name) || args.text(name) !== undefined);
-  if (given.length !== 1) {
+  const specified = TARGETS.filter((name) => args.has(name) || args.text(name) !== undefined);
+  if (specified.length !== 1) {
     const names = TARGETS.map((name) => `--${name}`).join(", ");
-    throw new ArgumentError(`specify one of ${names}${given.length > 1 ? ", not several" : ""}`);
+    throw new ArgumentError(
+      `specify one of ${names}${specified.length > 1 ? ", not several" : ""}`,
+    );
   }
-  switch (given[0]) {
+  switch (specified[0]) {
     case "to-earliest":
       return { kind: "earliest" };
     case "to-latest":
@@ -321,11 +323,11 @@ export const groupResetOffsets: Command = {
         printError("Dry run: nothing was changed. Add --execute to commit these offsets.");
         return ExitCode.OK;
       }
-      const done = await execute(cluster, groupId, resets);
-      printResets(done, asFile);
-      if (done.length < resets.length) return ExitCode.FAILED;
+      const applied = await execute(cluster, groupId, resets);
+      printResets(applied, asFile);
+      if (applied.length < resets.length) return ExitCode.FAILED;
       printError(
-        `Reset the offsets of ${pluralize(done.length, "partition")}.`,
+        `Reset the offsets of ${pluralize(applied.length, "partition")}.`,
       );
       return ExitCode.OK;
     });

@@ -81,7 +81,7 @@ function sizeText(bytes: number): string {
   return `${unit === 0 ? size : size.toFixed(1)} ${SIZE_UNITS[unit]}`;
 }
 
-function summaryOf(topics: readonly SnapshotTopic[]): string {
+function formatSummary(topics: readonly SnapshotTopic[]): string {
   const partitions = topics.flatMap((topic) => topic.partitions);
   const records = partitions.reduce((sum, partition) => sum + partition.records, 0);
   return [
@@ -107,8 +107,8 @@ function selectedTopics(args: Arguments): string[] | null {
 /** Returns the settings, including the log directories, of the node to back up. */
 function nodeSettingsFrom(args: Arguments): NodeSettings {
   const values = configFrom(args);
-  const given = args.text("log-dirs");
-  if (given !== undefined) values["log.dirs"] = given;
+  const logDirsOption = args.text("log-dirs");
+  if (logDirsOption !== undefined) values["log.dirs"] = logDirsOption;
   return nodeSettings(new BrokerConfig(checkBrokerConfigs(Object.entries(values))));
 }
 
@@ -116,7 +116,7 @@ function nodeSettingsFrom(args: Arguments): NodeSettings {
  * Reads the node and cluster ID of the directories. Throws `SnapshotError` if one is not a data
  * directory.
  */
-function ownerOf({ logDirs, metadataLogDir }: NodeSettings): MetaProperties {
+function readNodeIdentity({ logDirs, metadataLogDir }: NodeSettings): MetaProperties {
   const owners = [...logDirs, metadataLogDir].map((logDir) => {
     const found = readMetaProperties(systemFiles, logDir);
     if (found !== null) return found;
@@ -165,7 +165,7 @@ async function create(args: Arguments): Promise<number> {
     throw new ArgumentError("--offline and --bootstrap-server are mutually exclusive");
   }
   const settings = nodeSettingsFrom(args);
-  const owner = ownerOf(settings);
+  const owner = readNodeIdentity(settings);
   const locks = isOnline ? null : lockDirectories(settings);
   if (locks === null && args.has("offline")) {
     throw new SnapshotError(
@@ -211,7 +211,7 @@ async function takeSnapshot(
       onStep,
     })
   );
-  printLine(`Snapshot ${directory}: ${summaryOf(created.topics)}; ${bytesText(created)}.`);
+  printLine(`Snapshot ${directory}: ${formatSummary(created.topics)}; ${bytesText(created)}.`);
   return ExitCode.OK;
 }
 
@@ -263,7 +263,7 @@ export const snapshotVerify: Command = {
       const snapshot = verifyAndReport(directory, printLine);
       if (snapshot === null) return Promise.resolve(ExitCode.FAILED);
       const { createdAt, topics } = snapshot.manifest;
-      printLine(`The snapshot of ${createdAt} is valid: ${summaryOf(topics)}.`);
+      printLine(`The snapshot of ${createdAt} is valid: ${formatSummary(topics)}.`);
       return Promise.resolve(ExitCode.OK);
     }),
 };
@@ -296,7 +296,9 @@ async function restore(args: Arguments): Promise<number> {
     return { snapshot, restored, topics };
   });
   const { createdAt } = snapshot.manifest;
-  printLine(`Restored the snapshot of ${createdAt}: ${summaryOf(topics)}; ${bytesText(restored)}.`);
+  printLine(
+    `Restored the snapshot of ${createdAt}: ${formatSummary(topics)}; ${bytesText(restored)}.`,
+  );
   printLine(
     `${dataDirectory} is now the data directory of node ${nodeId} in cluster ${clusterId}.`,
   );

@@ -18,14 +18,14 @@ export const start: Command = {
   async run(args) {
     const stop = stopRequested(() => Deno.exit(ExitCode.FAILED));
     const count = nodeCount(args);
-    const given = startConfig(args);
+    const rawConfig = startConfig(args);
     if (count > 1) {
       // Imported lazily, so that the supervisor process does not load the broker's modules.
       const { runCluster } = await import("../node/run_cluster.ts");
       return await runCluster(
-        valuesOf(given),
+        valuesOf(rawConfig),
         count,
-        nodeLog(usableConfig(given, ["CONTROLLER"])),
+        nodeLog(usableConfig(rawConfig, ["CONTROLLER"])),
         stop,
       );
     }
@@ -33,11 +33,11 @@ export const start: Command = {
     // failure.
     if (Deno.build.os !== "windows") Deno.addSignalListener("SIGXFSZ", () => {});
     const { runNode } = await import("../node/run_node.ts");
-    const end = args.has("until-input-ends") ? Promise.race([stop, inputEnded()]) : stop;
+    const shutdown = args.has("until-input-ends") ? Promise.race([stop, inputEnded()]) : stop;
     // A pipe cannot be read twice.
     const file = args.text("config");
     const canReread = file === undefined || Deno.statSync(file).isFile;
-    return await runNode(given, end, () => canReread ? startConfig(args) : given);
+    return await runNode(rawConfig, shutdown, () => canReread ? startConfig(args) : rawConfig);
   },
 };
 

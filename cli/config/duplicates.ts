@@ -4,28 +4,28 @@ import { ConfigError, listOf } from "../../config/parse.ts";
 import { mentionsSecureProtocol } from "../../config/security_keys.ts";
 import type { ConfigFile } from "./file.ts";
 
-type Weakens = (earlier: string, later: string) => boolean;
+type DowngradeCheck = (earlier: string, later: string) => boolean;
 
 /** `values` go from the weakest to the strictest. */
-const ranked = (...values: string[]): Weakens => (earlier, later) =>
+const ranked = (...values: string[]): DowngradeCheck => (earlier, later) =>
   values.indexOf(later.toLowerCase()) < values.indexOf(earlier.toLowerCase());
 
-const cleared: Weakens = (_, later) => later === "";
+const cleared: DowngradeCheck = (_, later) => later === "";
 
-const dropsEntries: Weakens = (earlier, later) => {
+const dropsEntries: DowngradeCheck = (earlier, later) => {
   const remaining = later.split(/\s*,\s*/);
   return earlier !== "" && earlier.split(/\s*,\s*/).some((entry) => !remaining.includes(entry));
 };
 
-const dropsProtection: Weakens = (earlier, later) =>
+const dropsProtection: DowngradeCheck = (earlier, later) =>
   [/SSL$/i, /^SASL/i].some((part) => part.test(earlier) && !part.test(later));
 
 /** Other listener names do not reveal their protocol. */
-const becomesPlaintext: Weakens = (earlier, later) =>
+const becomesPlaintext: DowngradeCheck = (earlier, later) =>
   mentionsSecureProtocol(earlier) && !mentionsSecureProtocol(later) &&
   /(?:^|[\s,])PLAINTEXT:/i.test(later);
 
-const protocolsIn = (map: string): Map<string, string> =>
+const parseProtocolMap = (map: string): Map<string, string> =>
   new Map(
     listOf(map).map((entry) => {
       const [listener, protocol = ""] = entry.toUpperCase().split(/\s*:\s*/);
@@ -33,14 +33,14 @@ const protocolsIn = (map: string): Map<string, string> =>
     }),
   );
 
-const weakensListener: Weakens = (earlier, later) => {
-  const before = protocolsIn(earlier);
-  return [...protocolsIn(later)]
+const weakensListener: DowngradeCheck = (earlier, later) => {
+  const before = parseProtocolMap(earlier);
+  return [...parseProtocolMap(later)]
     .some(([listener, protocol]) => dropsProtection(before.get(listener) ?? "", protocol));
 };
 
 /** By key, with or without a listener prefix. */
-const RESTRICTIONS: Readonly<Record<string, Weakens>> = {
+const RESTRICTIONS: Readonly<Record<string, DowngradeCheck>> = {
   "allow.everyone.if.no.acl.found": ranked("true", "false"),
   "authorizer.class.name": cleared,
   "listener.security.protocol.map": weakensListener,

@@ -25,7 +25,7 @@ export const LISTENER_KEYS: readonly string[] = [
 ];
 
 /** Names to try if no configured listener matches: HTTP, that of `--nodes`, and Kafka's defaults. */
-const USUAL_LISTENERS = ["http", "controller", "plaintext", "ssl", "sasl_plaintext", "sasl_ssl"];
+const COMMON_LISTENERS = ["http", "controller", "plaintext", "ssl", "sasl_plaintext", "sasl_ssl"];
 
 /** Decodes a name as Apache Kafka's Docker image does: `_` is `.`, `__` is `_`, and `___` is `-`. */
 export function decodeVariable(name: string): string {
@@ -46,7 +46,7 @@ export function keyOfVariable(variable: string, listenerValues: readonly string[
   const decoded = decodeVariable(variable.slice(ENVIRONMENT_PREFIX.length));
   if (!isListenerVariable(variable)) return KEYS_BY_VARIABLE.get(variable) ?? decoded;
   const configured = matchingKeys(variable, listenerValues.flatMap(listenerNamesIn));
-  const matches = configured.length > 0 ? configured : matchingKeys(variable, USUAL_LISTENERS);
+  const matches = configured.length > 0 ? configured : matchingKeys(variable, COMMON_LISTENERS);
   const supported = matches.filter(supportsPrefix);
   const names = (supported.length > 0 ? supported : matches).map(listenerKeyName);
   const exact = names.filter((name) => environmentName(name) === variable);

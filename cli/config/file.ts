@@ -28,13 +28,13 @@ export function readConfigFile(path: string, option: string): ConfigFile {
   const reason = (error: unknown) => error instanceof Error ? error.message : String(error);
   let text = "";
   try {
-    text = textOf(Deno.readFileSync(path));
+    text = decodeConfigText(Deno.readFileSync(path));
   } catch (error) {
     if (error instanceof TextEncodingError) fail(`cannot read ${path}: ${error.message}`);
     const isMissing = error instanceof Deno.errors.NotFound;
     fail(`cannot read ${path}: ${isMissing ? "no such file" : reason(error)}`);
   }
-  const format = formatOf(path, text);
+  const format = detectFormat(path, text);
   try {
     const entries = format === "properties" ? propertyEntries(text) : yamlEntries(text);
     return { path, format, entries };
@@ -49,7 +49,7 @@ export function readConfigFile(path: string, option: string): ConfigFile {
 }
 
 /** Decodes the file. Invalid bytes are tolerated in comments, which have no effect. */
-function textOf(bytes: Uint8Array): string {
+function decodeConfigText(bytes: Uint8Array): string {
   let text: string;
   try {
     text = decodeText(bytes);
@@ -84,7 +84,7 @@ function withPlainComments(bytes: Uint8Array): Uint8Array {
 const PROPERTY_LINE = /^(?:[ \t]*(?:[#!].*)?(?:\r\n|\n|\r))*[ \t]*[\w.-]+[ \t]*=/;
 
 /** Detects the format from the file extension or, failing that, from the first entry. */
-function formatOf(path: string, text: string): ConfigFile["format"] {
+function detectFormat(path: string, text: string): ConfigFile["format"] {
   if (/\.properties$/i.test(path)) return "properties";
   if (/\.ya?ml$/i.test(path)) return "yaml";
   return PROPERTY_LINE.test(text) ? "properties" : "yaml";
@@ -100,12 +100,12 @@ function yamlEntries(text: string): FileEntry[] {
   return [...flatten("", document)].map(([key, value]) => ({
     key,
     value,
-    line: lineOf(key, lines),
+    line: findLine(key, lines),
   }));
 }
 
 /** Returns the line of a key, or of the nearest enclosing mapping with a known line. */
-function lineOf(key: string, lines: ReadonlyMap<string, number>): number {
+function findLine(key: string, lines: ReadonlyMap<string, number>): number {
   for (let path = key; path !== ""; path = path.slice(0, Math.max(0, path.lastIndexOf(".")))) {
     const line = lines.get(path);
     if (line !== undefined) return line;

@@ -38,7 +38,7 @@ export function givenConfig(args: Arguments): GivenConfig {
   });
 }
 
-/** Like `givenConfig`, but returns the values without their origins. */
+/** Like `loadRawConfig`, but returns the values without their origins. */
 export function configFrom(args: Arguments): Record<string, string> {
   return valuesOf(givenConfig(args));
 }
@@ -48,38 +48,38 @@ export function configFrom(args: Arguments): Record<string, string> {
  * the invalid value.
  */
 export function usableConfig(
-  given: GivenConfig,
+  rawConfig: GivenConfig,
   addedListeners: readonly string[] = [],
 ): BrokerConfig {
   try {
     checkKafkaVariables(
       Deno.env.toObject(),
-      new BrokerConfig(new Map(Object.entries(valuesOf(given)))),
+      new BrokerConfig(new Map(Object.entries(valuesOf(rawConfig)))),
       printError,
     );
-    return checkNodeConfig(valuesOf(given), addedListeners).config;
+    return checkNodeConfig(valuesOf(rawConfig), addedListeners).config;
   } catch (error) {
-    throw locateError(error, given);
+    throw locateError(error, rawConfig);
   }
 }
 
-function locateError(error: unknown, given: GivenConfig): unknown {
-  const origin = error instanceof ConfigError ? given.get(error.key)?.origin : undefined;
+function locateError(error: unknown, rawConfig: GivenConfig): unknown {
+  const origin = error instanceof ConfigError ? rawConfig.get(error.key)?.origin : undefined;
   return origin === undefined ? error : withOrigin(origin, error as ConfigError);
 }
 
 /**
  * Runs the startup checks, which also read keys, certificates and JAAS files, and prints their
- * warnings. Returns the settings that have no effect. Throws as `usableConfig` does.
+ * warnings. Returns the settings that have no effect. Throws as `validateNodeConfig` does.
  */
-export async function requireUsable(given: GivenConfig): Promise<readonly IgnoredKey[]> {
-  usableConfig(given);
+export async function requireUsable(rawConfig: GivenConfig): Promise<readonly IgnoredKey[]> {
+  usableConfig(rawConfig);
   const warn: RootLog["warn"] = (message, fields) =>
     printError(fields === undefined ? message : `${message} ${JSON.stringify(fields)}`);
   const logger: RootLog = { ...silentLog, level: "warn", warn };
   try {
-    return await checkStart({ config: valuesOf(given), logger });
+    return await checkStart({ config: valuesOf(rawConfig), logger });
   } catch (error) {
-    throw locateError(error, given);
+    throw locateError(error, rawConfig);
   }
 }

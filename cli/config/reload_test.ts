@@ -3,20 +3,20 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { warnIfChanged } from "./reload.ts";
 import type { GivenConfig } from "./sources.ts";
 
-function given(values: Record<string, string>): GivenConfig {
+function rawConfig(values: Record<string, string>): GivenConfig {
   const origin = { source: "file", name: "node.yaml" } as const;
   return new Map(Object.entries(values).map(([key, value]) => [key, { value, origin }]));
 }
 
 Deno.test("warnIfChanged() logs the changed keys without values, or why the file is invalid", () => {
-  const running = given({ same: "1", changed: "1", removed: "1" });
+  const running = rawConfig({ same: "1", changed: "1", removed: "1" });
   const warnings = (reread: () => GivenConfig): unknown[] => {
     const logged: unknown[] = [];
     warnIfChanged(running, reread, { warn: (_, fields) => void logged.push(fields) });
     return logged;
   };
   assertEquals(warnings(() => running), []);
-  assertEquals(warnings(() => given({ same: "1", changed: "2", added: "1" })), [
+  assertEquals(warnings(() => rawConfig({ same: "1", changed: "2", added: "1" })), [
     { keys: ["changed", "removed", "added"] },
   ]);
   const invalid = () => {

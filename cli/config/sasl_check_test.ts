@@ -153,13 +153,13 @@ Deno.test("SASL: config check accepts built-in classes, and warns about weak val
     "sasl.oauthbearer.expected.audience": "kafka",
     "sasl.oauthbearer.expected.issuer": "i",
   };
-  const harmless = 'oauth.enable.metrics="true" oauth.read.timeout.seconds="5" debug=true ' +
+  const safeOptions = 'oauth.enable.metrics="true" oauth.read.timeout.seconds="5" debug=true ' +
     'oauth.groups.claim="$.groups" oauth.fail.fast="false" oauth.http.retries="2"';
   const accepted: [Configs, string | null][] = [
     [plain({ [HANDLER]: SERVER_HANDLERS.PLAIN[0] }), null],
     [oauth(UNSIGNED, { ...strict, [HANDLER]: JWKS_VALIDATOR }), null],
     [oauth('clientId="a"', { ...strict, [VALIDATOR]: `${PACKAGE}.BrokerJwtValidator` }), null],
-    [strimziJwks(`${harmless} oauth.check.audience="true" oauth.client.id="kafka"`), null],
+    [strimziJwks(`${safeOptions} oauth.check.audience="true" oauth.client.id="kafka"`), null],
     [strimziJwks(""), "any audience"],
     [strimzi(`oauth.jwks.endpoint.uri="${URL}" oauth.check.issuer="false"`), "any issuer"],
     [oauth(null, JWKS), "expected.audience"],

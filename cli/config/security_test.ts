@@ -113,7 +113,7 @@ Deno.test("config check and the embedding API reject a security setting that wou
   }
 });
 
-const HARMLESS: readonly Case[] = [
+const SAFE: readonly Case[] = [
   [PLAINTEXT, "client.quota.callback.class", "a.B", "Java class"],
   [PLAINTEXT, "security.providers", "a.B", "Java class"],
   [PLAINTEXT, "sasl.enabled.mechanisms", "PLAIN", "no listener uses SASL"],
@@ -148,7 +148,7 @@ const HARMLESS: readonly Case[] = [
 ];
 
 Deno.test("config check accepts a harmless setting, and reports that it has no effect", async () => {
-  for (const [base, key, value, message] of HARMLESS) {
+  for (const [base, key, value, message] of SAFE) {
     const { code, err } = await check(properties({ ...base, [key]: value }));
     assertEquals(code, 0, err);
     assert(err.includes(`${key} has no effect`) && err.includes(message), err);

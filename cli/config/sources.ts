@@ -36,7 +36,7 @@ export interface GivenValue {
 /** The explicitly set values, by key. */
 export type GivenConfig = ReadonlyMap<string, GivenValue>;
 
-interface GivenEntry extends GivenValue {
+interface RawConfigEntry extends GivenValue {
   readonly key: string;
 }
 
@@ -49,10 +49,10 @@ export function originText({ name, line }: Origin): string {
  * Collects the values from all sources. Throws `ConfigError` with the origin of the invalid value.
  */
 export function gatherConfig(sources: ConfigSources): GivenConfig {
-  const given = new Map<string, GivenEntry>();
+  const raw = new Map<string, RawConfigEntry>();
   const { environment, warn } = sources;
   const file = fromFile(sources);
-  const flags = sources.settings.map(([key, value]): GivenEntry => {
+  const flags = sources.settings.map(([key, value]): RawConfigEntry => {
     return { key, value, origin: { source: "flag", name: "--set" } };
   });
   // The variables of listeners can only be resolved once all sources have named the listeners.
@@ -66,19 +66,19 @@ export function gatherConfig(sources: ConfigSources): GivenConfig {
       const hint = `${suggestion(entry.key)} (\`config list\` shows all keys)`;
       throw withOrigin(entry.origin, new ConfigError(entry.key, `unknown key ${entry.key}${hint}`));
     }
-    given.set(entry.key, entry);
+    raw.set(entry.key, entry);
   }
-  const resolve = referenceResolver((key) => given.get(key)?.value, environment);
+  const resolve = referenceResolver((key) => raw.get(key)?.value, environment);
   return new Map(
-    [...given].filter(([key]) => !isProviderKey(key)).map(([key, entry]) => {
+    [...raw].filter(([key]) => !isProviderKey(key)).map(([key, entry]) => {
       const value = resolvedValue(entry, resolve);
-      return [key, acceptedValue({ ...entry, value }, environment.HOME, warn)];
+      return [key, validateValue({ ...entry, value }, environment.HOME, warn)];
     }),
   );
 }
 
-export function valuesOf(given: GivenConfig): Record<string, string> {
-  return Object.fromEntries([...given].map(([key, { value }]) => [key, value]));
+export function valuesOf(raw: GivenConfig): Record<string, string> {
+  return Object.fromEntries([...raw].map(([key, { value }]) => [key, value]));
 }
 
 /** Returns a copy of the error with the value's origin prefixed to its message. */
@@ -86,7 +86,7 @@ export function withOrigin(origin: Origin, error: ConfigError): ConfigError {
   return new ConfigError(error.key, `${originText(origin)}: ${error.message}`);
 }
 
-function fromFile({ file, warn }: ConfigSources): GivenEntry[] {
+function fromFile({ file, warn }: ConfigSources): RawConfigEntry[] {
   if (file === undefined) return [];
   const read = readConfigFile(file, "--config");
   checkDuplicates(read, warn);
@@ -107,7 +107,7 @@ function fromFile({ file, warn }: ConfigSources): GivenEntry[] {
 }
 
 function resolvedValue(
-  { key, value, origin }: GivenEntry,
+  { key, value, origin }: RawConfigEntry,
   resolve: (key: string, value: string) => string,
 ): string {
   try {
@@ -119,12 +119,12 @@ function resolvedValue(
 
 /** The values that name listeners, with references to config providers resolved. */
 function listenerValues(
-  entries: readonly GivenEntry[],
+  entries: readonly RawConfigEntry[],
   environment: ConfigSources["environment"],
 ): string[] {
-  const given = new Map(entries.map((entry) => [entry.key, entry]));
-  const resolve = referenceResolver((key) => given.get(key)?.value, environment);
-  return LISTENER_KEYS.flatMap((key) => given.get(key) ?? [])
+  const raw = new Map(entries.map((entry) => [entry.key, entry]));
+  const resolve = referenceResolver((key) => raw.get(key)?.value, environment);
+  return LISTENER_KEYS.flatMap((key) => raw.get(key) ?? [])
     .map((entry) => resolvedValue(entry, resolve));
 }
 
@@ -132,8 +132,8 @@ function listenerValues(
 function fromEnvironment(
   variables: readonly (readonly [name: string, value: string])[],
   listeners: readonly string[],
-): GivenEntry[] {
-  const entries = new Map<string, GivenEntry>();
+): RawConfigEntry[] {
+  const entries = new Map<string, RawConfigEntry>();
   for (const [name, value] of variables) {
     const key = keyOfVariable(name, listeners);
     const other = entries.get(key);
@@ -160,8 +160,8 @@ function syntaxHint(value: string): string | null {
 }
 
 /** Validates a value and expands `~` in paths. */
-function acceptedValue(
-  { key: name, value: given, origin }: GivenEntry,
+function validateValue(
+  { key: name, value: raw, origin }: RawConfigEntry,
   home: string | undefined,
   warn: ConfigSources["warn"],
 ): GivenValue {
@@ -169,10 +169,10 @@ function acceptedValue(
   const fail = (problem: string): never => {
     throw withOrigin(origin, new ConfigError(name, `${name}: ${problem}`));
   };
-  const cause = syntaxHint(given);
-  let value = given;
+  const cause = syntaxHint(raw);
+  let value = raw;
   try {
-    if (key.isPath) value = expandHome(given, home);
+    if (key.isPath) value = expandHome(raw, home);
     canonicalValue(name, key, value);
   } catch (error) {
     if (error instanceof NoHomeDirectoryError) fail(error.message);
@@ -181,7 +181,7 @@ function acceptedValue(
     throw withOrigin(origin, new ConfigError(name, `${error.message}${hint}`));
   }
   if (cause !== null) {
-    if (key.isPath && QUOTED.test(given)) fail(cause);
+    if (key.isPath && QUOTED.test(raw)) fail(cause);
     warn(`${originText(origin)}: ${name}: ${cause}`);
   }
   return { value, origin };

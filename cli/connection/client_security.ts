@@ -24,9 +24,9 @@ export async function securedConnect({ path, entries }: SecurityEntries): Promis
     }
     const mechanism = protocol.startsWith("SASL_") ? valueOf("sasl.mechanism") ?? "GSSAPI" : null;
     // These client keys have the same names and meanings as the listener keys.
-    const given = [...entries].filter(([key]) => brokerConfigKey(key) !== undefined)
+    const securityConfigs = [...entries].filter(([key]) => brokerConfigKey(key) !== undefined)
       .map(([key, { value }]): [string, string] => [key, value]);
-    const config = ListenerConfig.ofClient(new BrokerConfig(new Map(given)));
+    const config = ListenerConfig.ofClient(new BrokerConfig(new Map(securityConfigs)));
     requireHonored(config, { isClient: true, usesTls: protocol.endsWith("SSL"), mechanism });
     const source = { config, files: systemFiles, clock: systemClock };
     const security = await readClientSecurity(source, protocol.endsWith("SSL"), mechanism);

@@ -20,10 +20,10 @@ const FILES = [
 /**
  * Yields each configured key with its origin. The values of passwords and unknown keys are hidden.
  */
-function* configLines(given: GivenConfig): Generator<string> {
-  const values = new Map(Array.from(given, ([name, { value }]) => [name, value]));
+function* configLines(rawConfig: GivenConfig): Generator<string> {
+  const values = new Map(Array.from(rawConfig, ([name, { value }]) => [name, value]));
   const config = new BrokerConfig(values);
-  for (const [name, { origin }] of given) {
+  for (const [name, { origin }] of rawConfig) {
     const key = brokerConfigKey(name);
     const isPublic = key !== undefined && key.type !== "password";
     const value = isPublic ? config.value(name) : "(hidden)";
@@ -31,9 +31,9 @@ function* configLines(given: GivenConfig): Generator<string> {
   }
 }
 
-export function machineParts(given: GivenConfig): Part[] {
+export function machineParts(rawConfig: GivenConfig): Part[] {
   return [
-    { name: "config.jsonl", bytesMax: BYTES_MAX, collect: () => configLines(given) },
+    { name: "config.jsonl", bytesMax: BYTES_MAX, collect: () => configLines(rawConfig) },
     {
       name: "machine.txt",
       bytesMax: BYTES_MAX,

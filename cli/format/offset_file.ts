@@ -37,7 +37,7 @@ export function formatOffset({ topic, partition, offset }: PartitionOffset): str
 }
 
 /** Splits a line into fields and drops trailing empty ones. Returns null if it is not valid CSV. */
-function fieldsOf(line: string, field: RegExp): string[] | null {
+function splitFields(line: string, field: RegExp): string[] | null {
   const fields: string[] = [];
   field.lastIndex = 0;
   for (;;) {
@@ -55,17 +55,17 @@ function parseInteger(text: string | undefined): number | null {
 }
 
 /** Returns the column positions from a header row, or null if the line is not a header. */
-function columnsOf(fields: readonly string[]): Columns | null {
+function parseHeader(fields: readonly string[]): Columns | null {
   const names = fields.map((field) => field.toLowerCase());
-  const columnOf = (accepted: readonly string[]) => {
+  const findColumn = (accepted: readonly string[]) => {
     const at = names.findIndex((name) => accepted.includes(name));
     return at < 0 ? undefined : at;
   };
   const columns = {
-    group: columnOf(COLUMN_NAMES.group),
-    topic: columnOf(COLUMN_NAMES.topic),
-    partition: columnOf(COLUMN_NAMES.partition),
-    offset: columnOf(COLUMN_NAMES.offset),
+    group: findColumn(COLUMN_NAMES.group),
+    topic: findColumn(COLUMN_NAMES.topic),
+    partition: findColumn(COLUMN_NAMES.partition),
+    offset: findColumn(COLUMN_NAMES.offset),
   };
   const { topic, partition, offset } = columns;
   return topic === undefined || partition === undefined || offset === undefined ? null : columns;
@@ -105,12 +105,12 @@ export function parseOffsets(text: string, groupId: string): PartitionOffset[] {
   const rows = new Map<string, PartitionOffset>();
   let header: Columns | null = null;
   for (const [i, line] of text.split(/\r\n|\n|\r/).entries()) {
-    const candidates = FIELDS.map((field) => fieldsOf(line, field));
+    const candidates = FIELDS.map((field) => splitFields(line, field));
     if (candidates.some((fields) => fields?.length === 0) || SEPARATOR_LINE.test(line.trim())) {
       continue;
     }
     if (header === null && rows.size === 0) {
-      header = firstOf(candidates, columnsOf);
+      header = firstOf(candidates, parseHeader);
       if (header !== null) continue;
     }
     const row = firstOf(candidates, (fields) => rowFrom(fields, header ?? defaultColumns(fields)));

@@ -7,7 +7,7 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 Deno.test("separatorFrom() decodes escape sequences", () => {
   const separator = (text: string) => separatorFrom(new Arguments([], { "key-separator": text }));
   const cases = [["\\t", "\t"], ["\\x1f", "\x1f"], ["\\\\t", "\\t"], ["::", "::"], ["\\|", "\\|"]];
-  for (const [given, expected] of cases) assertEquals(separator(given), expected);
+  for (const [input, expected] of cases) assertEquals(separator(input), expected);
   assertEquals(separatorFrom(new Arguments([], {})), undefined);
 });
 

@@ -23,7 +23,7 @@ export interface SchemaFile {
   readonly text: string;
 }
 
-function typeOf(args: Arguments, path: string): SchemaType {
+function detectSchemaType(args: Arguments, path: string): SchemaType {
   const named = args.text("type");
   const type = named === undefined
     ? TYPE_BY_EXTENSION.find(([extension]) => extension.test(path))?.[1]
@@ -38,7 +38,7 @@ function typeOf(args: Arguments, path: string): SchemaType {
 
 /** Throws `ArgumentError`. */
 export async function readSchemaFile(args: Arguments, path: string): Promise<SchemaFile> {
-  const type = typeOf(args, path);
+  const type = detectSchemaType(args, path);
   try {
     const text = decodeText(await Deno.readFile(path), args.text("encoding"));
     // In Protobuf only LF ends a comment, so with CR line endings the first comment would hide the rest of the file.

@@ -18,8 +18,8 @@ const SECRETS = {
 /** The configuration as a node reads it, without the provider of the secrets. */
 function readByNode({ configs, environment }: SplitConfigs): Record<string, string> {
   const settings = Object.entries(configs);
-  const given = gatherConfig({ file: undefined, settings, environment, warn: () => {} });
-  const { "config.providers": _, ...values } = valuesOf(given);
+  const rawConfig = gatherConfig({ file: undefined, settings, environment, warn: () => {} });
+  const { "config.providers": _, ...values } = valuesOf(rawConfig);
   return values;
 }
 

@@ -90,20 +90,20 @@ function requireNoCluster(config: BrokerConfig): void {
  * code. `reread` reloads the configuration.
  */
 export async function runNode(
-  given: GivenConfig,
+  rawConfig: GivenConfig,
   stop: Promise<string>,
   reread: () => GivenConfig,
 ): Promise<number> {
   let code: number = ExitCode.USAGE;
   try {
-    const config = usableConfig(given);
+    const config = usableConfig(rawConfig);
     requireNoCluster(config);
     const { logger } = nodeLog(config);
     const broker = await startUnlessStopped(stop, {
-      config: valuesOf(given),
+      config: valuesOf(rawConfig),
       logger,
       httpAddress: HTTP_ADDRESS,
-    }, () => warnIfChanged(given, reread, logger));
+    }, () => warnIfChanged(rawConfig, reread, logger));
     if (broker !== null) announce(broker, config, logger);
     notifyServiceManager("READY=1");
     code = ExitCode.FAILED;

@@ -30,20 +30,20 @@ export function nodeCount(args: Arguments): number {
 
 /** Merges the file, environment and options. `--data` and `--port` override `--set`. */
 export function startConfig(args: Arguments): GivenConfig {
-  const given = new Map(givenConfig(args));
+  const rawConfig = new Map(givenConfig(args));
   const set = (key: string, value: string, name: string) => {
     const entry: GivenValue = { value, origin: { source: "flag", name } };
-    given.set(key, entry);
+    rawConfig.set(key, entry);
   };
   const data = args.text("data");
   if (data !== undefined) set("log.dirs", data, "--data");
   const port = args.integer("port", 0);
-  if (port === undefined) return given;
+  if (port === undefined) return rawConfig;
   if (port > PORT_MAX) {
     throw new ArgumentError(`--port: ${port} is greater than the maximum of ${PORT_MAX}`);
   }
-  const [first, ...rest] = new BrokerConfig(new Map(Object.entries(valuesOf(given))))
+  const [first, ...rest] = new BrokerConfig(new Map(Object.entries(valuesOf(rawConfig))))
     .list("listeners");
   set("listeners", [withPort(first, port), ...rest].join(","), "--port");
-  return given;
+  return rawConfig;
 }

@@ -20,7 +20,7 @@ import { choice } from "./read_options.ts";
 import { onInterrupt } from "../node/signals.ts";
 
 /** Responses and signals wait at most this long for the parser. */
-const EVENT_LOOP_HELD_MS_MAX = 10;
+const SLICE_MS_MAX = 10;
 
 export const WRITE_OPTIONS = {
   compression: {
@@ -72,11 +72,11 @@ function compressionFrom(args: Arguments): CompressionId | undefined {
   throw new ArgumentError(`--compression: unknown codec ${codec}`);
 }
 
-/** Connects to the cluster, and to its registry if the options or the input (`mayNameSchemas`) can refer to it. */
+/** Connects to the cluster, and to its registry if the options or the input (`mayReferenceSchemas`) can refer to it. */
 export async function withDestination(
   args: Arguments,
   topic: string,
-  mayNameSchemas: boolean,
+  mayReferenceSchemas: boolean,
   run: (destination: Destination) => Promise<number>,
 ): Promise<number> {
   const codec = compressionFrom(args);
@@ -84,7 +84,7 @@ export async function withDestination(
   if (choice(args, "schema-id-in", ["prefix", "header"]) !== undefined && !serializesAll) {
     throw new ArgumentError("--schema-id-in requires --schema or --key-schema");
   }
-  for (const prefix of mayNameSchemas ? [] : ["", "key-"]) {
+  for (const prefix of mayReferenceSchemas ? [] : ["", "key-"]) {
     if (args.text(`${prefix}message`) !== undefined && args.text(`${prefix}schema`) === undefined) {
       throw new ArgumentError(`--${prefix}message requires --${prefix}schema`);
     }
@@ -103,7 +103,7 @@ export async function withDestination(
         if (error instanceof OutputClosedError) return ExitCode.FAILED;
         throw error;
       }));
-  if (!serializesAll && !mayNameSchemas) return await connect(null);
+  if (!serializesAll && !mayReferenceSchemas) return await connect(null);
   const { withImportSchemas } = await import("./record_schemas.ts");
   return await withImportSchemas(args, topic, connect);
 }
@@ -132,7 +132,7 @@ export async function runPass(
 ): Promise<Pass> {
   const clock = systemClock;
   const pacer = new Pacer(clock, (run) => afterSockets(clock, run));
-  const yielder = new EventLoopYielder({ clock, pacer }, EVENT_LOOP_HELD_MS_MAX);
+  const yielder = new EventLoopYielder({ clock, pacer }, SLICE_MS_MAX);
   const progress = new Progress(() =>
     options.dryRun
       ? `${pluralize(job.report.records, "record")} checked`

@@ -10,7 +10,7 @@ import { withRegistry } from "../connection/schema_registry.ts";
 const LATEST = -1;
 
 /** Throws `ArgumentError`. */
-async function schemaNamed(
+async function resolveSchema(
   serdes: Serdes,
   name: string,
   option: string,
@@ -35,7 +35,7 @@ async function partOptions(
   const message = args.text(`${prefix}message`);
   const messageOption = `--${prefix}message`;
   if (name === undefined) return { message, messageOption };
-  const schema = await schemaNamed(serdes, name, `${prefix}schema`);
+  const schema = await resolveSchema(serdes, name, `${prefix}schema`);
   const names = schema.parsed.messageNames?.();
   if (message === undefined || names?.includes(message)) return { schema, message, messageOption };
   throw new ArgumentError(

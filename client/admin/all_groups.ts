@@ -31,21 +31,25 @@ function* inBatches(ids: readonly string[]): Generator<string[]> {
   }
 }
 
-async function groupsOf(cluster: ClusterClient, node: Node): Promise<GroupDescription[]> {
+async function describeGroupsOnBroker(
+  cluster: ClusterClient,
+  node: Node,
+): Promise<GroupDescription[]> {
   const listed = await cluster.sendToNode(node, ListGroups, { statesFilter: [], typesFilter: [] });
   requireNoError(listed.errorCode);
   const ids = Map.groupBy(
     listed.groups.filter(({ protocolType }) => PROTOCOL_TYPES.includes(protocolType)),
     ({ groupType }) => groupType.toLowerCase(),
   );
-  const idsOf = (type: string) => inBatches((ids.get(type) ?? []).map(({ groupId }) => groupId));
+  const idBatches = (type: string) =>
+    inBatches((ids.get(type) ?? []).map(({ groupId }) => groupId));
   const groups: GroupDescription[] = [];
-  for (const groupIds of idsOf("consumer")) {
+  for (const groupIds of idBatches("consumer")) {
     const response = await cluster.sendToNode(node, ConsumerGroupDescribe, { groupIds });
     const found = response.groups.filter(isDescribed);
     groups.push(...found.map((group) => consumerDescription(group, node)));
   }
-  for (const classicIds of idsOf("classic")) {
+  for (const classicIds of idBatches("classic")) {
     const response = await cluster.sendToNode(node, DescribeGroups, { groups: classicIds });
     const found = response.groups.filter((group) => isDescribed(group) && !isGroupNotFound(group));
     groups.push(...found.map((group) => classicDescription(group, node)));
@@ -70,7 +74,9 @@ export async function describeAllGroups(
 ): Promise<GroupDescription[]> {
   const nodes = await cluster.nodes();
   const lists = await Promise.all(
-    nodes.map((node) => ifAvailable(monitor.read(node, () => groupsOf(cluster, node)))),
+    nodes.map((node) =>
+      ifAvailable(monitor.read(node, () => describeGroupsOnBroker(cluster, node)))
+    ),
   );
   const responded = new Set(nodes.filter((_, i) => lists[i] !== null).map(({ id }) => id));
   const unavailable = unavailableCoordinators(offsetsPartitions, responded);

@@ -215,10 +215,10 @@ export function consumerDescription(
       groupInstanceId: instanceId,
       clientId: member.clientId,
       clientHost: member.clientHost,
-      assignment: assignmentOf(assignment.topicPartitions),
+      assignment: toAssignment(assignment.topicPartitions),
       rackId: member.rackId,
       memberEpoch: member.memberEpoch,
-      targetAssignment: assignmentOf(targetAssignment.topicPartitions),
+      targetAssignment: toAssignment(targetAssignment.topicPartitions),
       memberType: member.memberType === CLASSIC_MEMBER
         ? "classic"
         : member.memberType === CONSUMER_MEMBER
@@ -289,7 +289,7 @@ export function classicDescription(
   };
 }
 
-function assignmentOf(
+function toAssignment(
   topics: readonly { readonly topicName: string; readonly partitions: readonly number[] }[],
 ): Assignment {
   return new Map(
@@ -319,7 +319,7 @@ function decodeAssignment(bytes: Uint8Array): Assignment | null {
       Math.min(version, max),
       reader,
     );
-    return assignmentOf(
+    return toAssignment(
       assignedPartitions.map(({ topic: topicName, partitions }) => ({ topicName, partitions })),
     );
   } catch (error) {

@@ -8,7 +8,7 @@ import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
 const CONTROLLER_TIMEOUT_MS = 30_000;
 
 /** The number of partitions that a reason lists by name. */
-const PARTITIONS_NAMED_MAX = 5;
+const LISTED_PARTITIONS_MAX = 5;
 
 export class NodeSyncCheck {
   /**
@@ -84,8 +84,8 @@ export class NodeSyncCheck {
     const adding = await this.partitionsAdding(node.id);
     const pending = lagging.filter((name) => !adding.has(name));
     if (pending.length === 0) return null;
-    const named = pending.slice(0, PARTITIONS_NAMED_MAX).join(", ");
-    const more = pending.length - PARTITIONS_NAMED_MAX;
+    const named = pending.slice(0, LISTED_PARTITIONS_MAX).join(", ");
+    const more = pending.length - LISTED_PARTITIONS_MAX;
     return `node ${node.id} is not in the ISR of ${named}${more > 0 ? ` and ${more} more` : ""}`;
   }
 

@@ -29,9 +29,9 @@ export interface PasswordChange extends UserChange {
   readonly iterations?: number;
 }
 
-const orderedMechanisms = ({ ownMechanism }: UserChange): ScramMechanism[] =>
+const orderedMechanisms = ({ ownMechanism: callerMechanism }: UserChange): ScramMechanism[] =>
   SCRAM_MECHANISMS.toSorted((a, b) =>
-    Number(a.name === ownMechanism) - Number(b.name === ownMechanism)
+    Number(a.name === callerMechanism) - Number(b.name === callerMechanism)
   );
 
 /** Returns whether the credential existed. The controller knows that even if the broker's metadata lags. */

@@ -81,7 +81,7 @@ export class SubscriptionError extends Error {
   override name = "SubscriptionError";
 }
 
-function partitionsIn(assigned: Assigned): TopicPartition[] {
+function toTopicPartitions(assigned: Assigned): TopicPartition[] {
   return [...assigned].flatMap(([topic, partitions]) =>
     partitions.map((partition) => ({ topic, partition }))
   );
@@ -215,7 +215,7 @@ export class Consumer implements AsyncDisposable {
     if (this.mode.kind === "pattern") await this.matchTopics(this.mode.pattern);
     if (this.session !== null || this.topics.length === 0) return;
     const onAssignment = async (assigned: Assigned) => {
-      const revoked = partitionsIn(this.assigned).filter((each) => !includes(assigned, each));
+      const revoked = toTopicPartitions(this.assigned).filter((each) => !includes(assigned, each));
       if (revoked.length > 0) {
         // The positions must not move while the listener commits them.
         for (const partition of revoked) this.fetcher.pause(partition);
@@ -312,7 +312,7 @@ export class Consumer implements AsyncDisposable {
   /** Initializes the positions of newly assigned partitions. */
   private async findPositions(): Promise<void> {
     const isMissing = (each: TopicPartition) => this.fetcher.position(each) === undefined;
-    const missing = partitionsIn(this.assigned).filter(isMissing);
+    const missing = toTopicPartitions(this.assigned).filter(isMissing);
     if (missing.length === 0) return;
     const committed = await this.committed();
     const found = await Promise.all(missing.map(async ({ topic, partition }) => {

@@ -73,7 +73,7 @@ export function assignmentBytes(assignment: Assignment, version = 3): Uint8Array
 }
 
 /** Converts an assignment for a ConsumerGroupDescribe response. */
-function described(assignment: Assignment = {}) {
+function toDescribedAssignment(assignment: Assignment = {}) {
   return {
     topicPartitions: Object.entries(assignment)
       .map(([topicName, partitions]) => ({ topicName, partitions: [...partitions] })),
@@ -228,8 +228,8 @@ export class FakeCluster implements AsyncDisposable {
               clientId: member.clientId ?? "client",
               clientHost: "/10.0.0.1",
               subscribedTopicNames: Object.keys(member.assignment ?? {}),
-              assignment: described(member.assignment),
-              targetAssignment: described(member.targetAssignment ?? member.assignment),
+              assignment: toDescribedAssignment(member.assignment),
+              targetAssignment: toDescribedAssignment(member.targetAssignment ?? member.assignment),
               memberType: member.memberType ?? -1,
             })),
           }],

@@ -25,7 +25,7 @@ function implemented(keys: ConfigKeys): Entry[] {
     .sort(([a], [b]) => a < b ? -1 : 1);
 }
 
-function defaultOf({ default: value }: ConfigKey): string {
+function formatDefault({ default: value }: ConfigKey): string {
   if (value === null || value === REQUIRED) return "–";
   if (value === "") return "empty";
   // One span per element lets a long list wrap, instead of widening the column.
@@ -34,7 +34,7 @@ function defaultOf({ default: value }: ConfigKey): string {
 
 function brokerRow([name, key]: Entry): string[] {
   const inCluster = CLUSTER_DEFAULTS.get(name) ?? key.default;
-  const value = defaultOf(key) +
+  const value = formatDefault(key) +
     (inCluster === key.default ? "" : ` (cluster: ${code(String(inCluster))})`);
   const update = NEEDS_RESTART.has(name) ? "restart" : key.update ?? "restart";
   return [code(name), key.type, value, update, escapeText(key.doc)];
@@ -43,7 +43,7 @@ function brokerRow([name, key]: Entry): string[] {
 function topicRow([name, key]: Entry): string[] {
   const synonyms = TOPIC_SYNONYMS[name as TopicConfigName] ?? [];
   const brokerKeys = synonyms.map((synonym) => code(synonym.name)).join(", ") || "–";
-  return [code(name), key.type, defaultOf(key), brokerKeys, escapeText(key.doc)];
+  return [code(name), key.type, formatDefault(key), brokerKeys, escapeText(key.doc)];
 }
 
 function plainTable(keys: ConfigKeys): string {
@@ -51,17 +51,17 @@ function plainTable(keys: ConfigKeys): string {
     ["Key", "Type", "Default", "Description"],
     implemented(keys).map((
       [name, key],
-    ) => [code(name), key.type, defaultOf(key), escapeText(key.doc)]),
+    ) => [code(name), key.type, formatDefault(key), escapeText(key.doc)]),
   );
 }
 
 function brokerSections(): Section[] {
-  const bySubject = Map.groupBy(implemented(BROKER_CONFIGS), ([name]) => subjectOf(name));
-  return SUBJECTS.map((subject) => ({
-    title: subject.title,
+  const byCategory = Map.groupBy(implemented(BROKER_CONFIGS), ([name]) => subjectOf(name));
+  return SUBJECTS.map((category) => ({
+    title: category.title,
     body: table(
       ["Key", "Type", "Default", "Update", "Description"],
-      bySubject.get(subject)!.map(brokerRow),
+      byCategory.get(category)!.map(brokerRow),
     ),
   }));
 }

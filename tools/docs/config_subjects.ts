@@ -29,7 +29,7 @@ import type { ConfigKeys } from "../../config/define.ts";
 export interface Subject {
   readonly title: string;
   readonly declarations: readonly ConfigKeys[];
-  /** Keys that belong to this subject regardless of where they are declared. */
+  /** Keys that belong to this category regardless of where they are declared. */
   readonly pattern?: RegExp;
 }
 
@@ -68,10 +68,10 @@ export const SUBJECTS: readonly Subject[] = [
   },
 ];
 
-/** Returns the subject of a broker config. Throws if it has none. */
+/** Returns the category of a broker config. Throws if it has none. */
 export function subjectOf(name: string): Subject {
-  const subject = SUBJECTS.find(({ pattern }) => pattern?.test(name)) ??
+  const category = SUBJECTS.find(({ pattern }) => pattern?.test(name)) ??
     SUBJECTS.find(({ declarations }) => declarations.some((keys) => Object.hasOwn(keys, name)));
-  if (subject !== undefined) return subject;
-  throw new Error(`${name} has no section in the configuration reference; add it to SUBJECTS`);
+  if (category !== undefined) return category;
+  throw new Error(`${name} has no section in the configuration reference; add it to CATEGORIES`);
 }

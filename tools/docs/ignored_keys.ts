@@ -23,7 +23,7 @@ interface KeyPattern {
   readonly reason: string;
 }
 
-function byFirst([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number {
+function compareByKey([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number {
   return a < b ? -1 : 1;
 }
 
@@ -67,7 +67,7 @@ function listItem(text: string): string {
 export function ignoredKeysList(): string {
   const byReason = new Map<string, Set<string>>();
   for (const [suffix, keys] of RESOURCES) {
-    for (const [key, { unused, ifIgnored }] of Object.entries(keys).sort(byFirst)) {
+    for (const [key, { unused, ifIgnored }] of Object.entries(keys).sort(compareByKey)) {
       if (unused === undefined) continue;
       const { name, reason } = typeof ifIgnored === "function"
         ? { name: key, reason: SECURITY_REASON }
@@ -76,7 +76,7 @@ export function ignoredKeysList(): string {
       byReason.set(reason, names.add(`\`${name}\`${suffix}`));
     }
   }
-  return [...byReason].sort(byFirst)
+  return [...byReason].sort(compareByKey)
     .map(([reason, names]) =>
       listItem(`**${reason.replace(/\.$/, ":")}** ${[...names].join(", ")}`)
     )

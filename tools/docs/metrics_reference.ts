@@ -20,14 +20,14 @@ import { TOPIC_METRICS } from "../../server/monitoring/families/topics.ts";
 import { SCRAPE_METRICS } from "../../server/monitoring/scrapes.ts";
 import { code, escapeText, sectionsWithContents, table } from "./markdown.ts";
 
-interface Subject {
+interface MetricCategory {
   readonly title: string;
   /** Which nodes report these metrics, and when. */
   readonly note?: string;
   readonly metrics: readonly Descriptor[];
 }
 
-const SUBJECTS: readonly Subject[] = [
+const CATEGORIES: readonly MetricCategory[] = [
   { title: "Node", metrics: Object.values(NODE_METRICS) },
   {
     title: "Process",
@@ -74,14 +74,16 @@ const SUBJECTS: readonly Subject[] = [
 ];
 
 /** Every family that the reference documents. */
-export const DOCUMENTED_METRICS: readonly Descriptor[] = SUBJECTS.flatMap(({ metrics }) => metrics);
+export const DOCUMENTED_METRICS: readonly Descriptor[] = CATEGORIES.flatMap(({ metrics }) =>
+  metrics
+);
 
 function row({ name, type, labelNames, help }: Descriptor): string[] {
   return [code(name), type, labelNames.map(code).join(", ") || "–", escapeText(help)];
 }
 
 export function metricsReference(): string {
-  return sectionsWithContents(SUBJECTS.map(({ title, note, metrics }) => ({
+  return sectionsWithContents(CATEGORIES.map(({ title, note, metrics }) => ({
     title,
     body: (note === undefined ? "" : `${note}\n\n`) +
       table(["Metric", "Type", "Labels", "Description"], metrics.map(row)),

@@ -24,7 +24,7 @@ function isWithin(path: string, fileOrDirectory: string): boolean {
   return path === fileOrDirectory || path.startsWith(`${fileOrDirectory}/`);
 }
 
-function layerOf(path: string): Layer | undefined {
+function findLayer(path: string): Layer | undefined {
   return LAYERS.filter((layer) => isWithin(path, layer.path))
     .sort((a, b) => b.path.length - a.path.length)[0];
 }
@@ -39,7 +39,7 @@ function isTestCode(path: string, layer: Layer): boolean {
 
 function checkFile(file: SourceFile): string[] {
   const { path, imports } = file;
-  const layer = layerOf(path);
+  const layer = findLayer(path);
   if (layer === undefined) return [`${path}: not in any layer; add one to tools/layers/rules.ts`];
   const violations = imports.flatMap((imported) => {
     const reason = imported.isPackage
@@ -60,7 +60,7 @@ function checkPackageImport(path: string, { target }: Import): string | null {
 /** Returns the reason why the import is not allowed, or null. */
 function checkFileImport(path: string, layer: Layer, imported: Import): string | null {
   const { target, isTypeOnly } = imported;
-  const targetLayer = layerOf(target);
+  const targetLayer = findLayer(target);
   if (targetLayer === undefined) {
     return MANIFESTS.includes(target) ? null : "it is not in any layer";
   }

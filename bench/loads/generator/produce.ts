@@ -70,14 +70,14 @@ async function keepBusy(
   let sent = 0;
   const sendNext = () => socket.send(frames[sent++ % frames.length]);
   for (let i = 0; i < inFlight; i++) await sendNext();
-  let counted = 0;
+  let measuredCount = 0;
   for (let received = 0; received < sent; received++) {
     requireProduced(await socket.receive());
     const nowMs = performance.now();
-    if (nowMs >= startMs && nowMs < endMs) counted++;
+    if (nowMs >= startMs && nowMs < endMs) measuredCount++;
     if (nowMs < endMs) await sendNext();
   }
-  return counted;
+  return measuredCount;
 }
 
 /**

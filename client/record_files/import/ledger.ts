@@ -178,7 +178,7 @@ export class ImportLedger {
     this.missing.splice(at, 1, ...rest.filter(([from, to]) => from <= to));
   }
 
-  /** Notes the outcome of a window, which is in file order. Every earlier window must be complete. */
+  /** Records the result of a window, which is in file order. Every earlier window must be complete. */
   settle(window: readonly LedgerEntry[]): void {
     for (const { ordinal, state } of window) {
       if (state === "written") this.removeMissing(ordinal);

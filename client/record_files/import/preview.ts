@@ -27,7 +27,7 @@ export interface PreviewRecord {
   readonly headers: { readonly name: string; readonly value: PreviewContent | null }[];
 }
 
-function textOf(bytes: Uint8Array, truncated: boolean): string | null {
+function decodeText(bytes: Uint8Array, truncated: boolean): string | null {
   try {
     const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
     const text = decoder.decode(bytes, { stream: truncated });
@@ -38,7 +38,7 @@ function textOf(bytes: Uint8Array, truncated: boolean): string | null {
   }
 }
 
-function contentOf(
+function previewContent(
   bytes: Uint8Array | null,
   bytesMax: number,
   source?: FileContent | SchemaContent,
@@ -52,7 +52,7 @@ function contentOf(
   }
   const shown = bytes.subarray(0, bytesMax);
   const truncated = size > bytesMax;
-  const text = textOf(shown, truncated);
+  const text = decodeText(shown, truncated);
   const encoding = text === null ? "hex" : "text";
   return { encoding, data: text ?? shown.toHex(), size, truncated, schemaId: null };
 }
@@ -67,11 +67,11 @@ export function previewOf(
     line,
     partition,
     timestamp: source.timestamp ?? null,
-    key: contentOf(key, CONTENT_BYTES_MAX, source.keySource ?? source.key),
-    value: contentOf(value, CONTENT_BYTES_MAX, source.valueSource ?? source.value),
+    key: previewContent(key, CONTENT_BYTES_MAX, source.keySource ?? source.key),
+    value: previewContent(value, CONTENT_BYTES_MAX, source.valueSource ?? source.value),
     headers: headers.slice(0, HEADERS_MAX).map(([name, value]) => ({
       name: new TextDecoder().decode(name.subarray(0, HEADER_BYTES_MAX)),
-      value: contentOf(value, HEADER_BYTES_MAX),
+      value: previewContent(value, HEADER_BYTES_MAX),
     })),
   };
 }

@@ -13,7 +13,7 @@ const TOPIC_RESOURCE = 2;
 const WRITE_OPERATION_BIT = 1 << 4;
 const OPERATIONS_UNKNOWN = -0x80000000;
 
-/** Upper bounds for the bytes that `sizeOf` omits. */
+/** Upper bounds for the bytes that `estimateRecordSize` omits. */
 const BATCH_OVERHEAD_BYTES_MAX = 128;
 const HEADER_OVERHEAD_BYTES_MAX = 10;
 

@@ -56,7 +56,7 @@ export interface ImportWriterOptions {
   readonly onRejected: (record: QueuedRecord, error: KafkaError) => void;
 }
 
-function* batchesOf(records: readonly QueuedRecord[]): Generator<QueuedRecord[]> {
+function* splitIntoBatches(records: readonly QueuedRecord[]): Generator<QueuedRecord[]> {
   let [start, bytes] = [0, 0];
   for (let i = 0; i < records.length; i++) {
     const size = sizeOf(records[i]);
@@ -167,7 +167,7 @@ export class ImportWriter {
       for (const record of marked) record.state = state;
     };
     try {
-      for (const batch of batchesOf(records)) {
+      for (const batch of splitIntoBatches(records)) {
         await yielder.yieldIfDue();
         if (stop.signal.aborted) return;
         await batches.write(partition, batch, {

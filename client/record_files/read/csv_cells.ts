@@ -25,11 +25,11 @@ export interface Padding {
 }
 
 export function paddingOf({ cells, quoted }: CsvRow): Padding | null {
-  const later = cells.filter((cell, i) => i > 0 && !quoted[i] && cell.trim() !== "");
-  const hasLeading = later.length > 0 && later.every((cell) => PADDED.test(cell));
+  const laterCells = cells.filter((cell, i) => i > 0 && !quoted[i] && cell.trim() !== "");
+  const hasLeading = laterCells.length > 0 && laterCells.every((cell) => PADDED.test(cell));
   const hasTrailing = cells.slice(0, -1).some((cell, i) => !quoted[i] && /\S +$/.test(cell));
   if (!hasLeading) return hasTrailing ? { leading: null, hasTrailing } : null;
-  const isAligned = hasTrailing || later.some((cell) => PADDED.test(cell.slice(1)));
+  const isAligned = hasTrailing || laterCells.some((cell) => PADDED.test(cell.slice(1)));
   return { leading: isAligned ? /^[ \t]+/ : PADDED, hasTrailing };
 }
 

@@ -107,7 +107,7 @@ function isSentence({ cells }: CsvRow): boolean {
   return cells.slice(1).every((cell) => cell.startsWith(" "));
 }
 
-function layoutOf({ separator, rows, index }: Candidate): CsvLayout {
+function toLayout({ separator, rows, index }: Candidate): CsvLayout {
   const header = rows[index];
   const strayLines = new Set<number>();
   // A blank line sets a title block apart. Without one, sorting may have moved the header down.
@@ -131,7 +131,7 @@ export function recordLayout(sample: Sample, context: ReadContext): CsvLayout | 
   if (best === undefined) return null;
   const isOneColumn = best.rows[best.index].cells.length === 1;
   const hasSeparator = !isOneColumn || declaredSeparator(sample, context) !== undefined;
-  return layoutOf(hasSeparator ? best : { ...best, separator: null });
+  return toLayout(hasSeparator ? best : { ...best, separator: null });
 }
 
 /** The index of the first row that has all columns that the user has named, or -1. */
@@ -146,11 +146,11 @@ function findNamedHeader(rows: readonly CsvRow[], context: ReadContext): number 
 /** Skips titles, annotations, and a narrower block of rows that ends with a blank line. */
 function findTableHeader(rows: readonly CsvRow[], context: ReadContext): number {
   const widest = Math.max(...rows.map(width));
-  const usual = rows.map(width).sort((a, b) => a - b)[rows.length >> 1];
+  const medianWidth = rows.map(width).sort((a, b) => a - b)[rows.length >> 1];
   // Column names can end with a colon too, but a header is as wide as the table.
   const isTitle = (row: CsvRow) =>
     width(row) < 2 || COMMENT.test(row.cells[0]) ||
-    (width(row) < usual && (filledCount(row) < 2 || isAnnotation(row) || isSentence(row)));
+    (width(row) < medianWidth && (filledCount(row) < 2 || isAnnotation(row) || isSentence(row)));
   const first = rows.findIndex((row) => !isTitle(row));
   if (first < 0) return -1;
   const named = findNamedHeader(rows.slice(first), context);
@@ -162,7 +162,7 @@ function findTableHeader(rows: readonly CsvRow[], context: ReadContext): number 
 }
 
 /** The number of rows from the header on that have its number of cells. */
-function fittingRows({ rows, index }: Candidate): number {
+function matchingRows({ rows, index }: Candidate): number {
   const header = rows[index];
   return rows.slice(index).filter((row) =>
     row.problem === null && row.cells.length >= width(header) && width(row) <= header.cells.length
@@ -176,16 +176,16 @@ function oneColumnLayout(sample: Sample, context: ReadContext): CsvLayout | null
   const rows = sampleRows(sample, separator);
   if (rows.length === 0) return null;
   const named = findNamedHeader(rows, context);
-  if (named >= 0) return layoutOf({ separator, rows, index: named });
+  if (named >= 0) return toLayout({ separator, rows, index: named });
   const first = rows.findIndex(({ cells: [cell] }) =>
     !COMMENT.test(cell) && !cell.startsWith("```")
   );
-  if (first > 0) return layoutOf({ separator, rows, index: first });
+  if (first > 0) return toLayout({ separator, rows, index: first });
   // Only a blank line tells a title from the header, and only if the title is not a single word.
   const gap = rows.findIndex((row, i) => i > 0 && row.line > rows[i - 1].line + 1);
   const hasTitle = gap > 0 && gap <= TITLE_ROWS_MAX && rows[gap + 1]?.line === rows[gap].line + 1 &&
     rows.slice(0, gap).every((row) => row.cells[0].trim().includes(" "));
-  return layoutOf({ separator, rows, index: hasTitle ? gap : 0 });
+  return toLayout({ separator, rows, index: hasTitle ? gap : 0 });
 }
 
 function ambiguousSeparator(tied: readonly Candidate[], context: ReadContext): RecordFileError {
@@ -203,22 +203,22 @@ function ambiguousSeparator(tied: readonly Candidate[], context: ReadContext): R
  */
 export function tableLayout(sample: Sample, context: ReadContext): CsvLayout | null {
   const all = candidates(sample, context, (rows) => findTableHeader(rows, context))
-    .sort((a, b) => fittingRows(b) - fittingRows(a) || headerLine(a) - headerLine(b));
+    .sort((a, b) => matchingRows(b) - matchingRows(a) || headerLine(a) - headerLine(b));
   const plausible = all.filter((each) =>
-    fittingRows(each) * 2 > each.rows.length - each.index &&
-    (each.index === 0 || fittingRows(each) > 1 || declaredSeparator(sample, context) !== undefined)
+    matchingRows(each) * 2 > each.rows.length - each.index &&
+    (each.index === 0 || matchingRows(each) > 1 || declaredSeparator(sample, context) !== undefined)
   );
   const [best, ...others] = plausible;
   if (best === undefined) {
-    const split = all.find((each) => each.index === 0 || fittingRows(each) > 1);
-    return split === undefined ? oneColumnLayout(sample, context) : layoutOf(split);
+    const split = all.find((each) => each.index === 0 || matchingRows(each) > 1);
+    return split === undefined ? oneColumnLayout(sample, context) : toLayout(split);
   }
-  const rivals = others.filter((other) =>
+  const alternatives = others.filter((other) =>
     headerLine(other) < headerLine(best) ||
-    (headerLine(other) === headerLine(best) && fittingRows(other) === fittingRows(best))
+    (headerLine(other) === headerLine(best) && matchingRows(other) === matchingRows(best))
   );
-  if (rivals.length > 0) throw ambiguousSeparator([best, ...rivals], context);
-  return layoutOf(best);
+  if (alternatives.length > 0) throw ambiguousSeparator([best, ...alternatives], context);
+  return toLayout(best);
 }
 
 /** The layout of a file without a header row. Throws `RecordFileError` if several separators fit. */

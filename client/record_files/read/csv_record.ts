@@ -34,7 +34,7 @@ const FIELD_COLUMNS = {
 } as const;
 
 /** An export puts an apostrophe before text that a spreadsheet would run as a formula. */
-const GUARDED = /^'(?![+-]\d+(?:\.\d+)?$)[=+\-@\t\r']/;
+const ESCAPED_FORMULA = /^'(?![+-]\d+(?:\.\d+)?$)[=+\-@\t\r']/;
 
 /** The standard name of a column in any letter case and word separation, or undefined. */
 export function recordColumn(name: string): string | undefined {
@@ -122,7 +122,7 @@ export class CsvRecords {
     const isExported = encoding !== "" || (this.isExport && cell("offset") !== "");
     return decodeContent({
       encoding: encoding || "text",
-      data: isExported && GUARDED.test(text) ? text.slice(1) : text,
+      data: isExported && ESCAPED_FORMULA.test(text) ? text.slice(1) : text,
       message: cell(messageColumn).trim() || undefined,
       original: cell(originalColumn).trim() || undefined,
     }, subject);

@@ -73,10 +73,10 @@ export class DetectingReader implements FormatReader {
   }
 
   private start(reader: FormatReader): Iterable<ReadItem> {
-    const { held } = this;
+    const { held: buffered } = this;
     this.held = "";
     this.reader = reader;
-    return reader.push(held);
+    return reader.push(buffered);
   }
 
   /** A header on the first line decides early, so that a slow stream is not delayed. */

@@ -66,7 +66,7 @@ function hasReplacedByte(source: string): boolean {
 }
 
 /** Whether a consumer printed the record. Exports write the offset as a string. */
-function isConsumed(fields: JsonFields): boolean {
+function isConsumerOutput(fields: JsonFields): boolean {
   return fields.has("topic") && fields.get("offset")?.kind === "number";
 }
 
@@ -81,7 +81,7 @@ function isLiteral({ json, base64, envelope }: Slot): boolean {
   return base64 !== undefined || (json !== undefined && json.kind !== "null" && envelope === null);
 }
 
-function dialectOf(
+function detectDialect(
   fields: JsonFields,
   slots: readonly Slot[],
   defaultDialect: JsonDialect | undefined,
@@ -96,14 +96,14 @@ function dialectOf(
   if (defaultDialect === "compact") return "compact";
   const envelopes = candidates.filter(({ envelope }) => envelope!.unknown === undefined);
   const hasLiteral = slots.some(isLiteral);
-  const fitsExport = !hasLiteral && envelopes.length === candidates.length;
-  if (fitsExport && defaultDialect === "export") return "export";
-  if (isConsumed(fields)) return "compact";
+  const matchesExport = !hasLiteral && envelopes.length === candidates.length;
+  if (matchesExport && defaultDialect === "export") return "export";
+  if (isConsumerOutput(fields)) return "compact";
   const hasEncoding = candidates.some(({ envelope }) => envelope!.has("encoding"));
   if (envelopes.length === 0 && (hasLiteral || (defaultDialect === undefined && !hasEncoding))) {
     return "compact";
   }
-  if (fitsExport && (envelopes.length > 1 || hasEncoding)) {
+  if (matchesExport && (envelopes.length > 1 || hasEncoding)) {
     return "export";
   }
   throw new RecordProblem(
@@ -138,7 +138,7 @@ function checkIntact(json: JsonSource, fields: JsonFields, context: ReadContext)
     }
     context.warn("binary", "kcat printed bytes that are not UTF-8. They are imported unchanged.");
   }
-  if (!isConsumed(fields)) return;
+  if (!isConsumerOutput(fields)) return;
   if (context.options.dialect === undefined && hasReplacedByte(source) && mayBeRpk(fields)) {
     throw new RecordProblem(
       "The record has \\ufffd, which rpk prints in place of binary data. Export it with takhin " +
@@ -161,7 +161,7 @@ function unknownField(name: string, hasValue: boolean, context: ReadContext): Re
 }
 
 function missingValue(fields: JsonFields): RecordProblem {
-  const cause = isConsumed(fields) ? ", which rpk omits for tombstones and empty values" : "";
+  const cause = isConsumerOutput(fields) ? ", which rpk omits for tombstones and empty values" : "";
   return new RecordProblem(
     `The record has no "value"${cause}. Add "value": null for a tombstone, or "value": "" for an empty value.`,
   );
@@ -180,7 +180,7 @@ function scalarText(json: JsonSource | undefined): string {
   return isInteger ? String(Number(json.source)) : json.toString();
 }
 
-function timestampOf(fields: JsonFields, context: ReadContext): number | undefined {
+function readTimestamp(fields: JsonFields, context: ReadContext): number | undefined {
   if (context.options.discardTimestamps) return undefined;
   const timestamp = parseTimestamp(scalarText(either(fields, "timestamp", "ts")), context);
   if (!fields.has("offset")) warnIfImplausible(timestamp, context);
@@ -203,7 +203,7 @@ export function jsonRecord(
   const key = slotOf("The key", fields.get("key"), fields.get("keyBase64"));
   const headers = headerSlots(fields.present("headers"));
   const slots = [value, key, ...headers.map((header) => header.value)];
-  const dialect = dialectOf(fields, slots, defaultDialect, context);
+  const dialect = detectDialect(fields, slots, defaultDialect, context);
   if (unknown !== undefined) {
     if (dialect === "compact") throw unknownField(unknown, true, context);
     // The import API has always accepted extra fields next to those of an export.
@@ -230,7 +230,7 @@ export function jsonRecord(
     read(key, "key"),
     read(value, "value"),
     headers.map((header) => [header.name, fileContent(content(header.value))]),
-    timestampOf(fields, context),
+    readTimestamp(fields, context),
     parsePartition(scalarText(fields.get("partition")), context),
   );
 }

@@ -14,7 +14,7 @@ const HEAD_BYTES = 400;
 const KCAT_START = /^\{"topic":"[\w.-]*","partition":\d+,"offset":\d+,"(?:tstype|broker|key)":/;
 
 /** Files that users mistake for record files, by their first bytes. */
-const OTHER_FILES: readonly (readonly [signature: string, reason: string])[] = [
+const UNSUPPORTED_SIGNATURES: readonly (readonly [signature: string, reason: string])[] = [
   [
     "PK\x03\x04",
     "This is a ZIP archive, or an Excel workbook or another spreadsheet. Extract it, or save it as CSV.",
@@ -33,7 +33,7 @@ const OTHER_FILES: readonly (readonly [signature: string, reason: string])[] = [
   ["<!DOCTYPE html", "This is an HTML page. Save the data as CSV or JSON."],
 ];
 
-async function* bounded(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* splitLargeChunks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   for await (const chunk of chunks) {
     for (let at = 0; at < chunk.length; at += CHUNK_BYTES_MAX) {
       yield chunk.subarray(at, at + CHUNK_BYTES_MAX);
@@ -41,7 +41,7 @@ async function* bounded(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8
   }
 }
 
-async function* prepended(
+async function* prependChunks(
   head: Uint8Array,
   rest: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
@@ -71,7 +71,7 @@ export class TextInput {
 
   /** Throws `TextEncodingError` and `RecordFileError`. */
   async *decode(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
-    const input = bounded(chunks);
+    const input = splitLargeChunks(chunks);
     try {
       let head: Uint8Array = new Uint8Array(0);
       while (head.length < HEAD_BYTES && !head.includes(0x0a) && !head.includes(0x0d)) {
@@ -80,7 +80,7 @@ export class TextInput {
         head = concatenate([head, next.value]).slice();
       }
       this.decoder = this.decoderFor(head.subarray(0, HEAD_BYTES));
-      const bytes = prepended(head, input);
+      const bytes = prependChunks(head, input);
       const watched = this.encoding === "utf-8" ? bytes : this.utf8Check.watch(bytes);
       for await (const text of this.decoder.decode(watched)) {
         this.gbkCheck.add(text);
@@ -93,7 +93,7 @@ export class TextInput {
 
   private decoderFor(head: Uint8Array): StreamDecoder | RawUtf8Decoder {
     const start = String.fromCharCode(...head);
-    const other = OTHER_FILES.find(([signature]) => start.startsWith(signature));
+    const other = UNSUPPORTED_SIGNATURES.find(([signature]) => start.startsWith(signature));
     if (other !== undefined) throw new RecordFileError(1, other[1]);
     const { encoding, format, defaultDialect, table } = this.options;
     const mayBeUtf8 = encoding === undefined || encodingNamed(encoding) === "utf-8";
