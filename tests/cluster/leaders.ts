@@ -71,8 +71,8 @@ export class Leaders {
       else return await new Promise<never>(() => {});
     });
     const all = Promise.allSettled(requests);
-    const soon = Promise.race(requests).then(() => sleep(GRACE_MS_MAX));
-    await Promise.race([all, soon, sleep(RESPONSE_MS_MAX)]);
+    const gracePeriod = Promise.race(requests).then(() => sleep(GRACE_MS_MAX));
+    await Promise.race([all, gracePeriod, sleep(RESPONSE_MS_MAX)]);
     return (responses[0] ?? []).map((_, i) =>
       responses.map((each) => each[i]).reduce((best, each) => each.epoch > best.epoch ? each : best)
     );

@@ -58,13 +58,13 @@ export class ClusterNetwork implements AsyncDisposable {
 
   private async add(id: number): Promise<void> {
     const args = ["--net", "sh", "-c", "echo; exec sleep infinity"];
-    const keeper = new Deno.Command("unshare", { args, stdout: "piped" }).spawn();
-    this.keepers.set(id, keeper);
+    const holder = new Deno.Command("unshare", { args, stdout: "piped" }).spawn();
+    this.keepers.set(id, holder);
     // The namespace exists after the first output.
-    const { done } = await keeper.stdout.getReader().read();
+    const { done } = await holder.stdout.getReader().read();
     if (done) throw new Error(`failed to create a network namespace for node ${id}`);
     const [outside, inside] = [`node${id}`, "eth0"];
-    const peer = ["peer", "name", inside, "netns", String(keeper.pid)];
+    const peer = ["peer", "name", inside, "netns", String(holder.pid)];
     await mustRun(["ip", "link", "add", outside, "type", "veth", ...peer]);
     await mustRun(["ip", "link", "set", outside, "master", BRIDGE, "up"]);
     await this.run(id, "ip", "link", "set", "lo", "up");
@@ -79,8 +79,8 @@ export class ClusterNetwork implements AsyncDisposable {
 
   /** Returns the command prefix that runs a process in a node's namespace. */
   through(id: number): string[] {
-    const keeper = this.keepers.get(id);
-    return keeper === undefined ? [] : ["nsenter", `--net=/proc/${keeper.pid}/ns/net`];
+    const holder = this.keepers.get(id);
+    return holder === undefined ? [] : ["nsenter", `--net=/proc/${holder.pid}/ns/net`];
   }
 
   private async run(id: number, ...command: string[]): Promise<void> {
@@ -99,10 +99,10 @@ export class ClusterNetwork implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const keeper of this.keepers.values()) {
-      keeper.kill("SIGKILL");
-      await keeper.stdout.cancel().catch(() => {});
-      await keeper.status;
+    for (const holder of this.keepers.values()) {
+      holder.kill("SIGKILL");
+      await holder.stdout.cancel().catch(() => {});
+      await holder.status;
     }
   }
 }

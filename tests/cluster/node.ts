@@ -20,10 +20,10 @@ export interface ClusterNode {
 
 const HEAP_MIB = 384;
 
-/** Starts a node and resolves once it serves clients. `through` is an optional wrapper command. */
-export function startNode(configs: Configs, through?: readonly string[]): Promise<ClusterNode> {
+/** Starts a node and resolves once it serves clients. `wrapper` is an optional wrapper command. */
+export function startNode(configs: Configs, wrapper?: readonly string[]): Promise<ClusterNode> {
   const start = Deno.env.get("CLUSTER_AGAINST") === "kafka" ? startKafka : startTakhin;
-  return start(configs, through);
+  return start(configs, wrapper);
 }
 
 /** The variable that names a directory for the nodes' debug logs. */
@@ -35,9 +35,13 @@ function logSettings(nodeId: string): Configs {
   return { "takhin.log.file": `${directory}/node-${nodeId}.log`, "takhin.log.level": "debug" };
 }
 
-async function startTakhin(configs: Configs, through?: readonly string[]): Promise<ClusterNode> {
+async function startTakhin(configs: Configs, wrapper?: readonly string[]): Promise<ClusterNode> {
   const settings = { ...configs, ...logSettings(configs["node.id"]) };
-  const node = await NodeProcess.launch({ dataDirectory: configs["log.dirs"], settings, through });
+  const node = await NodeProcess.launch({
+    dataDirectory: configs["log.dirs"],
+    settings,
+    through: wrapper,
+  });
   try {
     await node.logged("takhin is ready");
   } catch (error) {
@@ -57,7 +61,7 @@ async function startTakhin(configs: Configs, through?: readonly string[]): Promi
 
 async function startKafka(
   configs: Configs,
-  through: readonly string[] = [],
+  wrapper: readonly string[] = [],
 ): Promise<ClusterNode> {
   const { "cluster.id": clusterId, ...properties } = configs;
   const file = `${configs["log.dirs"]}.properties`;
@@ -67,7 +71,7 @@ async function startKafka(
   return await RunningProgram.start(
     `Apache Kafka, node ${configs["node.id"]}`,
     `${file}.log`,
-    [...through, ...javaCommand(HEAP_MIB, "info"), "kafka.Kafka", file],
+    [...wrapper, ...javaCommand(HEAP_MIB, "info"), "kafka.Kafka", file],
     /Kafka Server started/,
   );
 }

@@ -90,8 +90,8 @@ export class ClusterProcesses implements AsyncDisposable {
   /** Starts stopped nodes concurrently, and resolves when they serve clients. */
   async start(...ids: number[]): Promise<void> {
     const started = await Promise.allSettled(ids.map(async (id) => {
-      const through = this.options.network?.through(id);
-      this.nodes.set(id, await startNode(this.configs.get(id)!, through));
+      const wrapper = this.options.network?.through(id);
+      this.nodes.set(id, await startNode(this.configs.get(id)!, wrapper));
     }));
     for (const each of started) if (each.status === "rejected") throw each.reason;
   }

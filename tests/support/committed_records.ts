@@ -91,8 +91,8 @@ function readBatches(
     offset = Math.max(offset, batch.nextOffset);
     if (batch.isControl) open.delete(batch.producerId);
     else if (!batch.isTransactional || !open.has(batch.producerId)) {
-      const wanted = readRecords(batch).filter((record) => record.offset >= fromOffset);
-      into.push(...wanted.map((record) => readRecord(partition, record)));
+      const records = readRecords(batch).filter((record) => record.offset >= fromOffset);
+      into.push(...records.map((record) => readRecord(partition, record)));
     }
   }
   return offset;

@@ -37,11 +37,11 @@ export async function unpackArchive(archive: string, directory: TemporaryDirecto
 }
 
 /** Returns the expected contents of each partition at an isolation level. */
-export async function readExpected(testdata: string, wanted: Isolation): Promise<Expected[]> {
+export async function readExpected(testdata: string, level: Isolation): Promise<Expected[]> {
   const partitions = new Map<string, Expected>();
   for (const line of (await readTestText(`${testdata}/records.jsonl.gz`)).trim().split("\n")) {
     const { topic, partition, isolation, beginning, end, ...record } = JSON.parse(line);
-    if (isolation !== wanted) continue;
+    if (isolation !== level) continue;
     const key = `${topic}-${partition}`;
     if (end !== undefined) partitions.set(key, { topic, partition, beginning, end, records: [] });
     else partitions.get(key)!.records.push({ partition, ...record });

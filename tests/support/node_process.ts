@@ -120,10 +120,10 @@ export class NodeProcess implements AsyncDisposable {
       const onTimeout = () =>
         waiter.reject(new Error(`not logged within ${LOG_MS_MAX} ms: ${matches}`));
       const limit = setTimeout(onTimeout, LOG_MS_MAX);
-      const settle = <T>(how: (value: T) => void) => (value: T) => {
+      const settle = <T>(callback: (value: T) => void) => (value: T) => {
         clearTimeout(limit);
         this.waiters.delete(waiter);
-        how(value);
+        callback(value);
       };
       const waiter = { matches, resolve: settle(resolve), reject: settle(reject) };
       this.waiters.add(waiter);

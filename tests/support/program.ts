@@ -54,10 +54,10 @@ export interface ProgramOptions {
 /** Starts Takhin with piped standard output and standard error. */
 export async function startProgram(
   args: readonly string[],
-  { environment, cwd, through = [] }: ProgramOptions,
+  { environment, cwd, through: wrapper = [] }: ProgramOptions,
   stdin: "null" | "piped",
 ): Promise<Deno.ChildProcess> {
-  const command = [...through, ...await programCommand(), ...args];
+  const command = [...wrapper, ...await programCommand(), ...args];
   return new Deno.Command(command[0], {
     args: command.slice(1),
     cwd: cwd ?? ROOT,

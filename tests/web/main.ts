@@ -15,7 +15,7 @@ export interface Outcome {
   readonly failure: string | null;
 }
 
-async function outcomeOf(
+async function runScenario(
   name: string,
   fixture: ConsoleFixture,
   run: (fixture: ConsoleFixture) => Promise<void>,
@@ -43,7 +43,7 @@ try {
     if (Deno.args.length > 0 && !Deno.args.includes(suite)) continue;
     await using fixture = await ConsoleFixture.open(browser, settings);
     for (const [name, run] of Object.entries(scenarios)) {
-      console.log(JSON.stringify(await outcomeOf(name, fixture, run)));
+      console.log(JSON.stringify(await runScenario(name, fixture, run)));
     }
   }
 } finally {

@@ -45,13 +45,13 @@ const PICTURES: Readonly<Record<string, Picture>> = {
 
 /** Returns the screenshot as WebP. */
 async function capture(browser: Browser, url: string, picture: Picture): Promise<Uint8Array> {
-  const { view, colorScheme, shows, prepare } = picture;
+  const { view, colorScheme, shows: expectedText, prepare } = picture;
   const page = await newPage(browser, { colorScheme, size: SIZE, scale: SCALE, zone: "UTC" });
   await page.goto(`${url}/#/${view}`);
   await prepare?.(page);
   await page.mouse.move(0, 0);
   await sleep(SETTLE_MS);
-  await page.getByText(shows).first().waitFor({ timeout: READY_TIMEOUT_MS });
+  await page.getByText(expectedText).first().waitFor({ timeout: READY_TIMEOUT_MS });
   const session = await page.context().newCDPSession(page);
   const { data } = await session.send("Page.captureScreenshot", {
     format: "webp",

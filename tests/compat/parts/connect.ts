@@ -140,7 +140,7 @@ function topicIdOf(description: string): string {
 }
 
 /** The contents of the sink file. */
-interface Arrived {
+interface SinkSummary {
   /** The number of distinct source lines. */
   readonly lines: number;
   /** The number of duplicates. */
@@ -183,11 +183,11 @@ class Files {
     return `${this.lines} lines${more > 0 ? `, ${more} of them twice` : ""}`;
   }
 
-  private arrival(count: number): Promise<Arrived> {
+  private arrival(count: number): Promise<SinkSummary> {
     return eventually(`${count} lines arrive`, async (observe) => {
       // Connect may not have created it yet.
       const text = await Deno.readTextFile(this.sink).catch(() => "");
-      const arrived = arrivedIn(text.split("\n").slice(0, -1));
+      const arrived = summarizeSink(text.split("\n").slice(0, -1));
       observe(`${arrived.lines}`);
       return arrived.lines >= count ? arrived : undefined;
     });
@@ -195,7 +195,7 @@ class Files {
 }
 
 /** Checks that each sink line is either the next source line or a duplicate of an earlier one. */
-function arrivedIn(sink: readonly string[]): Arrived {
+function summarizeSink(sink: readonly string[]): SinkSummary {
   let lines = 0;
   for (const line of sink) {
     const number = Number(/^line (\d+)$/.exec(line)?.[1]);

@@ -222,7 +222,7 @@ export async function corruption(report: Report): Promise<void> {
     const { change, kafka, takhin = kafka } = DIRECTORIES[name];
     const expected = isKafka ? kafka : takhin;
     await report.check(`${name}: ${subjectName} ${expected}`, async () => {
-      const outcome = await open(startSubject, ({ logDirs }) => change(logDirs[1]), outcomeOf)
+      const outcome = await open(startSubject, ({ logDirs }) => change(logDirs[1]), probeOutcome)
         .catch((error) => {
           if (messageOf(error).includes("exited with")) return "fails to start";
           throw error;
@@ -254,7 +254,7 @@ function requireRead(theirs: QueryResults, ours: QueryResults): string {
   return `Kafka returns incorrect results for ${kafkaErrors.join(", ")}`;
 }
 
-async function outcomeOf(client: ClusterClient): Promise<Outcome> {
+async function probeOutcome(client: ClusterClient): Promise<Outcome> {
   for (const topic of Object.keys(PARTITIONS)) {
     const { partitions } = await client.topic(topic);
     if (partitions[0].leaderId < 0) return "serves some";

@@ -32,7 +32,7 @@ async function hasDenort(): Promise<boolean> {
 }
 
 /** Compiles with a base binary that cannot run the payload. */
-async function compileWithStandIn(base: string, target: string, output: string): Promise<void> {
+async function compileWithStubRuntime(base: string, target: string, output: string): Promise<void> {
   const options = ["--no-run", `--target=${target}`, `--output=${output}`];
   await mustDownload([...COMPILE, ...options], { env: { DENORT_BIN: base } });
 }
@@ -115,7 +115,7 @@ async function checkThisMachine(report: Report): Promise<void> {
   await report.checkInOrder({
     "the executable has this machine's bindings and the task's flags": async () => {
       if (isReal) await mustDownload([...COMPILE, `--output=${output}`]);
-      else await compileWithStandIn(Deno.execPath(), Deno.build.target, output);
+      else await compileWithStubRuntime(Deno.execPath(), Deno.build.target, output);
       const payload = readPayload(await Deno.readFile(output));
       checkAddons(payload, Deno.build.target);
       checkSettings(payload);
@@ -134,7 +134,7 @@ async function checkThisMachine(report: Report): Promise<void> {
 async function checkOtherTarget(target: Target): Promise<void> {
   await using directory = await TemporaryDirectory.create();
   const output = directory.join("takhin");
-  await compileWithStandIn(await downloadDeno(target, directory.path), target.name, output);
+  await compileWithStubRuntime(await downloadDeno(target, directory.path), target.name, output);
   const bytes = await Deno.readFile(output);
   requireTrue(targetOfBinary(bytes) === target, "the executable is for another target");
   checkAddons(readPayload(bytes), target.name);

@@ -8,10 +8,10 @@ import { sorted, type ToolCommand } from "./tool_pair.ts";
 
 const classic = (strategy: string) =>
   `group.protocol=classic heartbeat.interval.ms=300 partition.assignment.strategy=org.apache.kafka.clients.consumer.${strategy}`;
-const modern = "group.protocol=consumer";
+const consumerProtocol = "group.protocol=consumer";
 
 /** The member arguments for HoldingMembers.java, by group. */
-const HOLDING: Readonly<Record<string, readonly string[]>> = {
+const MEMBERS_BY_GROUP: Readonly<Record<string, readonly string[]>> = {
   // Classic protocol with static members, so the assignment is deterministic.
   range: ["one", "two"].map((name) =>
     `trades,quotes 6 client.id=${name} group.instance.id=${name} ${classic("RangeAssignor")}`
@@ -19,20 +19,20 @@ const HOLDING: Readonly<Record<string, readonly string[]>> = {
   sticky: ["one", "two"].map((name) =>
     `trades,quotes 6 client.id=${name} ${classic("CooperativeStickyAssignor")}`
   ),
-  uniform: ["one", "two"].map((name) => `trades 4 client.id=${name} ${modern}`),
+  uniform: ["one", "two"].map((name) => `trades 4 client.id=${name} ${consumerProtocol}`),
   "remote-range": ["one", "two"].map((name) =>
-    `trades,quotes 6 client.id=${name} group.instance.id=${name} client.rack=r-${name} ${modern} ` +
+    `trades,quotes 6 client.id=${name} group.instance.id=${name} client.rack=r-${name} ${consumerProtocol} ` +
     "group.remote.assignor=range"
   ),
-  pattern: [`~trad.* 4 client.id=one ${modern}`],
+  pattern: [`~trad.* 4 client.id=one ${consumerProtocol}`],
   // One member has been upgraded to the consumer protocol and one has not (KIP-848).
   upgrading: [
     `trades 4 client.id=one ${classic("CooperativeStickyAssignor")}`,
-    `trades 4 client.id=two ${modern}`,
+    `trades 4 client.id=two ${consumerProtocol}`,
   ],
 };
 
-export const HOLDING_MEMBERS: readonly string[] = Object.entries(HOLDING).flatMap((
+export const HOLDING_MEMBERS: readonly string[] = Object.entries(MEMBERS_BY_GROUP).flatMap((
   [group, members],
 ) => members.map((member) => `${member} group.id=${group}`));
 
@@ -206,7 +206,7 @@ export const MEMBER_COMMANDS: readonly ToolCommand[] = [
   ...describeCommands("rebalancing", "PreparingRebalance"),
   ...describeCommands("completing", "CompletingRebalance"),
   ...LISTS,
-  ...Object.keys(HOLDING).flatMap((group) => describeCommands(group, "Stable")),
+  ...Object.keys(MEMBERS_BY_GROUP).flatMap((group) => describeCommands(group, "Stable")),
   ...KAFKA_GROUPS,
   ...REJECTED_COMMANDS,
   ...WRITTEN,

@@ -43,15 +43,15 @@ export async function registry(report: Report): Promise<void> {
     return new Map(lines.split("\n").map((line) => line.split("=") as [Type, string]));
   };
   const serdes = sharedSerdes(node.broker.serviceHost);
-  const payloadsBy = new Map<string, Payloads>();
+  const payloadsByWriter = new Map<string, Payloads>();
 
   await report.check("confluent-kafka for Python writes all types", async () => {
-    payloadsBy.set("Python", await written(python));
+    payloadsByWriter.set("Python", await written(python));
   });
   await report.check("@kafkajs/confluent-schema-registry writes all types", async () => {
-    payloadsBy.set("kafkajs", await written(kafkajs));
+    payloadsByWriter.set("kafkajs", await written(kafkajs));
   });
-  for (const [writer, payloads] of payloadsBy) {
+  for (const [writer, payloads] of payloadsByWriter) {
     await report.check(`Takhin reads what ${writer} wrote`, async () => {
       for (const [type, hex] of payloads) {
         const decoded = await serdes.decode(Uint8Array.fromHex(hex), TOPIC, false);
@@ -61,10 +61,10 @@ export async function registry(report: Report): Promise<void> {
   }
   await report.check(
     "topics with schema validation accept only records with their own schemas",
-    () => checkValidation(node, payloadsBy),
+    () => checkValidation(node, payloadsByWriter),
   );
   await report.check("@kafkajs/confluent-schema-registry reads what Python wrote", async () => {
-    const payloads = new Map(payloadsBy.get("Python")!);
+    const payloads = new Map(payloadsByWriter.get("Python")!);
     // This client does not expect the Protobuf message indexes that Python writes.
     payloads.delete("PROTOBUF");
     await run(kafkajs, "decode", payloads);
@@ -81,7 +81,7 @@ export async function registry(report: Report): Promise<void> {
 
 async function checkValidation(
   node: TestBroker,
-  payloadsBy: ReadonlyMap<string, Payloads>,
+  payloadsByWriter: ReadonlyMap<string, Payloads>,
 ): Promise<void> {
   const client = await node.connect();
   const configs = { "confluent.value.schema.validation": "true" };
@@ -92,7 +92,7 @@ async function checkValidation(
   for (const type of TYPES) {
     const [python, kafkajs] = [`${TOPIC}-${type}`, `${TOPIC}-js-${type}`];
     const [fromPython, fromKafkajs] = ["Python", "kafkajs"].map((name) =>
-      payloadsBy.get(name)!.get(type)!
+      payloadsByWriter.get(name)!.get(type)!
     );
     for (const topic of [python, kafkajs]) await createTopic(client, topic, { configs });
     requireSame(await produce(python, fromPython), "NONE", python);

@@ -1,6 +1,6 @@
 /**
  * `transactions`: consume-transform-produce on three partitions, with every client that supports
- * it, at both transaction versions. Movers are killed, fenced by a duplicate, and stalled past
+ * it, at both transaction versions. Processors are killed, fenced by a duplicate, and stalled past
  * their transaction timeout. The broker is killed (`kill -9`), if possible in each transaction
  * state. In the end, read_committed consumers must see the input exactly once, in order and without
  * partial transactions, and the committed offsets must equal the input's end offsets.
@@ -19,7 +19,7 @@ import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireTrue } from "../report.ts";
 import { Subject } from "../subject.ts";
 import { Chain, PARTITIONS } from "../transactions/chain.ts";
-import { MOVER_KINDS } from "../transactions/kinds.ts";
+import { PROCESSOR_KINDS } from "../transactions/kinds.ts";
 
 const SELECTED_KINDS = Deno.env.get("COMPAT_TRANSACTIONS_KINDS")?.split(",");
 const VERSIONS = (Deno.env.get("COMPAT_TRANSACTIONS_VERSIONS") ?? "2,1").split(",").map(Number);
@@ -47,7 +47,7 @@ const STATES = ["Ongoing", "PrepareCommit", "CompleteCommit", "PrepareAbort", "C
 /** How long to wait for such a state before killing the broker anyway. */
 const STATE_WAIT_MS = 2_000;
 
-/** Interval for polling the movers' progress. */
+/** Interval for polling the processors' progress. */
 const POLL_INTERVAL_MS = 100;
 /** Timeout for reaching the progress at which the next fault is injected. */
 const EVENT_TIMEOUT_MS = 180_000;
@@ -80,9 +80,11 @@ async function phase(
   report: Report,
   tools: KafkaTools,
 ): Promise<void> {
-  const kinds = MOVER_KINDS[version].filter(({ name }) => SELECTED_KINDS?.includes(name) ?? true);
+  const kinds = PROCESSOR_KINDS[version].filter(({ name }) =>
+    SELECTED_KINDS?.includes(name) ?? true
+  );
   const records = Math.ceil((report.isSmall ? RECORDS_SMALL : RECORDS) / kinds.length);
-  const chains = kinds.map((kind) =>
+  const pipelines = kinds.map((kind) =>
     new Chain(kind, version, records, () => broker.bootstrap, directory)
   );
   const at = `at transaction.version ${version}`;
@@ -94,83 +96,83 @@ async function phase(
         if (version < 2) {
           await tools.mustRun("kafka-features", [...address, "downgrade", ...feature]);
         }
-        for (const { input, output } of chains) {
+        for (const { input, output } of pipelines) {
           for (const topic of [input, output]) {
             const topicArgs = ["--topic", topic, "--partitions", String(PARTITIONS)];
             await tools.mustRun("kafka-topics", [...address, "--create", ...topicArgs]);
           }
         }
-        for (const chain of chains) await chain.fill();
+        for (const pipeline of pipelines) await pipeline.fill();
       },
       [`movers and the broker are killed ${at}`]: async () => {
-        for (const chain of chains) chain.start();
+        for (const pipeline of pipelines) pipeline.start();
         const stateCounts: StateCounts = new Map();
-        await injectFaults(chains, broker, stateCounts);
-        for (const chain of chains) await chain.finish();
+        await injectFaults(pipelines, broker, stateCounts);
+        for (const pipeline of pipelines) await pipeline.finish();
         const states = [...stateCounts].map(([state, count]) => `${state} ${count}`).join(", ");
         return `${KILLS} broker kills; transaction states at the kills: ${states}`;
       },
     });
-    for (const chain of chains) {
-      await report.check(`${chain.name} moves every record exactly once ${at}`, async () => {
-        const { aborted, failedTransactions, stalls, failures } = chain.counts;
-        return `${await chain.requireMoved()}; movers: ${failures} failed, ${stalls} stalled; ` +
+    for (const pipeline of pipelines) {
+      await report.check(`${pipeline.name} moves every record exactly once ${at}`, async () => {
+        const { aborted, failedTransactions, stalls, failures } = pipeline.counts;
+        return `${await pipeline.requireMoved()}; movers: ${failures} failed, ${stalls} stalled; ` +
           `transactions: ${aborted} aborted, ${failedTransactions} failed`;
       });
     }
     await report.check(`no transaction stays open ${at}`, () => requireAllEnded(broker.bootstrap));
     await report.check(`the output is unchanged after another kill ${at}`, async () => {
       await broker.killAndStart();
-      for (const chain of chains) await chain.requireMoved();
+      for (const pipeline of pipelines) await pipeline.requireMoved();
     });
   } finally {
-    for (const chain of chains) await chain[Symbol.asyncDispose]();
+    for (const pipeline of pipelines) await pipeline[Symbol.asyncDispose]();
   }
 }
 
 /**
- * The faults for a mover: kill it, fence it with a duplicate, or stall it past its transaction
+ * The faults for a processor: kill it, fence it with a duplicate, or stall it past its transaction
  * timeout.
  */
-const MOVER_FAULTS: readonly ((chain: Chain, slot: number) => Promise<void> | void)[] = [
-  (chain, slot) => chain.killOne(slot),
-  (chain, slot) => chain.startDuplicate(slot),
-  (chain, slot) => chain.stall(slot),
+const PROCESSOR_FAULTS: readonly ((pipeline: Chain, slot: number) => Promise<void> | void)[] = [
+  (pipeline, slot) => pipeline.killOne(slot),
+  (pipeline, slot) => pipeline.startDuplicate(slot),
+  (pipeline, slot) => pipeline.stall(slot),
 ];
 
 /**
- * Injects all faults as processing advances. Mover faults follow the progress of their own chain.
+ * Injects all faults as processing advances. Processor faults follow their pipeline's progress.
  */
 async function injectFaults(
-  chains: readonly Chain[],
+  pipelines: readonly Chain[],
   broker: Subject,
   stateCounts: StateCounts,
 ): Promise<void> {
-  const injectMoverFaults = async (chain: Chain) => {
-    const count = Math.max(KILLS, MOVER_FAULTS.length);
+  const injectProcessorFaults = async (pipeline: Chain) => {
+    const count = Math.max(KILLS, PROCESSOR_FAULTS.length);
     for (let i = 0; i < count; i++) {
-      await untilMoved([chain], (i + 0.5) / (count + 1));
-      await MOVER_FAULTS[i % MOVER_FAULTS.length](chain, i);
+      await waitForProgress([pipeline], (i + 0.5) / (count + 1));
+      await PROCESSOR_FAULTS[i % PROCESSOR_FAULTS.length](pipeline, i);
     }
   };
   const injectBrokerFaults = async () => {
     for (let i = 0; i < KILLS; i++) {
-      await untilMoved(chains, (i + 1) / (KILLS + 1));
+      await waitForProgress(pipelines, (i + 1) / (KILLS + 1));
       await waitForState(STATES[i % STATES.length], broker.bootstrap, stateCounts);
       await broker.killAndStart();
     }
   };
-  await Promise.all([...chains.map(injectMoverFaults), injectBrokerFaults()]);
+  await Promise.all([...pipelines.map(injectProcessorFaults), injectBrokerFaults()]);
 }
 
-/** Waits until the chains have moved the given fraction of their records. */
-async function untilMoved(chains: readonly Chain[], fraction: number): Promise<void> {
-  const total = chains.reduce((sum, chain) => sum + chain.total, 0);
+/** Waits until the pipelines have moved the given fraction of their records. */
+async function waitForProgress(pipelines: readonly Chain[], fraction: number): Promise<void> {
+  const total = pipelines.reduce((sum, pipeline) => sum + pipeline.total, 0);
   const due = Math.floor(total * fraction);
-  const names = chains.map(({ name }) => name).join(", ");
+  const names = pipelines.map(({ name }) => name).join(", ");
   await eventually(`${due} of ${total} records are moved by ${names}`, async (observe) => {
-    for (const chain of chains) chain.throwIfFailed();
-    const moved = await Promise.all(chains.map((chain) => chain.progress()));
+    for (const pipeline of pipelines) pipeline.throwIfFailed();
+    const moved = await Promise.all(pipelines.map((pipeline) => pipeline.progress()));
     const sum = moved.reduce<number>((all, each) => all + (each ?? 0), 0);
     observe(String(sum));
     if (sum >= due) return true;

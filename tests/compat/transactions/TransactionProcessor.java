@@ -26,20 +26,20 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * Moves records from one topic to another, exactly once, with Apache Kafka's Java client. mover.ts
+ * Moves records from one topic to another, exactly once, with Apache Kafka's Java client. processor.ts
  * describes its behavior, input and output.
  *
  * <pre>
- * TransactionMover HOST:PORT GROUP INPUT OUTPUT TRANSACTIONAL_ID INSTANCE_ID|- TIMEOUT_MS classic|consumer
+ * TransactionProcessor HOST:PORT GROUP INPUT OUTPUT TRANSACTIONAL_ID INSTANCE_ID|- TIMEOUT_MS classic|consumer
  * </pre>
  */
-public final class TransactionMover {
+public final class TransactionProcessor {
     private static final Duration POLL = Duration.ofMillis(100);
     private static final int PARTITIONS = 3;
     private static final int RECORDS_MAX = 25;
     /** One in this many transactions is aborted deliberately. */
     private static final int ABORT_EVERY = 7;
-    /** A delay after each transaction, so that the mover is still running when faults are injected. */
+    /** A delay after each transaction, so that the processor is still running when faults are injected. */
     private static final long DELAY_MS = 40;
 
     private static final PrintStream OUT =
@@ -54,7 +54,7 @@ public final class TransactionMover {
     private volatile boolean leaving;
     private int count;
 
-    private TransactionMover(String[] args) {
+    private TransactionProcessor(String[] args) {
         input = args[2];
         output = args[3];
         name = args[4] + "." + ProcessHandle.current().pid();
@@ -91,15 +91,15 @@ public final class TransactionMover {
 
     public static void main(String[] args) {
         OUT.println("started " + ProcessHandle.current().pid());
-        TransactionMover mover = new TransactionMover(args);
-        Thread commandReader = new Thread(mover::readCommands);
+        TransactionProcessor processor = new TransactionProcessor(args);
+        Thread commandReader = new Thread(processor::readCommands);
         commandReader.setDaemon(true);
         commandReader.start();
         try {
-            mover.run();
+            processor.run();
             OUT.println("left");
         } catch (KafkaException failure) {
-            // The producer was fenced or the transaction's outcome is unknown. A new mover takes over.
+            // The producer was fenced or the transaction's outcome is unknown. A new processor takes over.
             OUT.println("failed " + failure.toString().replace('\n', ' '));
         }
         System.exit(0);

@@ -1,6 +1,6 @@
 /**
- * The movers of one client between an input and an output topic. Restarts them until all records
- * are moved.
+ * The processors of one client between an input and an output topic. Restarts them until
+ * all records are moved.
  */
 import { ClusterClient } from "../../../client/cluster.ts";
 import { committedOffsets, partitionName } from "../../../client/admin/group_offsets.ts";
@@ -10,19 +10,19 @@ import { mustRun } from "../processes.ts";
 import { CheckError, requireTrue } from "../report.ts";
 import { javaCommand } from "../nodes.ts";
 import { checkOutput } from "./output_checker.ts";
-import type { MoverKind } from "./kinds.ts";
-import { Mover, type MoverCounts, noCounts } from "./mover.ts";
+import type { ProcessorKind } from "./kinds.ts";
+import { noCounts, Processor, type ProcessorCounts } from "./processor.ts";
 
 export const PARTITIONS = 3;
 
-/** The transaction timeout, and how long a mover stalls in order to exceed it. */
+/** The transaction timeout, and how long a processor stalls in order to exceed it. */
 export const TRANSACTION_TIMEOUT_MS = 4_000;
 const STALL_MS = 6_000;
 
 /** Timeout for moving the remaining records. */
 const FINISH_TIMEOUT_MS = 120_000;
 
-/** The maximum number of consecutive times that a mover may exit without making progress. */
+/** The maximum number of consecutive times that a processor may exit without making progress. */
 const FAILED_STARTS_MAX = 12;
 
 const HEAP_MIB = 256;
@@ -31,11 +31,11 @@ export class Chain implements AsyncDisposable {
   readonly input: string;
   readonly output: string;
   readonly group: string;
-  readonly counts: MoverCounts = noCounts();
+  readonly counts: ProcessorCounts = noCounts();
   /** The record count of each input partition. */
   readonly sizes: readonly number[];
-  /** The movers that may be running, by slot, newest last. */
-  private readonly movers: Mover[][];
+  /** The processors that may be running, by slot, newest last. */
+  private readonly processors: Processor[][];
   private readonly failedStarts: number[];
   private movedAtStart = 0;
   private finishing = false;
@@ -43,7 +43,7 @@ export class Chain implements AsyncDisposable {
   private started = 0;
 
   constructor(
-    readonly kind: MoverKind,
+    readonly kind: ProcessorKind,
     version: number,
     records: number,
     private readonly bootstrap: () => string,
@@ -57,8 +57,8 @@ export class Chain implements AsyncDisposable {
       { length: PARTITIONS },
       (_, i) => Math.floor((records + i) / PARTITIONS),
     );
-    this.movers = Array.from({ length: kind.count }, () => []);
-    this.failedStarts = this.movers.map(() => 0);
+    this.processors = Array.from({ length: kind.count }, () => []);
+    this.failedStarts = this.processors.map(() => 0);
   }
 
   get total(): number {
@@ -81,7 +81,7 @@ export class Chain implements AsyncDisposable {
   }
 
   start(): void {
-    for (const slot of this.movers.keys()) this.startIn(slot);
+    for (const slot of this.processors.keys()) this.startIn(slot);
   }
 
   private startIn(slot: number): void {
@@ -91,18 +91,24 @@ export class Chain implements AsyncDisposable {
     const log = joinPath(this.directory, `${id}.log`);
     const target = [this.bootstrap(), group, input, output, id, instance];
     const command = [...kind.command, ...target, String(TRANSACTION_TIMEOUT_MS), kind.protocol];
-    const mover = Mover.start(`${id}, start ${++this.started}`, command, log, this.counts, () => {
-      if (mover.hasExited) this.onExit(slot);
-    });
-    this.movers[slot].push(mover);
+    const processor = Processor.start(
+      `${id}, start ${++this.started}`,
+      command,
+      log,
+      this.counts,
+      () => {
+        if (processor.hasExited) this.onExit(slot);
+      },
+    );
+    this.processors[slot].push(processor);
   }
 
-  /** Replaces a mover that was fenced or failed, unless its duplicate is still running. */
+  /** Replaces a processor that was fenced or failed, unless its duplicate is still running. */
   private onExit(slot: number): void {
     try {
-      for (const mover of this.movers[slot]) mover.throwIfFailed();
-      this.movers[slot] = this.movers[slot].filter(({ hasExited }) => !hasExited);
-      if (this.finishing || this.failure !== null || this.movers[slot].length > 0) return;
+      for (const processor of this.processors[slot]) processor.throwIfFailed();
+      this.processors[slot] = this.processors[slot].filter(({ hasExited }) => !hasExited);
+      if (this.finishing || this.failure !== null || this.processors[slot].length > 0) return;
       this.failedStarts[slot] = this.counts.moved > this.movedAtStart
         ? 0
         : this.failedStarts[slot] + 1;
@@ -121,21 +127,21 @@ export class Chain implements AsyncDisposable {
     if (this.failure !== null) throw this.failure;
   }
 
-  private newest(slot: number): Mover | undefined {
-    return this.movers[slot % this.movers.length].at(-1);
+  private newest(slot: number): Processor | undefined {
+    return this.processors[slot % this.processors.length].at(-1);
   }
 
-  /** Kills a mover. `onExit` starts its replacement. */
+  /** Kills a processor. `onExit` starts its replacement. */
   async killOne(slot: number): Promise<void> {
     await this.newest(slot)?.kill();
   }
 
-  /** Starts a second mover with the same transactional ID, which fences the first. */
+  /** Starts a second processor with the same transactional ID, which fences the first. */
   startDuplicate(slot: number): void {
-    this.startIn(slot % this.movers.length);
+    this.startIn(slot % this.processors.length);
   }
 
-  /** Makes a mover leave its transaction open until the coordinator aborts it. */
+  /** Makes a processor leave its transaction open until the coordinator aborts it. */
   async stall(slot: number): Promise<void> {
     await this.newest(slot)?.stall(STALL_MS);
   }
@@ -154,7 +160,7 @@ export class Chain implements AsyncDisposable {
     }
   }
 
-  /** Waits until all records are moved, then stops the movers. */
+  /** Waits until all records are moved, then stops the processors. */
   async finish(): Promise<void> {
     let moved = -1;
     await eventually(`${this.group} have moved ${this.total} records`, async (observe) => {
@@ -164,7 +170,7 @@ export class Chain implements AsyncDisposable {
       return moved >= this.total ? true : undefined;
     }, FINISH_TIMEOUT_MS);
     this.finishing = true;
-    for (const mover of this.movers.flat()) await mover.leave();
+    for (const processor of this.processors.flat()) await processor.leave();
     this.throwIfFailed();
   }
 
@@ -205,6 +211,6 @@ export class Chain implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.finishing = true;
-    for (const mover of this.movers.flat()) await mover.kill();
+    for (const processor of this.processors.flat()) await processor.kill();
   }
 }

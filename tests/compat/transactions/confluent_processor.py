@@ -1,6 +1,6 @@
-"""Moves records exactly once with confluent-kafka (librdkafka). See mover.ts.
+"""Moves records exactly once with confluent-kafka (librdkafka). See processor.ts.
 
-confluent_mover.py HOST:PORT GROUP INPUT OUTPUT TRANSACTIONAL_ID INSTANCE_ID|- TIMEOUT_MS classic
+confluent_processor.py HOST:PORT GROUP INPUT OUTPUT TRANSACTIONAL_ID INSTANCE_ID|- TIMEOUT_MS classic
 
 librdkafka may rebalance during any call. The group metadata is therefore read before consuming, so that
 records consumed before a rebalance cannot be committed after it.
@@ -163,7 +163,7 @@ try:
     consumer.close()
     emit("left")
 except KafkaException as error:
-    # The producer was fenced or the transaction's outcome is unknown. A new mover takes over.
+    # The producer was fenced or the transaction's outcome is unknown. A new processor takes over.
     emit(f"failed {error}")
     sys.stdout.flush()
     os._exit(0)

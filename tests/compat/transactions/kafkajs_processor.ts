@@ -1,7 +1,7 @@
 /**
- * Moves records exactly once with kafkajs. See mover.ts.
+ * Moves records exactly once with kafkajs. See processor.ts.
  *
- * Usage: `kafkajs_mover.ts HOST:PORT GROUP INPUT OUTPUT TRANSACTIONAL_ID - TIMEOUT_MS classic`
+ * Usage: `kafkajs_processor.ts HOST:PORT GROUP INPUT OUTPUT TRANSACTIONAL_ID - TIMEOUT_MS classic`
  *
  * kafkajs does not send group metadata with offset commits (KIP-447) and does not wait for pending
  * transactional offsets. The producer therefore initializes its transactional ID, which completes
@@ -122,7 +122,7 @@ try {
   await consumer.run({
     autoCommit: false,
     eachBatchAutoResolve: false,
-    // The producer was fenced or the transaction's outcome is unknown. A new mover takes over.
+    // The producer was fenced or the transaction's outcome is unknown. A new processor takes over.
     eachBatch: (payload) => inProgress = consume(payload).catch(fail),
   });
 } catch (error) {

@@ -3,13 +3,13 @@ import { joinPath } from "../../../lib/fs/files.ts";
 import { javaCommand } from "../nodes.ts";
 import { compatFile, PYTHON } from "../paths.ts";
 
-export interface MoverKind {
+export interface ProcessorKind {
   readonly name: string;
-  /** The number of movers in the group. */
+  /** The number of processors in the group. */
   readonly count: number;
   /** The group protocol (KIP-848). */
   readonly protocol: "classic" | "consumer";
-  /** Whether the first mover is a static member (KIP-345). */
+  /** Whether the first processor is a static member (KIP-345). */
   readonly hasStatic: boolean;
   readonly command: readonly string[];
 }
@@ -18,8 +18,8 @@ const JAVA_HEAP_MIB = 64;
 
 const program = (name: string) => compatFile(joinPath("transactions", name));
 
-const java = [...javaCommand(JAVA_HEAP_MIB, "error"), "TransactionMover"];
-const confluent = [PYTHON, program("confluent_mover.py")];
+const java = [...javaCommand(JAVA_HEAP_MIB, "error"), "TransactionProcessor"];
+const confluent = [PYTHON, program("confluent_processor.py")];
 const kafkajs = [
   Deno.execPath(),
   "run",
@@ -27,11 +27,11 @@ const kafkajs = [
   "--allow-net",
   "--allow-env",
   "--allow-sys",
-  program("kafkajs_mover.ts"),
+  program("kafkajs_processor.ts"),
 ];
 
 /** The clients that run concurrently, by transaction version. */
-export const MOVER_KINDS: Readonly<Record<number, readonly MoverKind[]>> = {
+export const PROCESSOR_KINDS: Readonly<Record<number, readonly ProcessorKind[]>> = {
   2: [
     { name: "java", count: 2, protocol: "consumer", hasStatic: true, command: java },
     { name: "confluent-kafka", count: 2, protocol: "classic", hasStatic: true, command: confluent },

@@ -1,5 +1,6 @@
 /**
- * Checks that an output topic's committed records are its input, moved exactly once (see mover.ts).
+ * Checks that an output topic's committed records are its input, moved exactly once.
+ * See processor.ts.
  */
 import { CheckError } from "../report.ts";
 

@@ -1,11 +1,11 @@
 /**
- * A mover process. Movers consume an input topic in a group and produce each record to the output
+ * A processor consumes an input topic in a group and produces each record to the output
  * topic twice, in transactions of up to 25 input records that also commit the consumed offsets. An
  * output value is `o|c ORIGIN VALUE TRANSACTION SIZE`: `o` in the record's original partition and
  * `c` in the next one, followed by the input partition, the input value, a unique transaction name,
  * and the transaction's record count.
  *
- * A mover deliberately aborts every seventh transaction and then consumes the same records again.
+ * A processor deliberately aborts every seventh transaction, then consumes the same records again.
  * It prints one line per event:
  *
  * - `started PID`
@@ -22,7 +22,7 @@ import { ProgramError } from "../processes.ts";
 
 const LEAVE_MS_MAX = 60_000;
 
-export interface MoverCounts {
+export interface ProcessorCounts {
   moved: number;
   aborted: number;
   /** Aborts that were not deliberate. */
@@ -31,7 +31,7 @@ export interface MoverCounts {
   failures: number;
 }
 
-export const noCounts = (): MoverCounts => ({
+export const noCounts = (): ProcessorCounts => ({
   moved: 0,
   aborted: 0,
   failedTransactions: 0,
@@ -39,7 +39,7 @@ export const noCounts = (): MoverCounts => ({
   failures: 0,
 });
 
-export class Mover {
+export class Processor {
   hasExited = false;
   private isStopping = false;
   private hasLeft = false;
@@ -52,21 +52,21 @@ export class Mover {
     private readonly name: string,
     private readonly child: Deno.ChildProcess,
     private readonly logPath: string,
-    private readonly counts: MoverCounts,
+    private readonly counts: ProcessorCounts,
     private readonly onChange: () => void,
   ) {
     this.input = child.stdin.getWriter();
     this.exited = this.monitor();
   }
 
-  /** Starts a mover and appends its output to a log file. */
+  /** Starts a processor and appends its output to a log file. */
   static start(
     name: string,
     [program, ...args]: readonly string[],
     logPath: string,
-    counts: MoverCounts,
+    counts: ProcessorCounts,
     onChange: () => void,
-  ): Mover {
+  ): Processor {
     const child = new Deno.Command(program, {
       args,
       cwd: PROJECT,
@@ -74,7 +74,7 @@ export class Mover {
       stdout: "piped",
       stderr: "piped",
     }).spawn();
-    return new Mover(name, child, logPath, counts, onChange);
+    return new Processor(name, child, logPath, counts, onChange);
   }
 
   private async monitor(): Promise<void> {
@@ -114,12 +114,12 @@ export class Mover {
     }
   }
 
-  /** Throws if the mover exited without reporting a reason. */
+  /** Throws if the processor exited without reporting a reason. */
   throwIfFailed(): void {
     if (this.problem !== null) throw this.problem;
   }
 
-  /** Makes the mover stall. Has no effect if it has just exited. */
+  /** Makes the processor stall. Has no effect if it has just exited. */
   async stall(ms: number): Promise<void> {
     await this.write(`stall ${ms}\n`);
   }
@@ -133,7 +133,7 @@ export class Mover {
   }
 
   /**
-   * Makes the mover leave and waits for it to exit. Throws `ProgramError` if it does not leave
+   * Makes the processor leave and waits for it to exit. Throws `ProgramError` if it does not leave
    * gracefully.
    */
   async leave(): Promise<void> {

@@ -54,7 +54,7 @@ export class Ownership {
   }
 
   /**
-   * Checks the `offset` that a new owner has fetched. `floor` is `floorOf()` before that request.
+   * Checks the `offset` fetched by a new owner. `floor` is `committedOffset()` before the fetch.
    */
   check(partition: number, offset: number, floor: number): void {
     if (offset >= floor || this.indeterminate.has(`${partition} ${offset}`)) return;

@@ -74,9 +74,9 @@ export async function checkConsumed(
   acknowledged: readonly string[],
 ): Promise<void> {
   const { topicPartition } = consumer;
-  const later = new Consumer(cluster.createClient(), topicPartition, true);
+  const freshConsumer = new Consumer(cluster.createClient(), topicPartition, true);
   const end = await new Consumer(cluster.createClient(), topicPartition, false).endOffset();
-  for (const each of [consumer, later]) {
+  for (const each of [consumer, freshConsumer]) {
     await each.readUntil(end);
     // A read_uncommitted consumer also receives the records of aborted transactions.
     if (topicPartition === COPY && !each.isReadCommitted) continue;

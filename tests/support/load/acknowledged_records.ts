@@ -98,8 +98,8 @@ export class AcknowledgedRecords {
     const last = new Map(read.map(({ key, offset }) => [key, offset]));
     for (const [offset, id] of this.ids) {
       if (offset < this.start || present.has(offset)) continue;
-      const later = last.get(this.sent.get(id)!.key) ?? -1;
-      const isSuperseded = this.retention === "latestPerKey" && later > offset;
+      const latestOffset = last.get(this.sent.get(id)!.key) ?? -1;
+      const isSuperseded = this.retention === "latestPerKey" && latestOffset > offset;
       assert(isSuperseded, `${this.name}: record ${id} is missing from offset ${offset}`);
     }
   }

@@ -76,8 +76,8 @@ export class ReplicaNode {
     this.logs = new TestManager(files, ["/data"], 1000, { clock });
     const config = new BrokerConfig(new Map(Object.entries(configs)));
     const { manager: logs } = this.logs;
-    const later = (run: () => void) => void this.later.push(run);
-    const pacer = new Pacer(clock, later);
+    const defer = (run: () => void) => void this.later.push(run);
+    const pacer = new Pacer(clock, defer);
     this.replicas = new ReplicaManager({
       nodeId: id,
       brokerEpoch: () => brokerEpoch,
@@ -86,7 +86,7 @@ export class ReplicaNode {
       clock,
       logger,
       pacer,
-      later,
+      later: defer,
       assign: () => Promise.resolve(),
       brokers: { request: links.request },
       isInSession: links.isInSession,
@@ -139,9 +139,9 @@ export class ReplicaNode {
   /** Runs the work that was deferred to the end of the event loop iteration. */
   endIteration(): void {
     this.logs.endIteration();
-    const { later } = this;
+    const { later: deferred } = this;
     this.later = [];
-    for (const run of later) run();
+    for (const run of deferred) run();
     this.logs.endIteration();
   }
 

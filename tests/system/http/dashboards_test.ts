@@ -73,12 +73,12 @@ Deno.test("every metric that the dashboards and alerts query is exported", async
   const names = new Set([...values.keys()].map((series) => /^\w+/.exec(series)![0]));
   // This one has series only during an outage; outage_test.ts checks its name.
   names.add("takhin_consumergroup_lag_unknown_partitions");
-  const missing = (wanted: readonly string[]) => wanted.filter((name) => !names.has(name));
+  const missing = (expected: readonly string[]) => expected.filter((name) => !names.has(name));
   assertEquals(missing(STRIMZI).filter((name) => name !== "process_open_fds"), []);
   for (const path of ["deploy/prometheus/takhin.rules.yml", "deploy/grafana/takhin.json"]) {
-    const wanted = metricsIn(await Deno.readTextFile(new URL(path, ROOT)));
-    assert(wanted.length > 10);
-    assertEquals(missing(wanted), [], path);
+    const expected = metricsIn(await Deno.readTextFile(new URL(path, ROOT)));
+    assert(expected.length > 10);
+    assertEquals(missing(expected), [], path);
   }
 });
 

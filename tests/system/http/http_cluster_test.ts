@@ -185,14 +185,14 @@ Deno.test("three nodes: a node reports the clients and problems of the whole clu
   assertEquals([await nodesIn(""), await nodesIn("&internal=true") > 0], [0, true]);
   assertEquals((await json(url, "/history")).missingNodes, []);
   await fixture.cluster.kill(2);
-  const wanted = ["nodeAway 2", "underReplicated 1"];
+  const expected = ["nodeAway 2", "underReplicated 1"];
   await waitUntil(
     async () => {
       const { problems }: Pick<Overview, "problems"> = await json(url, "/cluster");
       const reported = problems.map(({ code, nodeId }) => `${code} ${nodeId}`);
-      return wanted.every((each) => reported.includes(each));
+      return expected.every((each) => reported.includes(each));
     },
-    `the problems ${wanted}`,
+    `the problems ${expected}`,
     { intervalMs: 20 },
   );
 });

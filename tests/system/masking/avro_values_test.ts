@@ -31,7 +31,11 @@ async function write(
 }
 
 /** The values that the search worker exports for these filters. */
-async function found(fixture: HttpNode, topic: string, ...fields: string[]): Promise<string[]> {
+async function exportMatching(
+  fixture: HttpNode,
+  topic: string,
+  ...fields: string[]
+): Promise<string[]> {
   const { text } = await fixture.call("POST", `/api/v1/topics/${topic}/export`, { fields });
   return text.split("\n").filter((line) => line !== "").map((line) => JSON.parse(line).value.data);
 }
@@ -43,9 +47,11 @@ Deno.test("masking: Avro logical types are masked and searched in their readable
   const json = '{"salary":{"bytes":1234.50},"born":"1990-01-31",' +
     '"leave":{"Leave":{"months":1,"days":2,"milliseconds":3}},"fee":30.90}';
   for (const topic of ["masked", "open"]) await write(fixture, topic, PERSON, json);
-  assertEquals(await found(fixture, "open", '$.born == "1990-01-31"', "$.fee > 30.5"), [json]);
-  assertEquals(await found(fixture, "masked", '$.born == "1990-01-31"'), []);
-  assertEquals(await found(fixture, "masked", "$.fee > 30.5"), [
+  assertEquals(await exportMatching(fixture, "open", '$.born == "1990-01-31"', "$.fee > 30.5"), [
+    json,
+  ]);
+  assertEquals(await exportMatching(fixture, "masked", '$.born == "1990-01-31"'), []);
+  assertEquals(await exportMatching(fixture, "masked", "$.fee > 30.5"), [
     '{"salary":"***","born":"***","leave":{"Leave":{"months":1,"days":"***","milliseconds":3}},"fee":30.90}',
   ]);
 });
@@ -54,7 +60,7 @@ Deno.test("masking: a top-level Avro bytes value is masked as a whole", async ()
   await using fixture = await HttpNode.start({ "takhin.mask.fields": "masked:pan" });
   const json = JSON.stringify(`\x04${SECRET}`);
   for (const topic of ["masked", "open"]) await write(fixture, topic, "bytes", json);
-  assertEquals(await found(fixture, "open"), [json]);
-  assertEquals(await found(fixture, "masked"), ["***"]);
+  assertEquals(await exportMatching(fixture, "open"), [json]);
+  assertEquals(await exportMatching(fixture, "masked"), ["***"]);
   assertNoSecret((await fixture.call("GET", "/api/v1/topics/masked/records")).text, "the list");
 });

@@ -39,12 +39,12 @@ async function each<T>(
 }
 
 const query = (format?: string) => format === undefined ? "" : `keyAs=${format}&valueAs=${format}`;
-const shownAs = (format?: string) => ({ keyAs: format, valueAs: format });
+const formatOptions = (format?: string) => ({ keyAs: format, valueAs: format });
 
 /** Runs a search to its end, then probes it with the given request. */
 const afterSearch = (method: string, ...suffixes: string[]): Probe => (fixture) =>
   each(FORMATS, async (format) => {
-    const started = await fixture.call("POST", `${TOPIC}/searches`, shownAs(format));
+    const started = await fixture.call("POST", `${TOPIC}/searches`, formatOptions(format));
     const path = `/api/v1/searches/${JSON.parse(started.text).id}`;
     let last = started;
     const deadline = new Deadline("the search to end");
@@ -129,7 +129,7 @@ const PROBES: Readonly<Record<string, Probe>> = {
       FORMATS,
       (format) =>
         each(["jsonl", "csv"], (type) =>
-          fixture.call("POST", `${TOPIC}/export?format=${type}`, shownAs(format))),
+          fixture.call("POST", `${TOPIC}/export?format=${type}`, formatOptions(format))),
     ),
   "POST /api/v1/topics/:topic/resend": async (fixture) =>
     await each(
@@ -150,7 +150,11 @@ const PROBES: Readonly<Record<string, Probe>> = {
     each(
       FORMATS,
       (format) =>
-        fixture.subscribe({ subscribe: "records:orders", from: "oldest", ...shownAs(format) }),
+        fixture.subscribe({
+          subscribe: "records:orders",
+          from: "oldest",
+          ...formatOptions(format),
+        }),
     ),
   "GET /proxy/consumers/:group/instances/:instance/records": async (fixture) => {
     const subscriptions = [{ topics: ["orders"] }, { topic_pattern: "ord.*" }, {
@@ -169,16 +173,16 @@ const PROBES: Readonly<Record<string, Probe>> = {
     return replies.map(({ text }) => text).join("\n");
   },
   "RPC /takhin.console.v1.RecordService/ListRecords": byRpc((client, options, format) =>
-    client.listRecords({ topic: "orders", ...shownAs(format) }, options)
+    client.listRecords({ topic: "orders", ...formatOptions(format) }, options)
   ),
   "RPC /takhin.console.v1.RecordService/Search": byRpc((client, options, format) =>
-    Array.fromAsync(client.search({ topic: "orders", ...shownAs(format) }, options))
+    Array.fromAsync(client.search({ topic: "orders", ...formatOptions(format) }, options))
   ),
   "RPC /takhin.console.v1.RecordService/Tail": byRpc(async (client, options, format) => {
     const request = {
       topic: "orders",
       from: { case: "oldest", value: true },
-      ...shownAs(format),
+      ...formatOptions(format),
     } as const;
     for await (const response of client.tail(request, options)) {
       if (response.items.length > 0) return response;

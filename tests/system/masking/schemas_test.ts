@@ -102,7 +102,7 @@ const CASES: readonly Case[] = [
 ];
 
 /** Everything that the REST API shows of a topic, on the event loop and in the search worker. */
-async function shown(fixture: HttpNode, topic: string): Promise<string[]> {
+async function fetchResponses(fixture: HttpNode, topic: string): Promise<string[]> {
   const path = `/api/v1/topics/${topic}`;
   return [
     (await fixture.call("GET", `${path}/records`)).text,
@@ -131,7 +131,7 @@ Deno.test("masking: rules match through unions, aliases, JSON names, oneofs and 
       value: await encodeWithSchema(fixture, `${topic}-value`, testCase),
       timestamp: 1,
     });
-    for (const text of await shown(fixture, topic)) {
+    for (const text of await fetchResponses(fixture, topic)) {
       assertNoSecret(text, `case ${i}, ${testCase[0]}`);
       assertEquals(text.includes("visible"), true, `case ${i}, ${testCase[0]}: ${text}`);
     }
@@ -164,7 +164,9 @@ Deno.test("masking: bytes that the schema does not account for are never shown",
     },
     { value: printable, headers: unknownSchema, timestamp: 1 },
   );
-  for (const text of await shown(fixture, "t")) assertNoSecret(text, "an undecodable record");
+  for (const text of await fetchResponses(fixture, "t")) {
+    assertNoSecret(text, "an undecodable record");
+  }
   assertEquals((await fixture.call("POST", "/api/v1/topics/t/export", { text: SECRET })).text, "");
 });
 
@@ -185,9 +187,9 @@ Deno.test("masking: a schema with the same ID in another context cannot rename a
     assertEquals(JSON.parse(text).id, 1);
   };
   await register(":.other:unmasked-value", "renamed");
-  assertMatch((await shown(fixture, "unmasked"))[0], /renamed/);
-  for (const text of await shown(fixture, "t")) assertMatch(text, /visible/);
+  assertMatch((await fetchResponses(fixture, "unmasked"))[0], /renamed/);
+  for (const text of await fetchResponses(fixture, "t")) assertMatch(text, /visible/);
   await register(":.other:t-value", "renamed");
-  for (const text of await shown(fixture, "t")) assertNoSecret(text, "a shadowed schema");
+  for (const text of await fetchResponses(fixture, "t")) assertNoSecret(text, "a shadowed schema");
   assertEquals((await fixture.call("POST", "/api/v1/topics/t/export", { text: SECRET })).text, "");
 });

@@ -143,10 +143,10 @@ Deno.test("cli: dump-log prints and checks the files of a stopped node", () =>
     const index = log.replace(".log", ".index");
     const metadata = `${dataDirectory}/__cluster_metadata-0/00000000000000000000.log`;
 
-    const shown = await runProgram(["dump-log", "--records", log]);
-    assertEquals([shown.code, shown.stderr], [0, ""]);
-    assertMatch(shown.stdout, /baseOffset: 0 lastOffset: 1 count: 2 .* compresscodec: gzip .*/);
-    assertMatch(shown.stdout, /offset: 1 .* value: two\n/);
+    const dump = await runProgram(["dump-log", "--records", log]);
+    assertEquals([dump.code, dump.stderr], [0, ""]);
+    assertMatch(dump.stdout, /baseOffset: 0 lastOffset: 1 count: 2 .* compresscodec: gzip .*/);
+    assertMatch(dump.stdout, /offset: 1 .* value: two\n/);
     const records = await runProgram(["dump-log", "--records", metadata]);
     assertMatch(records.stdout, /TopicRecord version 0 \{"name":"dumped","topicId":"[\w-]{22}"\}/);
     assertEquals((await runProgram(["dump-log", "--check", log, index, metadata])).code, 0);

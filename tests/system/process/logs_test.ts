@@ -28,8 +28,8 @@ Deno.test({
     const configs = ["listeners=PLAINTEXT://127.0.0.1:0", `log.dirs=${directory.path}`];
     const closed = ["http", "registry", "proxy"].map((name) => `takhin.${name}.address=`);
     const args = [...configs, ...closed].flatMap((each) => ["--set", each]);
-    const through = JOURNAL_WRAPPER;
-    const process = await startProgram(["start", ...args], { through }, "null");
+    const wrapper = JOURNAL_WRAPPER;
+    const process = await startProgram(["start", ...args], { through: wrapper }, "null");
     let text = "";
     for await (const part of process.stdout.pipeThrough(new TextDecoderStream())) {
       if (!text.includes("takhin is ready") && part.includes("takhin is ready")) process.kill();

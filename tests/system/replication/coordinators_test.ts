@@ -186,7 +186,7 @@ class Producer {
 const FETCH_ATTEMPTS_MAX = 1000;
 
 /** Returns the values that a read_committed consumer gets once no transaction is open. */
-async function committedIn(client: ClusterClient, partition: number): Promise<string[]> {
+async function readCommittedValues(client: ClusterClient, partition: number): Promise<string[]> {
   const leader = await client.leader(TOPIC, partition);
   const values: string[] = [];
   for (let attempt = 0, fetchOffset = 0; attempt < FETCH_ATTEMPTS_MAX; attempt++) {
@@ -265,7 +265,7 @@ for (const version of [1, 2] as const) {
       }
     }
     for (const partition of NODES.keys()) {
-      assertEquals(await committedIn(client, partition), ids.map((id) => `of ${id}`));
+      assertEquals(await readCommittedValues(client, partition), ids.map((id) => `of ${id}`));
     }
     for (const group of groups) assertEquals(await committedOffset(client, group), 7);
     for (const [i, id] of NODES.entries()) {
@@ -327,7 +327,7 @@ Deno.test("coordinators: acknowledged state moves with the partition leadership"
   }
   for (const partition of NODES.keys()) {
     const values = [...NODES, ...NODES].map((_, i) => `value ${i}`);
-    assertEquals(await committedIn(client, partition), values);
+    assertEquals(await readCommittedValues(client, partition), values);
   }
 });
 
@@ -360,6 +360,6 @@ Deno.test("coordinators: transactions complete after their coordinator is killed
     await restart(killed);
   }
   for (const partition of NODES.keys()) {
-    assertEquals(await committedIn(client, partition), rounds.map((_, i) => `value ${i}`));
+    assertEquals(await readCommittedValues(client, partition), rounds.map((_, i) => `value ${i}`));
   }
 });

@@ -51,8 +51,8 @@ for (const [what, lose] of Object.entries(LOSSES)) {
       await cluster.inSync("t");
       await cluster.sim.sleep(500);
       const all = VALUES.map((value) => parseInt(value)).join();
-      const held = NODE_IDS.map((id) => cluster.valuesOn(id, "t").map((v) => parseInt(v)).join());
-      assertEquals(held.join(" | "), [all, all, all].join(" | "));
+      const stored = NODE_IDS.map((id) => cluster.valuesOn(id, "t").map((v) => parseInt(v)).join());
+      assertEquals(stored.join(" | "), [all, all, all].join(" | "));
     }));
 }
 

@@ -22,7 +22,7 @@ import { PROXY } from "../../../services/proxy/mount.ts";
 const encoder = new TextEncoder();
 
 /** A route that was written without any thought of revocation. */
-const CARELESS: HttpService = {
+const REVOCATION_UNAWARE_SERVICE: HttpService = {
   path: "/careless",
   open: () => ({
     handle(request) {
@@ -49,7 +49,7 @@ export class StreamsFixture implements AsyncDisposable {
     const fixture = new StreamsFixture(
       await TestBroker.start({ ...SECURED, "takhin.grpc.address": "127.0.0.1:0", ...configs }, {
         httpAddress: "127.0.0.1:0",
-        mounts: [CONSOLE, PROXY, CARELESS],
+        mounts: [CONSOLE, PROXY, REVOCATION_UNAWARE_SERVICE],
       }),
     );
     await fixture.createTopic("t");

@@ -20,7 +20,7 @@ const start = () =>
   }, { httpAddress: "127.0.0.1:0", mounts: [CONSOLE] });
 
 /** The mechanisms by which admin can authenticate with this password. */
-async function accepting(node: TestBroker, password: string): Promise<string[]> {
+async function acceptedMechanisms(node: TestBroker, password: string): Promise<string[]> {
   const accepted: string[] = [];
   for (const mechanism of MECHANISMS) {
     await authenticateClient(
@@ -48,12 +48,15 @@ Deno.test("users: changing or removing your own user affects every mechanism", a
   for (const mechanism of [undefined, ...MECHANISMS]) {
     const password = `new-${mechanism}`;
     assertEquals(await send("PUT", old, { password, mechanism }), 200);
-    assertEquals([await accepting(node, old), await accepting(node, password)], [[], MECHANISMS]);
+    assertEquals([await acceptedMechanisms(node, old), await acceptedMechanisms(node, password)], [
+      [],
+      MECHANISMS,
+    ]);
     assertEquals(await send("PUT", old, { password }), 401);
     old = password;
   }
   assertEquals(await send("DELETE", old), 200);
-  assertEquals(await accepting(node, old), []);
+  assertEquals(await acceptedMechanisms(node, old), []);
 });
 
 Deno.test("users: the commands change and remove the user that they authenticate as", async () => {
@@ -76,9 +79,12 @@ Deno.test("users: the commands change and remove the user that they authenticate
   try {
     await Deno.writeTextFile(passwordFile, "new\n");
     await user(MECHANISMS[0], "old", "add", "admin", "--password-file", passwordFile);
-    assertEquals([await accepting(node, "old"), await accepting(node, "new")], [[], MECHANISMS]);
+    assertEquals([await acceptedMechanisms(node, "old"), await acceptedMechanisms(node, "new")], [
+      [],
+      MECHANISMS,
+    ]);
     await user(MECHANISMS[1], "new", "remove", "admin");
-    assertEquals(await accepting(node, "new"), []);
+    assertEquals(await acceptedMechanisms(node, "new"), []);
   } finally {
     for (const path of [config, passwordFile]) await Deno.remove(path);
   }
@@ -96,5 +102,5 @@ Deno.test("users: setting a password for one mechanism never leaves the other wi
   await setPassword(cluster, "admin", "old", { mechanism: MECHANISMS[1] });
   // Clients treat a failed authentication as fatal, however short the gap is.
   assertEquals(deletions, []);
-  assertEquals(await accepting(node, "old"), MECHANISMS);
+  assertEquals(await acceptedMechanisms(node, "old"), MECHANISMS);
 });

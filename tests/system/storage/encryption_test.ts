@@ -115,10 +115,10 @@ Deno.test("encryption: DescribeConfigs omits takhin.encryption for unencrypted t
   const { results } = await client.request(DescribeConfigs, 4, {
     resources: ["secret", "open"].map((resourceName) => ({ resourceType: 2, resourceName })),
   });
-  const shown = results.map(({ configs }) =>
+  const reportedValues = results.map(({ configs }) =>
     configs.find(({ name }) => name === "takhin.encryption")?.value
   );
-  assertEquals(shown, ["true", undefined]);
+  assertEquals(reportedValues, ["true", undefined]);
 });
 
 Deno.test("encryption: an invalid or world-readable key file is rejected", async () => {

@@ -6,7 +6,7 @@ import { readValues } from "../../support/wire_records.ts";
 import { createTopic } from "../../support/test_broker.ts";
 
 /** Returns the number of the topic's partitions on each disk. */
-async function spreadOf(
+async function partitionsPerDisk(
   machine: MultiDiskNode,
   topic: string,
   partitions: number,
@@ -18,11 +18,15 @@ async function spreadOf(
 Deno.test("log.dirs: new partitions go to the directory with the fewest partitions", async () => {
   await using machine = await MultiDiskNode.start({ logDirs: [0, 1] });
   await createTopic(machine.client, "t", { partitions: 6 });
-  assertEquals(await spreadOf(machine, "t", 6), [3, 3, 0]);
+  assertEquals(await partitionsPerDisk(machine, "t", 6), [3, 3, 0]);
   await machine.restart(machine.logDirs(0, 1, 2));
   await createTopic(machine.client, "u", { partitions: 4 });
-  assertEquals(await spreadOf(machine, "u", 4), [1, 0, 3]);
-  assertEquals(await spreadOf(machine, "t", 6), [3, 3, 0], "existing partitions do not move");
+  assertEquals(await partitionsPerDisk(machine, "u", 4), [1, 0, 3]);
+  assertEquals(
+    await partitionsPerDisk(machine, "t", 6),
+    [3, 3, 0],
+    "existing partitions do not move",
+  );
 });
 
 Deno.test("log.dirs: reordering the directories does not move partitions", async () => {

@@ -22,8 +22,8 @@ const TOPIC_NAME = "cordoning";
 export async function testCordoning(target: Target): Promise<void> {
   await createTopic(target, TOPIC_NAME);
   await testState(target, "before");
-  const ways = { all: "*", "by path": await logDir(target) };
-  for (const [way, value] of Object.entries(ways)) {
+  const variants = { all: "*", "by path": await logDir(target) };
+  for (const [way, value] of Object.entries(variants)) {
     await cordon(target, way, value);
     await untilCreation(target, ErrorCode.INVALID_REPLICATION_FACTOR);
     await testState(target, way);

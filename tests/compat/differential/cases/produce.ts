@@ -335,11 +335,11 @@ async function testInitProducerId(target: Target): Promise<void> {
     transactionalId: "",
     transactionTimeoutMs: 60_000,
   });
-  const given: [number, number][] = [[4000, 0], [4000, -1], [-1, 5], [-2, 0], [4000, 32767], [
+  const identities: [number, number][] = [[4000, 0], [4000, -1], [-1, 5], [-2, 0], [4000, 32767], [
     1e9,
     3,
   ]];
-  for (const [producerId, producerEpoch] of given) {
+  for (const [producerId, producerEpoch] of identities) {
     await target.sendAllVersions(
       `given ${producerId} ${producerEpoch}`,
       InitProducerId,

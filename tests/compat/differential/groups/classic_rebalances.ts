@@ -65,11 +65,11 @@ async function twoMembers(client: ScenarioClient): Promise<void> {
   await two.sync("two syncs late");
   await describe("describe without assignments");
 
-  const led = one.join("the leader joins again, unchanged");
+  const leaderRejoin = one.join("the leader joins again, unchanged");
   await untilState(client, groupId, "PreparingRebalance", 2);
   await two.heartbeat("two must rejoin after the leader rejoined");
   await two.leave("two leaves instead");
-  await led;
+  await leaderRejoin;
   await one.sync("one syncs alone again", someAssignments(one));
   await describe("final describe");
 }

@@ -81,11 +81,11 @@ async function replaced(client: ScenarioClient): Promise<void> {
   await follower.heartbeat("the follower is unaffected");
   await describe("describe with both replaced");
 
-  const back = leader.join("the leader joins with its id");
+  const rejoin = leader.join("the leader joins with its id");
   await untilState(client, groupId, "PreparingRebalance", 2);
   await follower.heartbeat("the follower must rejoin");
   await follower.join("the follower rejoins");
-  await back;
+  await rejoin;
   await describe("final describe");
 }
 
@@ -135,13 +135,13 @@ async function replacedDuringRebalance(client: ScenarioClient): Promise<void> {
   await other;
   const synced = duplicate.sync("the replacement waits");
   const third = new ClassicMember(client, "third", groupId, { groupInstanceId: "b" });
-  const back = third.join("a second replacement joins while completing");
+  const rejoin = third.join("a second replacement joins while completing");
   await synced;
   await untilState(client, groupId, "PreparingRebalance", 2);
   await duplicate.heartbeat("the first replacement is fenced");
   await one.heartbeat("one must rejoin");
   await one.join("one rejoins after the second replacement");
-  await back;
+  await rejoin;
   const last = third.sync("the second replacement syncs");
   await one.sync("one syncs", someAssignments(one, third));
   await last;

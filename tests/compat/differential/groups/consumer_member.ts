@@ -126,9 +126,9 @@ export async function settle(members: readonly ConsumerMember[]): Promise<void> 
  * Sends heartbeats until the member has `wanted` partitions or the attempts run out. The
  * coordinator resolves regular expressions asynchronously.
  */
-export async function untilAssigned(member: ConsumerMember, wanted: number): Promise<void> {
+export async function untilAssigned(member: ConsumerMember, expected: number): Promise<void> {
   const count = () => member.assigned.reduce((sum, { partitions }) => sum + partitions.length, 0);
-  for (let attempt = 0; count() !== wanted && attempt < ATTEMPTS_MAX; attempt++) {
+  for (let attempt = 0; count() !== expected && attempt < ATTEMPTS_MAX; attempt++) {
     await member.poll();
     await sleep(POLL_INTERVAL_MS);
   }

@@ -41,13 +41,13 @@ export async function configure(
  * Waits until the coordinator applies a group's heartbeat interval, and thus the configs changed
  * with it.
  */
-export function untilInterval(member: ConsumerMember, wanted: number): Promise<unknown> {
+export function untilInterval(member: ConsumerMember, expected: number): Promise<unknown> {
   const { client, groupId, memberId, memberEpoch, defaults: { instanceId = null } } = member;
   return client.until(
-    `heartbeats every ${wanted} ms`,
+    `heartbeats every ${expected} ms`,
     ConsumerGroupHeartbeat,
     { groupId, memberId, memberEpoch, instanceId },
-    ({ heartbeatIntervalMs }) => heartbeatIntervalMs === wanted,
+    ({ heartbeatIntervalMs }) => heartbeatIntervalMs === expected,
     { as: member.name },
   );
 }

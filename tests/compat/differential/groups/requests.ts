@@ -66,7 +66,7 @@ export interface OffsetDraft {
 export type TopicIds = ReadonlyMap<string, string>;
 
 /** Returns a topic's name or id, depending on the version. Unknown names map to `UNKNOWN_ID`. */
-function topicIn(version: number, name: string, ids: TopicIds) {
+function topicReference(version: number, name: string, ids: TopicIds) {
   return version < 10 ? { name } : { topicId: ids.get(name) ?? UNKNOWN_ID };
 }
 
@@ -77,7 +77,7 @@ export function commitTopics(
   offsets: Record<string, readonly OffsetDraft[]>,
 ): NonNullable<Draft<typeof OffsetCommitRequest>["topics"]> {
   return Object.entries(offsets).map(([name, partitions]) => ({
-    ...topicIn(version, name, ids),
+    ...topicReference(version, name, ids),
     partitions: partitions.map(({ partition, offset = 1, leaderEpoch, metadata = "" }) => ({
       partitionIndex: partition,
       committedOffset: offset,
@@ -105,7 +105,7 @@ export function offsetFetchRequest(
   const stable = requireStable === undefined ? {} : { requireStable };
   const topicsOf = ({ topics }: FetchDraft) =>
     topics === null ? null : Object.entries(topics).map(([name, partitionIndexes]) => ({
-      ...topicIn(version, name, ids),
+      ...topicReference(version, name, ids),
       partitionIndexes,
     }));
   if (version < 8) {

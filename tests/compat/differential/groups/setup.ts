@@ -79,7 +79,7 @@ export async function untilCoordinatorsKnow(
   target: Target,
   partitions: Readonly<Record<string, number>>,
 ): Promise<void> {
-  const wanted = Object.values(partitions).reduce((sum, count) => sum + count, 0);
+  const expected = Object.values(partitions).reduce((sum, count) => sum + count, 0);
   const member = { memberId: "probe", subscribedTopicNames: Object.keys(partitions) };
   for (const groupId of onePerCoordinator(`probe-${Date.now().toString(36)}`)) {
     await until("coordinators did not receive the topic metadata", target, async () => {
@@ -92,7 +92,7 @@ export async function untilCoordinatorsKnow(
         topicPartitions: [],
       });
       const assigned = assignment?.topicPartitions.flatMap(({ partitions }) => partitions) ?? [];
-      return assigned.length === wanted;
+      return assigned.length === expected;
     });
     await target.get(ConsumerGroupHeartbeat, 1, { groupId, ...member, memberEpoch: -1 });
   }

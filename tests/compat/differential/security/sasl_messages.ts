@@ -68,14 +68,14 @@ export const SCRAM: Readonly<Record<string, string>> = {
   "user without SCRAM credentials": "n,,n=carol,r=abc",
 };
 
-const inBase64 = (value: object) =>
+const toBase64 = (value: object) =>
   bytesOf(JSON.stringify(value)).toBase64({ alphabet: "base64url", omitPadding: true });
 
 const HOUR_S = 3_600;
 
 /** Returns an unsigned JWT. */
 export const bearerToken = (claims: object, algorithm = "none") =>
-  `${inBase64({ alg: algorithm })}.${inBase64(claims)}.`;
+  `${toBase64({ alg: algorithm })}.${toBase64(claims)}.`;
 
 /** Returns OAUTHBEARER messages with unsigned tokens. */
 export function bearerMessages(nowS: number): Readonly<Record<string, string>> {

@@ -72,7 +72,7 @@ const PRODUCER = { producerId: 987_654_321, producerEpoch: 0 };
  * Overrides for the destructive requests in `requestsWith`, so that the resources survive each
  * round.
  */
-const HARMLESS: Readonly<Record<string, readonly Body[]>> = {
+const NON_DESTRUCTIVE_REQUESTS: Readonly<Record<string, readonly Body[]>> = {
   DeleteTopics: [{ topics: [{ name: "absent" }], timeoutMs: 3_000 }],
   DeleteGroups: [{ groupsNames: ["none"] }],
   DeleteAcls: [{
@@ -96,19 +96,19 @@ const AUTHORIZATION_FIELDS =
   /^(\w*[eE]rrorCode|name|topic|topicName|key|groupId|transactionalId|resourceName|\w+AuthorizedOperations)$/;
 
 /** Blanks the fields that are unrelated to authorization and may change between rounds. */
-function outline(response: Json, key = ""): Json {
-  if (Array.isArray(response)) return response.map((item) => outline(item, key));
+function maskUnrelatedFields(response: Json, key = ""): Json {
+  if (Array.isArray(response)) return response.map((item) => maskUnrelatedFields(item, key));
   if (response === null || typeof response !== "object") {
     return AUTHORIZATION_FIELDS.test(key) ? response : "";
   }
   return Object.fromEntries(
-    Object.entries(response).map(([name, value]) => [name, outline(value, name)]),
+    Object.entries(response).map(([name, value]) => [name, maskUnrelatedFields(value, name)]),
   );
 }
 
 export async function testSinglePermissions(target: Target): Promise<void> {
   await asUser(target, "admin", async (admin) => {
-    const requests = { ...requestsWith(await createResources(admin)), ...HARMLESS };
+    const requests = { ...requestsWith(await createResources(admin)), ...NON_DESTRUCTIVE_REQUESTS };
     const acls = new AclRounds(admin, "dave");
     await asUser(target, "dave", async (dave) => {
       for (const [title, drafts] of rounds()) {
@@ -116,7 +116,7 @@ export async function testSinglePermissions(target: Target): Promise<void> {
         await testAll(dave, title, requests);
       }
       for (const [i, each] of dave.responses.entries()) {
-        dave.responses[i] = { ...each, response: outline(each.response) };
+        dave.responses[i] = { ...each, response: maskUnrelatedFields(each.response) };
       }
     });
     await acls.replace([]);

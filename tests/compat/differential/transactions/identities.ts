@@ -32,7 +32,7 @@ async function inits(client: ScenarioClient): Promise<void> {
   await one.init("second");
   await one.init("longest timeout", { transactionTimeoutMs: MAX_TIMEOUT_MS });
   await one.settle("described");
-  if (client.level >= EXPECTED_LEVEL) await expectations(client, one);
+  if (client.level >= EXPECTED_LEVEL) await testExpectedIdentity(client, one);
   await one.init("before a transaction");
   await one.add("partitions", { [TOPIC_A]: [0, 2] });
   await one.init("while it is open");
@@ -55,7 +55,10 @@ async function inits(client: ScenarioClient): Promise<void> {
  * A producer id and epoch in InitProducerId are accepted only if they are current or were just
  * bumped.
  */
-async function expectations(client: ScenarioClient, one: TransactionalProducer): Promise<void> {
+async function testExpectedIdentity(
+  client: ScenarioClient,
+  one: TransactionalProducer,
+): Promise<void> {
   const as = (label: string, producerId: number, producerEpoch: number) =>
     one.init(label, { producerId, producerEpoch });
   await as("as itself", one.producerId, one.producerEpoch);
@@ -191,24 +194,24 @@ async function ends(client: ScenarioClient): Promise<void> {
   await one.end("empty abort, again", false);
   await one.settle("empty abort, again: described");
   for (const committed of [true, false]) {
-    const how = committed ? "commit" : "abort";
-    await one.add(`${how}: add`, { [TOPIC_A]: [0, 1] });
+    const outcome = committed ? "commit" : "abort";
+    await one.add(`${outcome}: add`, { [TOPIC_A]: [0, 1] });
     for (const [name, producerEpoch] of around(one.producerEpoch, -1)) {
       if (name === "current") continue;
-      await one.end(`${how}: epoch ${name}`, committed, one.as({ producerEpoch }));
+      await one.end(`${outcome}: epoch ${name}`, committed, one.as({ producerEpoch }));
     }
     const another = one.as({ producerId: one.producerId + 1_000_000 });
-    await one.end(`${how}: another`, committed, another);
+    await one.end(`${outcome}: another`, committed, another);
     const before = one.identity;
-    await one.finish(how, committed);
-    await one.end(`${how}: retry with the old epoch`, committed, before);
-    await one.end(`${how}: opposite result with the old epoch`, !committed, before);
-    await one.settle(`${how}: after the retries`);
-    await one.end(`${how}: again`, committed);
-    await one.settle(`${how}: again, described`);
-    await one.end(`${how}: opposite result`, !committed);
-    await one.settle(`${how}: opposite result, described`);
-    await one.initWithRetries(`${how}: init`);
+    await one.finish(outcome, committed);
+    await one.end(`${outcome}: retry with the old epoch`, committed, before);
+    await one.end(`${outcome}: opposite result with the old epoch`, !committed, before);
+    await one.settle(`${outcome}: after the retries`);
+    await one.end(`${outcome}: again`, committed);
+    await one.settle(`${outcome}: again, described`);
+    await one.end(`${outcome}: opposite result`, !committed);
+    await one.settle(`${outcome}: opposite result, described`);
+    await one.initWithRetries(`${outcome}: init`);
   }
 }
 

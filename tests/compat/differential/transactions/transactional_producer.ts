@@ -204,7 +204,7 @@ export class TransactionalProducer {
     );
   }
 
-  /** Like `settle`, but waits until the transaction is complete. */
+  /** Like `waitForStableState`, but waits until the transaction is complete. */
   async untilClosed(label: string): Promise<void> {
     await this.client.until(
       this.label(label),
