@@ -70,7 +70,7 @@ export function changePartition(
   }) as PartitionChangeRecord;
 }
 
-function same<T>(a: readonly T[], b: readonly T[]): boolean {
+function arraysEqual<T>(a: readonly T[], b: readonly T[]): boolean {
   return a.length === b.length && a.every((item, i) => item === b[i]);
 }
 
@@ -103,9 +103,9 @@ class PartitionChange {
     const clean = change.isr === undefined;
     // A leader elected from the ELR commits alone if the minimum is 1, so the other members fall behind.
     if (!clean || this.canCommit) this.elr = this.lastKnownElr = [];
-    if (!same(this.elr, partition.elr)) change.eligibleLeaderReplicas = this.elr;
+    if (!arraysEqual(this.elr, partition.elr)) change.eligibleLeaderReplicas = this.elr;
     const isIsrAllowed = this.isr.length > 0 || this.context.elrEnabled;
-    if (clean && isIsrAllowed && !same(this.isr, partition.isr)) change.isr = this.isr;
+    if (clean && isIsrAllowed && !arraysEqual(this.isr, partition.isr)) change.isr = this.isr;
     this.bumpEpochForShrunkIsr();
     this.updateLastKnownElr();
     this.updateAssignment();
@@ -146,11 +146,11 @@ class PartitionChange {
   private populateElr(): void {
     const { partition, replicas, isr, context: { elrEnabled } } = this;
     if (!elrEnabled || this.canCommit) return;
-    const isOutside = (replica: number) => replicas.includes(replica) && !isr.includes(replica);
-    const left = [...new Set([...partition.elr, ...partition.isr])].filter(isOutside);
+    const isOutOfIsr = (replica: number) => replicas.includes(replica) && !isr.includes(replica);
+    const left = [...new Set([...partition.elr, ...partition.isr])].filter(isOutOfIsr);
     const unclean = this.target.uncleanShutdownReplicas ?? [];
     this.elr = left.filter((replica) => !unclean.includes(replica));
-    this.lastKnownElr = [...new Set([...partition.lastKnownElr.filter(isOutside), ...left])]
+    this.lastKnownElr = [...new Set([...partition.lastKnownElr.filter(isOutOfIsr), ...left])]
       .filter((replica) => !this.elr.includes(replica) && replica !== this.target.emptiedReplica);
   }
 
@@ -231,7 +231,7 @@ class PartitionChange {
       const last = partition.leader === NO_LEADER ? partition.lastKnownElr : [partition.leader];
       lastKnownElr = last.filter((replica) => replica !== this.target.emptiedReplica);
     }
-    if (!same(lastKnownElr, partition.lastKnownElr)) change.lastKnownElr = lastKnownElr;
+    if (!arraysEqual(lastKnownElr, partition.lastKnownElr)) change.lastKnownElr = lastKnownElr;
   }
 
   private directoryOf(replica: number): string {
@@ -244,11 +244,15 @@ class PartitionChange {
   private updateAssignment(): void {
     const { change, partition } = this;
     const replicas = this.replicas.length > 0 ? this.replicas : partition.replicas;
-    if (!same(replicas, partition.replicas)) change.replicas = replicas;
+    if (!arraysEqual(replicas, partition.replicas)) change.replicas = replicas;
     const directories = replicas.map((replica) => this.directoryOf(replica));
     const assigned = this.context.directoriesAssigned;
-    if (assigned && !same(directories, partition.directories)) change.directories = directories;
-    if (!same(this.removing, partition.removingReplicas)) change.removingReplicas = this.removing;
-    if (!same(this.adding, partition.addingReplicas)) change.addingReplicas = this.adding;
+    if (assigned && !arraysEqual(directories, partition.directories)) {
+      change.directories = directories;
+    }
+    if (!arraysEqual(this.removing, partition.removingReplicas)) {
+      change.removingReplicas = this.removing;
+    }
+    if (!arraysEqual(this.adding, partition.addingReplicas)) change.addingReplicas = this.adding;
   }
 }

@@ -72,7 +72,7 @@ const NONE: ConfigValues = new Map();
  * Returns the base key of `listener.name.LISTENER.KEY` or `listener.name.LISTENER.MECHANISM.KEY`,
  * or undefined for any other name.
  */
-function listenerBase(name: string): BrokerConfigName | undefined {
+function unprefixedKey(name: string): BrokerConfigName | undefined {
   const rest = /^listener\.name\.[^.]+\.(.+)$/.exec(name)?.[1];
   if (rest === undefined) return undefined;
   const afterMechanism = rest.slice(rest.indexOf(".") + 1);
@@ -86,7 +86,7 @@ function listenerBase(name: string): BrokerConfigName | undefined {
  */
 export function brokerConfigKey(name: string): ConfigKey | undefined {
   if (apiKeyNameOf(name) !== null) return API_KEY_CONFIG;
-  return declaredKey(BROKER_CONFIGS, listenerBase(name) ?? name);
+  return declaredKey(BROKER_CONFIGS, unprefixedKey(name) ?? name);
 }
 
 /**
@@ -261,7 +261,7 @@ export class BrokerConfig {
 
 function synonymNames(name: string): readonly string[] {
   if (name === FLUSH_INTERVAL) return [name, FLUSH_SCHEDULER];
-  const base = listenerBase(name);
+  const base = unprefixedKey(name);
   if (base !== undefined) return [name, base];
   return SYNONYMS.find((names) => names.includes(name as BrokerConfigName)) ?? [name];
 }

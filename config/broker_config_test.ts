@@ -17,8 +17,8 @@ const {
   DEFAULT_CONFIG: DEFAULT,
 } = ConfigSource;
 
-function configOf(given: Record<string, string> = {}): BrokerConfig {
-  return new BrokerConfig(checkBrokerConfigs(Object.entries(given)));
+function configOf(configs: Record<string, string> = {}): BrokerConfig {
+  return new BrokerConfig(checkBrokerConfigs(Object.entries(configs)));
 }
 
 const entries = (values: Record<string, string>) => new Map(Object.entries(values));
@@ -137,9 +137,9 @@ Deno.test("brokerConfigKey: Object.prototype properties are not config keys", ()
 
 Deno.test("BrokerConfig: values are validated and stored verbatim, and effective values are canonical", () => {
   const prefixed = "listener.name.internal.max.connections";
-  const given = { "num.partitions": " 03 ", [prefixed]: "+5" };
-  const config = configOf(given);
-  assertEquals([...config.staticConfigs], Object.entries(given));
+  const configs = { "num.partitions": " 03 ", [prefixed]: "+5" };
+  const config = configOf(configs);
+  assertEquals([...config.staticConfigs], Object.entries(configs));
   assertEquals([config.canonicalText("num.partitions"), config.value(prefixed)], ["3", "5"]);
   assertEquals(tuples(config.synonyms("num.partitions"))[0], [STATIC, "num.partitions", " 03 "]);
   config.setDynamic(entries({ "log.cleanup.policy": "compact, compact" }), new Map());
@@ -238,8 +238,8 @@ Deno.test("BrokerConfig: log.flush.interval.ms falls back to log.flush.scheduler
 
 Deno.test("BrokerConfig: a dynamic value overrides its static synonyms", () => {
   const scheduler = "log.flush.scheduler.interval.ms";
-  const given = { "log.retention.hours": "3", "log.retention.minutes": "2", [scheduler]: "9" };
-  const config = configOf(given);
+  const configs = { "log.retention.hours": "3", "log.retention.minutes": "2", [scheduler]: "9" };
+  const config = configOf(configs);
   const effectiveValues = () => [
     config.canonicalText("log.retention.minutes"),
     config.canonicalText("log.retention.hours"),

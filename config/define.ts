@@ -51,7 +51,7 @@ export interface ConfigOptions {
   /** Kafka hides the key from DescribeConfigs. */
   readonly internal?: true;
   /**
-   * Why Takhin ignores the key; absent if it is implemented. Set by `harmless` or
+   * Why Takhin ignores the key; absent if it is implemented. Set by `safeToIgnore` or
    * `securityRelevant`.
    */
   readonly unused?: string;

@@ -9,8 +9,8 @@ import {
 } from "./group_config.ts";
 import { ConfigError } from "./parse.ts";
 
-function brokerOf(given: Record<string, string> = {}): BrokerConfig {
-  return new BrokerConfig(checkBrokerConfigs(Object.entries(given)));
+function brokerOf(configs: Record<string, string> = {}): BrokerConfig {
+  return new BrokerConfig(checkBrokerConfigs(Object.entries(configs)));
 }
 
 const entries = (values: Record<string, string>) => new Map(Object.entries(values));

@@ -68,8 +68,13 @@ export function listenerKeyName({ listener, mechanism, base }: ListenerKey): str
 export function parseListenerKey(name: string, listeners: Iterable<string>): ListenerKey | null {
   if (!name.startsWith(LISTENER_PREFIX)) return null;
   const rest = name.slice(LISTENER_PREFIX.length);
-  const known = [...listeners].filter((each) => rest.toLowerCase().startsWith(`${each}.`));
-  const lengths = [...known.map((each) => each.length).sort((a, b) => b - a), rest.indexOf(".")];
+  const matchingListeners = [...listeners].filter((each) =>
+    rest.toLowerCase().startsWith(`${each}.`)
+  );
+  const lengths = [
+    ...matchingListeners.map((each) => each.length).sort((a, b) => b - a),
+    rest.indexOf("."),
+  ];
   for (const length of lengths) {
     const [listener, tail] = [rest.slice(0, length), rest.slice(length + 1)];
     if (isDeclared(tail)) return { listener, mechanism: null, base: tail };

@@ -36,14 +36,14 @@ export function membershipOf(config: BrokerConfig, nodeId: number | null): Membe
   const localId = nodeId ?? config.number("node.id");
   const voterIds = quorumVoters(config).map(({ id }) => id);
   const servers = config.list(BOOTSTRAP);
-  const knowsControllers = voterIds.some((id) => id !== localId) ||
+  const hasOtherControllers = voterIds.some((id) => id !== localId) ||
     servers.some((server) => !isLocalAddress(config, server));
   if (isController && voterIds.length > 0 && !voterIds.includes(localId)) {
     fail(VOTERS, `controller ${localId} is not in the list of voters; add this node`);
   }
   if (!isController) requireControllers(localId, voterIds, servers.length > 0);
-  const isMultiNode = knowsControllers || !isBroker || !isController;
-  const membership = { isBroker, isController, isMultiNode, knowsControllers };
+  const isMultiNode = hasOtherControllers || !isBroker || !isController;
+  const membership = { isBroker, isController, isMultiNode, knowsControllers: hasOtherControllers };
   if (!isMultiNode) return membership;
   if (nodeId === null) fail("node.id", "must be set in a multi-node cluster");
   if (config.list(LISTENER_NAMES).length > 0) return membership;

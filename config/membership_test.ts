@@ -7,16 +7,16 @@ const VOTERS = "controller.quorum.voters";
 const SERVERS = "controller.quorum.bootstrap.servers";
 const NAMES = "controller.listener.names";
 
-function membership(given: Record<string, string>): Membership {
-  const config = new BrokerConfig(checkBrokerConfigs(Object.entries(given)));
+function membership(properties: Record<string, string>): Membership {
+  const config = new BrokerConfig(checkBrokerConfigs(Object.entries(properties)));
   return membershipOf(
     config,
     config.staticConfigs.has("node.id") ? config.number("node.id") : null,
   );
 }
 
-function assertInvalid(given: Record<string, string>, key: string, remedy: string): void {
-  const error = assertThrows(() => membership(given), ConfigError);
+function assertInvalid(properties: Record<string, string>, key: string, remedy: string): void {
+  const error = assertThrows(() => membership(properties), ConfigError);
   assertEquals([error.key, error.message.startsWith(`${key}: `)], [key, true]);
   assertStringIncludes(error.message, remedy);
 }
@@ -40,7 +40,7 @@ Deno.test("membershipOf: a node that lists no other node is standalone", () => {
     { "node.id": "7", [VOTERS]: "7@localhost:9093" },
     { ...localListeners, [SERVERS]: "a:9093" },
   ];
-  for (const given of configs) assertEquals(membership(given), standalone);
+  for (const properties of configs) assertEquals(membership(properties), standalone);
 });
 
 Deno.test("membershipOf: a controller in a cluster needs node.id, a voter entry and a controller listener", () => {

@@ -37,10 +37,10 @@ function fail(key: BrokerConfigName, problem: string): never {
 }
 
 function configuredNodeId(config: BrokerConfig): number | null {
-  const given = (name: "node.id" | "broker.id") =>
+  const explicitValue = (name: "node.id" | "broker.id") =>
     config.staticConfigs.has(name) ? config.number(name) : undefined;
-  const nodeId = given("node.id");
-  const brokerId = given("broker.id") === -1 ? undefined : given("broker.id");
+  const nodeId = explicitValue("node.id");
+  const brokerId = explicitValue("broker.id") === -1 ? undefined : explicitValue("broker.id");
   if (nodeId !== undefined && brokerId !== undefined && nodeId !== brokerId) {
     fail("broker.id", `must equal node.id (${nodeId}) or be unset`);
   }

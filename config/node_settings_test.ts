@@ -3,16 +3,16 @@ import { BrokerConfig, checkBrokerConfigs } from "./broker_config.ts";
 import { nodeSettings } from "./node_settings.ts";
 import { ConfigError } from "./parse.ts";
 
-function settingsOf(given: Record<string, string>) {
-  return nodeSettings(new BrokerConfig(checkBrokerConfigs(Object.entries(given))));
+function settingsOf(configs: Record<string, string>) {
+  return nodeSettings(new BrokerConfig(checkBrokerConfigs(Object.entries(configs))));
 }
 
 /**
  * Asserts that the settings are rejected with a message that starts with the key and contains the
  * fix.
  */
-function assertInvalid(given: Record<string, string>, key: string, remedy: string): void {
-  const error = assertThrows(() => settingsOf(given), ConfigError, remedy);
+function assertInvalid(configs: Record<string, string>, key: string, remedy: string): void {
+  const error = assertThrows(() => settingsOf(configs), ConfigError, remedy);
   assertEquals(error.key, key);
   assertEquals(error.message.startsWith(`${key}: `), true, error.message);
 }

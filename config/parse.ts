@@ -35,8 +35,11 @@ const REPEATING_LISTS = new Set([
 export function canonicalValue(name: string, key: ConfigKey, text: string): string {
   const trimmed = text.trim();
   const fail = (problem: string): never => {
-    const shown = key.type === "password" ? "[hidden]" : text;
-    throw new ConfigError(name, `Invalid value ${shown} for configuration ${name}: ${problem}`);
+    const displayValue = key.type === "password" ? "[hidden]" : text;
+    throw new ConfigError(
+      name,
+      `Invalid value ${displayValue} for configuration ${name}: ${problem}`,
+    );
   };
   switch (key.type) {
     case "boolean": {

@@ -215,20 +215,20 @@ export class BrokerHeartbeatManager implements RaftListener {
     this.timer = every(this.options.clock, CHECK_INTERVAL_MS, () => this.check());
   }
 
-  private async fence(id: number, session: Session, why: string): Promise<void> {
+  private async fence(id: number, session: Session, reason: string): Promise<void> {
     const { controller, clock, logger } = this.options;
     const { epoch } = session;
     this.sessions.delete(id);
     this.failureDetector.remove(id);
     try {
       const wasFenced = await controller.submit((context) => fenceBroker(id, epoch, context));
-      if (wasFenced) logger.warn("fenced broker", { broker: id, epoch, why });
+      if (wasFenced) logger.warn("fenced broker", { broker: id, epoch, why: reason });
     } catch (error) {
       // The next controller starts new sessions.
       if (error instanceof KafkaError && error.code === ErrorCode.NOT_CONTROLLER) return;
       logger.error("failed to fence broker", { broker: id, epoch, error: String(error) });
       clock.schedule(RETRY_BACKOFF_MS, () => {
-        if (controller.isActive && !this.sessions.has(id)) void this.fence(id, session, why);
+        if (controller.isActive && !this.sessions.has(id)) void this.fence(id, session, reason);
       });
     }
   }

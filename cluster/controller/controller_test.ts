@@ -126,10 +126,10 @@ Deno.test("controller: only the first activation bootstraps the cluster", async 
 });
 
 Deno.test("controller: a long operation yields to the event loop and blocks the next operation", async () => {
-  const later: (() => void)[] = [];
+  const deferred: (() => void)[] = [];
   const { voter, loader, controller } = await TestController.started(
     undefined,
-    (clock) => new Pacer(clock, (run) => void later.push(run)),
+    (clock) => new Pacer(clock, (run) => void deferred.push(run)),
   );
   function* long(): Steps<ControllerResult<string>> {
     for (let ms = 0; ms < 100; ms++) {
@@ -144,9 +144,9 @@ Deno.test("controller: a long operation yields to the event loop and blocks the 
     response: image.features.get("group.version"),
   }));
   let iterations = 0;
-  for (; later.length > 0; iterations++) {
+  for (; deferred.length > 0; iterations++) {
     assertEquals(loader.image.features.get("group.version"), 1);
-    later.shift()!();
+    deferred.shift()!();
   }
   assert(iterations > 5, `${iterations} event loop iterations`);
   assertEquals([await first, await second], ["done", undefined]);

@@ -42,14 +42,14 @@ export function* minIsrChangeRecords(
     (topicName) => metadataRecord("ClearElrRecord", 0, { topicName }),
   );
   const version = partitionRecordVersion(image);
-  const defaultAfter = changed.get(ALL_TOPICS) ??
+  const newDefault = changed.get(ALL_TOPICS) ??
     resolveTopicConfig(MIN_ISR, new Map(), context).value!;
   for (const name of changed.has(ALL_TOPICS) ? image.topicsByName.keys() : changed.keys()) {
     const { id: topicId, partitions } = image.topicsByName.get(name)!;
     const override = changed.has(name)
       ? changed.get(name)
       : configsOf(image, ConfigResourceType.TOPIC, name).get(MIN_ISR);
-    const [before, after] = [minIsrOf(name, context), numberOf(override ?? defaultAfter)];
+    const [before, after] = [minIsrOf(name, context), numberOf(override ?? newDefault)];
     for (const [partitionId, partition] of partitions.entries()) {
       yield;
       const change = partitionChange(partition, before, after);

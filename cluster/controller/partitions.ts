@@ -86,10 +86,10 @@ function electLeader(
   const topic = context.image.topicsByName.get(topicName);
   const partition = topic?.partitions[partitionId];
   if (topic === undefined || partition === undefined) {
-    const what = topic === undefined
+    const subject = topic === undefined
       ? `topic as ${topicName}`
       : `partition as ${topicName}-${partitionId}`;
-    return { record: null, error: apiError("UNKNOWN_TOPIC_OR_PARTITION", `No such ${what}`) };
+    return { record: null, error: apiError("UNKNOWN_TOPIC_OR_PARTITION", `No such ${subject}`) };
   }
   const isNotNeeded = unclean
     ? partition.leader !== NO_LEADER
@@ -190,12 +190,12 @@ function canceledReassignment(
   context: ControllerContext,
 ): PartitionTarget {
   if (!isReassigning(partition)) throw new KafkaError("NO_REASSIGNMENT_IN_PROGRESS");
-  const isStaying = (replica: number) => !partition.addingReplicas.includes(replica);
-  const replicas = partition.replicas.filter(isStaying);
-  let isr = partition.isr.filter(isStaying);
+  const isOriginalReplica = (replica: number) => !partition.addingReplicas.includes(replica);
+  const replicas = partition.replicas.filter(isOriginalReplica);
+  let isr = partition.isr.filter(isOriginalReplica);
   const uncleanAllowed = isUncleanElectionEnabled(topic.name, context);
   // An eligible leader replica has all committed records, so electing it is clean.
-  if (isr.length === 0 && !partition.elr.some(isStaying)) {
+  if (isr.length === 0 && !partition.elr.some(isOriginalReplica)) {
     if (!uncleanAllowed) {
       throw new KafkaError(
         "INVALID_REPLICA_ASSIGNMENT",

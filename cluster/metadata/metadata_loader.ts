@@ -71,13 +71,13 @@ export class MetadataLoader implements RaftListener {
     { values, lastOffset, epoch, sizeBytes, timestampMs }: CommittedBatch,
   ): Steps<void> {
     const records = yield* mapInSteps(values, decodeMetadataRecord);
-    const settled = this.transaction.settle(records);
+    const readyRecords = this.transaction.settle(records);
     this.bytesSinceImage += sizeBytes;
-    if (settled.length === 0 && this.transaction.isOpen) return;
+    if (readyRecords.length === 0 && this.transaction.isOpen) return;
     const bytes = this.bytesSinceImage;
     this.bytesSinceImage = 0;
     const isComplete = !this.transaction.isOpen;
-    const { image, changes } = yield* applyInSteps(this.current, settled, lastOffset, epoch);
+    const { image, changes } = yield* applyInSteps(this.current, readyRecords, lastOffset, epoch);
     this.publish(image, changes, { kind: "log", bytes, timestampMs, isComplete });
   }
 

@@ -14,7 +14,7 @@ export class MetadataTransaction {
 
   /** Consumes records in log order and returns those that are ready to apply. */
   settle(records: Iterable<MetadataRecord>): MetadataRecord[] {
-    const settled: MetadataRecord[] = [];
+    const readyRecords: MetadataRecord[] = [];
     for (const record of records) {
       switch (record.type) {
         case "BeginTransactionRecord":
@@ -24,13 +24,13 @@ export class MetadataTransaction {
           this.open = null;
           break;
         case "EndTransactionRecord":
-          settled.push(...this.open ?? []);
+          readyRecords.push(...this.open ?? []);
           this.open = null;
           break;
         default:
-          (this.open ?? settled).push(record);
+          (this.open ?? readyRecords).push(record);
       }
     }
-    return settled;
+    return readyRecords;
   }
 }

@@ -12,26 +12,26 @@ const feature = (featureLevel: number) =>
 const [A, B, C, D] = [1, 2, 3, 4].map(feature);
 
 /** Returns the records released by each batch. */
-function settled(...batches: MetadataRecord[][]): MetadataRecord[][] {
+function readyRecords(...batches: MetadataRecord[][]): MetadataRecord[][] {
   const transaction = new MetadataTransaction();
   return batches.map((batch) => transaction.settle(batch));
 }
 
 Deno.test("MetadataTransaction: records outside a transaction are released immediately", () => {
-  assertEquals(settled([A], [B, C]), [[A], [B, C]]);
+  assertEquals(readyRecords([A], [B, C]), [[A], [B, C]]);
 });
 
 Deno.test("MetadataTransaction: records in a transaction are released when it ends", () => {
-  assertEquals(settled([BEGIN, A, B, END]), [[A, B]]);
-  assertEquals(settled([BEGIN, A], [B], [END]), [[], [], [A, B]]);
+  assertEquals(readyRecords([BEGIN, A, B, END]), [[A, B]]);
+  assertEquals(readyRecords([BEGIN, A], [B], [END]), [[], [], [A, B]]);
 });
 
 Deno.test("MetadataTransaction: records in an aborted transaction are dropped", () => {
-  assertEquals(settled([BEGIN, A], [B, ABORT], [C]), [[], [], [C]]);
+  assertEquals(readyRecords([BEGIN, A], [B, ABORT], [C]), [[], [], [C]]);
 });
 
 Deno.test("MetadataTransaction: records before and after a transaction are released with their batch", () => {
-  assertEquals(settled([A, BEGIN, B], [C, END, D]), [[A], [B, C, D]]);
+  assertEquals(readyRecords([A, BEGIN, B], [C, END, D]), [[A], [B, C, D]]);
 });
 
 Deno.test("MetadataTransaction: isOpen is true between the begin and the end or abort marker", () => {

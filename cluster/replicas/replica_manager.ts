@@ -377,7 +377,11 @@ export class ReplicaManager {
    * Returns the partition. Throws KAFKA_STORAGE_ERROR if its log is offline, `notHere` if it is
    * hosted only on other brokers, and UNKNOWN_TOPIC_OR_PARTITION if it does not exist.
    */
-  require(topic: string, index: number, notHere: ErrorName = "NOT_LEADER_OR_FOLLOWER"): Partition {
+  require(
+    topic: string,
+    index: number,
+    notHostedError: ErrorName = "NOT_LEADER_OR_FOLLOWER",
+  ): Partition {
     const replica = this.replicaOf(topic, index);
     if (isUsable(replica)) return replica;
     if (replica !== undefined) {
@@ -387,7 +391,9 @@ export class ReplicaManager {
       );
     }
     throw new KafkaError(
-      partitionOf(this.image, topic, index) === undefined ? "UNKNOWN_TOPIC_OR_PARTITION" : notHere,
+      partitionOf(this.image, topic, index) === undefined
+        ? "UNKNOWN_TOPIC_OR_PARTITION"
+        : notHostedError,
     );
   }
 }

@@ -118,9 +118,9 @@ export class Leadership {
     let committed = flushedOffset;
     for (const follower of this.followers) {
       if (follower.endOffset >= committed) continue;
-      const counts = this.isrState.maximal.includes(follower.id) ||
+      const limitsHighWatermark = this.isrState.maximal.includes(follower.id) ||
         this.mayJoinSoon(follower, leaderEndOffset);
-      if (counts) committed = follower.endOffset;
+      if (limitsHighWatermark) committed = follower.endOffset;
     }
     return committed;
   }

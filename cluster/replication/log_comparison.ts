@@ -168,13 +168,13 @@ export class LogComparison {
     const brokerEpoch = this.brokerEpochOf(brokerId);
     const ends = await this.request(brokerId, comparisons, ({ image }) => image.leaderEpoch);
     // A log with a later epoch may have diverged before this one's end.
-    const later = comparisons.filter((each) =>
+    const withLaterEpoch = comparisons.filter((each) =>
       each.local.epoch >= 0 && (ends.get(each)?.epoch ?? -1) > each.local.epoch
     );
-    const epochEnds = await this.request(brokerId, later, ({ local }) => local.epoch);
-    const isLater = new Set(later);
+    const epochEnds = await this.request(brokerId, withLaterEpoch, ({ local }) => local.epoch);
+    const laterEpochSet = new Set(withLaterEpoch);
     for (const [each, end] of ends) {
-      const epochEnd = isLater.has(each) ? epochEnds.get(each) : end;
+      const epochEnd = laterEpochSet.has(each) ? epochEnds.get(each) : end;
       if (epochEnd === undefined) continue;
       const containsLocal = contains(epochEnd, each.local);
       each.peers.set(brokerId, { brokerId, brokerEpoch, end, containsLocal });

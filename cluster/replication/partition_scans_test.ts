@@ -9,16 +9,16 @@ const COUNT = 100;
 /** Scans whose action takes one virtual millisecond per partition. */
 function slowScans() {
   const clock = new ManualClock();
-  const later: (() => void)[] = [];
+  const deferred: (() => void)[] = [];
   const partitions = Array.from({ length: COUNT }, (_, index) => ({ index }) as Partition);
-  const scans = new PartitionScans(new Pacer(clock, (run) => later.push(run)), () => partitions);
+  const scans = new PartitionScans(new Pacer(clock, (run) => deferred.push(run)), () => partitions);
   const visited: number[] = [];
   const action = ({ index }: Partition) => {
     visited.push(index);
     clock.advance(1);
   };
   const finish = () => {
-    while (later.length > 0) later.shift()!();
+    while (deferred.length > 0) deferred.shift()!();
   };
   return { scans, visited, action, finish };
 }

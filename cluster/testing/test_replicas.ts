@@ -42,16 +42,16 @@ export class TestReplicas {
     readonly config = new BrokerConfig(new Map()),
   ) {
     this.logs = new TestManager(files, paths);
-    const note = (message: string) => void this.logged.push(message);
-    const later = (run: () => void) => void this.waiting.push(run);
+    const logMessage = (message: string) => void this.logged.push(message);
+    const defer = (run: () => void) => void this.waiting.push(run);
     this.replicas = new ReplicaManager({
       nodeId: NODE,
       config,
       logs: this.logs.manager,
       clock: this.logs.clock,
-      logger: { debug: note, info: note, warn: note, error: note },
-      pacer: new Pacer(this.logs.clock, later),
-      later,
+      logger: { debug: logMessage, info: logMessage, warn: logMessage, error: logMessage },
+      pacer: new Pacer(this.logs.clock, defer),
+      later: defer,
       assign: (assignments) => this.assign(assignments),
       brokerEpoch: () => -1,
       isInSession: () => true,

@@ -14,7 +14,7 @@ import {
 } from "../define.ts";
 
 /** Rejects all but Java's standard implementations, whose behavior is built in. */
-const onlyStandard = (names: readonly string[], risk: string): SecurityRule => (value) =>
+const standardOnlyRule = (names: readonly string[], risk: string): SecurityRule => (value) =>
   names.some((name) => name.toLowerCase() === value.toLowerCase())
     ? null
     : `Takhin does not support ${value}, so ${risk}. Remove the key to use the built-in TLS`;
@@ -123,7 +123,7 @@ export const SECURITY_SSL_CONFIGS = {
     update: "per-broker",
     ...securityRelevant(
       UNUSED.jvm,
-      onlyStandard(
+      standardOnlyRule(
         ["SunX509", "NewSunX509", "PKIX", "X509", "IbmX509"],
         "its keys would not be used",
       ),
@@ -134,7 +134,7 @@ export const SECURITY_SSL_CONFIGS = {
     update: "per-broker",
     ...securityRelevant(
       UNUSED.jvm,
-      onlyStandard(
+      standardOnlyRule(
         ["PKIX", "SunPKIX", "SunX509", "X509", "X.509", "IbmPKIX", "IbmX509"],
         "its certificate checks would not apply",
       ),
@@ -145,7 +145,7 @@ export const SECURITY_SSL_CONFIGS = {
     update: "per-broker",
     ...securityRelevant(
       UNUSED.jvm,
-      onlyStandard(
+      standardOnlyRule(
         ["SunJSSE", "IBMJSSE2", "Conscrypt"],
         "its restrictions, such as FIPS mode, would not apply",
       ),

@@ -10,8 +10,8 @@ import {
   topicConfigSynonyms,
 } from "./topic_config.ts";
 
-function brokerOf(given: Record<string, string> = {}): BrokerConfig {
-  return new BrokerConfig(checkBrokerConfigs(Object.entries(given)));
+function brokerOf(configs: Record<string, string> = {}): BrokerConfig {
+  return new BrokerConfig(checkBrokerConfigs(Object.entries(configs)));
 }
 
 const entries = (values: Record<string, string>) => new Map(Object.entries(values));
@@ -40,8 +40,8 @@ Deno.test("TopicConfig: follows dynamic changes to the broker default", () => {
 });
 
 Deno.test("defaultTopicValue: uses the most precise broker key that is set, converted to milliseconds", () => {
-  const text = (given: Record<string, string>) =>
-    defaultTopicValue("retention.ms", brokerOf(given));
+  const text = (configs: Record<string, string>) =>
+    defaultTopicValue("retention.ms", brokerOf(configs));
   const hours = { "log.retention.hours": "2" };
   assertEquals(text({}), "604800000");
   assertEquals(text(hours), "7200000");

@@ -49,7 +49,7 @@ export interface LoadOptions<T> extends ReplayOptions<T> {
  * Throws if the log cannot be read.
  */
 export function* loadShard<T>(options: LoadOptions<T>): Steps<number | null> {
-  const { log, bufferBytes, isWanted } = options;
+  const { log, bufferBytes, isWanted: shouldContinue } = options;
   const replay = new LogReplay(options);
   for (let offset = log.startOffset; offset < log.endOffset;) {
     const bytes = log.read(offset, bufferBytes);
@@ -58,7 +58,7 @@ export function* loadShard<T>(options: LoadOptions<T>): Steps<number | null> {
     if (next === offset) throw new Error(`Failed to read a complete batch at offset ${offset}`);
     offset = next;
     yield;
-    if (!isWanted()) return null;
+    if (!shouldContinue()) return null;
   }
   return replay.records;
 }

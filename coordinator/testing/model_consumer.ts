@@ -111,10 +111,15 @@ export class ModelConsumer {
 
   private request(): HeartbeatFields {
     const { memberId, memberEpoch, instanceId } = this;
-    const short = { memberId, memberEpoch, instanceId, topicPartitions: this.ownedPartitions() };
-    if (!this.sendsFullRequest) return short;
+    const minimalRequest = {
+      memberId,
+      memberEpoch,
+      instanceId,
+      topicPartitions: this.ownedPartitions(),
+    };
+    if (!this.sendsFullRequest) return minimalRequest;
     return {
-      ...short,
+      ...minimalRequest,
       rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
       subscribedTopicNames: [...this.subscription.names],
       subscribedTopicRegex: this.subscription.pattern,

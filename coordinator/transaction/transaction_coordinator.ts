@@ -128,20 +128,20 @@ export class TransactionCoordinator {
     transactionalId: string,
     prepared: TransactionMetadata,
   ): Promise<void> {
-    const isWanted = () => shard.isCurrent(transactionalId, prepared);
+    const shouldContinue = () => shard.isCurrent(transactionalId, prepared);
     const isWritten = await this.sender.send(
       transactionalId,
       prepared,
       shard.coordinatorEpoch,
-      isWanted,
+      shouldContinue,
     );
     if (!isWritten) return;
-    while (isWanted()) {
+    while (shouldContinue()) {
       try {
         await this.write(transactionalId, (shard) => shard.complete(transactionalId, prepared));
       } catch (error) {
         const isRetriable = error instanceof KafkaError && RETRIABLE.has(error.errorName);
-        if (!isRetriable || !isWanted()) throw error;
+        if (!isRetriable || !shouldContinue()) throw error;
         await sleep(this.options.clock, COMPLETE_RETRY_MS);
       }
     }

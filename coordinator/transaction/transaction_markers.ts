@@ -65,7 +65,7 @@ export class MarkerSender {
     transactionalId: string,
     prepared: TransactionMetadata,
     coordinatorEpoch: number,
-    isWanted: () => boolean,
+    shouldContinue: () => boolean,
   ): Promise<boolean> {
     const { producerId, producerEpoch, status, clientVersion } = prepared;
     let partitions = this.existing(prepared.partitions);
@@ -78,7 +78,7 @@ export class MarkerSender {
         transactionVersion: clientVersion,
         partitions,
       });
-      if (this.closed || !isWanted()) return false;
+      if (this.closed || !shouldContinue()) return false;
       const failed = results.filter(({ errorCode }) => !DONE.has(errorName(errorCode)));
       const fenced = failed.find(({ errorCode }) => FENCED.has(errorName(errorCode)));
       if (fenced !== undefined) {
@@ -99,7 +99,7 @@ export class MarkerSender {
       ));
       if (partitions.size === 0) break;
       await sleep(this.options.clock, RETRY_MS);
-      if (this.closed || !isWanted()) return false;
+      if (this.closed || !shouldContinue()) return false;
     }
     return true;
   }

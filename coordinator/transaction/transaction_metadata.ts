@@ -133,9 +133,9 @@ export function countPartitions(partitions: TopicPartitions): number {
   return count;
 }
 
-/** Whether `current` contains all of `wanted`. */
-export function hasPartitions(current: TopicPartitions, wanted: TopicPartitions): boolean {
-  for (const [topic, partitions] of wanted) {
+/** Whether `current` contains all of `requested`. */
+export function hasPartitions(current: TopicPartitions, requested: TopicPartitions): boolean {
+  for (const [topic, partitions] of requested) {
     const existing = current.get(topic);
     if (existing === undefined) return false;
     for (const partition of partitions) if (!existing.has(partition)) return false;
@@ -145,11 +145,11 @@ export function hasPartitions(current: TopicPartitions, wanted: TopicPartitions)
 
 /** Returns the union of two sets of partitions. */
 export function joinPartitions(current: TopicPartitions, added: TopicPartitions): TopicPartitions {
-  const joined = new Map(current);
+  const merged = new Map(current);
   for (const [topic, partitions] of added) {
-    joined.set(topic, new Set([...current.get(topic) ?? [], ...partitions]));
+    merged.set(topic, new Set([...current.get(topic) ?? [], ...partitions]));
   }
-  return joined;
+  return merged;
 }
 
 /** Groups partitions by topic. */

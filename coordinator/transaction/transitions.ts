@@ -168,10 +168,12 @@ export interface AlreadyEnded {
 type EndResult = TransactionMetadata | typeof NEEDS_PRODUCER_ID | AlreadyEnded;
 
 function throwInvalidState({ status }: TransactionMetadata, committed: boolean): never {
-  const wanted = committed ? "committed" : "aborted";
+  const requestedOutcome = committed ? "committed" : "aborted";
   throw new KafkaError(
     "INVALID_TXN_STATE",
-    `Invalid transaction state: a transaction in state ${statusName(status)} cannot be ${wanted}`,
+    `Invalid transaction state: a transaction in state ${
+      statusName(status)
+    } cannot be ${requestedOutcome}`,
   );
 }
 

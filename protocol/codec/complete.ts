@@ -13,24 +13,24 @@ export function completed<F extends Fields>(
   message: Message<F>,
   draft: Draft<Message<F>>,
 ): Decoded<Message<F>> {
-  return completedStruct(message, draft as Record<string, unknown>) as Decoded<Message<F>>;
+  return structWithDefaults(message, draft as Record<string, unknown>) as Decoded<Message<F>>;
 }
 
-function completedStruct(
+function structWithDefaults(
   { fields }: Struct,
   draft: Readonly<Record<string, unknown>>,
 ): Record<string, unknown> {
   const result: Record<string, unknown> = {};
-  for (const name in fields) result[name] = completedValue(fields[name], draft[name]);
+  for (const name in fields) result[name] = valueWithDefaults(fields[name], draft[name]);
   result.unknownTaggedFields = draft.unknownTaggedFields;
   return result;
 }
 
-function completedValue(field: Field, value: unknown): unknown {
+function valueWithDefaults(field: Field, value: unknown): unknown {
   if (value === undefined) return defaultOf(field);
   if (value === null) return null;
   const { kind, element, struct } = field;
-  if (kind === "struct") return completedStruct(struct!, value as Record<string, unknown>);
+  if (kind === "struct") return structWithDefaults(struct!, value as Record<string, unknown>);
   if (kind !== "array") return value;
-  return (value as readonly unknown[]).map((each) => completedValue(element!, each));
+  return (value as readonly unknown[]).map((each) => valueWithDefaults(element!, each));
 }

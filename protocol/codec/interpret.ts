@@ -50,12 +50,12 @@ function decodeStruct(struct: Struct, version: number, flexible: boolean, r: Rea
       const tag = r.uvarint();
       const size = r.uvarint();
       const start = r.pos;
-      const known = shape.tagged.find((f) => f.tag === tag);
-      if (known === undefined) {
+      const taggedField = shape.tagged.find((f) => f.tag === tag);
+      if (taggedField === undefined) {
         unknown = r.unknownTaggedField(tag, size, unknown);
         continue;
       }
-      value[known.name] = decodeField(known, version, flexible, r);
+      value[taggedField.name] = decodeField(taggedField, version, flexible, r);
       r.endTaggedField(tag, start, size);
     }
   }

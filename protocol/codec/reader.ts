@@ -227,11 +227,11 @@ export class Reader {
     if (length > INTERNED_LENGTH_MAX) return this.longText(at, length);
     const slot = (length * 131 + bytes[at] * 31 + bytes[at + (length >> 1)] * 7 +
       bytes[at + length - 1] * 17) & (INTERNED_STRINGS - 1);
-    const known = interned[slot];
-    if (known.length === length) {
+    const cached = interned[slot];
+    if (cached.length === length) {
       let i = 0;
-      while (i < length && known.charCodeAt(i) === bytes[at + i]) i++;
-      if (i === length) return known;
+      while (i < length && cached.charCodeAt(i) === bytes[at + i]) i++;
+      if (i === length) return cached;
     }
     const text = textFromUtf8(bytes.subarray(at, at + length));
     // Only ASCII strings can be compared with their bytes directly.
@@ -366,11 +366,11 @@ export class Reader {
   unknownTaggedField(
     tag: number,
     size: number,
-    known: RawTaggedField[] | undefined,
+    previous: RawTaggedField[] | undefined,
   ): RawTaggedField[] {
     this.countObjects(1);
     const at = this.advance(size);
-    const fields = known ?? [];
+    const fields = previous ?? [];
     fields.push({ tag, data: this.bytes.slice(at, at + size) });
     return fields;
   }

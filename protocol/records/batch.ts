@@ -36,7 +36,7 @@ const DELETE_HORIZON = 0x40;
  * Set in the high byte of the attributes, which Kafka does not use, if the batch is in an encrypted
  * part of a log.
  */
-const SEALED = 0x80;
+const ENCRYPTED = 0x80;
 
 export const NO_PRODUCER_ID = -1;
 export const NO_PRODUCER_EPOCH = -1;
@@ -206,29 +206,29 @@ export class BatchView {
 
   /**
    * Whether the batch's records are encrypted or, if it has no client records, those of its
-   * neighbors (`storage/encryption/`). Only other replicas ever receive a sealed batch.
+   * neighbors (`storage/encryption/`). Only other replicas ever receive an encrypted batch.
    */
   get isSealed(): boolean {
-    return (this.bytes[this.at + ATTRIBUTES] & SEALED) !== 0;
+    return (this.bytes[this.at + ATTRIBUTES] & ENCRYPTED) !== 0;
   }
 
   /**
-   * Sets the header fields that depend on the stored form: length, sealed flag and CRC. The records
-   * must already be written.
+   * Sets the header fields that depend on the stored form: length, encrypted flag and CRC. The
+   * records must already be written.
    */
-  setStored(size: number, isSealed: boolean): this {
+  setStored(size: number, isEncrypted: boolean): this {
     this.view.setInt32(this.at + LENGTH, size - LOG_OVERHEAD_BYTES);
-    this.markSealed(isSealed);
+    this.markSealed(isEncrypted);
     this.updateCrc();
     return this;
   }
 
-  private markSealed(isSealed: boolean): void {
-    if (isSealed) this.bytes[this.at + ATTRIBUTES] |= SEALED;
-    else this.bytes[this.at + ATTRIBUTES] &= ~SEALED;
+  private markSealed(isEncrypted: boolean): void {
+    if (isEncrypted) this.bytes[this.at + ATTRIBUTES] |= ENCRYPTED;
+    else this.bytes[this.at + ATTRIBUTES] &= ~ENCRYPTED;
   }
 
-  /** Clears the header fields that depend on the stored form: length, sealed flag and CRC. */
+  /** Clears the header fields that depend on the stored form: length, encrypted flag and CRC. */
   clearStored(): void {
     this.view.setInt32(this.at + LENGTH, 0);
     this.view.setInt32(this.at + CRC, 0);

@@ -57,17 +57,17 @@ export function reconcile(member: ConsumerMember, input: Reconciliation): Consum
 /** Splits an assignment by a predicate. */
 function split(
   assignment: Assignment,
-  isKept: (topicId: string, partition: number) => boolean,
+  isRetained: (topicId: string, partition: number) => boolean,
 ): { kept: Map<string, Map<number, number>>; dropped: Map<string, Map<number, number>> } {
-  const kept = new Map<string, Map<number, number>>();
+  const retained = new Map<string, Map<number, number>>();
   const dropped = new Map<string, Map<number, number>>();
   for (const [topicId, epochs] of assignment) {
     for (const [partition, epoch] of epochs) {
-      const side = isKept(topicId, partition) ? kept : dropped;
+      const side = isRetained(topicId, partition) ? retained : dropped;
       add(side, topicId, partition, epoch);
     }
   }
-  return { kept, dropped };
+  return { kept: retained, dropped };
 }
 
 function add(
@@ -83,12 +83,12 @@ function add(
 
 /** Revokes only the partitions of topics that the member no longer subscribes to. */
 function withoutUnsubscribed(member: ConsumerMember, input: Reconciliation): ConsumerMember {
-  const { kept, dropped } = split(
+  const { kept: retained, dropped } = split(
     member.assigned,
     (topicId) => input.subscribedTopicIds.has(topicId),
   );
   if (dropped.size === 0) return member;
-  const moved = { ...member, previousMemberEpoch: member.memberEpoch, assigned: kept };
+  const moved = { ...member, previousMemberEpoch: member.memberEpoch, assigned: retained };
   const pendingRevocation = union(member.pendingRevocation, dropped);
   if (!mayOwnAny(input.owned, pendingRevocation)) return moved; // Already revoked.
   return { ...moved, state: MemberState.UNREVOKED_PARTITIONS, pendingRevocation };
@@ -110,7 +110,7 @@ function nextAssignment(
 ): ConsumerMember {
   const isInTarget = (topicId: string, partition: number) =>
     input.subscribedTopicIds.has(topicId) && targetOf(input.target, topicId).has(partition);
-  const { kept, dropped } = split(member.assigned, isInTarget);
+  const { kept: retained, dropped } = split(member.assigned, isInTarget);
   const previousMemberEpoch = member.memberEpoch;
   if (dropped.size > 0 && mayOwnAny(input.owned, dropped)) {
     return {
@@ -118,17 +118,17 @@ function nextAssignment(
       memberEpoch,
       previousMemberEpoch,
       state: MemberState.UNREVOKED_PARTITIONS,
-      assigned: kept,
+      assigned: retained,
       pendingRevocation: dropped,
     };
   }
-  const allReleased = assignReleased(member, input, kept);
+  const allReleased = assignReleased(member, input, retained);
   return {
     ...member,
     memberEpoch: input.targetEpoch,
     previousMemberEpoch,
     state: allReleased ? MemberState.STABLE : MemberState.UNRELEASED_PARTITIONS,
-    assigned: kept,
+    assigned: retained,
     pendingRevocation: NO_ASSIGNMENT,
   };
 }

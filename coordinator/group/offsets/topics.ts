@@ -55,9 +55,9 @@ class TopicResponses {
 
   add(topic: TopicResponse): void {
     const key = topic[this.key];
-    let known = this.byKey.get(key);
-    if (known === undefined) this.byKey.set(key, known = { ...topic, partitions: [] });
-    for (const partition of topic.partitions ?? []) known.partitions.push(partition);
+    let entry = this.byKey.get(key);
+    if (entry === undefined) this.byKey.set(key, entry = { ...topic, partitions: [] });
+    for (const partition of topic.partitions ?? []) entry.partitions.push(partition);
   }
 
   /** Appends the coordinator's responses, or returns them unchanged if nothing was collected. */
@@ -86,11 +86,11 @@ function splitPartitions<P extends { readonly partitionIndex: number }>(
   topic: string,
   partitions: readonly P[],
 ): { found: P[]; missing: PartitionResponse[] } {
-  const known = image.topicsByName.get(topic)?.partitions;
+  const topicPartitions = image.topicsByName.get(topic)?.partitions;
   const found: P[] = [];
   const missing: P[] = [];
   for (const each of partitions) {
-    (known?.[each.partitionIndex] === undefined ? missing : found).push(each);
+    (topicPartitions?.[each.partitionIndex] === undefined ? missing : found).push(each);
   }
   return { found, missing: errorResponses(missing, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) };
 }
@@ -212,18 +212,18 @@ function resolveIds(
   group: RequestedGroup,
   topics: NonNullable<RequestedGroup["topics"]>,
 ): Resolved<RequestedGroup, FetchedGroup> {
-  const known: NonNullable<RequestedGroup["topics"]> = [];
+  const resolvedTopics: NonNullable<RequestedGroup["topics"]> = [];
   const unknown: NonNullable<FetchedGroup["topics"]>[number][] = [];
   for (const { topicId, partitionIndexes } of topics) {
     const name = topicNameOf(image, topicId);
-    if (name !== undefined) known.push({ name, topicId, partitionIndexes });
+    if (name !== undefined) resolvedTopics.push({ name, topicId, partitionIndexes });
     else {
       const partitions = partitionIndexes.map((each) => noOffset(each, ErrorCode.UNKNOWN_TOPIC_ID));
       unknown.push({ topicId, partitions });
     }
   }
   return {
-    request: { ...group, topics: known },
+    request: { ...group, topics: resolvedTopics },
     complete: (response) =>
       hasFailed(response)
         ? response

@@ -92,8 +92,8 @@ export class TestEnvironment implements RuntimeEnvironment<Entry, RegisterShard>
   private deferred: (() => void)[] = [];
 
   constructor() {
-    const note = (message: string) => void this.lines.push(message);
-    this.logger = { debug: note, info: note, warn: note, error: note };
+    const logMessage = (message: string) => void this.lines.push(message);
+    this.logger = { debug: logMessage, info: logMessage, warn: logMessage, error: logMessage };
   }
 
   readonly image = () => this.current;
