@@ -83,7 +83,7 @@ export class UnsupportedAlgorithmError extends SyntaxError {
   }
 }
 
-function supported<T>(table: ReadonlyMap<string, T>, id: DerValue): T {
+function lookUpAlgorithm<T>(table: ReadonlyMap<string, T>, id: DerValue): T {
   const found = table.get(objectId(id.content));
   if (found === undefined) throw new UnsupportedAlgorithmError(objectId(id.content));
   return found;
@@ -91,7 +91,7 @@ function supported<T>(table: ReadonlyMap<string, T>, id: DerValue): T {
 
 /** Returns the name of the hash in an AlgorithmIdentifier. */
 export const hashNameOf = (algorithm: DerValue): string =>
-  supported(HASHES, derValues(algorithm.content)[0]);
+  lookUpAlgorithm(HASHES, derValues(algorithm.content)[0]);
 
 export function iterationsOf(count: DerValue | undefined): number {
   const iterations = count === undefined ? 1 : parseInt(count.content.toHex(), 16);
@@ -164,7 +164,7 @@ async function derive(
     return [des, digest.subarray(0, DES_BLOCK_BYTES), digest.subarray(DES_BLOCK_BYTES)];
   }
   if (objectId(id.content) !== PBES2) {
-    const { keyBytes, decrypt } = supported(PKCS12_CIPHERS, id);
+    const { keyBytes, decrypt } = lookUpAlgorithm(PKCS12_CIPHERS, id);
     const derivation = {
       hash: "sha1",
       password,
@@ -179,7 +179,7 @@ async function derive(
   const [salt, count, ...optional] = derValues(kdfParameters.content);
   const prf = optional.find(({ tag }) => tag === DerTag.SEQUENCE);
   const [cipher, iv] = derValues(second.content);
-  const { keyBytes, decrypt } = supported(PBES2_CIPHERS, cipher);
+  const { keyBytes, decrypt } = lookUpAlgorithm(PBES2_CIPHERS, cipher);
   const hash = prf === undefined ? "sha1" : hashNameOf(prf);
   const key = await promisify(pbkdf2)(utf8, salt.content, iterationsOf(count), keyBytes, hash);
   return [decrypt, key, iv.content];

@@ -42,7 +42,7 @@ const octetsOf = (value: DerValue): Uint8Array =>
     : value.content;
 
 /** The elements of a sequence. Some tools write BER, with indefinite lengths. */
-async function sequenceIn(bytes: Uint8Array): Promise<DerValue[]> {
+async function parseSequence(bytes: Uint8Array): Promise<DerValue[]> {
   try {
     return partsOf(derValues(bytes)[0]);
   } catch {
@@ -60,12 +60,12 @@ async function checkMac(mac: DerValue, content: Uint8Array, password: string): P
   if (!sameBytes(actual, expected.content)) throw new PasswordError("incorrect password");
 }
 
-async function bagsOf(contentInfo: DerValue, password: string): Promise<DerValue[]> {
+async function readBags(contentInfo: DerValue, password: string): Promise<DerValue[]> {
   const [type, wrapped] = partsOf(contentInfo);
   const [content] = partsOf(wrapped);
-  if (objectId(type.content) !== ENCRYPTED_DATA) return await sequenceIn(octetsOf(content));
+  if (objectId(type.content) !== ENCRYPTED_DATA) return await parseSequence(octetsOf(content));
   const [, algorithm, data] = partsOf(partsOf(content)[1]);
-  return await sequenceIn(await decryptWithPassword(algorithm, octetsOf(data), password));
+  return await parseSequence(await decryptWithPassword(algorithm, octetsOf(data), password));
 }
 
 function keyIdOf(attributes: DerValue | undefined): string | undefined {
@@ -86,13 +86,13 @@ export async function readPkcs12(
   bytes: Uint8Array,
   password: string | null,
 ): Promise<Pkcs12Content> {
-  const [, safe, mac] = await sequenceIn(bytes);
+  const [, safe, mac] = await parseSequence(bytes);
   const content = octetsOf(partsOf(partsOf(safe)[1])[0]);
   if (mac !== undefined && password !== null) await checkMac(mac, content, password);
   const keys: Pkcs12Content["keys"][number][] = [];
   const certificates: Pkcs12Content["certificates"][number][] = [];
-  for (const contentInfo of await sequenceIn(content)) {
-    for (const bag of await bagsOf(contentInfo, password ?? "")) {
+  for (const contentInfo of await parseSequence(content)) {
+    for (const bag of await readBags(contentInfo, password ?? "")) {
       const [type, wrapped, attributes] = partsOf(bag);
       const [kind, [value], id] = [objectId(type.content), partsOf(wrapped), keyIdOf(attributes)];
       if (kind === Bag.KEY || kind === Bag.ENCRYPTED_KEY) {

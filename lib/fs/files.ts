@@ -198,7 +198,7 @@ class SystemFile implements FileHandle {
     this.syncsInFlight++;
     try {
       const { descriptor } = this;
-      if (descriptor === null) await syncByRuntime(this.fd);
+      if (descriptor === null) await syncWithRuntime(this.fd);
       else if (await linuxLibc()!.fdatasync(descriptor) !== 0) throw new SyncError();
     } finally {
       this.syncsInFlight--;
@@ -227,7 +227,7 @@ class SystemFile implements FileHandle {
   }
 }
 
-function syncByRuntime(fd: number): Promise<void> {
+function syncWithRuntime(fd: number): Promise<void> {
   return new Promise((resolve, reject) => {
     fdatasync(fd, (error) => error ? reject(error) : resolve());
   });
@@ -258,7 +258,7 @@ const STAT_BLOCK_BYTES = 512;
 /**
  * Returns a file's metadata, or null if it does not exist. Node's `statSync` is four times slower.
  */
-function infoOf(path: string): Deno.FileInfo | null {
+function statOrNull(path: string): Deno.FileInfo | null {
   try {
     return Deno.statSync(path);
   } catch (error) {
@@ -291,9 +291,9 @@ export const systemFiles: FileSystem = {
   openExisting: (path) => new SystemFile(openSync(path, "r+")),
   openWrite: (path, mode = 0o666) => new SystemFile(openSync(path, WRITE_FLAGS, mode)),
   // `existsSync` reports a file on a failed disk as missing, and the caller would then recreate it.
-  exists: (path) => infoOf(path) !== null,
+  exists: (path) => statOrNull(path) !== null,
   status(path) {
-    const info = infoOf(path);
+    const info = statOrNull(path);
     if (info === null) return null;
     const { size, mtime, ino, blocks } = info;
     const allocatedBytes = blocks === null ? size : blocks * STAT_BLOCK_BYTES;

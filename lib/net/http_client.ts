@@ -39,7 +39,7 @@ const WITHOUT_BODY = [204, 205, 304];
 /** A request with any other header may carry credentials, and is not redirected. */
 const PUBLIC_HEADERS = ["accept", "user-agent"];
 
-async function buffered(
+async function bufferResponse(
   body: AsyncIterable<Uint8Array> | null,
   init: ResponseInit & { readonly status: number },
   { bodyBytesMax = DEFAULT_BODY_BYTES_MAX }: HttpRequest,
@@ -58,7 +58,11 @@ async function sendPlain(url: URL, request: HttpRequest, signal: AbortSignal): P
   const { method, headers, body } = request;
   const response = await fetch(url, { method, headers, body, signal, redirect: "manual" });
   const { status, statusText } = response;
-  return await buffered(response.body, { status, statusText, headers: response.headers }, request);
+  return await bufferResponse(
+    response.body,
+    { status, statusText, headers: response.headers },
+    request,
+  );
 }
 
 function headersFor(url: URL, { headers, body }: HttpRequest): Record<string, string> {
@@ -120,7 +124,7 @@ async function sendOverTls(url: URL, request: HttpRequest, signal: AbortSignal):
       statusText: response.statusMessage,
       headers: received,
     };
-    const complete = await buffered(bodyOf(response), init, request);
+    const complete = await bufferResponse(bodyOf(response), init, request);
     signal.throwIfAborted();
     return complete;
   } finally {
@@ -160,7 +164,7 @@ async function follow(first: URL, request: HttpRequest, signal: AbortSignal): Pr
 }
 
 /** `fetch` reports the reason in the error's cause, which may repeat the full URL. */
-function reasonOf(error: Error): string {
+function describeFailure(error: Error): string {
   const { message } = error instanceof TypeError && error.cause instanceof Error
     ? error.cause
     : error;
@@ -181,7 +185,7 @@ export async function httpRequest(url: string | URL, request: HttpRequest = {}):
   try {
     return await follow(target, request, signal);
   } catch (error) {
-    const reason = reasonOf(signal.aborted ? signal.reason : error);
+    const reason = describeFailure(signal.aborted ? signal.reason : error);
     throw new HttpClientError(`request to ${redactedUrl(target)} failed: ${reason}`);
   } finally {
     clearTimeout(timer);

@@ -14,7 +14,7 @@ export function hostPort(host: string, port: number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-function ipv4Of(text: string): string | null {
+function parseIpv4(text: string): string | null {
   const bytes = IPV4.exec(text)?.slice(1).map(Number);
   return bytes?.every((byte) => byte <= BYTE_MAX) ? bytes.join(".") : null;
 }
@@ -25,7 +25,7 @@ function ipv4Of(text: string): string | null {
  */
 export function canonicalAddress(text: string): string | null {
   const plain = withoutMapping(text.replace(/^\[(.*)\]$/, "$1").replace(/%.*$/, ""));
-  if (!plain.includes(":")) return ipv4Of(plain);
+  if (!plain.includes(":")) return parseIpv4(plain);
   if (!/^[0-9a-f:.]+$/i.test(plain)) return null;
   const url = URL.parse(`http://[${plain}]/`);
   if (url === null) return null;
@@ -37,7 +37,7 @@ export function canonicalAddress(text: string): string | null {
 }
 
 /** Expands a canonical IPv6 address to its eight groups. */
-function groupsOf(address: string): string[] {
+function parseIpv6Groups(address: string): string[] {
   const [head, tail = []] = address.split("::").map((part) => part === "" ? [] : part.split(":"));
   const zeros = Array<string>(8 - head.length - tail.length).fill("0");
   return [...head, ...zeros, ...tail];
@@ -48,7 +48,7 @@ export function addressBytes(text: string): Uint8Array | null {
   const address = canonicalAddress(text);
   if (address === null) return null;
   if (!address.includes(":")) return Uint8Array.from(address.split("."), Number);
-  const groups = groupsOf(address).map((group) => parseInt(group, 16));
+  const groups = parseIpv6Groups(address).map((group) => parseInt(group, 16));
   return Uint8Array.from(groups.flatMap((group) => [group >> 8, group & BYTE_MAX]));
 }
 
@@ -62,5 +62,5 @@ export function addressText(bytes: Uint8Array): string | null {
 
 /** Formats a canonical address as Java does: IPv6 has all eight groups, without zero padding. */
 export function javaAddress(address: string): string {
-  return address.includes(":") ? groupsOf(address).join(":") : address;
+  return address.includes(":") ? parseIpv6Groups(address).join(":") : address;
 }

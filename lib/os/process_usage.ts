@@ -21,7 +21,7 @@ export interface ProcessUsage {
 }
 
 /** Parses the number in a line of the form `name: number`. */
-function numberIn(text: string | null, name: string): number | null {
+function parseNumberField(text: string | null, name: string): number | null {
   const found = new RegExp(`^${name}:\\s*(\\d+)`, "m").exec(text ?? "");
   return found === null ? null : Number(found[1]);
 }
@@ -37,8 +37,8 @@ export function processUsage(): ProcessUsage {
     openFiles: procFileSize("/proc/self/fd") || null,
     openFilesMax: descriptorLimit(),
     startSeconds: performance.timeOrigin / 1000,
-    diskReadBytes: numberIn(io, "read_bytes"),
-    diskWrittenBytes: numberIn(io, "write_bytes"),
+    diskReadBytes: parseNumberField(io, "read_bytes"),
+    diskWrittenBytes: parseNumberField(io, "write_bytes"),
   };
 }
 

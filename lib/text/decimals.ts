@@ -9,7 +9,7 @@ interface Decimal {
 
 const DECIMAL = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d+))?$/;
 
-function decimalOf(text: string): Decimal {
+function parseDecimal(text: string): Decimal {
   const [, sign, integer, fraction = "", exponent = "0"] = DECIMAL.exec(text)!;
   const all = integer + fraction;
   const digits = all.replace(/^0+/, "");
@@ -33,7 +33,7 @@ function compareMagnitudes(a: Decimal, b: Decimal): number {
  * equal.
  */
 export function compareDecimals(a: string, b: string): number {
-  const [x, y] = [decimalOf(a), decimalOf(b)];
+  const [x, y] = [parseDecimal(a), parseDecimal(b)];
   if (x.negative !== y.negative) return x.negative ? -1 : 1;
   return x.negative ? compareMagnitudes(y, x) : compareMagnitudes(x, y);
 }

@@ -1,19 +1,19 @@
 /** Suggests corrections for misspelled names. */
 
 /** The maximum edit distance of a suggestion. Short names allow one edit per three letters. */
-const NEAR_DISTANCE_MAX = 3;
-const LETTERS_PER_MISTAKE = 3;
+const EDIT_DISTANCE_MAX = 3;
+const LETTERS_PER_EDIT = 3;
 
 /** Returns the closest known name, ignoring case and word separators, or null if none is close. */
-export function nearest(name: string, known: readonly string[]): string | null {
+export function nearest(name: string, candidates: readonly string[]): string | null {
   const normalized = normalize(name);
   const distanceMax = Math.min(
-    NEAR_DISTANCE_MAX,
-    Math.floor(normalized.length / LETTERS_PER_MISTAKE),
+    EDIT_DISTANCE_MAX,
+    Math.floor(normalized.length / LETTERS_PER_EDIT),
   );
   let best: string | null = null;
   let bestDistance = distanceMax + 1;
-  for (const candidate of known) {
+  for (const candidate of candidates) {
     const distance = editDistance(normalized, normalize(candidate));
     if (distance < bestDistance) {
       best = candidate;
@@ -29,7 +29,7 @@ function normalize(name: string): string {
 
 /** The Levenshtein distance. */
 function editDistance(a: string, b: string): number {
-  if (Math.abs(a.length - b.length) > NEAR_DISTANCE_MAX) return Infinity;
+  if (Math.abs(a.length - b.length) > EDIT_DISTANCE_MAX) return Infinity;
   let row = Array.from({ length: b.length + 1 }, (_, j) => j);
   for (let i = 1; i <= a.length; i++) {
     const next = [i];

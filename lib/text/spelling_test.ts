@@ -1,8 +1,8 @@
 import { assertEquals } from "../testing/assert.ts";
 import { nearest } from "./spelling.ts";
 
-Deno.test("nearest() returns the name with the smallest edit distance, ignoring case and separators", () => {
-  const known = ["log.dirs", "log.dir", "num-partitions"];
+Deno.test("closestMatch() returns the name with the smallest edit distance, ignoring case and separators", () => {
+  const candidates = ["log.dirs", "log.dir", "num-partitions"];
   const cases: Record<string, string | null> = {
     "log.dirs": "log.dirs",
     "LOG_DIR": "log.dir",
@@ -13,6 +13,6 @@ Deno.test("nearest() returns the name with the smallest edit distance, ignoring 
     "partitions": null,
   };
   for (const [name, expected] of Object.entries(cases)) {
-    assertEquals(nearest(name, known), expected, name);
+    assertEquals(nearest(name, candidates), expected, name);
   }
 });

@@ -63,9 +63,9 @@ function utf8Prefix(bytes: Uint8Array): [string, number] {
   let [index, offset] = [0, 0];
   for (let next; (next = text.indexOf("\ufffd", index)) >= 0; index = next + 1, offset += 3) {
     offset += utf8Encoder.encode(text.slice(index, next)).length;
-    const isReal = bytes[offset] === 0xef && bytes[offset + 1] === 0xbf &&
+    const isLiteralReplacement = bytes[offset] === 0xef && bytes[offset + 1] === 0xbf &&
       bytes[offset + 2] === 0xbd;
-    if (!isReal) return [text.slice(0, next), offset];
+    if (!isLiteralReplacement) return [text.slice(0, next), offset];
   }
   return [text, complete.length];
 }

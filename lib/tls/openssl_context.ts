@@ -58,7 +58,7 @@ function requirePointer(pointer: Deno.PointerValue, library: Libssl): Pointer {
 }
 
 /** Creates a memory BIO that contains `text`. */
-function streamOf(text: string, library: Libssl): Pointer {
+function createMemoryBio(text: string, library: Libssl): Pointer {
   const stream = requirePointer(library.BIO_new(library.BIO_s_mem()), library);
   const bytes = new TextEncoder().encode(text);
   library.BIO_write(stream, bytes, bytes.length);
@@ -71,7 +71,7 @@ function forEachCertificate(
   library: Libssl,
   use: (certificate: Pointer) => void,
 ): void {
-  const stream = streamOf(pem, library);
+  const stream = createMemoryBio(pem, library);
   try {
     for (let count = 0;; count++) {
       const certificate = library.PEM_read_bio_X509(stream, null, null, NO_PASSWORD);
@@ -219,7 +219,7 @@ export class OpensslContext {
       else check(library.SSL_CTX_ctrl(pointer, Ctrl.CHAIN_CERT, 1n, certificate) === 1n);
       isFirst = false;
     });
-    const stream = streamOf(key, library);
+    const stream = createMemoryBio(key, library);
     const privateKey = library.PEM_read_bio_PrivateKey(stream, null, null, NO_PASSWORD);
     library.BIO_free(stream);
     check(privateKey !== null);

@@ -232,8 +232,8 @@ export class OpensslSocket implements SecuredSocket {
     const { library } = this;
     const length = Math.min(bytes.length, WRITE_BYTES_MAX);
     const records = Math.ceil(length / RECORD_BYTES);
-    const sealed = new Uint8Array(length + records * RECORD_OVERHEAD_BYTES);
-    let sealedLength = 0;
+    const ciphertext = new Uint8Array(length + records * RECORD_OVERHEAD_BYTES);
+    let ciphertextLength = 0;
     library.ERR_clear_error();
     for (let at = 0; at < length; at += RECORD_BYTES) {
       if (this.ssl === null) throw new TlsError("the connection is closed");
@@ -241,11 +241,11 @@ export class OpensslSocket implements SecuredSocket {
       if (library.SSL_write(this.ssl, chunk, chunk.length) !== chunk.length) {
         throw new TlsError(`TLS failed: ${reasonOf(library)}`);
       }
-      sealedLength += this.readEncrypted(sealed.subarray(sealedLength));
+      ciphertextLength += this.readEncrypted(ciphertext.subarray(ciphertextLength));
     }
-    const sent = this.send(sealed.subarray(0, sealedLength));
-    // Short records can overflow `sealed`, so flush the remainder.
-    await (sealedLength < sealed.length ? sent : Promise.all([sent, this.flush()]));
+    const sent = this.send(ciphertext.subarray(0, ciphertextLength));
+    // Short records can overflow `ciphertext`, so flush the remainder.
+    await (ciphertextLength < ciphertext.length ? sent : Promise.all([sent, this.flush()]));
     return length;
   }
 
@@ -258,15 +258,17 @@ export class OpensslSocket implements SecuredSocket {
     if (this.ssl === null) return;
     const pending = Number(this.library.BIO_ctrl_pending(this.outgoing));
     if (pending === 0) return;
-    const sealed = new Uint8Array(pending);
-    this.readEncrypted(sealed);
-    await this.send(sealed);
+    const ciphertext = new Uint8Array(pending);
+    this.readEncrypted(ciphertext);
+    await this.send(ciphertext);
   }
 
   /** Sends records in the order in which they were encrypted. */
-  private send(sealed: Uint8Array): Promise<void> {
+  private send(ciphertext: Uint8Array): Promise<void> {
     const sent = this.sending.then(async () => {
-      for (let at = 0; at < sealed.length;) at += await this.transport.write(sealed.subarray(at));
+      for (let at = 0; at < ciphertext.length;) {
+        at += await this.transport.write(ciphertext.subarray(at));
+      }
     });
     // The caller gets this error through `sent`, and later sends fail independently.
     this.sending = sent.catch(() => {});

@@ -13,7 +13,7 @@ const BAD_SIGNATURE = 7;
 const NO_TRUSTED_ISSUER = [2, 18, 19, 20, 21];
 
 /** If several attempts fail, the one that got furthest explains the failure best. */
-const progressOf = (result: number) =>
+const failureRank = (result: number) =>
   NO_TRUSTED_ISSUER.includes(result) ? 0 : result === BAD_SIGNATURE ? 1 : 2;
 
 interface Anchor {
@@ -95,7 +95,7 @@ export class OpensslTruststore {
     let result: number | undefined;
     for (const anchor of this.candidates(request)) {
       const found = this.verifyWith(this.storeOf(anchor), request);
-      if (found === OK || result === undefined || progressOf(found) > progressOf(result)) {
+      if (found === OK || result === undefined || failureRank(found) > failureRank(result)) {
         result = found;
       }
       if (result === OK) break;

@@ -72,7 +72,7 @@ const Extension = {
 
 const KNOWN_EXTENSIONS: readonly string[] = Object.values(Extension);
 
-function extensionsOf(fields: readonly DerValue[]) {
+function parseExtensions(fields: readonly DerValue[]) {
   const field = fields.find(({ tag }) => tag === EXTENSIONS_TAG);
   const all = field === undefined ? [] : derValues(derValues(field.content)[0].content);
   return all.map(({ content }) => {
@@ -82,14 +82,14 @@ function extensionsOf(fields: readonly DerValue[]) {
   });
 }
 
-function algorithmOf({ content }: DerValue): SignatureAlgorithm | null {
+function parseAlgorithm({ content }: DerValue): SignatureAlgorithm | null {
   const [id, parameters] = derValues(content);
   if (objectId(id.content) !== RSA_PSS) {
     const hash = HASHES.get(objectId(id.content));
     return hash === undefined ? null : { hash, isPss: false };
   }
   const named = derValues(parameters.content).find(({ tag }) => tag === PSS_HASH_TAG);
-  const hash = named && algorithmOf(derValues(named.content)[0])?.hash;
+  const hash = named && parseAlgorithm(derValues(named.content)[0])?.hash;
   return hash ? { hash, isPss: true } : null;
 }
 
@@ -102,7 +102,7 @@ function commonNameOf(subject: DerValue): string | null {
   return found === undefined ? null : textOf(found[1]);
 }
 
-function namesIn(fields: readonly DerValue[]) {
+function readIssuerAndSubject(fields: readonly DerValue[]) {
   const [, , issuer, , subject] = fields.slice(fields[0].tag === VERSION_TAG ? 1 : 0);
   return { issuer, subject };
 }
@@ -110,15 +110,15 @@ function namesIn(fields: readonly DerValue[]) {
 /** The encoded subject, without parsing the rest. Throws if `der` is not a certificate. */
 export function subjectIn(der: Uint8Array): Uint8Array {
   const [signed] = derValues(derValues(der)[0].content);
-  return namesIn(derValues(signed.content)).subject.encoded;
+  return readIssuerAndSubject(derValues(signed.content)).subject.encoded;
 }
 
 /** Throws if `der` is not a certificate. */
 export function parseCertificate(der: Uint8Array): Certificate {
   const [signed, algorithm, signature] = derValues(derValues(der)[0].content);
   const fields = derValues(signed.content);
-  const { issuer, subject } = namesIn(fields);
-  const extensions = extensionsOf(fields);
+  const { issuer, subject } = readIssuerAndSubject(fields);
+  const extensions = parseExtensions(fields);
   const valueOf = (id: string) => {
     const found = extensions.find((each) => each.id === id);
     return found && derValues(found.value)[0].content;
@@ -136,7 +136,7 @@ export function parseCertificate(der: Uint8Array): Certificate {
     subject: subject.encoded.toHex(),
     signed: signed.encoded,
     signature: signature.content.subarray(1),
-    algorithm: algorithmOf(algorithm),
+    algorithm: parseAlgorithm(algorithm),
     isCa: constraints[0]?.tag === DerTag.BOOLEAN && constraints[0].content[0] !== 0,
     pathLength: pathLength === undefined ? Infinity : parseInt(pathLength.content.toHex(), 16),
     keyUsage: keyUsage === undefined ? null : keyUsage[1] ?? 0,

@@ -30,7 +30,7 @@ const preferredEngine: TlsClientEngine = async (socket, host, settings) => {
 };
 
 /** Normalizes a host for certificate matching: no brackets, IPv6 zone or trailing dot. */
-const certifiedName = (host: string) => host.replace(/^\[|\]$/g, "").replace(/%.*$|\.$/, "");
+const normalizeHost = (host: string) => host.replace(/^\[|\]$/g, "").replace(/%.*$|\.$/, "");
 
 /**
  * Runs the handshake, and resolves once the server's certificate chain is verified. Otherwise it
@@ -43,7 +43,7 @@ export async function secureAsClient(
   engine: TlsClientEngine = preferredEngine,
 ): Promise<SecuredSocket> {
   try {
-    const name = certifiedName(host);
+    const name = normalizeHost(host);
     // OpenSSL skips the check for an empty name, and treats a leading dot as a wildcard.
     if (/^(?:\.|$)/.test(name)) throw new TlsError(`"${host}" is not a valid host name for TLS`);
     return await engine(socket, name, settings);

@@ -77,8 +77,8 @@ export class Leadership {
   /** Updates a replica's progress from its fetch. */
   recordFetch(request: FetchRequest, nowMs: number): void {
     const { log } = this.options;
-    const agrees = outcomeFor(log, request).kind === "records";
-    const endOffset = agrees ? request.fetchOffset : null;
+    const isConsistent = outcomeFor(log, request).kind === "records";
+    const endOffset = isConsistent ? request.fetchOffset : null;
     // Negative ids belong to tools, which are not replicas.
     if (request.replica.id >= 0) {
       this.followers.recordFetch(request.replica, endOffset, log.endOffset, nowMs);

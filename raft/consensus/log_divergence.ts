@@ -8,14 +8,14 @@ import type { FetchOutcome, FetchRequest, LogEnd } from "./messages.ts";
  */
 export function outcomeFor(log: QuorumLog, { lastEpoch, fetchOffset }: FetchRequest): FetchOutcome {
   const { start } = log;
-  const isOtherStart = start.endOffset > 0 && fetchOffset === start.endOffset &&
+  const hasStartEpochMismatch = start.endOffset > 0 && fetchOffset === start.endOffset &&
     lastEpoch !== start.epoch;
-  if (fetchOffset < start.endOffset || isOtherStart || lastEpoch < start.epoch) {
+  if (fetchOffset < start.endOffset || hasStartEpochMismatch || lastEpoch < start.epoch) {
     return { kind: "snapshot", end: log.snapshotEnd };
   }
   const end = log.endOf(lastEpoch);
-  const agrees = end.epoch === lastEpoch && fetchOffset <= end.endOffset;
-  return agrees ? { kind: "records", offset: fetchOffset } : { kind: "diverging", end };
+  const isConsistent = end.epoch === lastEpoch && fetchOffset <= end.endOffset;
+  return isConsistent ? { kind: "records", offset: fetchOffset } : { kind: "diverging", end };
 }
 
 /** Returns the offset to which a follower truncates, given the diverging epoch from the leader. */

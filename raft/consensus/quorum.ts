@@ -186,12 +186,12 @@ export class Quorum {
     nowMs: number,
     deadlineMs = this.elections.next(nowMs),
   ): void {
-    const knewLeader = this.state.leaderId >= 0;
+    const hadLeader = this.state.leaderId >= 0;
     this.leaveRole(nowMs);
     const voted = epoch === this.epoch ? this.state.voted : null;
-    if (epoch !== this.epoch || knewLeader) this.persist({ epoch, leaderId: -1, voted });
+    if (epoch !== this.epoch || hadLeader) this.persist({ epoch, leaderId: -1, voted });
     this.role = { kind: "unattached", deadlineMs };
-    if (knewLeader) this.announce(-1);
+    if (hadLeader) this.announce(-1);
   }
 
   private becomeFollower({ epoch, leaderId }: KnownLeader, nowMs: number): void {
@@ -302,8 +302,10 @@ export class Quorum {
       this.role = { kind: "unattached", deadlineMs: this.elections.next(nowMs) };
     }
     this.reply(token, { kind: "vote", isGranted, ...this.leader });
-    const isRival = !preVote && epoch === this.epoch;
-    if (isRival && this.role.kind === "candidate") this.role.endBy(this.elections.splitVote(nowMs));
+    const isCompetingCandidate = !preVote && epoch === this.epoch;
+    if (isCompetingCandidate && this.role.kind === "candidate") {
+      this.role.endBy(this.elections.splitVote(nowMs));
+    }
     // Both lost the leader and this log is more up-to-date, so this replica can win now with the
     // sender's vote.
     const mayWin = isRecipient && preVote && !isGranted && epoch === this.epoch && this.isVoter;

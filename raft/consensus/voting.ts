@@ -83,8 +83,8 @@ export class Candidacy {
    */
   isWon({ voters, endOffset }: QuorumLog): boolean | null {
     const needed = endOffset === 0 ? voters.length : (voters.length >> 1) + 1;
-    const among = (ids: ReadonlySet<number>) => voters.filter(({ id }) => ids.has(id)).length;
-    if (among(this.granted) >= needed) return true;
-    return among(this.rejected) > voters.length - needed ? false : null;
+    const countVotes = (ids: ReadonlySet<number>) => voters.filter(({ id }) => ids.has(id)).length;
+    if (countVotes(this.granted) >= needed) return true;
+    return countVotes(this.rejected) > voters.length - needed ? false : null;
   }
 }

@@ -57,7 +57,7 @@ export class ListenerDelivery {
   }
 
   /**
-   * Rejects the callers of `reached` when the node is abandoned, so that they do not wait forever.
+   * Rejects the callers of `waitForOffset` when the node is abandoned, so that they do not hang.
    */
   abandon(): void {
     const { error } = this.failure ??= { error: new Error("the metadata log is closed") };

@@ -77,12 +77,12 @@ function corruptionError(
   { path, position }: { path: string; position: number },
   nextOffset: number,
   found: number,
-  foundIn: string,
+  validBatchPath: string,
 ): MalformedFileError {
-  const problem = found > nextOffset && position === 0 && path === foundIn
+  const problem = found > nextOffset && position === 0 && path === validBatchPath
     ? `Offsets ${nextOffset} to ${found - 1} of the metadata log are missing before ${path}`
     : `${path} is corrupt at byte ${position}, where offset ${nextOffset} should start, but a ` +
-      `valid batch at offset ${found} follows in ${foundIn}`;
+      `valid batch at offset ${found} follows in ${validBatchPath}`;
   return new MalformedFileError(
     `${problem}. Restore the file from a backup. To discard all metadata from offset ` +
       `${nextOffset} on instead, truncate this file to ${position} bytes and delete the ` +

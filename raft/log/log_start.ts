@@ -37,17 +37,17 @@ export interface LogStart {
  */
 export function findStart(files: FileSystem, directory: string): LogStart {
   const ids = listSnapshots(files, directory);
-  const { snapshot, corrupt } = newestReadable(files, directory, ids);
+  const { snapshot, corrupt } = readNewestSnapshot(files, directory, ids);
   const endOfSnapshot = snapshot?.id.endOffset ?? 0;
   const firstSegment = segmentOffsets(files, directory).at(0);
   if (firstSegment !== undefined && firstSegment > endOfSnapshot) {
     throw corrupt.length > 0
-      ? unreadable(corrupt[0].reason, directory)
-      : missing(directory, firstSegment, snapshot?.id);
+      ? unreadableSnapshotError(corrupt[0].reason, directory)
+      : missingMetadataError(directory, firstSegment, snapshot?.id);
   }
   const log = checkLog(files, directory, endOfSnapshot);
   if (corrupt.length > 0 && (log.endOffset ?? 0) < corrupt[0].id.endOffset) {
-    throw unreadable(corrupt[0].reason, directory);
+    throw unreadableSnapshotError(corrupt[0].reason, directory);
   }
   const isBehind = (log.endOffset ?? 0) < endOfSnapshot;
   const oldest = ids.find(({ endOffset }) => endOffset >= (firstSegment ?? 0));
@@ -61,7 +61,7 @@ export function findStart(files: FileSystem, directory: string): LogStart {
   };
 }
 
-function newestReadable(files: FileSystem, directory: string, ids: readonly SnapshotId[]) {
+function readNewestSnapshot(files: FileSystem, directory: string, ids: readonly SnapshotId[]) {
   const corrupt: { id: SnapshotId; reason: string }[] = [];
   for (const id of ids.toReversed()) {
     try {
@@ -75,14 +75,18 @@ function newestReadable(files: FileSystem, directory: string, ids: readonly Snap
   return { snapshot: null, corrupt };
 }
 
-function unreadable(reason: string, directory: string): MalformedFileError {
+function unreadableSnapshotError(reason: string, directory: string): MalformedFileError {
   return new MalformedFileError(
     `${reason}, and the older snapshots and segments in ${directory} do not cover its end ` +
       "offset. Restore the file from a backup: the cluster metadata cannot be loaded without it",
   );
 }
 
-function missing(directory: string, firstOffset: number, newest?: SnapshotId): MalformedFileError {
+function missingMetadataError(
+  directory: string,
+  firstOffset: number,
+  newest?: SnapshotId,
+): MalformedFileError {
   const found = newest === undefined
     ? "there is no snapshot"
     : `the latest snapshot is ${snapshotPath(directory, newest)}`;

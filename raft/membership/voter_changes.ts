@@ -204,20 +204,20 @@ export class VoterChanges {
     const { epoch } = quorum;
     const { endOffset } = log.history;
     const current = log.history.latest.voters ?? this.staticVoterEntries();
-    if (current === null) throw timedOut("Not all voters have caught up with the leader yet");
+    if (current === null) throw timeoutError("Not all voters have caught up with the leader yet");
     const next = await computeVoters(current);
     await this.waitForMajority(next);
     // The quorum may have changed during the awaits above.
     this.requirePossible();
     const isOutdated = quorum.epoch !== epoch || log.history.endOffset !== endOffset;
     if (isOutdated) {
-      throw timedOut("The leader epoch or the set of voters changed during the operation");
+      throw timeoutError("The leader epoch or the set of voters changed during the operation");
     }
     beforeAppend();
     const lastOffset = this.append(next);
     if (!ackWhenCommitted) return;
     await log.delivery.committed(lastOffset).catch(() => {
-      throw timedOut(
+      throw timeoutError(
         "The leader changed before the voter change was committed; its outcome is unknown",
       );
     });
@@ -227,7 +227,7 @@ export class VoterChanges {
     const { quorum } = this.options.driver;
     if (!quorum.isLeader) throw new KafkaError("NOT_LEADER_OR_FOLLOWER");
     const problem = quorum.voterChangeProblem;
-    if (problem !== null) throw timedOut(problem);
+    if (problem !== null) throw timeoutError(problem);
   }
 
   /**
@@ -241,7 +241,7 @@ export class VoterChanges {
       next.filter((voter) => this.hasFetchedSince(keyOf(voter), sinceMs)).length * 2 > next.length;
     while (!isDone()) {
       if (clock.monotonic() - sinceMs > peers.fetchTimeoutMs) {
-        throw timedOut("A majority of the new set of voters is not fetching from the leader");
+        throw timeoutError("A majority of the new set of voters is not fetching from the leader");
       }
       await sleep(clock, POLL_MS);
     }
@@ -264,14 +264,14 @@ export class VoterChanges {
     const { addresses, peers, clock } = this.options;
     const isFollowing = this.hasFetchedSince(replica, clock.monotonic() - peers.fetchTimeoutMs);
     if (!isFollowing) {
-      throw timedOut(
+      throw timeoutError(
         `Aborted add voter operation for ${formatReplicaKey(replica)} since it is lagging behind`,
       );
     }
     addresses.learn(replica.id, addresses.peerEndpoint(endpoints)!);
     const request = { clientSoftwareName: "takhin", clientSoftwareVersion: "1" };
     await peers.transport.request(replica.id, ApiVersions, request).catch((error) => {
-      throw timedOut(
+      throw timeoutError(
         `Aborted add voter operation for ${formatReplicaKey(replica)} since API_VERSIONS ` +
           `returned an error: ${(error as Error).message}`,
       );
@@ -284,7 +284,7 @@ export class VoterChanges {
       timeoutMs,
       () =>
         reject(
-          timedOut(
+          timeoutError(
             `Request timed out after ${timeoutMs} ms waiting for voters to commit the voter change`,
           ),
         ),
@@ -297,6 +297,6 @@ export class VoterChanges {
   }
 }
 
-function timedOut(message: string): KafkaError {
+function timeoutError(message: string): KafkaError {
   return new KafkaError("REQUEST_TIMED_OUT", message);
 }

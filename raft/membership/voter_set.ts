@@ -53,7 +53,7 @@ export function withVoter(voters: readonly VoterEntry[], added: VoterEntry): Vot
 /** Throws VOTER_NOT_FOUND, or INVALID_REQUEST for the last voter. */
 export function withoutVoter(voters: readonly VoterEntry[], removed: ReplicaKey): VoterEntry[] {
   const rest = voters.filter((voter) => !isSameReplica(keyOf(voter), removed));
-  if (rest.length === voters.length) throw notFound("remove", removed, voters);
+  if (rest.length === voters.length) throw voterNotFoundError("remove", removed, voters);
   if (rest.length > 0) return rest;
   throw new KafkaError("INVALID_REQUEST", "Cannot remove the only voter from the set of voters");
 }
@@ -61,11 +61,11 @@ export function withoutVoter(voters: readonly VoterEntry[], removed: ReplicaKey)
 /** Throws VOTER_NOT_FOUND. */
 export function withUpdatedVoter(voters: readonly VoterEntry[], updated: VoterEntry): VoterEntry[] {
   const isOld = (voter: VoterEntry) => isSameReplica(keyOf(voter), keyOf(updated));
-  if (!voters.some(isOld)) throw notFound("update", keyOf(updated), voters);
+  if (!voters.some(isOld)) throw voterNotFoundError("update", keyOf(updated), voters);
   return voters.map((voter) => isOld(voter) ? updated : voter);
 }
 
-function notFound(
+function voterNotFoundError(
   operation: "remove" | "update",
   replica: ReplicaKey,
   voters: readonly VoterEntry[],

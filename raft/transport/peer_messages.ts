@@ -54,7 +54,7 @@ export interface PeerCodec<K extends PeerRequest, Q extends Fields, S extends Fi
 }
 
 /** Returns the single partition of a request or response. */
-function onlyPartition<T>(
+function singlePartition<T>(
   topics: readonly { readonly topicName?: string; readonly partitions: readonly T[] }[],
 ): T {
   const [topic] = topics;
@@ -114,7 +114,7 @@ const vote: PeerCodec<VoteRequest, typeof Vote.request.fields, typeof Vote.respo
     }),
   }),
   readRequest({ voterId, topics }) {
-    const partition = onlyPartition(topics);
+    const partition = singlePartition(topics);
     return {
       kind: "vote",
       epoch: partition.replicaEpoch,
@@ -138,7 +138,7 @@ const vote: PeerCodec<VoteRequest, typeof Vote.request.fields, typeof Vote.respo
   }),
   readResponse({ errorCode, topics, nodeEndpoints }) {
     if (errorCode !== 0) return null;
-    const partition = onlyPartition(topics);
+    const partition = singlePartition(topics);
     const leader = readLeader(partition);
     const response = { kind: "vote", isGranted: partition.voteGranted, ...leader } as const;
     return { response, records: null, ...readNodes(leader, nodeEndpoints) };
@@ -156,7 +156,7 @@ const beginEpoch: PeerCodec<
     topics: metadataTopic({ partitionIndex: 0, ...writeLeader(request) }),
     leaderEndpoints: localEndpoints.map(endpointOf),
   }),
-  readRequest: ({ topics }) => ({ kind: "beginEpoch", ...readLeader(onlyPartition(topics)) }),
+  readRequest: ({ topics }) => ({ kind: "beginEpoch", ...readLeader(singlePartition(topics)) }),
   readEndpoints: ({ leaderEndpoints }) => leaderEndpoints.map(endpointOf),
   writeResponse: (reply) => ({
     topics: metadataTopic({ partitionIndex: 0, ...writeLeader(reply.response) }),
@@ -164,7 +164,7 @@ const beginEpoch: PeerCodec<
   }),
   readResponse({ errorCode, topics, nodeEndpoints }) {
     if (errorCode !== 0) return null;
-    const leader = readLeader(onlyPartition(topics));
+    const leader = readLeader(singlePartition(topics));
     const response = { kind: "beginEpoch", ...leader } as const;
     return { response, records: null, ...readNodes(leader, nodeEndpoints) };
   },
@@ -185,14 +185,14 @@ const endEpoch: PeerCodec<
     }),
   }),
   readRequest({ topics }) {
-    const partition = onlyPartition(topics);
+    const partition = singlePartition(topics);
     const successors = partition.preferredCandidates.map(({ candidateId }) => candidateId);
     return { kind: "endEpoch", successors, ...readLeader(partition) };
   },
   writeResponse: beginEpoch.writeResponse,
   readResponse({ errorCode, topics, nodeEndpoints }) {
     if (errorCode !== 0) return null;
-    const leader = readLeader(onlyPartition(topics));
+    const leader = readLeader(singlePartition(topics));
     const response = { kind: "endEpoch", ...leader } as const;
     return { response, records: null, ...readNodes(leader, nodeEndpoints) };
   },
@@ -224,7 +224,7 @@ const fetch: PeerCodec<
     }],
   }),
   readRequest({ replicaState, topics }: FetchRequest) {
-    const partition = onlyPartition(topics);
+    const partition = singlePartition(topics);
     return {
       kind: "fetch",
       epoch: partition.currentLeaderEpoch,
@@ -259,7 +259,7 @@ const fetch: PeerCodec<
   },
   readResponse({ errorCode, responses, nodeEndpoints }, { fetchOffset }) {
     if (errorCode !== 0) return null;
-    const partition = onlyPartition(responses);
+    const partition = singlePartition(responses);
     const { highWatermark, divergingEpoch, snapshotId, records } = partition;
     const outcome: FetchOutcome | null = partition.errorCode !== 0
       ? null

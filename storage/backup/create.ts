@@ -73,7 +73,7 @@ export interface CreatedSnapshot {
  */
 export async function createSnapshot(options: CreateOptions): Promise<CreatedSnapshot> {
   const { files, directory, logDirs, source, about } = options;
-  requireUsable(files, directory, logDirs);
+  validateDestination(files, directory, logDirs);
   files.createDirectory(directory);
   try {
     const created = await new SnapshotCreator(options).run();
@@ -87,7 +87,11 @@ export async function createSnapshot(options: CreateOptions): Promise<CreatedSna
   }
 }
 
-function requireUsable(files: FileSystem, directory: string, logDirs: readonly string[]): void {
+function validateDestination(
+  files: FileSystem,
+  directory: string,
+  logDirs: readonly string[],
+): void {
   const path = `${files.absolutePath(directory)}/`;
   const parent = logDirs.find((logDir) => path.startsWith(`${files.absolutePath(logDir)}/`));
   if (parent !== undefined) {
@@ -168,7 +172,7 @@ class SnapshotCreator {
     const { source, onStep } = this.options;
     const before = await source.topics();
     this.unpinAllExcept(before);
-    for (const [topic, partition] of partitionsOf(before)) {
+    for (const [topic, partition] of listPartitions(before)) {
       onStep(`pinning ${topic.name}-${partition}`);
       await this.partition(topic, partition).pin();
     }
@@ -176,8 +180,8 @@ class SnapshotCreator {
     const starts = await source.startOffsets(before);
     const ends = await source.endOffsets(before);
     const topics = await source.topics();
-    requireSame(before, topics);
-    for (const [topic, partition] of partitionsOf(topics)) {
+    requireUnchanged(before, topics);
+    for (const [topic, partition] of listPartitions(topics)) {
       const pinned = this.partition(topic, partition);
       if (withPartitionName(pinned, () => pinned.covers(ends.get(pinned.name)!))) continue;
       throw new ConcurrentChangeError(`${pinned.name} is being rolled and compacted too quickly`);
@@ -187,7 +191,7 @@ class SnapshotCreator {
 
   /** Unpins partitions that were deleted or re-created. */
   private unpinAllExcept(topics: readonly SourceTopic[]): void {
-    const keys = new Set(partitionsOf(topics).map(([topic, i]) => keyOf(topic, i)));
+    const keys = new Set(listPartitions(topics).map(([topic, i]) => keyOf(topic, i)));
     for (const [key, partition] of this.pinned) {
       if (keys.has(key)) continue;
       this.options.files.remove(joinPath(this.options.directory, partition.name));
@@ -230,14 +234,14 @@ function keyOf(topic: SourceTopic, partition: number): string {
   return `${topic.name}-${partition} ${topic.id}`;
 }
 
-function partitionsOf(topics: readonly SourceTopic[]): [topic: SourceTopic, partition: number][] {
+function listPartitions(topics: readonly SourceTopic[]): [topic: SourceTopic, partition: number][] {
   return topics.flatMap((topic) =>
     topic.leaderEpochs.map((_, i): [SourceTopic, number] => [topic, i])
   );
 }
 
 /** The topics must be the same before and after, or the offsets may be another topic's. */
-function requireSame(before: readonly SourceTopic[], after: readonly SourceTopic[]): void {
+function requireUnchanged(before: readonly SourceTopic[], after: readonly SourceTopic[]): void {
   const keys = (topics: readonly SourceTopic[]) =>
     topics.map(({ name, id, leaderEpochs }) => `${name} ${id} ${leaderEpochs.length}`).sort();
   if (keys(before).join() === keys(after).join()) return;

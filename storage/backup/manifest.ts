@@ -78,7 +78,7 @@ export function readManifest(files: FileSystem, directory: string): SnapshotMani
   }
   try {
     const json = JSON.parse(new TextDecoder().decode(files.readFile(path)));
-    return manifestOf(new Field(json, "the manifest"));
+    return parseManifest(new Field(json, "the manifest"));
   } catch (error) {
     throw new MalformedFileError(`Cannot read ${path}: ${(error as Error).message}`);
   }
@@ -124,10 +124,10 @@ class Field {
   }
 }
 
-function manifestOf(json: Field): SnapshotManifest {
+function parseManifest(json: Field): SnapshotManifest {
   const version = json.get("formatVersion").count();
   if (version !== FORMAT_VERSION) throw new Error(`unsupported format version ${version}`);
-  const topics = json.get("topics").list().map(topicOf);
+  const topics = json.get("topics").list().map(parseTopic);
   const names = topics.map(({ name }) => name);
   if (new Set(names).size !== names.length) throw new Error("a topic is listed more than once");
   return {
@@ -140,11 +140,11 @@ function manifestOf(json: Field): SnapshotManifest {
   };
 }
 
-function topicOf(json: Field): SnapshotTopic {
+function parseTopic(json: Field): SnapshotTopic {
   const name = json.get("name").text();
   const problem = topicNameProblem(name);
   if (problem !== null) throw new Error(`invalid topic name: ${problem}`);
-  const partitions = json.get("partitions").list().map(partitionOf);
+  const partitions = json.get("partitions").list().map(parsePartition);
   partitions.forEach(({ partition }, i) => {
     if (partition !== i) throw new Error(`${name} lists partition ${partition} at index ${i}`);
   });
@@ -156,7 +156,7 @@ function topicOf(json: Field): SnapshotTopic {
   };
 }
 
-function partitionOf(json: Field): SnapshotPartition {
+function parsePartition(json: Field): SnapshotPartition {
   return {
     partition: json.get("partition").count(),
     leaderEpoch: json.get("leaderEpoch").count(),

@@ -36,7 +36,7 @@ export function findFiles(
     for (const logDir of logDirs) {
       const directory = joinPath(logDir, partitionDirectoryName(partition));
       const recorded = files.exists(directory) ? readPartitionMetadata(files, directory) : null;
-      if (recorded === topicId) return filesIn(files, directory);
+      if (recorded === topicId) return listPartitionFiles(files, directory);
     }
   } catch (error) {
     if (errorCodeOf(error) !== "ENOENT") throw error; // The directory was renamed concurrently.
@@ -44,7 +44,7 @@ export function findFiles(
   return null;
 }
 
-function filesIn(files: FileSystem, directory: string): FoundFile[] | null {
+function listPartitionFiles(files: FileSystem, directory: string): FoundFile[] | null {
   const names = files.list(directory).map(({ name }) => name);
   // During a swap of compacted segments, the segments that they replace may already be deleted.
   if (names.some((name) => name.endsWith(SWAP_SUFFIX))) return null;

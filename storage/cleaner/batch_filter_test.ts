@@ -11,7 +11,7 @@ import { CleanedTransactions } from "./cleaned_transactions.ts";
 const NOW_MS = TEST_TIME_MS + 1000;
 const RETENTION_MS = 60_000;
 
-function filterBy(
+function createFilter(
   offsets: Record<string, number>,
   rules: Partial<FilterRules> = {},
   latestOffset = 1000,
@@ -46,7 +46,7 @@ const CODECS = [0, 1, 2, 3, 4] as const;
 
 Deno.test("BatchFilter: retains only the latest record per key, at its original offset", () => {
   for (const compression of CODECS) {
-    const filter = filterBy({ a: 12, b: 11, c: 50 });
+    const filter = createFilter({ a: 12, b: 11, c: 50 });
     const batch = keyedBatch(["a=1", "b=2", "a=3", "c=4", "d=5"], { baseOffset: 10, compression });
     const result = filtered(filter, batch)!;
     assertEquals(textsOf(result), ["11 b=2", "12 a=3", "14 d=5"], `codec ${compression}`);
@@ -59,26 +59,26 @@ Deno.test("BatchFilter: retains only the latest record per key, at its original 
 Deno.test("BatchFilter: returns a batch unchanged if all records are retained", () => {
   for (const compression of CODECS) {
     const batch = keyedBatch(["a=1", "b=2"], { baseOffset: 10, compression });
-    const result = filterBy({ a: 10 }).filter(batch);
+    const result = createFilter({ a: 10 }).filter(batch);
     assertEquals(result, batch.bytes);
     assertEquals(result!.buffer, batch.bytes.buffer);
   }
 });
 
 Deno.test("BatchFilter: discards a batch if no record is retained", () => {
-  const filter = filterBy({ a: 50 });
+  const filter = createFilter({ a: 50 });
   assertEquals(filter.filter(keyedBatch(["a=1", "a=2"], { baseOffset: 10 })), null);
   assertEquals([filter.recordsRead, filter.recordsRetained], [2, 0]);
 });
 
 Deno.test("BatchFilter: retains all records beyond the offset map's latest offset", () => {
-  const filter = filterBy({ a: 50 }, {}, 10);
+  const filter = createFilter({ a: 50 }, {}, 10);
   const batch = keyedBatch(["a=1", "a=2", "=3"], { baseOffset: 10 });
   assertEquals(textsOf(filtered(filter, batch)), ["11 a=2", "12 =3"]);
 });
 
 Deno.test("BatchFilter: drops and counts records without a key", () => {
-  const filter = filterBy({});
+  const filter = createFilter({});
   const batch = keyedBatch(["=1", "a=2"], { baseOffset: 10 });
   assertEquals(textsOf(filtered(filter, batch)), ["11 a=2"]);
   assertEquals(filter.recordsWithoutKey, 1);
@@ -92,7 +92,7 @@ Deno.test("BatchFilter: treats an empty key as a valid key", () => {
       value: new Uint8Array([value]),
     }))),
   );
-  const result = filtered(filterBy({ "": 1 }), batch)!;
+  const result = filtered(createFilter({ "": 1 }), batch)!;
   assertEquals(readRecords(result).map(({ offset }) => offset), [1]);
 });
 
@@ -109,7 +109,7 @@ Deno.test("BatchFilter: updates the max timestamp and preserves the other header
     producerEpoch: 3,
     baseSequence: 20,
   }));
-  const result = filtered(filterBy({ "\x01": 50 }), batch)!;
+  const result = filtered(createFilter({ "\x01": 50 }), batch)!;
   assertEquals(readRecords(result).map(({ timestamp }) => timestamp - TEST_TIME_MS), [5, 7]);
   assertEquals(result.maxTimestamp, TEST_TIME_MS + 7);
   assertEquals([result.leaderEpoch, result.producerId, result.producerEpoch], [4, 77, 3]);
@@ -119,7 +119,7 @@ Deno.test("BatchFilter: updates the max timestamp and preserves the other header
 Deno.test("BatchFilter: with LogAppendTime, all records keep the batch timestamp", () => {
   const options = { logAppendTime: TEST_TIME_MS + 50, baseOffset: 10 };
   const batch = keyedBatch(["a=1", "b!", "a=2"], options);
-  const result = filtered(filterBy({ a: 12 }), batch)!;
+  const result = filtered(createFilter({ a: 12 }), batch)!;
   assertEquals(textsOf(result), ["11 b!", "12 a=2"]);
   assertEquals([result.isLogAppendTime, result.maxTimestamp], [true, TEST_TIME_MS + 50]);
   assertEquals(readRecords(result).map(({ timestamp }) => timestamp), [
@@ -131,7 +131,7 @@ Deno.test("BatchFilter: with LogAppendTime, all records keep the batch timestamp
 Deno.test("BatchFilter: the first pass retains tombstones and sets the delete horizon", () => {
   for (const compression of CODECS) {
     const batch = keyedBatch(["a=1", "b!", "c=3"], { baseOffset: 10, compression });
-    const result = filtered(filterBy({ a: 50, b: 11 }), batch)!;
+    const result = filtered(createFilter({ a: 50, b: 11 }), batch)!;
     assertEquals(textsOf(result), ["11 b!", "12 c=3"], `codec ${compression}`);
     assertEquals(result.hasDeleteHorizon, true);
     assertEquals(result.baseTimestamp, NOW_MS + RETENTION_MS);
@@ -145,17 +145,17 @@ Deno.test("BatchFilter: the first pass retains tombstones and sets the delete ho
 
 Deno.test("BatchFilter: sets the delete horizon even if all records are retained", () => {
   const batch = keyedBatch(["a!", "c=3"], { baseOffset: 10 });
-  const result = filtered(filterBy({}), batch)!;
+  const result = filtered(createFilter({}), batch)!;
   assertEquals(textsOf(result), ["10 a!", "11 c=3"]);
   assertEquals(result.baseTimestamp, NOW_MS + RETENTION_MS);
 });
 
 Deno.test("BatchFilter: retains tombstones until the delete horizon, which never changes", () => {
-  const first = filtered(filterBy({}), keyedBatch(["a!", "b=1"], { baseOffset: 10 }))!;
+  const first = filtered(createFilter({}), keyedBatch(["a!", "b=1"], { baseOffset: 10 }))!;
   const horizonMs = NOW_MS + RETENTION_MS;
-  const before = filterBy({}, { nowMs: horizonMs - 1 });
+  const before = createFilter({}, { nowMs: horizonMs - 1 });
   assertEquals(before.filter(first), first.bytes);
-  const after = filtered(filterBy({}, { nowMs: horizonMs }), first)!;
+  const after = filtered(createFilter({}, { nowMs: horizonMs }), first)!;
   assertEquals(textsOf(after), ["11 b=1"]);
   assertEquals([after.hasDeleteHorizon, after.baseTimestamp], [true, horizonMs]);
   assertEquals(readRecords(after)[0].timestamp, TEST_TIME_MS);
@@ -163,7 +163,7 @@ Deno.test("BatchFilter: retains tombstones until the delete horizon, which never
 
 Deno.test("BatchFilter: drops a superseded tombstone immediately", () => {
   const batch = keyedBatch(["a!", "b=1"], { baseOffset: 10 });
-  const result = filtered(filterBy({ a: 50 }), batch)!;
+  const result = filtered(createFilter({ a: 50 }), batch)!;
   assertEquals(textsOf(result), ["11 b=1"]);
   assertEquals(result.hasDeleteHorizon, false);
 });
@@ -173,7 +173,7 @@ Deno.test("BatchFilter: never rewrites a timestamp that is not a safe integer", 
   setInt64(batch.view, 27, Infinity); // The base timestamp.
   setInt64(batch.view, 35, Infinity); // The max timestamp.
   batch.updateCrc();
-  const result = filtered(filterBy({ b: 50 }), batch)!;
+  const result = filtered(createFilter({ b: 50 }), batch)!;
   assertEquals(textsOf(result), ["10 a!", "12 c=2"]);
   assertEquals(result.hasDeleteHorizon, false);
   assertEquals(result.view.getBigInt64(27), 2n ** 63n - 1n);
@@ -184,27 +184,27 @@ Deno.test("BatchFilter: retains a batch that its producer can retry, even if emp
   const options = { producerId: 9, producerEpoch: 2, baseSequence: 5, baseOffset: 10 };
   const producers = new Map([[9, { producerId: 9, producerEpoch: 2, lastOffsets: [4, 11] }]]);
   const batch = keyedBatch(["a=1", "a=2"], { ...options, leaderEpoch: 3, compression: 3 });
-  const empty = filtered(filterBy({ a: 50 }, { producers }), batch)!;
+  const empty = filtered(createFilter({ a: 50 }, { producers }), batch)!;
   assertEquals([empty.recordCount, empty.compression, empty.size], [0, 0, 61]);
   assertEquals([empty.baseOffset, empty.lastOffset], [10, 11]);
   assertEquals([empty.producerId, empty.producerEpoch, empty.lastSequence], [9, 2, 6]);
   assertEquals([empty.baseTimestamp, empty.maxTimestamp], [-1, TEST_TIME_MS]);
   assertEquals(empty.leaderEpoch, 3);
-  const refiltered = filtered(filterBy({ a: 50 }, { producers }), empty)!;
+  const refiltered = filtered(createFilter({ a: 50 }, { producers }), empty)!;
   assertEquals(refiltered.bytes, empty.bytes);
-  assertEquals(filtered(filterBy({ a: 50 }), empty), null);
+  assertEquals(filtered(createFilter({ a: 50 }), empty), null);
 });
 
 Deno.test("BatchFilter: discards a batch that its producer can no longer retry", () => {
   const options = { producerId: 9, producerEpoch: 2, baseSequence: 5, baseOffset: 10 };
   const producers = new Map([[9, { producerId: 9, producerEpoch: 2, lastOffsets: [20, 30] }]]);
-  const filter = filterBy({ a: 50 }, { producers });
+  const filter = createFilter({ a: 50 }, { producers });
   assertEquals(filtered(filter, keyedBatch(["a=1", "a=2"], options)), null);
 });
 
 Deno.test("BatchFilter: retains the last batch of the cleaned range, even if empty", () => {
   const batch = keyedBatch(["a=1", "a=2"], { baseOffset: 10 });
-  const empty = filtered(filterBy({ a: 50 }, { endOffset: 12 }), batch)!;
+  const empty = filtered(createFilter({ a: 50 }, { endOffset: 12 }), batch)!;
   assertEquals([empty.recordCount, empty.nextOffset], [0, 12]);
-  assertEquals(filtered(filterBy({ a: 50 }, { endOffset: 13 }), batch), null);
+  assertEquals(filtered(createFilter({ a: 50 }, { endOffset: 13 }), batch), null);
 });

@@ -50,13 +50,13 @@ export interface CleanerContext {
 }
 
 /** A log selected for compaction. */
-interface Target {
+interface LogToClean {
   readonly log: PartitionLog;
   readonly directory: LogDirectory;
   readonly range: CleanableRange;
 }
 
-interface ActiveCleaning extends Target {
+interface ActiveCleaning extends LogToClean {
   /** The source segments that have not been replaced yet, by base offset. */
   readonly segments: Map<number, Segment>;
   /** Null until the log has been fsynced. */
@@ -149,7 +149,7 @@ export class LogCleaner {
   }
 
   private *chooseDirtiest(): Steps<PartitionLog | null> {
-    let dirtiest: Target | null = null;
+    let dirtiest: LogToClean | null = null;
     for (const log of this.context.logs()) {
       if (this.stopped) return null;
       const target = this.targetOf(log);
@@ -162,7 +162,7 @@ export class LogCleaner {
   }
 
   /** Returns the log's compaction target, or null if it should not be compacted now. */
-  private targetOf(log: PartitionLog): Target | null {
+  private targetOf(log: PartitionLog): LogToClean | null {
     const { clock, logger, directoryOf } = this.context;
     if (!log.config.compact || log.isOffline || this.isUncleanable(log)) return null;
     const directory = directoryOf(log);
@@ -216,7 +216,7 @@ export class LogCleaner {
    * Compacts a log. Returns whether the pass should continue, which normally means that it made
    * progress.
    */
-  private async clean(target: Target): Promise<boolean> {
+  private async clean(target: LogToClean): Promise<boolean> {
     const { log, directory, range } = target;
     this.settings = this.options.settings();
     const segments = new Map(log.segments.closed.map((segment) => [segment.baseOffset, segment]));
@@ -246,18 +246,21 @@ export class LogCleaner {
     }
   }
 
-  private jobOf({ log, range }: Target): CleaningJob {
+  private jobOf({ log, range }: LogToClean): CleaningJob {
     const { config, activeSegmentOffset } = log;
     const closedSegments = log.segments.closed;
     const { firstDirtyOffset, firstUncleanableOffset } = range;
     const isSource = ({ baseOffset }: Segment) => baseOffset < firstUncleanableOffset;
-    const later = closedSegments.filter((segment) => !isSource(segment));
+    const remainingSegments = closedSegments.filter((segment) => !isSource(segment));
     const firstDirty = closedSegments.findLast(({ baseOffset }) => baseOffset <= firstDirtyOffset);
     return {
       directory: log.directory,
       segments: closedSegments.filter(isSource)
         .map(({ baseOffset, size }) => ({ baseOffset, size })),
-      laterBaseOffsets: [...later.map(({ baseOffset }) => baseOffset), activeSegmentOffset],
+      laterBaseOffsets: [
+        ...remainingSegments.map(({ baseOffset }) => baseOffset),
+        activeSegmentOffset,
+      ],
       logStartOffset: log.logStartOffset,
       firstDirtyOffset,
       firstDirtyPosition: firstDirty?.indexes.lookup(firstDirtyOffset).position ?? 0,
@@ -307,7 +310,7 @@ export class LogCleaner {
     return this.active.isCanceled || [...this.active.segments.values()].some(isMissing);
   }
 
-  private reportResult({ log, range }: Target, result: CleaningResult): void {
+  private reportResult({ log, range }: LogToClean, result: CleaningResult): void {
     const { logger } = this.context;
     logger.info("log compacted", {
       log: log.name,

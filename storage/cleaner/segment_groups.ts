@@ -33,7 +33,7 @@ export function groupSegments<S extends GroupedSegment>(
   const groups: S[][] = [];
   let sums = { size: 0, indexBytes: 0, timeIndexBytes: 0 };
   /** Whether the current group is encrypted. Ignored while it has only empty segments. */
-  let isSealed: boolean | undefined;
+  let isEncrypted: boolean | undefined;
   segments.forEach((segment, i) => {
     const group = groups.at(-1);
     const size = sums.size + segment.size;
@@ -41,7 +41,7 @@ export function groupSegments<S extends GroupedSegment>(
     const timeIndex = sums.timeIndexBytes + segment.timeIndexBytes;
     const lastOffset = (segments[i + 1]?.baseOffset ?? endOffset) - 1;
     const fits = group !== undefined && group.length < GROUP_SEGMENTS_MAX &&
-      (segment.size === 0 || sums.size === 0 || segment.isSealed === isSealed) &&
+      (segment.size === 0 || sums.size === 0 || segment.isSealed === isEncrypted) &&
       size <= segmentBytes && index <= indexBytes && timeIndex <= indexBytes &&
       (segment.size === 0 || lastOffset - group[0].baseOffset <= OFFSET_SPAN_MAX);
     if (fits) {
@@ -51,7 +51,7 @@ export function groupSegments<S extends GroupedSegment>(
       groups.push([segment]);
       sums = { ...segment };
     }
-    if (segment.size > 0) isSealed = segment.isSealed;
+    if (segment.size > 0) isEncrypted = segment.isSealed;
   });
   return groups;
 }

@@ -2,7 +2,7 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { Throttle } from "./throttle.ts";
 
-function throttled(bytesPerSecond: number) {
+function createThrottle(bytesPerSecond: number) {
   const clock = new ManualClock();
   const sleeps: number[] = [];
   const throttle = new Throttle(clock, (ms) => {
@@ -13,7 +13,7 @@ function throttled(bytesPerSecond: number) {
 }
 
 Deno.test("Throttle: sleeps long enough to bring the rate down to the limit", () => {
-  const { clock, sleeps, throttle } = throttled(1000);
+  const { clock, sleeps, throttle } = createThrottle(1000);
   throttle.add(500);
   clock.advance(301);
   throttle.add(500);
@@ -24,7 +24,7 @@ Deno.test("Throttle: sleeps long enough to bring the rate down to the limit", ()
 });
 
 Deno.test("Throttle: checks the rate only after the check interval", () => {
-  const { clock, sleeps, throttle } = throttled(1000);
+  const { clock, sleeps, throttle } = createThrottle(1000);
   clock.advance(300);
   throttle.add(1_000_000);
   assertEquals(sleeps, []);
@@ -32,7 +32,7 @@ Deno.test("Throttle: checks the rate only after the check interval", () => {
 
 Deno.test("Throttle: never sleeps without a limit", () => {
   for (const limit of [Infinity, Number.MAX_VALUE]) {
-    const { clock, sleeps, throttle } = throttled(limit);
+    const { clock, sleeps, throttle } = createThrottle(limit);
     clock.advance(1000);
     throttle.add(Number.MAX_SAFE_INTEGER);
     assertEquals(sleeps, []);

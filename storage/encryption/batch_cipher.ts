@@ -174,10 +174,10 @@ export class BatchCipher {
    */
   open(batch: BatchView, target: Uint8Array, targetAt: number): number {
     const { bytes, at, size } = batch;
-    const opened = new BatchView(target, targetAt);
+    const decrypted = new BatchView(target, targetAt);
     if (!hasSealedRecords(batch)) {
       target.set(bytes.subarray(at, at + size), targetAt);
-      if (batch.isSealed) opened.setStored(size, false);
+      if (batch.isSealed) decrypted.setStored(size, false);
       return targetAt + size;
     }
     const startEnd = counterPosition(batch);
@@ -186,8 +186,8 @@ export class BatchCipher {
       bytes.subarray(at + BATCH_HEADER_BYTES, at + startEnd),
     );
     const sealed = bytes.subarray(at + recordsAt, at + size);
-    const openedSize = BATCH_HEADER_BYTES + sealed.length - AEAD_TAG_BYTES;
-    const plaintext = target.subarray(targetAt + BATCH_HEADER_BYTES, targetAt + openedSize);
+    const decryptedSize = BATCH_HEADER_BYTES + sealed.length - AEAD_TAG_BYTES;
+    const plaintext = target.subarray(targetAt + BATCH_HEADER_BYTES, targetAt + decryptedSize);
     const input = this.aeadInput(key, batch, recordsAt);
     if (!this.implementation().cipher.open(aead, input, sealed, plaintext)) {
       this.hasMismatch = true;
@@ -198,8 +198,8 @@ export class BatchCipher {
       );
     }
     target.set(bytes.subarray(at, at + BATCH_HEADER_BYTES), targetAt);
-    opened.setStored(openedSize, false);
-    return targetAt + openedSize;
+    decrypted.setStored(decryptedSize, false);
+    return targetAt + decryptedSize;
   }
 
   /** Returns a decrypted copy, or the batch itself if it is not encrypted. Throws like `open`. */

@@ -29,7 +29,7 @@ export function parseEncryptionKeys(entries: readonly string[]): EncryptionKeys 
       throw new SyntaxError(`entry ${index + 1} ${reason}`);
     };
     const [, id, base64] = KEY.exec(text) ?? reject("is not of the form id=key")!;
-    const key = bytesOf(base64);
+    const key = decodeKey(base64);
     if (key?.length !== AEAD_KEY_BYTES) {
       reject(
         `(${id}) is not a base64-encoded ${AEAD_KEY_BYTES}-byte key; generate one with ` +
@@ -43,7 +43,7 @@ export function parseEncryptionKeys(entries: readonly string[]): EncryptionKeys 
   return { byId, currentId };
 }
 
-function bytesOf(base64: string): Uint8Array | null {
+function decodeKey(base64: string): Uint8Array | null {
   try {
     return Uint8Array.fromBase64(base64);
   } catch {

@@ -145,7 +145,7 @@ function openDirectory(
   if (!names.has(LEADER_EPOCH_CHECKPOINT)) {
     files.openWrite(joinPath(directory, LEADER_EPOCH_CHECKPOINT)).close();
   }
-  const leaderEpochs = withRemedy(directory, () => new LeaderEpochCache(files, directory));
+  const leaderEpochs = withRepairHint(directory, () => new LeaderEpochCache(files, directory));
   const segments = new LogSegments(environment, directory, config);
   const nextOffsetOf = (baseOffset: number) =>
     readNextOffset(segments.newSegment(baseOffset, SWAP_SUFFIX).open());
@@ -163,7 +163,7 @@ function fileNames(files: FileSystem, directory: string): Set<string> {
 }
 
 /** Runs `read`. If the file is malformed, adds repair instructions to the error. */
-function withRemedy<T>(directory: string, read: () => T): T {
+function withRepairHint<T>(directory: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
@@ -185,7 +185,7 @@ function claimDirectory(
     writePartitionMetadata(files, directory, topicId);
     return false;
   }
-  const recorded = withRemedy(directory, () => readPartitionMetadata(files, directory));
+  const recorded = withRepairHint(directory, () => readPartitionMetadata(files, directory));
   if (recorded !== topicId) {
     throw new MalformedFileError(
       `${directory} belongs to topic ID ${recorded}, not ${topicId}; move the directory away ` +
@@ -291,7 +291,7 @@ function checkEnd(
 
 /** Returns the end of the active segment, or undefined if corruption hides it. */
 function findEnd({ active }: LogSegments, isReplicated = false): SegmentEnd | undefined {
-  return unlessCorrupt(() => {
+  return tryRead(() => {
     active.indexes.check();
     // A replica must not rejoin the ISR with a corrupt tail that it could fetch again.
     return !isReplicated || isTailValid(active) ? readEnd(active) : undefined;
@@ -303,14 +303,14 @@ function isUntouched({ active }: LogSegments, end: SegmentEnd, recoveryPoint: nu
   if (active.baseOffset > recoveryPoint || end.nextOffset !== recoveryPoint) return false;
   // After a power failure, the indexes may have entries or zeros for lost records.
   active.indexes.markUnchecked(recoveryPoint);
-  return unlessCorrupt(() => {
+  return tryRead(() => {
     active.indexes.check();
     return true;
   }) ?? false;
 }
 
 /** Returns the result of `read`, or undefined if it finds a corrupt batch or index. */
-function unlessCorrupt<T>(read: () => T): T | undefined {
+function tryRead<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {
@@ -325,7 +325,7 @@ function recoveryJob(
   scanned: readonly number[],
 ): RecoveryJob {
   const { partition, directory, config, clean, recoveryPoint, logStartOffset } = options;
-  const { hasCopies = false } = options;
+  const { hasCopies: hasOtherReplicas = false } = options;
   const isScanned = new Set(scanned);
   segments.close(); // Recovery reopens them.
   return {
@@ -339,7 +339,7 @@ function recoveryJob(
     ),
     recoveryPoint: clean ? Infinity : recoveryPoint,
     logStartOffset,
-    hasCopies,
+    hasCopies: hasOtherReplicas,
     indexIntervalBytes: config.indexIntervalBytes,
     segmentIndexBytes: config.segmentIndexBytes,
     producerIdExpirationMs: config.producerIdExpirationMs,

@@ -127,7 +127,7 @@ function* truncateInSteps(parts: LogParts, offset: number): Steps<void> {
   else if (offset < parts.offsets.logEndOffset) {
     // The batch that contains the offset is removed entirely.
     segments.truncateTo(offset);
-    endAt(parts, offset);
+    setLogEnd(parts, offset);
   }
   leaderEpochs.truncateFromEnd(parts.offsets.logEndOffset);
   if (parts.hasStaleProducers) yield* reloadProducers(parts);
@@ -139,12 +139,12 @@ function* dropSegments(parts: LogParts, offset: number): Steps<void> {
   while (segments.count > 1 && segments.active.baseOffset > offset) {
     const { baseOffset } = segments.active;
     segments.deleteAfter(segments.count - 1);
-    endAt(parts, baseOffset);
+    setLogEnd(parts, baseOffset);
     yield;
   }
 }
 
-function endAt(parts: LogParts, offset: number): void {
+function setLogEnd(parts: LogParts, offset: number): void {
   parts.offsets.setEnd(offset);
   parts.progress.noteTruncation(parts.extent);
   parts.hasStaleProducers = true;

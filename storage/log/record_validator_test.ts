@@ -134,14 +134,14 @@ for (const codec of CODECS) {
     assertEquals([batch.baseOffset, batch.lastOffset, batch.leaderEpoch], [50, 52, 3]);
     assertEquals([batch.producerId, batch.producerEpoch, batch.baseSequence], [9, 2, 4]);
     assertEquals([batch.baseTimestamp, batch.maxTimestamp], [TEST_TIME_MS, TEST_TIME_MS + 5]);
-    const shown = readRecords(batch).map((
+    const reported = readRecords(batch).map((
       { offset, timestamp, key, value },
     ) => [
       offset,
       timestamp - TEST_TIME_MS,
       ...[key, value].map((b) => new TextDecoder().decode(b!)),
     ]);
-    assertEquals(shown, [[50, 0, "k0", "v0"], [51, 5, "k1", "v1"], [52, 2, "k2", "v2"]]);
+    assertEquals(reported, [[50, 0, "k0", "v0"], [51, 5, "k1", "v1"], [52, 2, "k2", "v2"]]);
   });
 
   Deno.test(`validation: a ${name} batch is decompressed if compression.type is uncompressed`, () => {

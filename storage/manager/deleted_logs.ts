@@ -64,10 +64,10 @@ export class DeletedLogs {
    * Cancels the pending removals, optionally in one log directory only. The next startup completes
    * them.
    */
-  abandon(only?: LogDirectory): void {
+  abandon(onlyDirectory?: LogDirectory): void {
     for (const pending of this.pending) {
       const { directory, timer, log } = pending;
-      if (only !== undefined && directory !== only) continue;
+      if (onlyDirectory !== undefined && directory !== onlyDirectory) continue;
       timer.cancel();
       log?.abandon();
       this.pending.delete(pending);

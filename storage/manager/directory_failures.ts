@@ -64,12 +64,12 @@ export class DirectoryFailures {
    */
   readonly takeOffline = (directory: LogDirectory, error: Error): void => {
     if (directory.isOffline) return;
-    const lost = directory.fail(error);
-    this.options.onLost(directory, lost);
-    this.reportDirectory(directory, lost.length);
+    const offlineLogs = directory.fail(error);
+    this.options.onLost(directory, offlineLogs);
+    this.reportDirectory(directory, offlineLogs.length);
     // Defer the notifications so that the caller can finish its current operation.
     this.options.defer(() => {
-      for (const log of lost) this.logOffline.emit(log);
+      for (const log of offlineLogs) this.logOffline.emit(log);
       this.directoryOffline.emit(directory);
     });
   };

@@ -26,10 +26,13 @@ export class DirectoryIo {
   private readonly limits = new Map<LogDirectory | undefined, ConcurrencyLimit>();
 
   constructor(private readonly options: DirectoryIoOptions) {
-    const share = Math.max(1, Math.floor(CONCURRENT_SYNCS_MAX / options.directories.length));
+    const syncsPerDirectory = Math.max(
+      1,
+      Math.floor(CONCURRENT_SYNCS_MAX / options.directories.length),
+    );
     for (const directory of options.directories) {
       this.checkpoints.set(directory, new DirectoryCheckpoints(directory, options));
-      this.limits.set(directory, new ConcurrencyLimit(share, options.clock));
+      this.limits.set(directory, new ConcurrencyLimit(syncsPerDirectory, options.clock));
     }
   }
 

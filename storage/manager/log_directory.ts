@@ -115,7 +115,7 @@ export interface DirectoryState {
 function readState(files: FileSystem, path: string): DirectoryState {
   const { clean, brokerEpoch } = readCleanShutdown(files, path);
   const problems: string[] = [];
-  const offsetsIn = (checkpoint: string): OffsetsByPartition => {
+  const readOffsets = (checkpoint: string): OffsetsByPartition => {
     try {
       return readOffsetCheckpoint(files, joinPath(path, checkpoint));
     } catch (error) {
@@ -127,10 +127,10 @@ function readState(files: FileSystem, path: string): DirectoryState {
   return {
     clean,
     brokerEpoch,
-    logStartOffsets: offsetsIn(LOG_START_CHECKPOINT),
-    recoveryPoints: offsetsIn(RECOVERY_POINT_CHECKPOINT),
-    highWatermarks: offsetsIn(HIGH_WATERMARK_CHECKPOINT),
-    cleanedOffsets: offsetsIn(CLEANER_CHECKPOINT),
+    logStartOffsets: readOffsets(LOG_START_CHECKPOINT),
+    recoveryPoints: readOffsets(RECOVERY_POINT_CHECKPOINT),
+    highWatermarks: readOffsets(HIGH_WATERMARK_CHECKPOINT),
+    cleanedOffsets: readOffsets(CLEANER_CHECKPOINT),
     problems,
   };
 }
@@ -206,11 +206,11 @@ export class LogDirectory {
    */
   fail(error: Error): PartitionLog[] {
     this.failure ??= error;
-    const lost = [...this.logs];
+    const offlineLogs = [...this.logs];
     this.logs.clear();
-    for (const log of lost) log.takeOffline(error);
+    for (const log of offlineLogs) log.takeOffline(error);
     this.release();
-    return lost;
+    return offlineLogs;
   }
 
   /**

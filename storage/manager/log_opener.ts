@@ -170,7 +170,8 @@ export class LogOpener {
   }
 
   private loadOptions(log: LogToOpen): LoadOptions {
-    const { partition, topicId, config, directory, baseOffset = 0, hasCopies } = log;
+    const { partition, topicId, config, directory, baseOffset = 0, hasCopies: hasOtherReplicas } =
+      log;
     const name = partitionDirectoryName(partition);
     const { state } = directory;
     const path = pathOf(log);
@@ -184,7 +185,7 @@ export class LogOpener {
       topicId,
       config,
       clean: state.clean,
-      hasCopies,
+      hasCopies: hasOtherReplicas,
       isReplicated: log.isReplicated,
       logStartOffset: checkpointed(state.logStartOffsets),
       recoveryPoint: checkpointed(state.recoveryPoints),
@@ -194,8 +195,8 @@ export class LogOpener {
   }
 
   /** Releases logs that were loaded but never opened, optionally in one directory only. */
-  abandon(only?: LogDirectory): void {
-    const prefix = only === undefined ? "" : joinPath(only.path, "");
+  abandon(onlyDirectory?: LogDirectory): void {
+    const prefix = onlyDirectory === undefined ? "" : joinPath(onlyDirectory.path, "");
     for (const [name, { state: prepared }] of this.prepared) {
       if (!(prepared instanceof PartitionLog) || !prepared.directory.startsWith(prefix)) continue;
       prepared.abandon();

@@ -113,11 +113,11 @@ Deno.test("repairLog: does not save zeros or overwrite previously saved files", 
   const test = segmented(9);
   rewrite(test, 3, (bytes) => void bytes.fill(0, 100, 200));
   assertEquals(repair(test), []);
-  const kept = test.path("damaged-00000000000000000003-100");
-  test.files.putText(kept, "before");
+  const retained = test.path("damaged-00000000000000000003-100");
+  test.files.putText(retained, "before");
   rewrite(test, 3, flip(170));
-  assertEquals(repair(test), [`${kept}-1`]);
-  assertEquals(test.files.readText(kept), "before");
+  assertEquals(repair(test), [`${retained}-1`]);
+  assertEquals(test.files.readText(retained), "before");
 });
 
 Deno.test("repairLog: malformed metadata files are saved and regenerated", () => {
@@ -199,13 +199,13 @@ Deno.test("repairLog: the log serves its intact batches after any corruption", (
         }
         repair(test);
         test.crash();
-        const kept = offsets(test);
-        assertEquals(kept, kept.toSorted((a, b) => a - b));
-        assert(kept.every((offset) => offset < 12));
+        const retained = offsets(test);
+        assertEquals(retained, retained.toSorted((a, b) => a - b));
+        assert(retained.every((offset) => offset < 12));
         // An intact batch between two corrupt ranges of a segment may be skipped.
         const intact = corruptions.length > 1 ? [] : allBut(12, ...lost);
-        assertEquals(intact.filter((offset) => !kept.includes(offset)), []);
-        assertEquals(countSavedFiles(test.files) > 0 || kept.length === 12, true);
+        assertEquals(intact.filter((offset) => !retained.includes(offset)), []);
+        assertEquals(countSavedFiles(test.files) > 0 || retained.length === 12, true);
       },
     ),
     { numRuns: 200, seed: 3 },

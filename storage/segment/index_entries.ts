@@ -82,7 +82,7 @@ export class IndexEntries {
   protected countWhile(predicate: (entries: DataView, at: number) => boolean): number {
     const { persistedCount, addedCount, format } = this;
     if (addedCount > 0 && predicate(this.added, 0)) {
-      return persistedCount + searchIn(this.added, addedCount, format.bytes, predicate);
+      return persistedCount + binarySearch(this.added, addedCount, format.bytes, predicate);
     }
     let low = 0;
     let high = Math.ceil(persistedCount / PAGE_ENTRIES);
@@ -94,7 +94,7 @@ export class IndexEntries {
     if (low === 0) return 0;
     const page = this.page(low - 1);
     return (low - 1) * PAGE_ENTRIES +
-      searchIn(page, page.byteLength / format.bytes, format.bytes, predicate);
+      binarySearch(page, page.byteLength / format.bytes, format.bytes, predicate);
   }
 
   private page(page: number): DataView {
@@ -182,7 +182,7 @@ export class IndexEntries {
   }
 }
 
-function searchIn(
+function binarySearch(
   entries: DataView,
   count: number,
   entryBytes: number,

@@ -37,8 +37,10 @@ interface FirstBatch {
 
 const NO_BATCH: FirstBatch = { timestamp: NO_TIMESTAMP, isSealed: false };
 
-function firstBatchOf({ recordsMaxTimestamp: timestamp, isSealed }: BatchView): FirstBatch {
-  return { timestamp, isSealed };
+function firstBatchOf(
+  { recordsMaxTimestamp: timestamp, isSealed: isEncrypted }: BatchView,
+): FirstBatch {
+  return { timestamp, isSealed: isEncrypted };
 }
 
 export interface SegmentOptions extends SegmentIndexOptions {
