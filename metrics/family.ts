@@ -39,7 +39,7 @@ export interface Family extends Descriptor {
 const ROWS_PER_STEP = 16;
 
 /** Escapes a label value for the exposition format. */
-function escaped(value: string): string {
+function escapeLabelValue(value: string): string {
   return /[\\"\n]/.test(value)
     ? value.replace(/\\/g, "\\\\").replace(/"/g, '\\"').replace(/\n/g, "\\n")
     : value;
@@ -51,7 +51,7 @@ export function labels(values: Readonly<Record<string, string | number>>): strin
   for (const name in values) {
     const value = values[name];
     text += `${text === "" ? "{" : ","}${name}="${
-      typeof value === "number" ? value : escaped(value)
+      typeof value === "number" ? value : escapeLabelValue(value)
     }"`;
   }
   return text === "" ? "" : `${text}}`;

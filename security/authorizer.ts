@@ -38,7 +38,7 @@ const IMPLIED: ReadonlyMap<number, number> = new Map([
   [ALTER_CONFIGS, DESCRIBE_CONFIGS],
 ]);
 
-function operationsOf({ operation, permissionType }: Acl): number {
+function operationBits({ operation, permissionType }: Acl): number {
   if (operation === AclOperation.ALL) return ALL_OPERATIONS;
   const implied = permissionType === PermissionType.ALLOW ? IMPLIED.get(operation) : undefined;
   return bitOf(operation) | (implied === undefined ? 0 : bitOf(implied));
@@ -136,8 +136,8 @@ export class ClientPermissions {
       hasAcls = true;
       for (const acl of this.principalAcls(acls)) {
         if (!this.matchesHost(acl)) continue;
-        if (acl.permissionType === PermissionType.ALLOW) allowed |= operationsOf(acl);
-        else denied |= operationsOf(acl);
+        if (acl.permissionType === PermissionType.ALLOW) allowed |= operationBits(acl);
+        else denied |= operationBits(acl);
       }
     });
     if (!hasAcls) return this.authorizer.settings.allowIfNoAcl ? ALL_OPERATIONS : 0;
@@ -175,15 +175,17 @@ export class ClientPermissions {
     if (this.isSuperUser) return { allowed: true, rule: "SuperUser" };
     const allowed = this.permits(operation, type, name);
     let hasAcls = false;
-    let decisive: Acl | undefined;
+    let decidingAcl: Acl | undefined;
     this.authorizer.acls.forEachMatching(type, name, (acls) => {
       hasAcls = true;
-      decisive ??= this.principalAcls(acls).find((acl) =>
-        this.matchesHost(acl) && (operationsOf(acl) & bitOf(operation)) !== 0 &&
+      decidingAcl ??= this.principalAcls(acls).find((acl) =>
+        this.matchesHost(acl) && (operationBits(acl) & bitOf(operation)) !== 0 &&
         (acl.permissionType === PermissionType.ALLOW) === allowed
       );
     });
-    if (decisive !== undefined) return { allowed, rule: `MatchingAcl(acl=${aclText(decisive)})` };
+    if (decidingAcl !== undefined) {
+      return { allowed, rule: `MatchingAcl(acl=${aclText(decidingAcl)})` };
+    }
     return { allowed, rule: allowed && !hasAcls ? "DefaultAllow" : "DefaultDeny" };
   }
 }

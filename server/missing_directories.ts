@@ -36,20 +36,20 @@ export function requireNoneReplaced(
   const registered = image.brokers.get(nodeId)?.directories ?? [];
   if (registered.length === 0 || directories.some(({ isOffline }) => isOffline)) return;
   const assigned = assignedDirectories(image, nodeId);
-  const fresh = directories.find(({ id }) => !registered.includes(id) && !assigned.has(id));
+  const newDirectory = directories.find(({ id }) => !registered.includes(id) && !assigned.has(id));
   const missing = [...assigned].find(([id, count]) =>
     count > 0 && directories.every((each) => each.id !== id)
   );
-  if (fresh === undefined || missing === undefined) return;
+  if (newDirectory === undefined || missing === undefined) return;
   const [id, count] = missing;
-  const remedy = directories.length > 1
-    ? `start once without ${fresh.path}: the partitions will be recreated empty in the other ` +
+  const fix = directories.length > 1
+    ? `start once without ${newDirectory.path}: the partitions will be recreated empty in the other ` +
       "directories"
     : `run "takhin cluster unregister ${nodeId}" and restart: the partitions will be recreated ` +
       "empty, or wait for an unclean leader election if they have other replicas";
   throw new DirectoryUnusableError(
-    `log.dirs: ${fresh.path} is new, but the directory with directory.id ${id} is missing, ` +
+    `log.dirs: ${newDirectory.path} is new, but the directory with directory.id ${id} is missing, ` +
       `and it holds the only copy of ${count} partition(s); mount its disk or, if it is lost, ` +
-      `${remedy}`,
+      `${fix}`,
   );
 }

@@ -16,7 +16,7 @@ function imageWith(isr: number[], elr: number[] = [], lastKnownElr: number[] = [
 
 const fresh = [{ id: NEW, path: "/data", isOffline: false }] as unknown as LogDirectory[];
 
-Deno.test("requireNoneReplaced() rejects an empty directory that replaces the only copy of a partition", () => {
+Deno.test("requireNoReplacedDirectory() rejects an empty directory that replaces the only copy of a partition", () => {
   const message = "holds the only copy of 1 partition";
   for (const isr of [[1], []]) {
     assertThrows(
@@ -27,7 +27,7 @@ Deno.test("requireNoneReplaced() rejects an empty directory that replaces the on
   }
 });
 
-Deno.test("requireNoneReplaced() accepts an empty directory if other nodes have the data", () => {
+Deno.test("requireNoReplacedDirectory() accepts an empty directory if other nodes have the data", () => {
   requireNoneReplaced(imageWith([2]), 1, fresh);
   requireNoneReplaced(imageWith([1, 2]), 1, fresh);
   requireNoneReplaced(imageWith([], [2]), 1, fresh);

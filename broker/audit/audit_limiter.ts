@@ -72,7 +72,7 @@ interface Kind {
   readonly suppressedBy: Map<string, number>;
 }
 
-function sourceOf({ principal, host, client }: LogFields): string {
+function sourceKey({ principal, host, client }: LogFields): string {
   const address = String(host ?? String(client).replace(/:\d+$/, ""));
   if (principal === undefined) return address;
   return `${truncate(String(principal), SOURCE_BYTES_MAX)} from ${address}`;
@@ -95,7 +95,7 @@ export class AuditLimiter implements LogOutput {
   private write(level: Level, message: string, fields: LogFields = {}): void {
     const nowMs = this.clock.monotonic();
     const kind = this.kindOf(level, message, nowMs);
-    const source = sourceOf(fields);
+    const source = sourceKey(fields);
     const budget = kind.sources.get(source) ?? new Budget(SOURCE_RATE, nowMs);
     const total = budget.isNew(nowMs) ? kind.newSourceBudget : kind.repeatBudget;
     if (budget.isSpent(nowMs) || total.isSpent(nowMs)) return this.suppress(kind, source);

@@ -20,13 +20,14 @@ export interface ChangeApi {
 }
 
 /** The elements of a list, which may be null or absent. */
-const listOf = <T = Struct>(struct: Struct, name: string) => (struct[name] ?? []) as readonly T[];
+const listField = <T = Struct>(struct: Struct, name: string) =>
+  (struct[name] ?? []) as readonly T[];
 
 /** Items from the given lists of a request. A plain string becomes the item's name. */
-const itemsIn = (...lists: string[]) =>
+const itemsFromLists = (...lists: string[]) =>
   function* (request: Struct): Iterable<Item> {
     for (const list of lists) {
-      for (const each of listOf<Struct | string>(request, list)) {
+      for (const each of listField<Struct | string>(request, list)) {
         yield [list, typeof each === "string" ? { name: each } : each];
       }
     }
@@ -37,7 +38,7 @@ function* partitionsOf(topics: readonly Struct[]): Iterable<Struct> {
     const name = topic.name ?? topic.topic ?? topic.topicName;
     const list = ["partitionResult", "partitionIndexes"].find((key) => key in topic) ??
       "partitions";
-    for (const each of listOf<Struct | number>(topic, list)) {
+    for (const each of listField<Struct | number>(topic, list)) {
       const partition = typeof each === "number" ? { partitionIndex: each } : each;
       yield { name, partitionIndex: (partition as Struct).partitionId, ...partition };
     }
@@ -49,13 +50,13 @@ function* partitionItems(topics: readonly Struct[], shared: Struct = {}): Iterab
 }
 
 const byPosition = (list: string, results: string): ChangeApi => ({
-  items: itemsIn(list),
-  results: (response) => listOf(response, results),
+  items: itemsFromLists(list),
+  results: (response) => listField(response, results),
 });
 
 const byName = (lists: string[], results: string): ChangeApi => ({
-  items: itemsIn(...lists),
-  results: (response) => listOf(response, results),
+  items: itemsFromLists(...lists),
+  results: (response) => listField(response, results),
   keys: ({ name, user, groupId, feature, topicId = ZERO_UUID }) => {
     const named = name ?? user ?? groupId ?? feature ?? null;
     return [...topicId === ZERO_UUID ? [] : [`id ${topicId}`], `name ${named}`];
@@ -63,8 +64,8 @@ const byName = (lists: string[], results: string): ChangeApi => ({
 });
 
 const byPartition = (results: string, items?: ChangeApi["items"]): ChangeApi => ({
-  items: items ?? ((request) => partitionItems(listOf(request, "topics"))),
-  results: (response) => partitionsOf(listOf(response, results)),
+  items: items ?? ((request) => partitionItems(listField(request, "topics"))),
+  results: (response) => partitionsOf(listField(response, results)),
   keys: ({ name, partitionIndex }) => [`${partitionIndex} ${name}`],
 });
 
@@ -74,7 +75,7 @@ const CONFIGS: ChangeApi = {
 };
 
 function* markerPartitions(struct: Struct): Iterable<Struct> {
-  for (const { producerId, transactionResult, topics } of listOf(struct, "markers")) {
+  for (const { producerId, transactionResult, topics } of listField(struct, "markers")) {
     for (const partition of partitionsOf(topics as Struct[])) {
       yield { ...partition, producerId, transactionResult };
     }
@@ -98,16 +99,16 @@ export const CHANGE_APIS: Readonly<Record<string, ChangeApi | null>> = {
   OffsetDelete: byPartition("topics"),
   AlterPartitionReassignments: byPartition("responses"),
   AlterReplicaLogDirs: byPartition("results", function* (request) {
-    for (const dir of listOf(request, "dirs")) {
-      yield* partitionItems(listOf(dir, "topics"), { path: dir.path });
+    for (const dir of listField(request, "dirs")) {
+      yield* partitionItems(listField(dir, "topics"), { path: dir.path });
     }
   }),
   // A request without partitions elects all of them, and only the response names them.
   ElectLeaders: byPartition("replicaElectionResults", (request, response) =>
     partitionItems(
       request.topicPartitions === null
-        ? listOf(response, "replicaElectionResults")
-        : listOf(request, "topicPartitions"),
+        ? listField(response, "replicaElectionResults")
+        : listField(request, "topicPartitions"),
     )),
   AlterConfigs: CONFIGS,
   IncrementalAlterConfigs: CONFIGS,
@@ -116,7 +117,7 @@ export const CHANGE_APIS: Readonly<Record<string, ChangeApi | null>> = {
   AlterClientQuotas: {
     ...byPosition("entries", "entries"),
     keys: (entry) => [
-      listOf(entry, "entity").slice(0, ENTITY_PARTS_MAX)
+      listField(entry, "entity").slice(0, ENTITY_PARTS_MAX)
         .map(({ entityType, entityName }) => JSON.stringify([entityType, entityName ?? null]))
         .sort().join(),
     ],

@@ -6,7 +6,7 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import type { ChangeApi, Item, Struct } from "./change_apis.ts";
 
 /** The only fields that are recorded. */
-const RECORDED = new Set(
+const AUDITED_FIELDS = new Set(
   ("name topicId groupId numPartitions count feature maxVersionLevel resourceType resourceName " +
     "resourcePatternType patternType principal host operation permissionType resourceTypeFilter " +
     "resourceNameFilter patternTypeFilter principalFilter hostFilter entityType entityName key " +
@@ -20,7 +20,10 @@ const RECORDED = new Set(
 const LONG_LISTS = ["configs", "ops", "matchingAcls"];
 
 /** After these errors, the change may or may not have been applied. */
-const UNCERTAIN: readonly number[] = [ErrorCode.REQUEST_TIMED_OUT, ErrorCode.UNKNOWN_SERVER_ERROR];
+const UNKNOWN_OUTCOME_ERRORS: readonly number[] = [
+  ErrorCode.REQUEST_TIMED_OUT,
+  ErrorCode.UNKNOWN_SERVER_ERROR,
+];
 
 export const NAME_BYTES_MAX = 512;
 
@@ -47,16 +50,16 @@ const isEmpty = (value: unknown) =>
   value === null || value === undefined || value === ZERO_UUID ||
   Array.isArray(value) && value.length === 0;
 
-function toRecorded(value: unknown, elementsMax = UNCHANGED_MAX): unknown {
+function toAuditValue(value: unknown, elementsMax = UNCHANGED_MAX): unknown {
   if (typeof value === "string") return truncate(value, NAME_BYTES_MAX);
   if (typeof value === "bigint") return String(value);
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) {
-    const first = value.slice(0, elementsMax).map((each) => toRecorded(each));
+    const first = value.slice(0, elementsMax).map((each) => toAuditValue(each));
     return value.length > elementsMax ? [...first, `${value.length - elementsMax} more`] : first;
   }
-  const fields = Object.entries(value).filter(([key, e]) => RECORDED.has(key) && !isEmpty(e));
-  return Object.fromEntries(fields.map(([key, each]) => [key, toRecorded(each)]));
+  const fields = Object.entries(value).filter(([key, e]) => AUDITED_FIELDS.has(key) && !isEmpty(e));
+  return Object.fromEntries(fields.map(([key, each]) => [key, toAuditValue(each)]));
 }
 
 /** Distributes items over lines. */
@@ -78,8 +81,8 @@ class Parts {
 
   *addInFull(list: string, item: Struct, outcome: Struct): Steps<void> {
     const long = LONG_LISTS.find((name) => !isEmpty(item[name]));
-    if (long === undefined) return this.add(list, { ...toRecorded(item) as Struct, ...outcome });
-    const rest = toRecorded({ ...item, [long]: null }) as Struct;
+    if (long === undefined) return this.add(list, { ...toAuditValue(item) as Struct, ...outcome });
+    const rest = toAuditValue({ ...item, [long]: null }) as Struct;
     let elements: unknown[] = [];
     let bytes = 0;
     for (const each of item[long] as unknown[]) {
@@ -87,7 +90,7 @@ class Parts {
         this.add(list, { ...rest, [long]: elements, ...outcome });
         [elements, bytes] = [[], 0];
       }
-      elements.push(toRecorded(each));
+      elements.push(toAuditValue(each));
       bytes += loggedBytes(elements.at(-1)) + 1;
       yield;
     }
@@ -130,7 +133,8 @@ export function* describeChange(
   // Any user may request a delegation token.
   const mayChange = isPrivileged || api === null;
   const takesEffect = (code: number) =>
-    !isValidation && (code === ErrorCode.NONE || mayChange && UNCERTAIN.includes(code));
+    !isValidation &&
+    (code === ErrorCode.NONE || mayChange && UNKNOWN_OUTCOME_ERRORS.includes(code));
   const requestError = errorOf(response);
   const codes = new Set(requestError === ErrorCode.NONE ? [] : [requestError]);
   const outcomes: [...Item, code: number][] = [];
@@ -153,17 +157,17 @@ export function* describeChange(
     const outcome = codes.size > 1 && errorCode !== ErrorCode.NONE ? { errorCode } : {};
     if (takesEffect(errorCode)) yield* parts.addInFull(list, item, outcome);
     else if (++unchanged <= UNCHANGED_MAX) {
-      parts.add(list, { ...toRecorded(item) as Struct, ...outcome });
+      parts.add(list, { ...toAuditValue(item) as Struct, ...outcome });
     }
     yield;
   }
   const errors = [...codes].filter((code) => code !== ErrorCode.NONE);
-  const isWholeApplied = api === null && requestError === ErrorCode.NONE;
+  const includesResponse = api === null && requestError === ErrorCode.NONE;
   return {
     hasEffect: api === null ? takesEffect(requestError) : unchanged < outcomes.length,
     common: {
-      ...toRecorded(request) as Struct,
-      ...isWholeApplied ? toRecorded(response) as Struct : {},
+      ...toAuditValue(request) as Struct,
+      ...includesResponse ? toAuditValue(response) as Struct : {},
       ...isValidation ? { validateOnly: true } : {},
       ...errors.length > 0 ? { errors } : {},
       ...unchanged > UNCHANGED_MAX ? { unchangedOmitted: unchanged - UNCHANGED_MAX } : {},

@@ -189,6 +189,8 @@ Deno.test("SASL: PLAIN users can be changed dynamically, and an invalid config c
   assertEquals(await canAuthenticate("carol", "c"), true);
   const resource = { resourceType: 4, resourceName: "1", configurationKeys: null };
   const { results } = await admin.request(DescribeConfigs, 4, { resources: [resource] });
-  const shown = results[0].configs.filter(({ name }) => name.endsWith("plain.sasl.jaas.config"));
-  assertEquals(shown.map(({ value, isSensitive }) => [value, isSensitive]), [[null, true]]);
+  const jaasEntries = results[0].configs.filter(({ name }) =>
+    name.endsWith("plain.sasl.jaas.config")
+  );
+  assertEquals(jaasEntries.map(({ value, isSensitive }) => [value, isSensitive]), [[null, true]]);
 });

@@ -38,7 +38,7 @@ class SaslListener {
     const plain = enabled.includes("PLAIN")
       ? jaasModule(config.forMechanism("PLAIN"), "PLAIN", this.sources.files)
       : null;
-    if (plain !== null) this.plainUsers.update(passwordsOf(plain.options));
+    if (plain !== null) this.plainUsers.update(parseUserPasswords(plain.options));
     this.configured = saslMechanisms(config, this.sources);
     if (!this.configured.has("PLAIN")) this.plainUsers.update(new Map());
     this.mechanisms = new Map(
@@ -54,7 +54,7 @@ class SaslListener {
   }
 }
 
-function passwordsOf(options: ReadonlyMap<string, string>): Map<string, string> {
+function parseUserPasswords(options: ReadonlyMap<string, string>): Map<string, string> {
   const users = [...options].filter(([name]) => name.startsWith(USER_OPTION));
   return new Map(users.map(([name, password]) => [name.slice(USER_OPTION.length), password]));
 }

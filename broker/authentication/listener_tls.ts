@@ -26,7 +26,7 @@ import type { AuthenticationLog } from "./authentication_log.ts";
 const CLIENT_AUTH_MODES: readonly ClientAuth[] = ["required", "requested", "none"];
 
 /** As in Kafka, a SASL listener uses only the listener-prefixed `ssl.client.auth`. */
-function clientAuthOf(config: ListenerConfig, spec: ListenerSpec): ClientAuth {
+function readClientAuth(config: ListenerConfig, spec: ListenerSpec): ClientAuth {
   const value = hasSasl(spec.securityProtocol)
     ? config.prefixedValue("ssl.client.auth")
     : config.text("ssl.client.auth");
@@ -35,7 +35,7 @@ function clientAuthOf(config: ListenerConfig, spec: ListenerSpec): ClientAuth {
     config.reject("ssl.client.auth", `it must be one of ${CLIENT_AUTH_MODES.join(", ")}`);
 }
 
-function mapperOf(config: ListenerConfig): NameMapper {
+function readPrincipalMapper(config: ListenerConfig): NameMapper {
   try {
     return nameMapper(config.text("ssl.principal.mapping.rules") ?? "DEFAULT");
   } catch (error) {
@@ -67,7 +67,7 @@ export class ListenerTls {
     log: AuthenticationLog,
     protocols: readonly string[] = [],
   ): Promise<ListenerTls> {
-    const source = { config, files, clientAuth: clientAuthOf(config, spec) };
+    const source = { config, files, clientAuth: readClientAuth(config, spec) };
     const settings = await readTlsSettings(source);
     let server: TlsServer;
     try {
@@ -78,7 +78,7 @@ export class ListenerTls {
         `failed to load the key and certificate: ${error}`,
       );
     }
-    return new ListenerTls(spec, source, settings, server, mapperOf(config), log);
+    return new ListenerTls(spec, source, settings, server, readPrincipalMapper(config), log);
   }
 
   get certificateExpiresMs(): number {

@@ -123,10 +123,10 @@ Deno.test("revoked connections: a re-authenticated connection depends on its new
 });
 
 Deno.test("revoked connections: takhin.sasl.disconnect.revoked=false keeps them", async () => {
-  await using keeping = await start({ "takhin.sasl.disconnect.revoked": "false" });
-  await using closing = await start();
+  await using nodeWithoutDisconnect = await start({ "takhin.sasl.disconnect.revoked": "false" });
+  await using nodeWithDisconnect = await start();
   const clients = [];
-  for (const node of [keeping, closing]) {
+  for (const node of [nodeWithoutDisconnect, nodeWithDisconnect]) {
     using credentials = new Credentials(node.broker);
     clients.push(await authenticate(await node.connect(), SCRAM, "carol"));
     await credentials.setScram("carol", null);
@@ -134,7 +134,7 @@ Deno.test("revoked connections: takhin.sasl.disconnect.revoked=false keeps them"
   await assertCloses("carol", clients[1]);
   await ping(clients[0]);
   await assertRejects(
-    async () => authenticate(await keeping.connect(), SCRAM, "carol"),
+    async () => authenticate(await nodeWithoutDisconnect.connect(), SCRAM, "carol"),
     SaslAuthenticationError,
   );
 });

@@ -33,7 +33,7 @@ interface Sources {
   readonly random: Random;
 }
 
-interface InUse {
+interface TrackedCredential {
   readonly credential: RevocableCredential;
   revocationReason: string | null;
 }
@@ -44,7 +44,7 @@ const isSame = (a: ScramCredential, b: ScramCredential) =>
 
 export class MetadataScramUsers implements ScramUsers {
   /** The credentials that were looked up and are still in the metadata, by `scramKey`. */
-  private readonly inUse = new Map<string, InUse>();
+  private readonly inUse = new Map<string, TrackedCredential>();
   private checked: MetadataImage["scramCredentials"] | null = null;
   private readonly tokens = new LRUCache<string, Promise<ScramCredential>>({
     max: CACHED_TOKENS_MAX,
@@ -71,7 +71,7 @@ export class MetadataScramUsers implements ScramUsers {
     if (cached !== undefined) return cached.credential;
     const stored = this.sources.image().scramCredentials.get(key);
     if (stored === undefined) return null;
-    const used: InUse = {
+    const used: TrackedCredential = {
       credential: { ...stored, revocation: () => used.revocationReason },
       revocationReason: null,
     };

@@ -191,10 +191,10 @@ function authorizeAndHandle(
   return inStepsThen(
     context,
     verdict,
-    (settled) =>
+    (resolvedVerdict) =>
       context.services.image !== image && access.hasMissedTopic()
         ? authorizeAndHandle(handler, check, request, access)
-        : applyVerdict(handler, settled, access),
+        : applyVerdict(handler, resolvedVerdict, access),
   );
 }
 

@@ -174,13 +174,13 @@ export function checkBrokerChange(
   );
   rejectAny(
     "Takhin cannot load the Java classes in these configs",
-    CLASS_KEYS.filter((name) => values.has(name) && namesClass(name, after)),
+    CLASS_KEYS.filter((name) => values.has(name) && specifiesJavaClass(name, after)),
   );
   checkConsistency(after, names);
   return after;
 }
 
-function namesClass(name: BrokerConfigName, after: BrokerConfig): boolean {
+function specifiesJavaClass(name: BrokerConfigName, after: BrokerConfig): boolean {
   const { type, default: fallback } = BROKER_CONFIGS[name];
   const value = after.canonicalText(name);
   return value !== fallback && (type !== "list" || value !== "");

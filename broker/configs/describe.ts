@@ -148,10 +148,10 @@ function brokerEntries(name: string, services: Services, options: DescribeOption
 }
 
 function brokerKeys(config: BrokerConfig): string[] {
-  const known = Object.keys(BROKER_CONFIGS).filter((name) =>
+  const publicKeys = Object.keys(BROKER_CONFIGS).filter((name) =>
     !BROKER_CONFIGS[name as BrokerConfigName].internal
   );
-  return [...new Set([...known, ...config.setKeys])];
+  return [...new Set([...publicKeys, ...config.setKeys])];
 }
 
 function loggerEntries(name: string, services: Services): ConfigEntry[] {

@@ -46,19 +46,19 @@ const VALIDATION_KEY =
 /** A reference to a config provider, or a variable that a start script should have substituted. */
 const PLACEHOLDER = /\$\{[A-Za-z_][\w.-]*(?::[^{}]*)?\}/;
 
-const unsafe = (reason: string): IgnoredSetting => ({ reason, isUnsafe: true });
-const harmless = (reason: string): IgnoredSetting => ({ reason, isUnsafe: false });
+const unsafeToIgnore = (reason: string): IgnoredSetting => ({ reason, isUnsafe: true });
+const safeToIgnore = (reason: string): IgnoredSetting => ({ reason, isUnsafe: false });
 
 export class IgnoredSettings {
   private readonly isBroker: boolean;
   /** The listener names that a prefix may use, in lower case. */
   private readonly listeners: ReadonlySet<string>;
 
-  /** `addedLater` are listeners that the caller adds before the node starts. */
+  /** `extraListeners` are listeners that the caller adds before the node starts. */
   constructor(
     private readonly config: BrokerConfig,
     private readonly endpoints: readonly Endpoint[],
-    addedLater: readonly string[] = [],
+    extraListeners: readonly string[] = [],
   ) {
     this.isBroker = config.list("process.roles").includes("broker");
     // The default map names all four protocols, so a broker that counted it would accept the prefix
@@ -68,7 +68,9 @@ export class IgnoredSettings {
       : config.string(PROTOCOL_MAP);
     this.listeners = new Set([
       ...endpoints.map(({ listener }) => listener),
-      ...listenerNamesIn([map, ...config.list("controller.listener.names"), ...addedLater].join()),
+      ...listenerNamesIn(
+        [map, ...config.list("controller.listener.names"), ...extraListeners].join(),
+      ),
       HTTP,
     ]);
   }
@@ -84,7 +86,7 @@ export class IgnoredSettings {
     const isLiteral = isSecuritySetting(name) && !name.endsWith(".rules") &&
       PLACEHOLDER.test(value);
     if (!isLiteral || (found !== null && !found.isStaged)) return found;
-    return unsafe(
+    return unsafeToIgnore(
       "a ${...} placeholder was not resolved and would be used literally; write the value itself, " +
         "or declare its provider in config.providers, which `takhin start` resolves",
     );
@@ -98,8 +100,8 @@ export class IgnoredSettings {
     if (endpoints.length === 0 && listener !== HTTP) {
       const reason = `this node has no listener ${listener.toUpperCase()}`;
       return this.isProtocolPrefix(key, value)
-        ? unsafe(`${reason}; use the listener's name, not its protocol`)
-        : harmless(reason);
+        ? unsafeToIgnore(`${reason}; use the listener's name, not its protocol`)
+        : safeToIgnore(reason);
     }
     if (base.startsWith("ssl.")) {
       if (endpoints.some(({ usesTls }) => usesTls)) return null;
@@ -155,8 +157,8 @@ export class IgnoredSettings {
     const listener = key.listener.toLowerCase();
     const mechanism = key.mechanism?.toLowerCase() ?? null;
     if (!this.listeners.has(listener)) {
-      const known = [...this.listeners].join(", ");
-      return `"${key.listener}" is not a listener; use one of ${known}, or remove the key`;
+      const validNames = [...this.listeners].join(", ");
+      return `"${key.listener}" is not a listener; use one of ${validNames}, or remove the key`;
     }
     if (mechanism !== null && !MECHANISM_PREFIXES.includes(mechanism)) {
       return `"${key.mechanism}" is not a SASL mechanism; use one of ${
@@ -201,18 +203,18 @@ export class IgnoredSettings {
       );
       if (skipped === undefined) return null;
       const prefixed = listenerKeyName({ listener: skipped.listener, mechanism: null, base: name });
-      return harmless(`it does not apply to SASL_SSL listeners; set ${prefixed} as well`);
+      return safeToIgnore(`it does not apply to SASL_SSL listeners; set ${prefixed} as well`);
     }
     if (ENABLING_KEYS.includes(name) && !this.endpoints.some((each) => appliesTo(name, each))) {
-      return harmless(`no listener uses ${name.startsWith("ssl.") ? "TLS" : "SASL"}`);
+      return safeToIgnore(`no listener uses ${name.startsWith("ssl.") ? "TLS" : "SASL"}`);
     }
     if (name === "sasl.jaas.config") {
-      return harmless("listeners ignore it; write listener.name.LISTENER.MECHANISM." + name);
+      return safeToIgnore("listeners ignore it; write listener.name.LISTENER.MECHANISM." + name);
     }
     const needsAuthorizer = name === "super.users" ||
       (name === "allow.everyone.if.no.acl.found" && value === "false");
     if (needsAuthorizer && this.config.string("authorizer.class.name") === "") {
-      return harmless("authorizer.class.name is not set, so all clients have full access");
+      return safeToIgnore("authorizer.class.name is not set, so all clients have full access");
     }
     return null;
   }

@@ -52,19 +52,19 @@ function isArea(name: string): name is LogArea {
 function checkChange({ name, value, configOperation }: LoggerChange): void {
   if (configOperation !== OperationType.SET && configOperation !== OperationType.DELETE) {
     const operation = Object.entries(OperationType).find(([, type]) => type === configOperation);
-    const subject = operation === undefined
+    const operationName = operation === undefined
       ? `Unknown operation type ${configOperation}`
       : `${operation[0]} operation`;
     throw new KafkaError(
       "INVALID_REQUEST",
-      `${subject} is not allowed for the BROKER_LOGGER resource`,
+      `${operationName} is not allowed for the BROKER_LOGGER resource`,
     );
   }
   if (name !== ROOT_LOGGER && !isArea(name)) {
-    const known = [ROOT_LOGGER, ...LOG_AREAS].join(", ");
+    const validNames = [ROOT_LOGGER, ...LOG_AREAS].join(", ");
     throw new KafkaError(
       "INVALID_CONFIG",
-      `Logger ${name} does not exist! Valid loggers are ${known}`,
+      `Logger ${name} does not exist! Valid loggers are ${validNames}`,
     );
   }
   if (configOperation === OperationType.DELETE) {
@@ -75,11 +75,11 @@ function checkChange({ name, value, configOperation }: LoggerChange): void {
     );
   }
   if (LEVELS[value ?? ""] === undefined) {
-    const known = Object.keys(LEVELS).join(", ");
+    const validNames = Object.keys(LEVELS).join(", ");
     throw new KafkaError(
       "INVALID_CONFIG",
       `Cannot set the log level of ${name} to ${value} as it is not a supported log level. ` +
-        `Valid log levels are ${known}`,
+        `Valid log levels are ${validNames}`,
     );
   }
 }

@@ -30,12 +30,12 @@ export interface IgnoredKey {
 }
 
 /**
- * Reads no files. `addedLater` are listeners that the caller adds before the node starts.
+ * Reads no files. `extraListeners` are listeners that the caller adds before the node starts.
  * Throws `ConfigError`.
  */
 export function checkNodeConfig(
   values: Readonly<Record<string, string>>,
-  addedLater: readonly string[] = [],
+  extraListeners: readonly string[] = [],
 ): NodeConfig {
   const config = new BrokerConfig(checkBrokerConfigs(Object.entries(values)));
   const settings = nodeSettings(config);
@@ -43,7 +43,7 @@ export function checkNodeConfig(
   requireInterBrokerProtocol(config, specs);
   const endpoints = endpointsOf(config, specs);
   for (const endpoint of endpoints) requireHonored(endpoint.config, endpoint);
-  const checks = new IgnoredSettings(config, endpoints, addedLater);
+  const checks = new IgnoredSettings(config, endpoints, extraListeners);
   const ignored: IgnoredKey[] = [];
   for (const key of config.staticConfigs.keys()) {
     const found = checks.check(key);
@@ -68,8 +68,10 @@ function requireInterBrokerProtocol(config: BrokerConfig, specs: readonly Listen
     if (protocol.endsWith("SSL") && !hasTls(securityProtocol)) return "TLS";
     return protocol.startsWith("SASL") && !hasSasl(securityProtocol) ? "SASL" : null;
   };
-  const named = specs.find(({ name }) => name === interBrokerListener(config));
-  const candidates = named === undefined ? specs.filter(({ role }) => role === "broker") : [named];
+  const interBroker = specs.find(({ name }) => name === interBrokerListener(config));
+  const candidates = interBroker === undefined
+    ? specs.filter(({ role }) => role === "broker")
+    : [interBroker];
   if (candidates.length === 0 || candidates.some((spec) => missing(spec) === null)) return;
   const [spec] = candidates;
   throw new ConfigError(

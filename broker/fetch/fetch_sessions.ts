@@ -136,7 +136,7 @@ export class FetchSessions {
     if (sessionEpoch === FIRST_EPOCH || sessionEpoch === LAST_EPOCH) {
       if (session !== undefined) this.close(sessionId);
       const partitions = yield* requestedPartitions(request, nameOf);
-      if (sessionEpoch === LAST_EPOCH) return withoutSession(partitions);
+      if (sessionEpoch === LAST_EPOCH) return sessionlessContext(partitions);
       return this.full(partitions, usesTopicIds, fetcher);
     }
     if (session === undefined) return failedContext(ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
@@ -159,11 +159,11 @@ export class FetchSessions {
     }
     if (session.partitions.size === 0) {
       this.close(sessionId);
-      return withoutSession(yield* requestedPartitions(request, nameOf));
+      return sessionlessContext(yield* requestedPartitions(request, nameOf));
     }
     session.lastUsedMs = this.options.clock.monotonic();
     session.partitions.recordFetch(session.lastUsedMs);
-    return incremental(session, epoch, topicNameOf, () => this.close(sessionId));
+    return incrementalContext(session, epoch, topicNameOf, () => this.close(sessionId));
   }
 
   private find(
@@ -312,7 +312,7 @@ function sessionlessResponse(results: readonly FetchResult[]): FetchResponse {
   return fetchResponse(ErrorCode.NONE, NO_SESSION, results);
 }
 
-function withoutSession(partitions: Map<string, FetchPartition>): FetchContext {
+function sessionlessContext(partitions: Map<string, FetchPartition>): FetchContext {
   const respond = sessionlessResponse;
   return {
     partitions: partitions.values(),
@@ -334,7 +334,7 @@ function failedContext(errorCode: number): FetchContext {
   };
 }
 
-function incremental(
+function incrementalContext(
   session: FetchSession,
   epoch: number,
   topicNameOf: (topicId: string) => string | undefined,

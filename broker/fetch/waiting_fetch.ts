@@ -54,14 +54,14 @@ export interface FetchWait {
 }
 
 /** A watched partition and the number of bytes that it has for the fetch. */
-interface Watched {
+interface WatchedPartition {
   readonly partition: FetchPartition;
   bytes: number;
 }
 
 /** Watches only the active partitions; the session watches the idle ones and reports when they change. */
 class WaitingFetch implements FetchWait, PartitionWatcher, ActivationListener, DelayedOperation {
-  private readonly watched = new Map<Partition, Watched>();
+  private readonly watched = new Map<Partition, WatchedPartition>();
   private bytes = 0;
   private done = false;
 

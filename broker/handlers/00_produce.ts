@@ -40,7 +40,7 @@ interface TopicResponse {
 /**
  * Builds the response, grouped by topic, with leader hints for partitions whose leader has changed.
  */
-function responseOf(
+function buildResponse(
   appends: readonly PartitionAppend[],
   context: RequestContext,
 ): ProduceResponse | Promise<ProduceResponse> {
@@ -97,7 +97,7 @@ function requireNoError(appends: readonly PartitionAppend[]): void {
 }
 
 /** Returns the response once all appends are acknowledged. */
-async function settle(
+async function respondAfterAcks(
   appends: readonly PartitionAppend[],
   acks: number,
   timeoutMs: number,
@@ -105,14 +105,14 @@ async function settle(
 ): Promise<ProduceResponse> {
   const writes = [];
   for (const { appended } of appends) if (appended !== null) writes.push(appended);
-  if (writes.length === 0) return responseOf(appends, context);
+  if (writes.length === 0) return buildResponse(appends, context);
   const { logs, clock, counts } = context.services;
   counts.unacknowledged++;
   const codes = await acknowledged(writes, acks, timeoutMs, logs, clock);
   counts.unacknowledged--;
-  if (codes.every((code) => code === ErrorCode.NONE)) return responseOf(appends, context);
+  if (codes.every((code) => code === ErrorCode.NONE)) return buildResponse(appends, context);
   let next = 0;
-  const settled = appends.map((append) => {
+  const completedAppends = appends.map((append) => {
     if (append.appended === null) return append;
     const errorCode = codes[next++];
     if (errorCode === ErrorCode.NONE) return append;
@@ -123,7 +123,7 @@ async function settle(
       : { ...append.response, errorCode };
     return { ...append, response };
   });
-  return responseOf(settled, context);
+  return buildResponse(completedAppends, context);
 }
 
 function finish(
@@ -131,7 +131,7 @@ function finish(
   { acks, timeoutMs }: ProduceRequest,
   context: RequestContext,
 ): Promise<ProduceResponse> | null {
-  if (acks !== 0) return settle(appends, acks, timeoutMs, context);
+  if (acks !== 0) return respondAfterAcks(appends, acks, timeoutMs, context);
   requireNoError(appends);
   return null;
 }
@@ -155,7 +155,7 @@ async function verifyAndAppend(
 }
 
 /** Delays the appends of later requests on this connection until `appending` has settled. */
-async function finishLater(
+async function finishAfterAppend(
   appending: Promise<PartitionAppend[]>,
   request: ProduceRequest,
   context: RequestContext,
@@ -184,12 +184,12 @@ function append(
     validatedTopics.needsLookup(requested)
   ) {
     retainRecords(requested);
-    return finishLater(verifyAndAppend(requested, request, context), request, context);
+    return finishAfterAppend(verifyAndAppend(requested, request, context), request, context);
   }
   const appends = inSteps(context, appendAll(requested, NOTHING_VERIFIED, request, context));
   if (!(appends instanceof Promise)) return finish(appends, request, context);
   retainRecords(requested);
-  return finishLater(appends, request, context);
+  return finishAfterAppend(appends, request, context);
 }
 
 export const produce = apiHandler({

@@ -72,7 +72,7 @@ function isolationOf(request: FetchRequest, replicaId: number): Isolation {
   return isolationLevel === 1 ? "committed" : "highWatermark";
 }
 
-function paramsOf(request: FetchRequest, context: RequestContext): FetchParams {
+function toFetchParams(request: FetchRequest, context: RequestContext): FetchParams {
   const { version, services, throttle } = context;
   const { replicas } = services;
   const replicaId = replicaIdOf(request, version);
@@ -91,7 +91,7 @@ function paramsOf(request: FetchRequest, context: RequestContext): FetchParams {
     isolation: isolationOf(request, replicaId),
     leaderOnly: replicaId >= 0 || (isConsumer && version < FOLLOWER_FETCH_VERSION),
     throttle: replicaId >= 0 && replicas.leaderThrottle.isActive ? replicas.leaderThrottle : null,
-    preferredReplica: isConsumer ? selectorOf(request, context) : null,
+    preferredReplica: isConsumer ? createReplicaSelector(request, context) : null,
   };
 }
 
@@ -99,7 +99,7 @@ function paramsOf(request: FetchRequest, context: RequestContext): FetchParams {
  * Returns the selector of the consumer's preferred read replica, or null if this broker always
  * serves the fetch.
  */
-function selectorOf(
+function createReplicaSelector(
   { rackId: rack }: FetchRequest,
   { services, client: { listener } }: RequestContext,
 ): FetchParams["preferredReplica"] {
@@ -276,7 +276,7 @@ export const fetch = apiHandler({
     const results: FetchResult[] = [];
     let reads: readonly PartitionRead[] = [];
     if (classified.readable.length > 0 || idle?.isEmpty === false) {
-      const params = paramsOf(request, context);
+      const params = toFetchParams(request, context);
       ({ reads } = await read(classified, idle, params, context));
       if (!isReplica) reads = decryptReads(reads, services.logs.logEnvironment.cipher);
       for (const each of reads) {

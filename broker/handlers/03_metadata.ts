@@ -66,7 +66,7 @@ function checkRequest(request: MetadataRequest, version: number): void {
   }
 }
 
-function partitionsOf(
+function buildPartitionResponses(
   image: MetadataImage,
   topic: TopicImage,
   { version, client, services }: RequestContext,
@@ -165,13 +165,13 @@ class TopicResponses {
 
   *add(topic: TopicImage): Steps<void> {
     const { name, id: topicId } = topic;
-    const partitions = yield* partitionsOf(this.image, topic, this.context);
+    const partitions = yield* buildPartitionResponses(this.image, topic, this.context);
     const isInternal = isInternalTopic(name);
     this.found.push(this.addOperations({ errorCode: 0, name, topicId, isInternal, partitions }));
   }
 }
 
-function* topicsOf(
+function* buildTopicResponses(
   request: MetadataRequest,
   image: MetadataImage,
   context: RequestContext,
@@ -228,7 +228,7 @@ function* buildResponse(
   context: RequestContext,
 ): Steps<MetadataResponse> {
   const { services: { image, clusterId }, version, client } = context;
-  const topics = yield* topicsOf(request, image, context);
+  const topics = yield* buildTopicResponses(request, image, context);
   const brokers = [...image.brokers.keys()].flatMap((id) =>
     nodeEndpoint(image, id, client.listener) ?? []
   );

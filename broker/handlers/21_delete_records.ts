@@ -86,7 +86,7 @@ function* deleteAll(
 }
 
 /** Returns the final result of a partition after the wait for its followers. */
-function settled(result: Result, deletion: Deletion | undefined): Result {
+function finalResult(result: Result, deletion: Deletion | undefined): Result {
   if (deletion === undefined) return result;
   const { partition, offset } = deletion;
   const { partitionIndex } = result;
@@ -104,10 +104,10 @@ async function handle(
   const deletions: Deletion[] = [];
   const topics = await inSteps(context, deleteAll(request, context, deletions));
   await waitForDeletions(deletions, request.timeoutMs, context.services.clock);
-  return await inSteps(context, settleAll(topics, deletions));
+  return await inSteps(context, collectFinalResults(topics, deletions));
 }
 
-function* settleAll(
+function* collectFinalResults(
   results: readonly TopicResults[],
   deletions: readonly Deletion[],
 ): Steps<DeleteRecordsResponse> {
@@ -120,7 +120,7 @@ function* settleAll(
       name,
       partitions: yield* mapInSteps(
         partitions,
-        (result) => settled(result, findDeletion(name, result.partitionIndex)),
+        (result) => finalResult(result, findDeletion(name, result.partitionIndex)),
       ),
     });
   }

@@ -19,7 +19,7 @@ const PRODUCER_FENCED_VERSION = 4;
  * Returns the producer's current ID and epoch, or null if it sent neither. Throws if it sent only
  * one.
  */
-function expectedOf({ producerId, producerEpoch }: InitProducerIdRequest) {
+function expectedIdAndEpoch({ producerId, producerEpoch }: InitProducerIdRequest) {
   const hasId = producerId !== NO_PRODUCER_ID;
   const hasEpoch = producerEpoch !== NO_PRODUCER_EPOCH;
   if (hasId !== hasEpoch) throw new KafkaError("INVALID_REQUEST");
@@ -30,7 +30,7 @@ async function initialize(
   request: InitProducerIdRequest,
   { services }: RequestContext,
 ): Promise<ProducerIdAndEpoch> {
-  const expected = expectedOf(request);
+  const expected = expectedIdAndEpoch(request);
   const { transactionalId, transactionTimeoutMs, enable2Pc, keepPreparedTxn } = request;
   if (transactionalId === null) {
     return { producerId: await services.producerIds.generate(), producerEpoch: 0 };

@@ -16,7 +16,7 @@ import { isUnknownPartition } from "./shared/unknown_partition.ts";
 
 type RequestedPartition = OffsetForLeaderEpochRequest["topics"][number]["partitions"][number];
 
-function endOf(
+function findEpochEndOffset(
   topic: string,
   requested: RequestedPartition,
   replicaId: number,
@@ -51,7 +51,7 @@ function endOf(
   }
 }
 
-function* endsOf(
+function* findEpochEndOffsets(
   request: OffsetForLeaderEpochRequest,
   context: RequestContext,
 ): Steps<OffsetForLeaderEpochResponse> {
@@ -59,7 +59,7 @@ function* endsOf(
   for (const { topic, partitions } of request.topics) {
     const ends = yield* mapInSteps(
       partitions,
-      (requested) => endOf(topic, requested, request.replicaId, context),
+      (requested) => findEpochEndOffset(topic, requested, request.replicaId, context),
     );
     topics.push({ topic, partitions: ends });
   }
@@ -68,7 +68,7 @@ function* endsOf(
 
 export const offsetForLeaderEpoch = apiHandler({
   api: OffsetForLeaderEpoch,
-  handle: (request, context) => inSteps(context, endsOf(request, context)),
+  handle: (request, context) => inSteps(context, findEpochEndOffsets(request, context)),
   failed({ code }, request) {
     const topics = request.topics.map(({ topic, partitions }) => ({
       topic,

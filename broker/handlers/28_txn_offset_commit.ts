@@ -31,7 +31,7 @@ const LOADING_VERSION = 2;
 const ABORTABLE_VERSION = 4;
 const ADD_VERSION = 5;
 
-function supportOf(version: number): TransactionSupport {
+function transactionSupportFor(version: number): TransactionSupport {
   if (version >= ADD_VERSION) return "add";
   return version >= ABORTABLE_VERSION ? "verifyAbortable" : "verify";
 }
@@ -46,7 +46,7 @@ async function verify(
 ): Promise<VerificationGuard | null> {
   const { groups, txnPartitions, config } = services;
   const { groupId, producerId, producerEpoch, transactionalId } = request;
-  const support = supportOf(version);
+  const support = transactionSupportFor(version);
   const isSkipped = support !== "add" &&
     !config.boolean("transaction.partition.verification.enable");
   if (isSkipped) return null;

@@ -15,7 +15,7 @@ import { Access } from "../authorization/access.ts";
 const PATTERN_INSTRUCTIONS_MAX = 2000;
 
 /** The pattern must match the entire ID. Throws INVALID_REGULAR_EXPRESSION. */
-function matcherOf(source: string | null): (transactionalId: string) => boolean {
+function compileMatcher(source: string | null): (transactionalId: string) => boolean {
   if (source === null || source === "") return () => true;
   try {
     const pattern = compilePattern(source, PATTERN_INSTRUCTIONS_MAX);
@@ -33,7 +33,7 @@ export const listTransactions = apiHandler({
   api: ListTransactions,
   async handle(request, context) {
     const { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern } = request;
-    const matches = matcherOf(transactionalIdPattern);
+    const matches = compileMatcher(transactionalIdPattern);
     const access = Access.of(ListTransactions.name, context);
     const states = await inSteps(context, setInSteps(stateFilters));
     const producerIds = await inSteps(context, setInSteps(producerIdFilters));

@@ -39,7 +39,7 @@ const FEATURES = SUPPORTED_FEATURES.map(({ name, min, max }) => ({
   maxSupportedVersion: max,
 }));
 
-function registrationLost(nodeId: number): Error {
+function registrationLostError(nodeId: number): Error {
   return new Error(
     `this broker was unregistered, or another process has registered with node.id=${nodeId}; ` +
       "stop any duplicate, then restart this node",
@@ -237,7 +237,7 @@ export class BrokerLifecycle implements RaftListener {
   /** Throws if `image` has a later registration: the leaderships in it are another process's. */
   requireRegistered({ brokers }: MetadataImage): void {
     const { nodeId } = this.options;
-    if ((brokers.get(nodeId)?.epoch ?? -1) > this.epoch) throw registrationLost(nodeId);
+    if ((brokers.get(nodeId)?.epoch ?? -1) > this.epoch) throw registrationLostError(nodeId);
   }
 
   handleLeaderChange({ leaderId }: LeaderAndEpoch): void {
@@ -266,7 +266,7 @@ export class BrokerLifecycle implements RaftListener {
       this.hasHeartbeatFailed = false;
     } catch (error) {
       if (hasCode(error, ErrorCode.STALE_BROKER_EPOCH) && this.heartbeats !== null) {
-        return this.options.onFatal(registrationLost(this.options.nodeId));
+        return this.options.onFatal(registrationLostError(this.options.nodeId));
       }
       if (!this.hasHeartbeatFailed && this.heartbeats !== null) {
         logger.warn("heartbeat to the controller failed", { error: String(error) });
@@ -339,7 +339,7 @@ export class BrokerLifecycle implements RaftListener {
       "timed out waiting for the controller to unfence this broker",
     ).catch((error) => {
       const isStale = hasCode(error, ErrorCode.STALE_BROKER_EPOCH);
-      throw isStale ? registrationLost(this.options.nodeId) : error;
+      throw isStale ? registrationLostError(this.options.nodeId) : error;
     });
     this.isRunning = true;
     this.reportOffline();

@@ -17,14 +17,14 @@ type Body = Readonly<Record<string, unknown>>;
 /** Calls `count` for each error code in a response. An omitted code counts as NONE. */
 export type CountCodes = (body: Draft<Message>, count: (code: number) => void) => void;
 
-function errorLayoutOf({ fields }: Struct, version: number): ErrorLayout | null {
+function buildErrorLayout({ fields }: Struct, version: number): ErrorLayout | null {
   let hasCode = false;
   const arrays: ErrorLayout["arrays"][number][] = [];
   for (const [field, { kind, element, versions }] of Object.entries(fields)) {
     if (!hasVersion(parseVersions(versions), version)) continue;
     if (field === "errorCode") hasCode = true;
     if (kind !== "array" || element?.struct === undefined) continue;
-    const layout = errorLayoutOf(element.struct, version);
+    const layout = buildErrorLayout(element.struct, version);
     if (layout !== null) arrays.push({ field, layout });
   }
   return hasCode || arrays.length > 0 ? { hasCode, arrays } : null;
@@ -41,6 +41,6 @@ function visit(body: Body, { hasCode, arrays }: ErrorLayout, count: (code: numbe
 
 /** Returns a function that visits the error codes of responses in one version. */
 export function codesOf(message: Message, version: number): CountCodes {
-  const layout = errorLayoutOf(message, version);
+  const layout = buildErrorLayout(message, version);
   return layout === null ? () => {} : (body, count) => visit(body as Body, layout, count);
 }

@@ -182,11 +182,14 @@ export class FrameReader {
    * should reserve it.
    */
   private growPartially(frameBytes: number): boolean {
-    const arrived = this.end;
-    const justified = Math.max(arrived * GROWTH, this.previousFrameBytes * PREVIOUS_FRAME_FACTOR);
-    if (frameBytes <= justified) return false;
-    if (arrived < this.buffer.length) return true;
-    const partial = this.pool.borrowPartial(arrived * GROWTH);
+    const receivedBytes = this.end;
+    const allowedBytes = Math.max(
+      receivedBytes * GROWTH,
+      this.previousFrameBytes * PREVIOUS_FRAME_FACTOR,
+    );
+    if (frameBytes <= allowedBytes) return false;
+    if (receivedBytes < this.buffer.length) return true;
+    const partial = this.pool.borrowPartial(receivedBytes * GROWTH);
     if (partial !== null) this.moveTo(partial);
     return partial !== null;
   }
@@ -194,8 +197,8 @@ export class FrameReader {
   /** Moves the unconsumed bytes into a buffer of at least `bytes`. */
   private grow(bytes: number): Promise<void> | undefined {
     if (bytes <= this.buffer.length) return undefined;
-    const outgrown = this.isBorrowed ? this.buffer : null;
-    const borrowed = this.pool.borrow(bytes, outgrown, this);
+    const oldBuffer = this.isBorrowed ? this.buffer : null;
+    const borrowed = this.pool.borrow(bytes, oldBuffer, this);
     if (!(borrowed instanceof Promise)) {
       this.moveTo(borrowed);
       return undefined;

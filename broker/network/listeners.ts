@@ -87,11 +87,11 @@ export function parseProtocolMap(text: string): Map<string, string> {
   for (const entry of listOf(text)) {
     const [name, protocol, ...rest] = entry.split(":").map((part) => part.trim());
     if (!name || SECURITY_PROTOCOLS[protocol ?? ""] === undefined || rest.length > 0) {
-      const known = Object.keys(SECURITY_PROTOCOLS).join(", ");
+      const validProtocols = Object.keys(SECURITY_PROTOCOLS).join(", ");
       throw new ConfigError(
         key,
         `${key}: invalid entry "${entry}"; expected NAME:PROTOCOL, where PROTOCOL is one of ` +
-          `${known}`,
+          `${validProtocols}`,
       );
     }
     protocols.set(name.toUpperCase(), protocol);

@@ -119,17 +119,17 @@ export class RequestBuffers {
 
   /**
    * Returns a buffer of at least `bytes` with arbitrary contents, waiting for memory if necessary.
-   * `outgrown` is a buffer that the borrower will release next. Within a tier it is exchanged
+   * `oldBuffer` is a buffer that the borrower will release next. Within a tier it is exchanged
    * immediately, because partially received requests would otherwise deadlock.
    */
   borrow(
     bytes: number,
-    outgrown: Uint8Array | null = null,
+    oldBuffer: Uint8Array | null = null,
     borrower?: Borrower,
   ): Uint8Array | Promise<Uint8Array> {
     const tier = this.tierFor(bytes);
-    const isExchange = outgrown !== null && !this.budgets.has(outgrown) &&
-      this.tierFor(outgrown.length) === tier;
+    const isExchange = oldBuffer !== null && !this.budgets.has(oldBuffer) &&
+      this.tierFor(oldBuffer.length) === tier;
     if (isExchange || (tier.waiting.length === 0 && hasSpace(tier, bytes))) {
       return this.lend(tier, bytes);
     }

@@ -11,17 +11,17 @@ function borrow(buffers: RequestBuffers, bytes: number): Uint8Array {
   return buffer;
 }
 
-/** Borrows a buffer that must not be available yet. `got` is set once it is. */
+/** Borrows a buffer that must not be available yet. `buffer` is set once it is. */
 function borrowLater(buffers: RequestBuffers, bytes: number) {
-  const waiting = { got: null as Uint8Array | null };
+  const waiting = { buffer: null as Uint8Array | null };
   const borrowed = buffers.borrow(bytes);
   assert(borrowed instanceof Promise, "the borrower does not have to wait");
-  borrowed.then((buffer) => waiting.got = buffer);
+  borrowed.then((buffer) => waiting.buffer = buffer);
   return waiting;
 }
 
 /** Runs the callbacks of settled promises. */
-const settle = () => Promise.resolve();
+const flushMicrotasks = () => Promise.resolve();
 
 Deno.test("request buffers: small buffers stay available while large ones are exhausted", () => {
   const buffers = new RequestBuffers(256 * MIB);
@@ -44,11 +44,11 @@ Deno.test("request buffers: a tier serves waiters in order, and lends an oversiz
   const third = borrowLater(buffers, 17 * MIB);
   assert(buffers.isContended(first));
   buffers.release(first);
-  await settle();
-  assertEquals([second.got?.length, third.got], [40 * MIB, null]);
-  buffers.release(second.got!);
-  await settle();
-  assertEquals(third.got?.length, 17 * MIB);
+  await flushMicrotasks();
+  assertEquals([second.buffer?.length, third.buffer], [40 * MIB, null]);
+  buffers.release(second.buffer!);
+  await flushMicrotasks();
+  assertEquals(third.buffer?.length, 17 * MIB);
   assertEquals(buffers.size, 17 * MIB);
 });
 

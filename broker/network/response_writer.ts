@@ -81,9 +81,9 @@ export class ResponseWriter {
     const request: PendingRequest = { outcome: undefined, receivedMs };
     this.pending.push(request);
     if (!(outcome instanceof Promise)) return this.complete(request, outcome);
-    outcome.then((settled) => {
-      this.complete(request, settled);
-      if (settled === null && !this.writing) this.recordTimes();
+    outcome.then((resolvedOutcome) => {
+      this.complete(request, resolvedOutcome);
+      if (resolvedOutcome === null && !this.writing) this.recordTimes();
     }, (error) => this.owner.abort(error));
   }
 

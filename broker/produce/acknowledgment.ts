@@ -27,7 +27,7 @@ export function acknowledged(
   logs: LogManager,
   clock: Clock,
 ): Promise<number[]> {
-  const resultOf = acks === ACKS_ALL ? replicated : written;
+  const resultOf = acks === ACKS_ALL ? acksAllResult : acksOneResult;
   return new Promise((resolve) => {
     logs.whenFlushed(() => new WaitingWrites(writes, resultOf, resolve).start(clock, timeoutMs));
   });
@@ -42,12 +42,12 @@ function hasLostLeadership({ partition, leaderEpoch }: Write): boolean {
     !partition.hasLedSince(leaderEpoch);
 }
 
-const replicated: ResultOf = (write) =>
+const acksAllResult: ResultOf = (write) =>
   hasLostLeadership(write)
     ? ErrorCode.NOT_LEADER_OR_FOLLOWER
     : write.partition.replicationResult(write.endOffset);
 
-const written: ResultOf = (write) =>
+const acksOneResult: ResultOf = (write) =>
   write.partition.localResult(write.endOffset) ??
     (hasLostLeadership(write) ? ErrorCode.NOT_LEADER_OR_FOLLOWER : null);
 

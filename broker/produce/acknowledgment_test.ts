@@ -5,7 +5,7 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
 import { acknowledged } from "./acknowledgment.ts";
 
-/** A fake replicated partition with only the members that `acknowledged` uses. */
+/** A fake replicated partition with only the members that `waitForAcks` uses. */
 class FakePartition {
   highWatermark = 0;
   flushedOffset = 0;

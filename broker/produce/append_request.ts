@@ -139,7 +139,7 @@ export function* appendAll(
 ): Steps<PartitionAppend[]> {
   const accepted = requested.filter(({ rejection }) => rejection === ErrorCode.NONE);
   const appends: PartitionAppend[] = [];
-  for (const each of accepted.length < 2 ? accepted : yield* lastOfEach(accepted)) {
+  for (const each of accepted.length < 2 ? accepted : yield* lastPerPartition(accepted)) {
     if (appends.length > 0) yield;
     const append = appendPartition(each, verified.get(each), request, context);
     if (append.appended !== null) {
@@ -150,7 +150,7 @@ export function* appendAll(
   }
   if (accepted.length === requested.length) return appends;
   const rejections = yield* mapInSteps(
-    yield* lastOfEach(requested.filter(({ rejection }) => rejection !== ErrorCode.NONE)),
+    yield* lastPerPartition(requested.filter(({ rejection }) => rejection !== ErrorCode.NONE)),
     (each) => notAppended(each, errorResponse(each.index, each.rejection)),
   );
   if (appends.length === 0) return rejections;
@@ -184,7 +184,7 @@ export function validatePartitions(
   const requested: PartitionRecords[] = [];
   const producers = new Set<string>();
   for (const { name, topicId, partitionData } of topicData) {
-    const topic = topicOf(image, name, topicId, version);
+    const topic = resolveTopicName(image, name, topicId, version);
     for (const data of partitionData) {
       requested.push(validatePartition(image, topic, topicId, data, version, producers));
     }
@@ -203,7 +203,7 @@ export function* validatePartitionsInSteps(
   const requested: PartitionRecords[] = [];
   const producers = new Set<string>();
   for (const { name, topicId, partitionData } of topicData) {
-    const topic = topicOf(image, name, topicId, version);
+    const topic = resolveTopicName(image, name, topicId, version);
     for (const data of partitionData) {
       requested.push(validatePartition(image, topic, topicId, data, version, producers));
       yield;
@@ -248,7 +248,9 @@ function requireOneProducer(producers: ReadonlySet<string>): void {
   );
 }
 
-function* lastOfEach(requested: readonly PartitionRecords[]): Steps<Iterable<PartitionRecords>> {
+function* lastPerPartition(
+  requested: readonly PartitionRecords[],
+): Steps<Iterable<PartitionRecords>> {
   const last = new Map<string, PartitionRecords>();
   for (const each of requested) {
     last.set(`${boundedTopicName(each.topic ?? each.topicId)}/${each.index}`, each);
@@ -257,7 +259,7 @@ function* lastOfEach(requested: readonly PartitionRecords[]): Steps<Iterable<Par
   return last.values();
 }
 
-function topicOf(
+function resolveTopicName(
   image: MetadataImage,
   name: string,
   topicId: string,

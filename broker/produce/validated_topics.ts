@@ -46,7 +46,7 @@ export class ValidatedTopics {
     for (const key of configs) {
       const { type, name } = configResourceOf(key);
       if (type !== ConfigResourceType.TOPIC) continue;
-      const rules = rulesOf(configsOf(image, type, name), this.options.config);
+      const rules = readSchemaRules(configsOf(image, type, name), this.options.config);
       if (rules === null) this.rules.delete(name);
       else this.rules.set(name, rules);
     }
@@ -117,7 +117,7 @@ function toVerification(rejected: readonly RejectedRecord[] | null): Verificatio
   return { error: new RecordValidationError("INVALID_RECORD", message, rejected) };
 }
 
-function rulesOf(overrides: ConfigsOfResource, broker: BrokerConfig): SchemaRules | null {
+function readSchemaRules(overrides: ConfigsOfResource, broker: BrokerConfig): SchemaRules | null {
   const config = new TopicConfig(overrides, broker);
   const of = (part: "key" | "value") => {
     if (!overrides.has(`confluent.${part}.schema.validation`)) return null;

@@ -27,7 +27,7 @@ const ADD_VERSION = 12;
 
 export const NOTHING_VERIFIED: Verifications = new Map();
 
-function supportOf(version: number): TransactionSupport {
+function transactionSupportFor(version: number): TransactionSupport {
   if (version >= ADD_VERSION) return "add";
   return version >= ABORTABLE_VERSION ? "verifyAbortable" : "verify";
 }
@@ -43,7 +43,7 @@ export function needsVerification(
 ): boolean {
   const { replicas } = context.services;
   if (!requested.some(({ isTransactional }) => isTransactional)) return false;
-  if (isSkipped(supportOf(context.version), context)) return false;
+  if (isSkipped(transactionSupportFor(context.version), context)) return false;
   return requested.some(({ topic, index, records, isTransactional }) => {
     if (!isTransactional) return false;
     const { producerId, producerEpoch } = new BatchView(records);
@@ -60,7 +60,7 @@ export async function verifyTransactions(
   { transactionalId }: ProduceRequest,
   context: RequestContext,
 ): Promise<Verifications> {
-  const support = supportOf(context.version);
+  const support = transactionSupportFor(context.version);
   const { services } = context;
   const verified = new Map<PartitionRecords, Verification>();
   await verifyInRounds(support, services, async () => {
@@ -83,7 +83,7 @@ export async function verifyTransactions(
     let isOutdated = false;
     for (const [each, guard] of pending) {
       const code = codes(each.topic!, each.index);
-      verified.set(each, code === ErrorCode.NONE ? { guard } : rejectionOf(code, support));
+      verified.set(each, code === ErrorCode.NONE ? { guard } : toRejection(code, support));
       isOutdated ||= code === ErrorCode.NONE &&
         !isGuardValid(guard, startVerification(each, support, context));
     }
@@ -125,7 +125,7 @@ const RETRIABLE: ReadonlySet<ErrorName> = new Set([
   "NOT_COORDINATOR",
 ]);
 
-function rejectionOf(code: number, support: TransactionSupport): Verification {
+function toRejection(code: number, support: TransactionSupport): Verification {
   const name = errorName(code);
   if (name === "INVALID_TXN_STATE") {
     return { rejection: code, message: "Partition was not added to the transaction" };

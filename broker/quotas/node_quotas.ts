@@ -32,7 +32,7 @@ const EXPIRY_CHECK_MS = 60_000;
 
 const CREATION_RATE = "max.connection.creation.rate";
 
-function windowsOf(config: BrokerConfig, prefix: "" | "controller."): RateWindows {
+function readRateWindows(config: BrokerConfig, prefix: "" | "controller."): RateWindows {
   return {
     windows: config.number(`${prefix}quota.window.num`),
     windowMs: config.number(`${prefix}quota.window.size.seconds`) * MS_PER_SECOND,
@@ -73,10 +73,10 @@ export class NodeQuotas {
 
   constructor(private readonly options: NodeQuotasOptions) {
     const { config, specs, clock } = options;
-    const windows = windowsOf(config, "");
+    const windows = readRateWindows(config, "");
     this.managers = new QuotaManagers({
       windows,
-      controllerWindows: windowsOf(config, "controller."),
+      controllerWindows: readRateWindows(config, "controller."),
     });
     this.connections = new ConnectionRates(
       { windows, protectedListener: protectedListener(config, specs) },

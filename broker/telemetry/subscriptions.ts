@@ -32,7 +32,7 @@ const DEFAULT_INTERVAL_MS = Number(clientMetricsConfigKey("interval.ms")!.defaul
  * Returns null if the pattern uses Java syntax that RE2 lacks. The config is otherwise already
  * validated.
  */
-function matchOf(text: string): Subscription["match"][number] | null {
+function parseMatchPattern(text: string): Subscription["match"][number] | null {
   const [attribute, pattern] = text.split("=").map((part) => part.trim());
   try {
     return [attribute, compilePattern(pattern)];
@@ -51,7 +51,7 @@ export class TelemetrySubscriptions {
     const all: Subscription[] = [];
     for (const [key, values] of configs) {
       if (!key.startsWith(PREFIX)) continue;
-      const match = listOf(values.get("match") ?? "").map(matchOf);
+      const match = listOf(values.get("match") ?? "").map(parseMatchPattern);
       // Skip the subscription: with only some of its selectors, it would match too many clients.
       if (match.includes(null)) continue;
       all.push({

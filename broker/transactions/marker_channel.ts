@@ -47,7 +47,8 @@ export class MarkerChannel {
     this.requests = new RequestBatcher({
       ...options,
       send: (brokerId, markers) => this.send(brokerId, markers),
-      onFailed: ({ marker, done }) => done(resultsOf(marker, () => ErrorCode.NETWORK_EXCEPTION)),
+      onFailed: ({ marker, done }) =>
+        done(toMarkerResults(marker, () => ErrorCode.NETWORK_EXCEPTION)),
     });
   }
 
@@ -56,7 +57,7 @@ export class MarkerChannel {
     const { nodeId, writeLocally } = this.options;
     const written = Array.from(this.byLeader(marker), ([leader, part]) => {
       if (leader === nodeId) return writeLocally(part);
-      if (leader < 0) return resultsOf(part, () => ErrorCode.LEADER_NOT_AVAILABLE);
+      if (leader < 0) return toMarkerResults(part, () => ErrorCode.LEADER_NOT_AVAILABLE);
       return this.writeRemotely(leader, part);
     });
     return (await Promise.all(written)).flat();
@@ -92,17 +93,19 @@ export class MarkerChannel {
     const isSafeIfDelayed = entries.every(({ marker }) =>
       marker.transactionVersion >= EPOCH_BUMP_VERSION
     );
-    const body = { markers: entries.map(({ marker }) => requestOf(marker)) };
+    const body = { markers: entries.map(({ marker }) => toRequestMarker(marker)) };
     const { markers } = await this.options.brokers.request(
       brokerId,
       WriteTxnMarkers,
       body,
       isSafeIfDelayed,
     );
-    const codes = new Map(markers.map(({ producerId, topics }) => [producerId, codesOf(topics)]));
+    const codes = new Map(
+      markers.map(({ producerId, topics }) => [producerId, indexErrorCodes(topics)]),
+    );
     for (const { marker, done } of entries) {
       const byTopic = codes.get(marker.producerId);
-      done(resultsOf(
+      done(toMarkerResults(
         marker,
         (topic, index) => byTopic?.get(topic)?.get(index) ?? ErrorCode.UNKNOWN_SERVER_ERROR,
       ));
@@ -110,7 +113,7 @@ export class MarkerChannel {
   }
 }
 
-function requestOf(marker: AddressedMarker): WriteTxnMarkersRequest["markers"][number] {
+function toRequestMarker(marker: AddressedMarker): WriteTxnMarkersRequest["markers"][number] {
   const { producerId, producerEpoch, committed, coordinatorEpoch, transactionVersion } = marker;
   return {
     producerId,
@@ -127,14 +130,14 @@ function requestOf(marker: AddressedMarker): WriteTxnMarkersRequest["markers"][n
 
 type TopicResults = Decoded<typeof WriteTxnMarkers.response>["markers"][number]["topics"];
 
-function codesOf(topics: TopicResults): Map<string, Map<number, number>> {
+function indexErrorCodes(topics: TopicResults): Map<string, Map<number, number>> {
   return new Map(topics.map(({ name, partitions }) => [
     name,
     new Map(partitions.map(({ partitionIndex, errorCode }) => [partitionIndex, errorCode])),
   ]));
 }
 
-function resultsOf(
+function toMarkerResults(
   { partitions }: AddressedMarker,
   codeFor: (topic: string, partition: number) => number,
 ): MarkerResult[] {

@@ -49,13 +49,13 @@ export function markerWriter(options: MarkerWriterOptions): WriteMarker {
     const { results, offsets, appended } = await options.pacer.run(writeAll(marker, options));
     const [completed, acknowledgments] = await Promise.all([
       Promise.all(offsets.map((partition) => completeOffsets(options.groups, partition, marker))),
-      appended.length === 0 ? [] : replicated(appended, options),
+      appended.length === 0 ? [] : waitForReplication(appended, options),
     ]);
     return [...results, ...completed, ...acknowledgments];
   };
 }
 
-interface Written {
+interface AppendOutcome {
   /** The partitions that failed, with their error codes. */
   readonly results: MarkerResult[];
   /** The offsets topic partitions, whose markers the group coordinator writes. */
@@ -64,8 +64,8 @@ interface Written {
 }
 
 /** A transaction may have written to thousands of partitions. */
-function* writeAll(marker: AddressedMarker, options: MarkerWriterOptions): Steps<Written> {
-  const written: Written = { results: [], offsets: [], appended: [] };
+function* writeAll(marker: AddressedMarker, options: MarkerWriterOptions): Steps<AppendOutcome> {
+  const written: AppendOutcome = { results: [], offsets: [], appended: [] };
   for (const [topic, indexes] of marker.partitions) {
     for (const partition of indexes) {
       const found = options.replicas.find(topic, partition);
@@ -116,7 +116,7 @@ function append(
   }
 }
 
-async function replicated(
+async function waitForReplication(
   appended: readonly Appended[],
   { logs, clock, timeoutMs }: MarkerWriterOptions,
 ): Promise<MarkerResult[]> {

@@ -57,7 +57,7 @@ export interface Credentials {
 }
 
 /** Adapts a generator that yields messages and receives the server's responses. */
-function exchangeFrom(messages: AsyncGenerator<Uint8Array, void, Uint8Array>): ClientExchange {
+function toClientExchange(messages: AsyncGenerator<Uint8Array, void, Uint8Array>): ClientExchange {
   return {
     async next(reply) {
       const { done, value } = await messages.next(reply);
@@ -148,12 +148,12 @@ export function clientExchange(
   random: Random,
   host: string,
 ): ClientExchange {
-  if (mechanism === "GSSAPI") return exchangeFrom(kerberos(credentials, host));
-  if (mechanism === "PLAIN") return exchangeFrom(plain(credentials));
-  if (mechanism === "OAUTHBEARER") return exchangeFrom(bearer(credentials.password));
+  if (mechanism === "GSSAPI") return toClientExchange(kerberos(credentials, host));
+  if (mechanism === "PLAIN") return toClientExchange(plain(credentials));
+  if (mechanism === "OAUTHBEARER") return toClientExchange(bearer(credentials.password));
   const scramMechanism = SCRAM_MECHANISMS.find(({ name }) => name === mechanism);
   if (scramMechanism === undefined) {
     throw new SaslAuthenticationError(`unsupported SASL mechanism ${mechanism}`);
   }
-  return exchangeFrom(scram(scramMechanism, credentials, random));
+  return toClientExchange(scram(scramMechanism, credentials, random));
 }

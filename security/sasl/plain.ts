@@ -27,8 +27,8 @@ export function plainExchange(
     next(message) {
       const parts = new TextDecoder().decode(message).split("\0");
       if (parts.length !== 3) {
-        const got = Math.min(parts.length, 4);
-        reject(`Invalid SASL/PLAIN response: expected 3 tokens, got ${got}`);
+        const tokenCount = Math.min(parts.length, 4);
+        reject(`Invalid SASL/PLAIN response: expected 3 tokens, got ${tokenCount}`);
       }
       const [authorizationId, user, password] = parts;
       if (user === "") reject("Authentication failed: username not specified");

@@ -53,12 +53,12 @@ export function requireIssuer(claims: Claims, issuer: string): void {
 
 /** Throws `TokenError` unless the token names one of `audiences`. */
 export function requireAudience({ aud }: Claims, audiences: readonly string[]): void {
-  const named: unknown[] = Array.isArray(aud) ? aud : [aud];
-  if (audiences.some((audience) => named.includes(audience))) return;
+  const tokenAudiences: unknown[] = Array.isArray(aud) ? aud : [aud];
+  if (audiences.some((audience) => tokenAudiences.includes(audience))) return;
   throw new TokenError(`the token's audience is not ${audiences.join(" or ")}`);
 }
 
-function expiryOf({ exp }: Claims): number {
+function readExpiryMs({ exp }: Claims): number {
   if (!isTime(exp)) throw new TokenError('the token has no valid "exp" claim');
   return Math.min(Math.round(exp * 1000), Number.MAX_SAFE_INTEGER);
 }
@@ -75,7 +75,7 @@ export function signedTokens(jwks: JwksCache, rules: SignedRules, clock: Clock):
     const keys = await jwks.keysFor(await readJwtHeader(token));
     const { claims, key } = await verifyJwt(token, keys, clock.now(), rules.clockSkewSeconds);
     return {
-      expiresMs: expiryOf(claims),
+      expiresMs: readExpiryMs(claims),
       principal: userNamed(rules.userOf(claims)),
       revocation: () => jwks.contains(key) ? null : "the token's signing key was withdrawn",
     };
@@ -114,7 +114,7 @@ export function unsecuredTokens(rules: UnsecuredRules, clock: Clock): CheckToken
     }
     const claims = decodePart(parts[1]);
     const principal = userNamed(subjectOf(claims, subjectClaim));
-    const identity = { principal, expiresMs: expiryOf(claims) };
+    const identity = { principal, expiresMs: readExpiryMs(claims) };
     const nowMs = clock.now();
     const { iat } = claims;
     if (iat !== undefined) {

@@ -11,7 +11,7 @@ const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----((?:[^-]|-(?!----))+)-----END \1-----
 
 const CONVERT = "convert it with: openssl pkcs8 -topk8 -v2 aes-256-cbc -in OLD.key -out NEW.key";
 
-const blocksOf = (text: string) =>
+const parsePemBlocks = (text: string) =>
   [...text.matchAll(BLOCK)].map(([, label, body]) => ({ label, body }));
 
 function decode({ label, body }: { label: string; body: string }): Uint8Array {
@@ -26,7 +26,7 @@ function decode({ label, body }: { label: string; body: string }): Uint8Array {
 
 /** Returns the certificates in a PEM string, as DER. Throws `SyntaxError`. */
 export const pemCertificates = (text: string): Uint8Array[] =>
-  blocksOf(text).filter(({ label }) => label === "CERTIFICATE").map(decode);
+  parsePemBlocks(text).filter(({ label }) => label === "CERTIFICATE").map(decode);
 
 /** The runtime has some algorithms that `decryptPrivateKey` lacks, such as scrypt. */
 function parseWithRuntime(key: string, passphrase?: string): string | null {
@@ -41,7 +41,7 @@ function parseWithRuntime(key: string, passphrase?: string): string | null {
  * Returns the first private key in a PEM string, decrypted, as PKCS #8 PEM. Throws `SyntaxError`.
  */
 export async function pemPrivateKey(text: string, password: string | null): Promise<string> {
-  const block = blocksOf(text).find(({ label }) => label.endsWith("PRIVATE KEY"));
+  const block = parsePemBlocks(text).find(({ label }) => label.endsWith("PRIVATE KEY"));
   if (block === undefined) throw new SyntaxError("it has no private key");
   if (block.body.includes("Proc-Type:")) {
     throw new SyntaxError(

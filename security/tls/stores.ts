@@ -77,7 +77,7 @@ async function withSyntaxError<T>(
 }
 
 /** Throws `SyntaxError` if the first certificate belongs to another key. */
-function identityOf(key: string, chain: readonly Uint8Array[]): TlsIdentity {
+function createIdentity(key: string, chain: readonly Uint8Array[]): TlsIdentity {
   if (chain.length === 0) throw new SyntaxError("it has no certificate for its key");
   if (!new X509Certificate(chain[0]).checkPrivateKey(createPrivateKey(key))) {
     throw new SyntaxError("its first certificate does not match its private key");
@@ -94,12 +94,12 @@ export function identityFromPem(
   return withSyntaxError(
     "PEM",
     null,
-    async () => identityOf(await pemPrivateKey(key, keyPassword), pemCertificates(chain)),
+    async () => createIdentity(await pemPrivateKey(key, keyPassword), pemCertificates(chain)),
   );
 }
 
 /** A PKCS12 store mixes the certificates of all its aliases. Returns the chain of one key. */
-function chainOf(
+function findChain(
   key: string,
   id: string | undefined,
   all: Pkcs12Content["certificates"],
@@ -146,7 +146,7 @@ export async function readIdentity(
     if (format === "JKS") {
       const [first] = readJks(content, password).keys;
       if (first === undefined) throw new SyntaxError("it has no private key");
-      return identityOf(
+      return createIdentity(
         usableKey("PRIVATE KEY", first.decrypt(keyPassword ?? password ?? "")),
         first.chain,
       );
@@ -157,7 +157,7 @@ export async function readIdentity(
       ? await pkcs12Key(first.der, [password ?? "", keyPassword ?? password ?? ""])
       : first.der;
     const key = usableKey("PRIVATE KEY", der);
-    return identityOf(key, chainOf(key, first.id, certificates));
+    return createIdentity(key, findChain(key, first.id, certificates));
   });
 }
 

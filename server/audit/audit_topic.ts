@@ -119,23 +119,23 @@ export class AuditTopic implements AuditSink {
   }
 
   private async writeBatch(writer: BatchWriter, records: readonly AuditRecord[]): Promise<void> {
-    const unsettled = new Set(records);
-    const settle = (record: AuditRecord) => {
-      unsettled.delete(record);
+    const pendingRecords = new Set(records);
+    const markDone = (record: AuditRecord) => {
+      pendingRecords.delete(record);
       this.backlog.remove(record);
     };
     const rejected = (record: AuditRecord, error: unknown) => {
       if (!isRecordError(error)) throw error;
-      settle(record);
+      markDone(record);
       this.drops.add(String(error));
     };
     try {
-      await writer.write(PARTITION, records, { written: (all) => all.forEach(settle), rejected });
+      await writer.write(PARTITION, records, { written: (all) => all.forEach(markDone), rejected });
     } catch (error) {
       if (!isRecordError(error)) throw error;
       if (records.length === 1) return rejected(records[0], error);
       // The broker did not report which record is invalid.
-      for (const record of unsettled) await this.writeBatch(writer, [record]);
+      for (const record of pendingRecords) await this.writeBatch(writer, [record]);
     }
   }
 

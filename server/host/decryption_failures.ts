@@ -25,7 +25,7 @@ function isAuthorized(
 }
 
 /** Null if the error code has another cause. */
-function failureOf(
+function toDecryptionFailure(
   services: Services,
   caller: Caller,
   operation: "READ" | "DESCRIBE",
@@ -62,7 +62,7 @@ function explainFetch(
     const name = topic.topic || services.image.topicsById.get(topic.topicId)?.name;
     if (name === undefined) return topic;
     const partitions = topic.partitions.filter(({ errorCode }) => {
-      const partitionFailure = failureOf(services, caller, "READ", name, errorCode);
+      const partitionFailure = toDecryptionFailure(services, caller, "READ", name, errorCode);
       failure ??= partitionFailure;
       return partitionFailure === null;
     });
@@ -89,7 +89,7 @@ export function explainDecryptionFailures<R>(
   if (apiKey !== ListOffsets.key) return response;
   for (const { name, partitions } of (response as Decoded<typeof ListOffsets.response>).topics) {
     for (const { errorCode } of partitions) {
-      const failure = failureOf(services, caller, "DESCRIBE", name, errorCode);
+      const failure = toDecryptionFailure(services, caller, "DESCRIBE", name, errorCode);
       if (failure !== null) throw failure;
     }
   }

@@ -115,11 +115,13 @@ export class ReportCollector implements ClusterReports {
     const { reports, missingNodes } = await this.gather("clients");
     const { pacer, image: { brokers, controllers } } = this.view.services;
     const ids = new Set([...brokers.keys(), ...controllers.keys()]);
-    const hidden = new Set<string | null>(
+    const hiddenClientIds = new Set<string | null>(
       withNodes || ids.size < 2 ? [] : [...ids].map(nodeClientId),
     );
-    const shown = [...reports.values()].flat().filter(({ clientId }) => !hidden.has(clientId));
-    const clients = await pacer.run(mergeClients(shown));
+    const visibleClients = [...reports.values()].flat().filter(({ clientId }) =>
+      !hiddenClientIds.has(clientId)
+    );
+    const clients = await pacer.run(mergeClients(visibleClients));
     return { clients, missingNodes };
   }
 

@@ -5,14 +5,14 @@
 import { canonicalAddress } from "../../lib/net/ip_address.ts";
 
 /** A field is null if it is not reported. */
-interface Report {
+interface ProxyHeaders {
   /** The addresses of the client and the proxies, as written. The nearest proxy wrote the last one. */
   readonly hops: readonly string[] | null;
   readonly proto: string | null;
   readonly host: string | null;
 }
 
-export interface Forwarded extends Omit<Report, "hops"> {
+export interface Forwarded extends Omit<ProxyHeaders, "hops"> {
   readonly for: string | null;
   readonly prefix: string;
 }
@@ -32,7 +32,7 @@ const HOST = /^[^\s/\\?#@]+$/;
 const PREFIX = /^(?:\/[\w.~-]+)+\/?$/;
 
 /** Null if the header is malformed. An open quote from the client would otherwise hide what the proxy appended. */
-function parseForwarded(text: string): Report | null {
+function parseForwarded(text: string): ProxyHeaders | null {
   const elements = [new Map<string, string>()];
   for (PARAMETER.lastIndex = 0; PARAMETER.lastIndex < text.length;) {
     const match = PARAMETER.exec(text);
@@ -56,21 +56,27 @@ function parseForwarded(text: string): Report | null {
 }
 
 /** The address in `1.2.3.4:567`, `[::1]:567` or the like; null for anything else, such as `unknown`. */
-function addressIn(text: string): string | null {
+function parseHopAddress(text: string): string | null {
   return canonicalAddress(text.replace(/^"(.*)"$/, "$1").replace(/^(\[.*\]|[^:]*):\d+$/, "$1"));
 }
 
 /** The last hop that is not a trusted proxy. The hops before it are the client's own claims. */
-function clientOf(hops: Report["hops"], proxies: ProxyRules): string | null {
-  const addresses = (hops ?? []).map(addressIn);
+function findClientAddress(hops: ProxyHeaders["hops"], proxies: ProxyRules): string | null {
+  const addresses = (hops ?? []).map(parseHopAddress);
   const index = addresses.findLastIndex((each) => each === null || !proxies.include(each));
   return addresses[Math.max(0, index)] ?? null;
 }
 
 /** Combines two reports of which either may be forged. Null if they contradict each other. */
-function reconcile(standard: Report, legacy: Report, proxies: ProxyRules): Report | null {
+function reconcile(
+  standard: ProxyHeaders,
+  legacy: ProxyHeaders,
+  proxies: ProxyRules,
+): ProxyHeaders | null {
   if (legacy.hops === null && standard.hops !== null) return standard;
-  if (clientOf(standard.hops, proxies) !== clientOf(legacy.hops, proxies)) return null;
+  if (findClientAddress(standard.hops, proxies) !== findClientAddress(legacy.hops, proxies)) {
+    return null;
+  }
   const differ = (a: string | null, b: string | null) => a !== null && b !== null && a !== b;
   if (differ(standard.proto, legacy.proto) || differ(standard.host, legacy.host)) return null;
   return {
@@ -80,9 +86,12 @@ function reconcile(standard: Report, legacy: Report, proxies: ProxyRules): Repor
   };
 }
 
-function reportOf(header: (name: string) => string | null, proxies: ProxyRules): Report | null {
+function readProxyHeaders(
+  header: (name: string) => string | null,
+  proxies: ProxyRules,
+): ProxyHeaders | null {
   const list = (name: string) => header(name)?.split(",").map((each) => each.trim()) ?? null;
-  const legacy: Report = {
+  const legacy: ProxyHeaders = {
     hops: list("x-forwarded-for"),
     proto: list("x-forwarded-proto")?.at(-1) ?? null,
     host: list("x-forwarded-host")?.at(-1) ?? null,
@@ -103,11 +112,11 @@ function reportOf(header: (name: string) => string | null, proxies: ProxyRules):
 export function forwardedBy(headers: Headers, proxies: ProxyRules): Forwarded | null {
   const header = (name: string) =>
     proxies.headers.length === 0 || proxies.headers.includes(name) ? headers.get(name) : null;
-  const report = reportOf(header, proxies);
+  const report = readProxyHeaders(header, proxies);
   if (report === null || (report.host !== null && !HOST.test(report.host))) return null;
   const prefix = header("x-forwarded-prefix") ?? "";
   return {
-    for: clientOf(report.hops, proxies),
+    for: findClientAddress(report.hops, proxies),
     proto: report.proto,
     host: report.host,
     prefix: PREFIX.test(prefix) ? prefix.replace(/\/$/, "") : "",

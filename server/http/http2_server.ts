@@ -46,7 +46,7 @@ function reject(response: Http2ServerResponse, status: number, message: string):
 /** The HTTP/2 error code for a stream that is no longer needed (RFC 9113, section 7). */
 const CANCEL = 8;
 
-function exchangeOf({ stream }: Http2ServerResponse): Exchange {
+function createExchange({ stream }: Http2ServerResponse): Exchange {
   return {
     ended: new Promise((resolve) => stream.once("close", () => resolve())),
     abort() {
@@ -122,7 +122,7 @@ export class Http2Server {
       }
       const origin = requestOriginOf(webRequest, connection.peer, policy.proxies, []);
       if (origin === null) return reject(response, 400, INVALID_ORIGIN_MESSAGE);
-      const context = { ...origin, exchange: exchangeOf(response) };
+      const context = { ...origin, exchange: createExchange(response) };
       const caller = await authenticator.authenticate(webRequest, context);
       if (caller instanceof Response) return reject(response, caller.status, await caller.text());
       (await this.handler.get()).handle(request, response, caller);

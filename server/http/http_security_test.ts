@@ -188,10 +188,10 @@ Deno.test("health: with an authorizer, the message of a disk error needs DESCRIB
   files.space = () => {
     throw Object.assign(new Error("EIO: hidden-topic-0"), { code: "EIO" });
   };
-  const shown = [];
+  const causes = [];
   for (const headers of [{}, basic("alice", "alice-secret"), basic("admin", "admin-secret")]) {
-    shown.push(JSON.parse((await get(node, headers, "/health")).text).directories[0].cause);
+    causes.push(JSON.parse((await get(node, headers, "/health")).text).directories[0].cause);
   }
   const redacted = "I/O error; see the node's log";
-  assertEquals(shown, [redacted, redacted, "EIO: hidden-topic-0"]);
+  assertEquals(causes, [redacted, redacted, "EIO: hidden-topic-0"]);
 });

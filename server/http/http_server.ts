@@ -121,7 +121,7 @@ export class HttpServer {
     const origin = requestOriginOf(request, connection.peer, policy.proxies, policy.names());
     if (origin === null) return errorResponse(400, INVALID_ORIGIN_MESSAGE);
     const status = Promise.withResolvers<number>();
-    const context = { ...origin, exchange: exchangeOf(connection, info, status.promise) };
+    const context = { ...origin, exchange: createExchange(connection, info, status.promise) };
     const earlyResponse = this.checkHostAndOrigin(request, context) ??
       preflight(request, policy.cors);
     if (earlyResponse !== null) return earlyResponse;
@@ -168,7 +168,7 @@ export class HttpServer {
     const path = url.pathname.slice(base.length);
     // Relative links in the page need a trailing slash.
     if (path === "") return new Response(null, { status: 308, headers: { location: `${base}/` } });
-    const handler = handlerOf(this.options.routes, path);
+    const handler = findHandler(this.options.routes, path);
     if (handler === undefined) return errorResponse(404, `Path not found: ${url.pathname}.`);
     const request = withClientUrl(received, context);
     if (handler.takesStreams?.test(path) || !hasBody(request)) {
@@ -214,7 +214,7 @@ export class HttpServer {
   }
 }
 
-function exchangeOf(
+function createExchange(
   connection: HttpConnection,
   info: Deno.ServeHandlerInfo,
   status: Promise<number>,
@@ -244,7 +244,7 @@ function withClientUrl(request: Request, { url, base }: RequestOrigin): Request 
 /**
  * Returns the handler for the exact path, or else for its longest prefix that ends with a slash.
  */
-function handlerOf(routes: HttpRoutes, path: string): HttpHandler | undefined {
+function findHandler(routes: HttpRoutes, path: string): HttpHandler | undefined {
   const exact = routes.get(path);
   if (exact !== undefined) return exact;
   for (let end = path.lastIndexOf("/"); end >= 0; end = path.lastIndexOf("/", end - 1)) {

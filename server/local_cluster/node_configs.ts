@@ -147,8 +147,8 @@ function requireNoPerNodeKeys(common: Configs): void {
   const keys = PER_NODE_KEYS.filter((key) => key in common);
   if (keys.length === 0) return;
   const problem = `${keys.join(", ")} cannot be shared by several nodes`;
-  const remedy = `remove ${keys.length > 1 ? "them" : "it"} from the configuration`;
-  throw new ConfigError(keys[0], `${keys[0]}: ${problem}; ${remedy}`);
+  const fix = `remove ${keys.length > 1 ? "them" : "it"} from the configuration`;
+  throw new ConfigError(keys[0], `${keys[0]}: ${problem}; ${fix}`);
 }
 
 /**

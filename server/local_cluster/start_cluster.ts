@@ -47,7 +47,7 @@ function nodeLogger(log: LogOutput & LogLevelControl, node: number): LogOutput &
  * Resolves once a node's ports can be bound again. The runtime takes a few event loop iterations to
  * release them.
  */
-async function portsFreed({ boundAddresses }: Broker): Promise<void> {
+async function waitForFreePorts({ boundAddresses }: Broker): Promise<void> {
   const ports = boundAddresses.map(portOf);
   for (let attempt = 0; attempt < POLLS_MAX && !ports.every(isFree); attempt++) {
     await new Promise((resolve) => setTimeout(resolve, 1));
@@ -111,14 +111,14 @@ export class Cluster implements AsyncDisposable {
   async kill(nodeId: number): Promise<void> {
     const broker = this.take(nodeId);
     broker.abandon();
-    await portsFreed(broker);
+    await waitForFreePorts(broker);
   }
 
   /** Shuts a node down gracefully, after moving its partition leadership to other nodes. */
   async stop(nodeId: number): Promise<void> {
     const broker = this.take(nodeId);
     await broker.close();
-    await portsFreed(broker);
+    await waitForFreePorts(broker);
   }
 
   private take(nodeId: number): Broker {

@@ -30,7 +30,7 @@ export class ClusterFailedError extends Error {
 }
 
 /** Describes why a process exited. */
-function causeOf({ code, signal, lastErrorLine }: NodeExit): string {
+function describeExit({ code, signal, lastErrorLine }: NodeExit): string {
   const status = signal === null ? `exit code ${code}` : `killed by ${signal}`;
   return lastErrorLine === "" ? status : `${status}: ${lastErrorLine}`;
 }
@@ -100,7 +100,7 @@ export class Supervisor {
   private handleExit(member: SupervisedNode, exit: NodeExit, ranMs: number): void {
     const { logger, clock } = this.options;
     const { id, restarts } = member;
-    const cause = causeOf(exit);
+    const cause = describeExit(exit);
     if (exit.code === USAGE_EXIT_CODE && !this.ready.has(id)) {
       return this.allReady.reject(new ClusterFailedError(`node ${id} failed to start: ${cause}`));
     }

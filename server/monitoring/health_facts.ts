@@ -86,8 +86,8 @@ export function* healthFacts(view: NodeView) {
   };
 }
 
-type StepsOf<S> = S extends Generator<void, infer R> ? R : never;
-export type HealthFacts = StepsOf<ReturnType<typeof healthFacts>>;
+type StepsResult<S> = S extends Generator<void, infer R> ? R : never;
+export type HealthFacts = StepsResult<ReturnType<typeof healthFacts>>;
 
 /** Removes the messages of disk errors, because they contain the paths of partitions. */
 export function withoutNames(facts: HealthFacts): HealthFacts {

@@ -72,7 +72,7 @@ function* controllerProblems({ controller, state }: HealthFacts): Iterable<Probl
   }
 }
 
-function subject(count: number, singular: string, plural: string): string {
+function pluralize(count: number, singular: string, plural: string): string {
   return `${count} ${count === 1 ? singular : plural}`;
 }
 
@@ -81,7 +81,7 @@ function* partitionProblems({ partitions, state }: HealthFacts): Iterable<Proble
   if (offlineHere > 0) {
     yield {
       code: "replicasUnusable",
-      problem: `${subject(offlineHere, "replica is", "replicas are")} offline on this node.`,
+      problem: `${pluralize(offlineHere, "replica is", "replicas are")} offline on this node.`,
       remedy: "Check the node's log for the corrupt file or the offline log directory.",
     };
   }
@@ -89,7 +89,7 @@ function* partitionProblems({ partitions, state }: HealthFacts): Iterable<Proble
     yield {
       code: "withoutLeader",
       values: { partitions: leaderless },
-      problem: `${subject(leaderless, "partition has", "partitions have")} no leader.`,
+      problem: `${pluralize(leaderless, "partition has", "partitions have")} no leader.`,
       remedy: "Restart the brokers that were last in their ISR.",
     };
   }
@@ -97,7 +97,7 @@ function* partitionProblems({ partitions, state }: HealthFacts): Iterable<Proble
     yield {
       code: "underMinIsr",
       values: { partitions: underMinIsr },
-      problem: `${subject(underMinIsr, "partition has", "partitions have")} fewer in-sync ` +
+      problem: `${pluralize(underMinIsr, "partition has", "partitions have")} fewer in-sync ` +
         "replicas than min.insync.replicas.",
       remedy:
         "Restart the brokers that host their replicas. Until then, writes with acks=all are " +
@@ -107,7 +107,7 @@ function* partitionProblems({ partitions, state }: HealthFacts): Iterable<Proble
     yield {
       code: "underReplicated",
       values: { partitions: underReplicated },
-      problem: `${subject(underReplicated, "partition is", "partitions are")} under-replicated.`,
+      problem: `${pluralize(underReplicated, "partition is", "partitions are")} under-replicated.`,
       remedy: "Restart any brokers that are down, or check the disks and network of the lagging " +
         "followers.",
     };

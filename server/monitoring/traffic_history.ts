@@ -14,7 +14,7 @@ type Totals = Omit<TrafficSample, "timestamp">;
 const KINDS = ["bytesIn", "bytesOut", "recordsIn", "requests", "errors"] as const;
 
 /** Returns the totals since the node started. */
-function totalsOf({ topics: { total }, requests: { all } }: NodeCounters): Totals {
+function readTotals({ topics: { total }, requests: { all } }: NodeCounters): Totals {
   let [requests, errors] = [0, 0];
   for (const api of all) {
     // These requests are also counted under another API name.
@@ -59,14 +59,14 @@ export class TrafficHistory {
   private readonly timer: Timer;
 
   constructor(private readonly counts: NodeCounters, private readonly clock: Clock) {
-    this.before = totalsOf(counts);
+    this.before = readTotals(counts);
     this.beforeMs = clock.monotonic();
     this.timer = every(clock, SAMPLE_MS, () => this.sample());
   }
 
   private sample(): void {
     const { clock, before } = this;
-    const totals = totalsOf(this.counts);
+    const totals = readTotals(this.counts);
     const nowMs = clock.monotonic();
     const seconds = (nowMs - this.beforeMs) / 1000;
     const rate = (kind: keyof Totals) => (totals[kind] - before[kind]) / seconds;

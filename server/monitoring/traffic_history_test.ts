@@ -26,7 +26,7 @@ Deno.test("TrafficHistory: records per-second rates and retains them for an hour
   history.stop();
 });
 
-Deno.test("summedSamples() adds the nearest sample of each node", () => {
+Deno.test("sumSamples() adds the nearest sample of each node", () => {
   const of = (bytesIn: number, ...seconds: number[]) =>
     seconds.map((second) => ({
       timestamp: second * 1000,

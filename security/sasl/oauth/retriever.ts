@@ -79,13 +79,16 @@ async function strimziRetriever(
   jaasOptions: OAuthOptions,
   { files, environment = systemEnvironment }: RetrieverSources,
 ): Promise<RetrieveToken> {
-  const known = [...STRIMZI_LOGIN_OPTIONS, ...STRIMZI_COMMON_OPTIONS];
-  const options = jaasOptions.withEnvironment([...known, ...UNSUPPORTED_GRANTS], environment);
+  const supportedOptions = [...STRIMZI_LOGIN_OPTIONS, ...STRIMZI_COMMON_OPTIONS];
+  const options = jaasOptions.withEnvironment(
+    [...supportedOptions, ...UNSUPPORTED_GRANTS],
+    environment,
+  );
   // A node shares the entry with its listener, whose validator has checked the remaining options.
   const isShared = options.config.listener !== null;
   options.rejectUnknown(
     (name) =>
-      known.includes(name) || KAFKA_LOGIN_OPTION.test(name) ||
+      supportedOptions.includes(name) || KAFKA_LOGIN_OPTION.test(name) ||
       (isShared && !UNSUPPORTED_GRANTS.includes(name)),
     () => "is not supported; use oauth.client.id with oauth.client.secret, or oauth.access.token",
   );

@@ -39,7 +39,7 @@ const UNSECURED_OPTION =
   /^unsecuredValidator(PrincipalClaimName|ScopeClaimName|RequiredScope|AllowableClockSkewMs)$/;
 
 /** The options of the unsecured validator that do not restrict who is accepted, or under which name. */
-const HARMLESS_UNSECURED_OPTION = /^unsecuredValidator(ScopeClaimName|AllowableClockSkewMs)$/;
+const IGNORABLE_UNSECURED_OPTION = /^unsecuredValidator(ScopeClaimName|AllowableClockSkewMs)$/;
 
 export interface ValidatorSources {
   readonly clock: Clock;
@@ -107,7 +107,7 @@ function signedValidator(
 /** The equivalent of Kafka's `BrokerJwtValidator`. */
 function kafkaValidator(options: OAuthOptions, sources: ValidatorSources): TokenValidator {
   const { config } = options;
-  rejectUnknownOptions(options, HARMLESS_UNSECURED_OPTION);
+  rejectUnknownOptions(options, IGNORABLE_UNSECURED_OPTION);
   const url = parseEndpointUrl(
     config.text(JWKS_URL)!,
     (problem) => config.reject(JWKS_URL, problem),

@@ -172,8 +172,8 @@ export class HttpAuthenticator {
   async logOut(request: Request, { host }: RemoteClient): Promise<void> {
     const { key, sessionId } = cookiesOf(request.headers, this.options.nodeId);
     if (sessionId !== null) this.sessions.end(sessionId);
-    const holder = key === null ? null : await this.cookieKeyHolder(key);
-    if (holder !== null) this.sessions.endKeyCookie(host, holder.name);
+    const keyIdentity = key === null ? null : await this.cookieKeyHolder(key);
+    if (keyIdentity !== null) this.sessions.endKeyCookie(host, keyIdentity.name);
   }
 
   /** Throws `ApiKeyError`. */
@@ -200,11 +200,11 @@ export class HttpAuthenticator {
     isCookie: boolean,
     remote: RemoteClient,
   ): Promise<Identity | null> {
-    const holder = await (isCookie ? this.cookieKeyHolder(key) : this.keyHolder(key));
-    if (holder === null) return null;
-    const { name, principal, role, expiresMs } = holder;
+    const keyIdentity = await (isCookie ? this.cookieKeyHolder(key) : this.keyHolder(key));
+    if (keyIdentity === null) return null;
+    const { name, principal, role, expiresMs } = keyIdentity;
     const logout = isCookie ? this.sessions.keyCookieLogout(remote.host, name) : null;
-    const check = () => logout?.() ?? holder.revocation();
+    const check = () => logout?.() ?? keyIdentity.revocation();
     this.logSuccess(principal, "API key", remote);
     return { principal, role, revocation: validityCheck(check, expiresMs, this.options.clock) };
   }

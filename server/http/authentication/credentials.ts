@@ -18,7 +18,7 @@ export class CredentialsError extends Error {
 export const KEY_COOKIE = "takhin_key";
 export const sessionCookie = (nodeId: number) => `takhin_session_${nodeId}`;
 
-function cookieOf(headers: Headers, name: string): string | null {
+function readCookie(headers: Headers, name: string): string | null {
   for (const each of headers.get("cookie")?.split(";") ?? []) {
     const equals = each.indexOf("=");
     if (each.slice(0, equals).trim() === name) return each.slice(equals + 1).trim();
@@ -32,12 +32,12 @@ export function cookiesOf(
   nodeId: number,
 ): { readonly key: string | null; readonly sessionId: string | null } {
   return {
-    key: cookieOf(headers, KEY_COOKIE),
-    sessionId: cookieOf(headers, sessionCookie(nodeId)),
+    key: readCookie(headers, KEY_COOKIE),
+    sessionId: readCookie(headers, sessionCookie(nodeId)),
   };
 }
 
-function basic(encoded: string): Credentials {
+function parseBasicAuth(encoded: string): Credentials {
   let text: string;
   try {
     text = new TextDecoder("utf-8", { fatal: true }).decode(Uint8Array.fromBase64(encoded));
@@ -67,7 +67,7 @@ export function credentialsOf(headers: Headers, nodeId: number): Credentials | n
     const [, scheme, value] = /^\s*(\S+)\s+(\S+)\s*$/.exec(authorization) ?? [];
     switch (scheme?.toLowerCase()) {
       case "basic":
-        return basic(value);
+        return parseBasicAuth(value);
       case "bearer":
         return looksLikeApiKey(value)
           ? { kind: "key", key: value, isCookie: false }

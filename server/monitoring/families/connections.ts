@@ -49,7 +49,7 @@ interface Software {
   count: number;
 }
 
-function softwareOf(server: Server): Software[] {
+function countClientSoftware(server: Server): Software[] {
   const kinds = new Map<string, Software>();
   for (const { software, listener } of server.clients) {
     const named = software ?? { name: "unknown", version: "unknown" };
@@ -86,7 +86,7 @@ export function connectionFamilies({ server }: NodeView): Family[] {
     metric(CONNECTION_METRICS.closed, ({ ended }) => ended),
     rows(
       CONNECTION_METRICS.bySoftware,
-      softwareOf(server),
+      countClientSoftware(server),
       ({ count: _, ...software }) => labels({ ...software, networkProcessor: NETWORK_PROCESSOR }),
       ({ count }) => count,
     ),

@@ -52,7 +52,7 @@ function* countOffsets({ offsets }: GroupShard): Steps<number> {
   return offsets.size;
 }
 
-interface ReadGroups {
+interface GroupSnapshot {
   readonly lags: GroupLags;
   /** The number of partitions with committed offsets, including those that were not read. */
   readonly partitionCount: number;
@@ -62,7 +62,7 @@ interface ReadGroups {
 async function readGroups(
   { services, brokers }: NodeView,
   { group, topic, showsNames }: Selection,
-): Promise<ReadGroups | null> {
+): Promise<GroupSnapshot | null> {
   const { groups, pacer, config, image } = services;
   try {
     const counts = await groups.readAll(countOffsets);

@@ -137,7 +137,7 @@ function waitingFamilies({ services, server }: NodeView): Family[] {
 }
 
 /** Returns the disk space of a log directory, or null if it is offline or the query fails. */
-function spaceOf({ path, isOffline }: LogDirectory, view: NodeView) {
+function readDiskSpace({ path, isOffline }: LogDirectory, view: NodeView) {
   if (isOffline) return null;
   try {
     return view.files.space(path);
@@ -158,7 +158,7 @@ function* directoryFamilies(view: NodeView): Steps<Family[]> {
   }
   const directories = logs.directories.map((each) => ({
     labels: labels({ logDirectory: each.path }),
-    space: spaceOf(each, view),
+    space: readDiskSpace(each, view),
     each,
   }));
   const metric = (

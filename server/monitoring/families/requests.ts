@@ -35,14 +35,14 @@ export const REQUEST_METRICS = {
   ),
 };
 
-interface Counted {
+interface LabeledCount {
   readonly labels: string;
   readonly count: number;
 }
 
 export function requestFamilies({ services: { counts } }: NodeView): Family[] {
-  const requests: Counted[] = [];
-  const errors: Counted[] = [];
+  const requests: LabeledCount[] = [];
+  const errors: LabeledCount[] = [];
   const measured = [];
   for (const { name: request, byVersion, byError, durations } of counts.requests.all) {
     byVersion.forEach((count, version) => {
@@ -53,7 +53,7 @@ export function requestFamilies({ services: { counts } }: NodeView): Family[] {
     }
     if (durations.count > 0) measured.push({ labels: { request }, durations });
   }
-  const counterFamily = (descriptor: Descriptor, all: readonly Counted[]) =>
+  const counterFamily = (descriptor: Descriptor, all: readonly LabeledCount[]) =>
     rows(descriptor, all, (each) => each.labels, ({ count }) => count);
   return [
     counterFamily(REQUEST_METRICS.requests, requests),
