@@ -71,8 +71,8 @@ export async function requireConfigs(
   names: readonly string[],
   message: (name: string) => string = () => notFound().message,
 ): Promise<void> {
-  const known = new Set((await configsOf(client, target)).map(({ name }) => name));
-  const unknown = names.find((name) => !known.has(name));
+  const validNames = new Set((await configsOf(client, target)).map(({ name }) => name));
+  const unknown = names.find((name) => !validNames.has(name));
   if (unknown !== undefined) throw notFound(message(unknown));
 }
 

@@ -63,7 +63,7 @@ function schemaHeaderIndex(headers: readonly RecordHeader[], isKey: boolean): nu
 }
 
 /** Returns the error instead of throwing it if the data does not match. */
-function attempt<T>(encode: () => T): T | SchemaDataError {
+function tryEncode<T>(encode: () => T): T | SchemaDataError {
   try {
     return encode();
   } catch (error) {
@@ -81,12 +81,12 @@ function encodeText(
   text: string,
   encode: Encode,
 ): Uint8Array | SchemaDataError {
-  const payload = attempt(() => encode(text, true));
+  const payload = tryEncode(() => encode(text, true));
   if (payload instanceof Uint8Array) return payload;
   // A JSON Schema without `type` accepts any string, so every invalid object would be stored as one.
-  const isUntyped = () => attempt(() => parsed.fromJson("true")) instanceof Uint8Array;
+  const isUntyped = () => tryEncode(() => parsed.fromJson("true")) instanceof Uint8Array;
   if (/^\s*[{[]/.test(text) && isUntyped()) return payload;
-  const quoted = attempt(() => encode(JSON.stringify(text), true));
+  const quoted = tryEncode(() => encode(JSON.stringify(text), true));
   return quoted instanceof Uint8Array ? quoted : payload;
 }
 
@@ -96,9 +96,9 @@ function encodeExported(
   encode: Encode,
   warn: (message: string) => void,
 ): Uint8Array | SchemaDataError {
-  const payload = attempt(() => encode(json, true));
+  const payload = tryEncode(() => encode(json, true));
   if (payload instanceof Uint8Array || isEdited) return payload;
-  const raw = attempt(() => encode(json, false));
+  const raw = tryEncode(() => encode(json, false));
   if (raw instanceof SchemaDataError) return payload;
   warn(
     "A quoted Avro decimal was read as raw bytes, as earlier versions exported it. " +
@@ -215,7 +215,7 @@ export class RegistrySchemas implements ImportSchemas {
       message;
     if (specified !== undefined) return specified;
     const matches = (message: string) =>
-      attempt(() => parsed.fromJson(json, { message })) instanceof Uint8Array;
+      tryEncode(() => parsed.fromJson(json, { message })) instanceof Uint8Array;
     const matching = names.length > MESSAGES_TRIED_MAX ? names : names.filter(matches);
     if (matching.length <= 1) return matching[0];
     throw new RejectedRecordError(
@@ -290,18 +290,22 @@ export class RegistrySchemas implements ImportSchemas {
     const isGuess = source === undefined && "id" in mark;
     if (isGuess && this.guessedIds++ >= GUESSED_IDS_MAX) return;
     this.checked.set(key, true);
-    const claim = `A ${partName(isKey)} ${isGuess ? "appears to carry" : "carries"} schema ${name}`;
+    const messagePrefix = `A ${partName(isKey)} ${
+      isGuess ? "appears to carry" : "carries"
+    } schema ${name}`;
     try {
       const schema = "id" in mark
         ? await this.schemaById(mark.id, isKey, source?.subject)
         : await this.options.serdes.schemaByGuid(mark.guid);
       if (schema === null) {
-        warn(`${claim}, which is not in this cluster's registry. Consumers cannot deserialize it`);
+        warn(
+          `${messagePrefix}, which is not in this cluster's registry. Consumers cannot deserialize it`,
+        );
       } else if (source !== undefined && "id" in mark) this.compare(schema, source, warn);
     } catch (error) {
       // The bytes can be written without the registry.
       if (!(error instanceof RegistryError)) throw error;
-      warn(`${claim}, which could not be checked: ${error.message}`);
+      warn(`${messagePrefix}, which could not be checked: ${error.message}`);
     }
   }
 

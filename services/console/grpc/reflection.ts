@@ -27,11 +27,11 @@ export class Reflection {
 
   /** Returns the file that declares a service, method, message or enum. */
   private fileContaining(symbol: string): DescFile | undefined {
-    const isIn = ({ services, messages, enums }: DescFile) =>
+    const declaresSymbol = ({ services, messages, enums }: DescFile) =>
       [...services, ...messages, ...enums].some(({ typeName }) =>
         symbol === typeName || symbol.startsWith(`${typeName}.`)
       );
-    return [...this.files.values()].find(isIn);
+    return [...this.files.values()].find(declaresSymbol);
   }
 
   private responseTo({ messageRequest: { case: kind, value } }: ServerReflectionRequest) {

@@ -79,7 +79,7 @@ class MessageQueue implements Receiver {
 }
 
 /** Converts a filter message to the REST filter. Throws `Problem` if it is invalid. */
-function filterOf(message: FilterMessage | undefined): RecordFilter {
+function toRecordFilter(message: FilterMessage | undefined): RecordFilter {
   if (message === undefined) return {};
   const { $typeName: _, $unknown: __, fields, headers, ...rest } = message;
   return validate(RecordFilter, {
@@ -89,7 +89,7 @@ function filterOf(message: FilterMessage | undefined): RecordFilter {
   });
 }
 
-function fromOf({ from }: TailRequest) {
+function toStartPosition({ from }: TailRequest) {
   switch (from.case) {
     case "oldest":
       return from.value ? "oldest" : "newest";
@@ -119,8 +119,8 @@ export async function* tail(
   const subscribe = {
     subscribe: `records:${topic}`,
     ...(partitions.length === 0 ? {} : { partitions }),
-    from: fromOf(request),
-    filter: filterOf(request.filter),
+    from: toStartPosition(request),
+    filter: toRecordFilter(request.filter),
     keyAs: encodingOf(keyAs),
     valueAs: encodingOf(valueAs),
   } as const;
@@ -157,7 +157,7 @@ export async function* search(
 ): AsyncGenerator<SearchResponse> {
   const { topic, partitions, from, to, order, limit = Infinity, keyAs, valueAs } = request;
   const planned = validate(SearchRequestJson, {
-    ...filterOf(request.filter),
+    ...toRecordFilter(request.filter),
     ...(partitions.length === 0 ? {} : { partitions }),
     ...(from === undefined ? {} : { from: Number(from) }),
     ...(to === undefined ? {} : { to: Number(to) }),

@@ -21,18 +21,18 @@ import { connectError } from "./errors.ts";
 const NUMBER_FIELDS = ["timestamp"];
 
 /** Converts a request to a REST body, in which configs to unset are null. */
-function bodyOf(request: JsonObject): JsonObject {
+function toRequestBody(request: JsonObject): JsonObject {
   const { unset, ...body } = request as { unset?: readonly string[] } & JsonObject;
   if (unset !== undefined) {
     const nulls = Object.fromEntries(unset.map((name) => [name, null]));
     body.configs = { ...(body.configs as JsonObject | undefined), ...nulls };
   }
-  if (Array.isArray(body.records)) body.records = body.records.map(recordOf);
+  if (Array.isArray(body.records)) body.records = body.records.map(toRecord);
   return withNumbers(body) as JsonObject;
 }
 
 /** Protobuf's JSON omits empty strings, which REST requires. */
-function contentOf(json: JsonValue | undefined): JsonValue | undefined {
+function toContent(json: JsonValue | undefined): JsonValue | undefined {
   return json === undefined ? undefined : { data: "", ...json as JsonObject };
 }
 
@@ -41,22 +41,22 @@ function withoutUndefined(fields: Record<string, JsonValue | undefined>): JsonOb
   return Object.fromEntries(entries) as JsonObject;
 }
 
-function headerOf(json: JsonObject): JsonObject {
+function toHeader(json: JsonObject): JsonObject {
   const defaults: JsonObject = json.sourceIndex === undefined ? { name: "", value: null } : {};
-  return { ...defaults, ...withoutUndefined({ ...json, value: contentOf(json.value) }) };
+  return { ...defaults, ...withoutUndefined({ ...json, value: toContent(json.value) }) };
 }
 
 /** In REST, an absent value is null, unless it is copied from a source record. */
-function recordOf(json: JsonValue): JsonObject {
+function toRecord(json: JsonValue): JsonObject {
   const { unset = [], key, value, headers, ...rest } = json as JsonObject;
   const nulls = [...unset as string[], ...(rest.source === undefined ? ["value"] : [])];
   return {
     ...Object.fromEntries(nulls.map((name) => [name, name === "headers" ? [] : null])),
     ...rest,
     ...withoutUndefined({
-      key: contentOf(key),
-      value: contentOf(value),
-      headers: (headers as JsonObject[] | undefined)?.map(headerOf),
+      key: toContent(key),
+      value: toContent(value),
+      headers: (headers as JsonObject[] | undefined)?.map(toHeader),
     }),
   };
 }
@@ -78,12 +78,12 @@ const shapeOf = (schema: unknown) =>
   Object.keys((schema as { readonly shape?: object } | undefined)?.shape ?? {});
 
 /** Splits a request into the operation's path parameters, query parameters and body. */
-function inputOf(operation: Operation, request: JsonObject) {
+function splitRequest(operation: Operation, request: JsonObject) {
   const [inPath, inQuery] = [shapeOf(operation.params), shapeOf(operation.query)];
-  const part = (isIn: (name: string) => boolean) =>
-    Object.fromEntries(Object.entries(request).filter(([name]) => isIn(name)));
-  const isElsewhere = (name: string) => inPath.includes(name) || inQuery.includes(name);
-  const body = bodyOf(part((name) => !isElsewhere(name)));
+  const part = (isSelected: (name: string) => boolean) =>
+    Object.fromEntries(Object.entries(request).filter(([name]) => isSelected(name)));
+  const isPathOrQuery = (name: string) => inPath.includes(name) || inQuery.includes(name);
+  const body = toRequestBody(part((name) => !isPathOrQuery(name)));
   return {
     params: part((name) => inPath.includes(name)),
     query: part((name) => inQuery.includes(name) && !inPath.includes(name)),
@@ -97,7 +97,7 @@ export function unaryHandler(serviceHost: ServiceHost, operation: Operation, met
     try {
       using api = new ApiContext(serviceHost, callerOf(context));
       const json = toJson(method.input as DescMessage, request) as JsonObject;
-      const result = await runOperation(operation, inputOf(operation, json), api);
+      const result = await runOperation(operation, splitRequest(operation, json), api);
       // The REST response may have fields that the message lacks.
       return fromJson(method.output, result as JsonValue, { ignoreUnknownFields: true });
     } catch (error) {

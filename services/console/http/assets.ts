@@ -52,7 +52,7 @@ interface Asset {
   readonly etag: string;
 }
 
-async function assetOf(name: string, bytes: Uint8Array<ArrayBuffer>): Promise<Asset> {
+async function createAsset(name: string, bytes: Uint8Array<ArrayBuffer>): Promise<Asset> {
   const gzipped = COMPRESSED.test(name)
     ? null
     : new Uint8Array(await compress(bytes, { level: constants.Z_BEST_COMPRESSION }));
@@ -108,7 +108,7 @@ export class Assets {
     let asset = this.cache.get(name);
     if (asset === undefined) {
       asset = Deno.readFile(new URL(encodeURIComponent(name), this.directory))
-        .then((bytes) => assetOf(name, bytes));
+        .then((bytes) => createAsset(name, bytes));
       asset.catch(() => this.cache.delete(name));
       this.cache.set(name, asset);
     }

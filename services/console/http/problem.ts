@@ -108,7 +108,7 @@ export function problemOf(error: unknown): Problem | null {
   return new Problem(status, errorName, withRemedy(errorName, error.message));
 }
 
-/** Like `problemOf`, but logs an unexpected error as a failure of `what` and returns a 500. */
+/** Like `toProblem`, but logs an unexpected error as a failure of `what` and returns a 500. */
 export function problemOrInternalError(
   error: unknown,
   logger: LogOutput,
@@ -135,7 +135,7 @@ function fieldOf(issue: z.core.$ZodIssue): string {
   return (issue.code === "unrecognized_keys" ? [...path, issue.keys[0]] : path).join(".");
 }
 
-function messageOf(issue: z.core.$ZodIssue, validFields: readonly string[]): string {
+function formatIssue(issue: z.core.$ZodIssue, validFields: readonly string[]): string {
   if (/^Invalid input: .*received undefined$/.test(issue.message)) return "Required";
   if (issue.code !== "unrecognized_keys") return issue.message;
   if (issue.path.length > 0) return "Unknown field; see /api/v1/docs for the valid fields";
@@ -147,7 +147,7 @@ function messageOf(issue: z.core.$ZodIssue, validFields: readonly string[]): str
 export function invalidRequest(error: z.ZodError, validFields: readonly string[]): Problem {
   const [issue] = error.issues;
   const field = fieldOf(issue);
-  const message = messageOf(issue, validFields);
+  const message = formatIssue(issue, validFields);
   return new Problem(
     400,
     "INVALID_REQUEST",

@@ -10,7 +10,7 @@ function tooLarge(): Problem {
   return new Problem(413, "INVALID_REQUEST", message);
 }
 
-async function textOf(request: Request): Promise<string> {
+async function readTextBody(request: Request): Promise<string> {
   const bytes = await readBody(request, { bytesMax: BODY_BYTES_MAX, tooLarge });
   try {
     return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
@@ -32,7 +32,7 @@ export async function jsonOf(request: Request): Promise<unknown> {
       'The request body must be JSON. Send it with the header "Content-Type: application/json".',
     );
   }
-  const text = await textOf(request);
+  const text = await readTextBody(request);
   try {
     return JSON.parse(text);
   } catch (error) {

@@ -60,7 +60,7 @@ export function operationAt(
   method: Operation["method"],
   path: string,
 ): { readonly operation: Operation; readonly params: { readonly [name: string]: string } } {
-  const parts = path.split("/").map(decoded);
+  const parts = path.split("/").map(decodeSegment);
   for (const operation of operations) {
     const template = operation.path.split("/");
     const matches = operation.method === method && template.length === parts.length &&
@@ -79,7 +79,7 @@ export function operationAt(
   );
 }
 
-function decoded(part: string): string {
+function decodeSegment(part: string): string {
   try {
     return decodeURIComponent(part);
   } catch (error) {

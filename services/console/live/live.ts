@@ -114,7 +114,7 @@ class Connection {
     // A client can keep sending instead of completing the closing handshake.
     if (!this.outlet.isOpen) return;
     try {
-      const request = requestOf(data);
+      const request = parseRequest(data);
       if ("unsubscribe" in request) this.unsubscribe(request.unsubscribe);
       else this.subscribe(request);
     } catch (error) {
@@ -190,7 +190,7 @@ class RequestError extends Error {
 }
 
 /** Throws `RequestError`. */
-function requestOf(data: unknown) {
+function parseRequest(data: unknown) {
   if (typeof data !== "string" || data.length > REQUEST_CHARACTERS_MAX) {
     throw new RequestError(
       'A request must be a JSON text message, such as {"subscribe":"records:orders"}.',
@@ -205,17 +205,17 @@ function requestOf(data: unknown) {
   }
   const parsed = LiveRequest.safeParse(json);
   if (parsed.success) return parsed.data;
-  throw new RequestError(messageOf(parsed.error.issues));
+  throw new RequestError(formatIssues(parsed.error.issues));
 }
 
 type Issue = { readonly path: readonly PropertyKey[]; readonly message: string };
 
 /** Describes the first issue. For a union, uses the alternative that matched most closely. */
-function messageOf(issues: readonly Issue[]): string {
+function formatIssues(issues: readonly Issue[]): string {
   const [issue] = issues;
   const alternatives = "errors" in issue ? issue.errors as Issue[][] : [];
   const nearest = alternatives.toSorted((a, b) => depth(b) - depth(a))[0];
-  if (nearest?.length > 0) return messageOf(nearest);
+  if (nearest?.length > 0) return formatIssues(nearest);
   const field = issue.path.join(".");
   return field === "" ? `${issue.message}.` : `${field}: ${issue.message}.`;
 }

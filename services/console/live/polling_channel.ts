@@ -8,7 +8,7 @@ import type { Channel, ChannelContext } from "./channel.ts";
 /** The minimum polling interval. */
 const PERIOD_MS = 500;
 /** The maximum fraction of time spent polling, which keeps the cost of an open page negligible. */
-const SHARE_MAX = 0.005;
+const DUTY_CYCLE_MAX = 0.005;
 /**
  * The maximum polling interval. A poll that is this slow is mostly waiting rather than using CPU.
  */
@@ -121,7 +121,7 @@ export class PollingChannel implements Channel {
       const tookMs = clock.monotonic() - startMs;
       const costMs = Math.min(tookMs, lastMs);
       lastMs = tookMs;
-      const periodMs = Math.min(PERIOD_MS_MAX, costMs / SHARE_MAX);
+      const periodMs = Math.min(PERIOD_MS_MAX, costMs / DUTY_CYCLE_MAX);
       await this.sleep(Math.max(PERIOD_MS - tookMs, periodMs));
     }
   }

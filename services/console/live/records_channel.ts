@@ -136,9 +136,9 @@ export class RecordsChannel implements Channel {
         if (hidesAborted && record.transaction === "aborted") continue;
         const decoded = await this.view.decode(record);
         if (this.matcher.matches(decoded)) {
-          const shown = this.view.renderDecoded(partition, decoded);
-          items.push(shown);
-          characters += (shown.key?.data.length ?? 0) + (shown.value?.data.length ?? 0) + 500;
+          const rendered = this.view.renderDecoded(partition, decoded);
+          items.push(rendered);
+          characters += (rendered.key?.data.length ?? 0) + (rendered.value?.data.length ?? 0) + 500;
           next = record.offset + 1;
           if (characters >= MESSAGE_CHARACTERS) await flush();
         }

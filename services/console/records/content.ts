@@ -85,7 +85,7 @@ function looksLikeJson(bytes: Uint8Array): boolean {
   return (first === 0x7b && last === 0x7d) || (first === 0x5b && last === 0x5d);
 }
 
-function encodingOf(bytes: Uint8Array, bytesMax: number): Encoding {
+function detectEncoding(bytes: Uint8Array, bytesMax: number): Encoding {
   const isComplete = bytes.length <= bytesMax;
   const text = textOf(isComplete ? bytes : utf8Prefix(bytes, bytesMax));
   if (text === null) return "hex";
@@ -93,7 +93,7 @@ function encodingOf(bytes: Uint8Array, bytesMax: number): Encoding {
   return isJson ? "json" : "text";
 }
 
-function schemaOf(decoded: Decoded | null): SchemaJson | null {
+function toSchemaJson(decoded: Decoded | null): SchemaJson | null {
   if (decoded === null) return null;
   const { id, type, subject, message } = decoded;
   return message === undefined ? { id, type, subject } : { id, type, subject, message };
@@ -107,13 +107,13 @@ function plainContent(
   const size = bytes.length;
   const isAuto = format === "auto" || format === "schema";
   if (decoded !== null && isAuto) {
-    const shown = renderTruncated(encoder.encode(decoded.json), "schema", bytesMax);
-    const schema = schemaOf(decoded);
-    const content: ContentJson = { encoding: "schema", ...shown, size, masked: false, schema };
+    const rendered = renderTruncated(encoder.encode(decoded.json), "schema", bytesMax);
+    const schema = toSchemaJson(decoded);
+    const content: ContentJson = { encoding: "schema", ...rendered, size, masked: false, schema };
     // The bytes can hold more than the rendering that the masks were checked against.
     return withOriginal && masks.isEmpty ? addOriginal(content, bytes) : content;
   }
-  const encoding = isAuto ? encodingOf(bytes, bytesMax) : format;
+  const encoding = isAuto ? detectEncoding(bytes, bytesMax) : format;
   const { data, truncated } = renderTruncated(bytes, encoding, bytesMax);
   const content: ContentJson = { encoding, data, truncated, size, masked: false, schema: null };
   if (isAuto) return content;
@@ -150,7 +150,7 @@ function maskedContent(
   options: ContentOptions,
 ): ContentJson {
   const { bytesMax } = options;
-  const metadata = { size: bytes.length, masked: true, schema: schemaOf(decoded) };
+  const metadata = { size: bytes.length, masked: true, schema: toSchemaJson(decoded) };
   const result = maskedText(bytes, decoded, options);
   if (result === null || result.masked === "all") {
     return { encoding: "text", data: MASK, truncated: false, ...metadata };

@@ -173,8 +173,8 @@ export class DeadLetterReplay {
     if (!found?.[1]) return null;
     // The response quotes the topic, so a masked header must not be used as one.
     const options = { format: "text", bytesMax: Infinity, masks } as const;
-    const shown = headerJson(lenient.decode(found[0]), found[1], options)!;
-    return shown.masked ? null : shown.data;
+    const rendered = headerJson(lenient.decode(found[0]), found[1], options)!;
+    return rendered.masked ? null : rendered.data;
   }
 
   private async send(partition: number, record: StoredRecord): Promise<void> {

@@ -49,7 +49,7 @@ function parametersOf(options: readonly ImportOptionName[]): string[] {
 }
 
 /** Throws `Problem`. */
-function readOptionsOf(query: ImportQuery, contentType: string): ReadOptions {
+function toReadOptions(query: ImportQuery, contentType: string): ReadOptions {
   const { encoding = charsetOf(contentType), format, separator, columns, dialect } = query;
   try {
     return {
@@ -108,7 +108,7 @@ export async function createImport(
     throw new Problem(409, "INVALID_REQUEST", "prefix: Requires dryRun=true.", "prefix");
   }
   const readOptions = {
-    ...readOptionsOf(query, contentType),
+    ...toReadOptions(query, contentType),
     recordCharactersMax: await recordCharactersMaxOf(serviceHost, topic),
   };
   try {
@@ -149,7 +149,7 @@ export function asProblem(error: unknown): unknown {
   return error;
 }
 
-function fileProblemOf(error: unknown): FileProblem | null {
+function toFileProblem(error: unknown): FileProblem | null {
   if (!(error instanceof RecordFileError)) return null;
   const { line, reason: message, options, cause } = error;
   const encodings = cause instanceof TextEncodingError ? [...cause.candidates] : [];
@@ -186,6 +186,6 @@ export function reportJson(report: Report, dryRun: boolean, error?: unknown): Im
     unconfirmedRanges: [...report.unconfirmed],
     resume: report.resumeToken,
     preview: [...report.preview],
-    fileProblem: fileProblemOf(error),
+    fileProblem: toFileProblem(error),
   };
 }

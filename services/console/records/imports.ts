@@ -125,9 +125,9 @@ export class Imports {
   private retain(caller: Caller, status: ImportStatus): void {
     const { retained } = this;
     retained.push({ caller, status, endedMs: this.serviceHost.clock.monotonic() });
-    const ofCaller = retained.filter((each) => isSamePrincipal(each.caller, caller));
-    if (ofCaller.length > RETAINED_PER_PRINCIPAL_MAX) {
-      retained.splice(retained.indexOf(ofCaller[0]), 1);
+    const callerImports = retained.filter((each) => isSamePrincipal(each.caller, caller));
+    if (callerImports.length > RETAINED_PER_PRINCIPAL_MAX) {
+      retained.splice(retained.indexOf(callerImports[0]), 1);
     }
     if (retained.length > RETAINED_MAX) retained.shift();
   }
@@ -136,10 +136,10 @@ export class Imports {
   list(caller: Caller): ImportStatus[] {
     const sinceMs = this.serviceHost.clock.monotonic() - RETENTION_MS;
     this.retained = this.retained.filter(({ endedMs }) => endedMs >= sinceMs);
-    const isOwn = (entry: Running | Retained) => isOwner(entry.caller, caller);
+    const isCallerOwner = (entry: Running | Retained) => isOwner(entry.caller, caller);
     return [
-      ...[...this.running].filter(isOwn).map(runningStatus),
-      ...this.retained.filter(isOwn).map(({ status }) => status).reverse(),
+      ...[...this.running].filter(isCallerOwner).map(runningStatus),
+      ...this.retained.filter(isCallerOwner).map(({ status }) => status).reverse(),
     ];
   }
 
@@ -160,10 +160,10 @@ export class Imports {
   }
 }
 
-const opened = new WeakMap<ServiceHost, Imports>();
+const importsByHost = new WeakMap<ServiceHost, Imports>();
 
 export function importsOf(serviceHost: ServiceHost): Imports {
-  let imports = opened.get(serviceHost);
-  if (imports === undefined) opened.set(serviceHost, imports = new Imports(serviceHost));
+  let imports = importsByHost.get(serviceHost);
+  if (imports === undefined) importsByHost.set(serviceHost, imports = new Imports(serviceHost));
   return imports;
 }

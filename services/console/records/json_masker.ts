@@ -99,11 +99,11 @@ export class JsonMasker {
   }
 
   private isMentioned(text: string, pending: Pending): boolean {
-    const isIn = (steps: JsonPath) => {
+    const mentionsPath = (steps: JsonPath) => {
       const name = steps.findLast((step) => typeof step === "string");
       return name !== undefined && this.mentions.get(name)!.test(text);
     };
-    return pending.some(isIn) || this.names.some(isIn);
+    return pending.some(mentionsPath) || this.names.some(mentionsPath);
   }
 
   /** Masks containers in place. Returns the value that replaces `value`. */

@@ -34,7 +34,7 @@ export function isValidJson(text: string): boolean {
   }
 }
 
-/** Whether the text is a JSON object or array. This is faster than `jsonOf`, which keeps numbers exact. */
+/** Whether the text is a JSON object or array. This is faster than `tryParseJson`, which keeps numbers exact. */
 export function isJsonContainer(text: string): boolean {
   return startsLikeJson(text) && text.length <= JSON_BYTES_MAX && isValidJson(text);
 }

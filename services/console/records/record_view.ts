@@ -46,20 +46,23 @@ export interface RecordViewOptions {
 
 const NO_TIMESTAMP = -1;
 
-const lenient = new TextDecoder();
-const keepingBom = new TextDecoder("utf-8", { ignoreBOM: true });
+const lenientDecoder = new TextDecoder();
+const bomPreservingDecoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 function headerName(bytes: Uint8Array): Omit<RecordJson["headers"][number], "value"> {
-  const name = keepingBom.decode(bytes);
+  const name = bomPreservingDecoder.decode(bytes);
   if (!isLossy(bytes, name)) return { name };
   return { name, nameLossy: true, nameOriginal: formatOriginal(bytes, { text: name }) };
 }
 
 function decodeHeaderName([name, value]: StoredRecord["headers"][number]): Header {
-  return [lenient.decode(name), value];
+  return [lenientDecoder.decode(name), value];
 }
 
-function markIn({ key, value, headers }: StoredRecord, isKey: boolean): MarkedPayload | null {
+function findSchemaMark(
+  { key, value, headers }: StoredRecord,
+  isKey: boolean,
+): MarkedPayload | null {
   const bytes = isKey ? key : value;
   return bytes && markOf(bytes, isKey, headers.length === 0 ? [] : headers.map(decodeHeaderName));
 }
@@ -72,7 +75,7 @@ export function partJson(
 ): ContentJson | null {
   const { record } = decoded;
   const isUndecodable = !options.masks.isEmpty && decoded[part] === null &&
-    markIn(record, part === "key") !== null;
+    findSchemaMark(record, part === "key") !== null;
   const partOptions = isUndecodable ? { ...options, referencesSchema: true } : options;
   return contentJson(record[part], decoded[part], partOptions);
 }
@@ -112,7 +115,7 @@ export class RecordView {
   private decoded(record: StoredRecord, isKey: boolean) {
     const { decode, topic } = this.options;
     if (!decode) return null;
-    const marked = markIn(record, isKey);
+    const marked = findSchemaMark(record, isKey);
     return marked && decode(marked, topic, isKey);
   }
 
@@ -150,7 +153,7 @@ export class RecordView {
       headers: record.headers.map(([bytes, value]) => ({
         ...headerName(bytes),
         // A leading byte-order mark must not exempt a header from its mask.
-        value: headerJson(lenient.decode(bytes), value, { format: "auto", bytesMax, masks }),
+        value: headerJson(lenientDecoder.decode(bytes), value, { format: "auto", bytesMax, masks }),
       })),
       control: record.control,
       transaction: record.transaction,

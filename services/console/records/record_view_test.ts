@@ -35,21 +35,32 @@ function show(input: Partial<RecordInput>, options: Partial<RecordViewOptions> =
 }
 
 Deno.test("RecordView: renders the key, value, timestamp and headers in order", () => {
-  const shown = show({
+  const rendered = show({
     key: encode("c-17"),
     value: encode('{"id": 9007199254740993}'),
     headers: [[encode("a"), encode("1")], [encode("b"), null], [encode("a"), new Uint8Array([0])]],
     timestamp: 1_700_000_000_123,
   });
-  assertEquals([shown.topic, shown.partition, shown.offset], ["orders", 3, "0"]);
-  assertEquals([shown.timestamp, shown.timestampType], ["1700000000123", "create"]);
-  assertEquals([shown.key?.encoding, shown.key?.data, shown.key?.size], ["text", "c-17", 4]);
-  assertEquals([shown.value?.encoding, shown.value?.data], ["json", '{"id": 9007199254740993}']);
+  assertEquals([rendered.topic, rendered.partition, rendered.offset], ["orders", 3, "0"]);
+  assertEquals([rendered.timestamp, rendered.timestampType], ["1700000000123", "create"]);
+  assertEquals([rendered.key?.encoding, rendered.key?.data, rendered.key?.size], [
+    "text",
+    "c-17",
+    4,
+  ]);
+  assertEquals([rendered.value?.encoding, rendered.value?.data], [
+    "json",
+    '{"id": 9007199254740993}',
+  ]);
   assertEquals(
-    shown.headers.map(({ name, value }) => [name, value?.encoding, value?.data]),
+    rendered.headers.map(({ name, value }) => [name, value?.encoding, value?.data]),
     [["a", "text", "1"], ["b", undefined, undefined], ["a", "hex", "00"]],
   );
-  assertEquals([shown.control, shown.transaction, shown.batch.producerId], [null, null, null]);
+  assertEquals([rendered.control, rendered.transaction, rendered.batch.producerId], [
+    null,
+    null,
+    null,
+  ]);
   assertEquals(show({ value: null }).value, null);
 });
 
@@ -94,9 +105,9 @@ Deno.test("RecordView: data with a schema is decoded to JSON", async () => {
   const value = new Uint8Array([0, 0, 0, 0, 7, 42]);
   const decoded = { json: '{"n":42}', id: 7, type: "AVRO", subject: "orders-value" };
   const decode = () => Promise.resolve(decoded);
-  const shown = await show({ value }, { decode });
-  assertEquals([shown.value?.encoding, shown.value?.data], ["schema", '{"n":42}']);
-  assertEquals(shown.value?.schema, { id: 7, type: "AVRO", subject: "orders-value" });
+  const rendered = await show({ value }, { decode });
+  assertEquals([rendered.value?.encoding, rendered.value?.data], ["schema", '{"n":42}']);
+  assertEquals(rendered.value?.schema, { id: 7, type: "AVRO", subject: "orders-value" });
   const masked = await show({ value }, { decode, masks: masksOf("n") });
   assertEquals([masked.value?.encoding, masked.value?.data], ["schema", '{"n":"***"}']);
 });

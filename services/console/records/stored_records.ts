@@ -61,7 +61,7 @@ export interface BatchFilter {
   data(data: Uint8Array, batch: BatchView): boolean;
 }
 
-function recordsIn(
+function readRecords(
   batch: BatchView,
   from: number,
   transaction: TransactionState | null,
@@ -83,7 +83,7 @@ function recordsIn(
   return records;
 }
 
-function summaryOf(batch: BatchView, from: number) {
+function summarizeBatch(batch: BatchView, from: number) {
   if (batch.magic !== MAGIC_V2) {
     return { recordCount: 0, hasGaps: false, firstTime: NaN, lastTime: NaN };
   }
@@ -117,7 +117,7 @@ export function* storedBatches(
     const summary = {
       nextOffset,
       bytes: size,
-      ...summaryOf(batch, from),
+      ...summarizeBatch(batch, from),
       records: [],
       unreadable: null,
     };
@@ -127,7 +127,7 @@ export function* storedBatches(
           "The batch uses an unsupported legacy message format (v0 or v1)",
         );
       }
-      yield { ...summary, records: recordsIn(batch, from, transaction, filter, batchBytesMax) };
+      yield { ...summary, records: readRecords(batch, from, transaction, filter, batchBytesMax) };
     } catch (error) {
       if (!(error instanceof DecompressError || error instanceof InvalidRecordError)) throw error;
       const offset = Math.max(from, batch.baseOffset);

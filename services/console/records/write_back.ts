@@ -20,9 +20,9 @@ function occurrences(text: string, part: string): number {
 /** Whether `decoded` has U+FFFD characters that `bytes` do not contain. */
 function isLossy(bytes: Uint8Array, decoded: string): boolean {
   const buffer = asBuffer(bytes);
-  let genuine = 0;
-  for (let at = 0; (at = buffer.indexOf(REPLACEMENT_BYTES, at) + 1) > 0;) genuine++;
-  return occurrences(decoded, REPLACEMENT) > genuine;
+  let literalCount = 0;
+  for (let at = 0; (at = buffer.indexOf(REPLACEMENT_BYTES, at) + 1) > 0;) literalCount++;
+  return occurrences(decoded, REPLACEMENT) > literalCount;
 }
 
 /** `decoded` is the source's rendering by its schema, if the edit is based on that. Throws `ContentError`. */
@@ -41,12 +41,12 @@ function maskError(): ContentError {
   );
 }
 
-/** `shown` is the source as a list of records shows it to the caller. Throws `ContentError`. */
-export function rejectIncomplete(text: string, shown: Content): void {
-  if (shown.masked && text.includes(MASK)) throw maskError();
-  if (shown.truncated && text === shown.data) {
+/** `rendered` is the source as a list of records shows it to the caller. Throws `ContentError`. */
+export function rejectIncomplete(text: string, rendered: Content): void {
+  if (rendered.masked && text.includes(MASK)) throw maskError();
+  if (rendered.truncated && text === rendered.data) {
     throw new ContentError(
-      `The text is only the start of the original ${shown.size} bytes. Read the complete record, ` +
+      `The text is only the start of the original ${rendered.size} bytes. Read the complete record, ` +
         "or keep the original bytes",
     );
   }

@@ -24,7 +24,7 @@ export class ConditionError extends Error {
   override name = "ConditionError";
 }
 
-function operandOf(text: string): unknown {
+function parseOperand(text: string): unknown {
   try {
     return parseExactJson(text);
   } catch (error) {
@@ -61,7 +61,7 @@ export function parseCondition(text: string): Condition {
     return { path, operator, operand: null };
   }
   if (operand === "") throw new ConditionError(`Missing value to compare with in "${text}"`);
-  return { path, operator, operand: operandOf(operand) };
+  return { path, operator, operand: parseOperand(operand) };
 }
 
 /** Returns the text of a JSON number, or null for any other value. */
@@ -84,13 +84,13 @@ function contains(value: unknown, operand: unknown): boolean {
   return typeof text === "string" && text.includes(numberText(operand) ?? String(operand));
 }
 
-function holdsFor(value: unknown, { operator, operand }: Condition): boolean {
+function matchesValue(value: unknown, { operator, operand }: Condition): boolean {
   if (operator === "exists") return true;
   if (operator === "contains") return contains(value, operand);
   const order = compare(value, operand);
   switch (operator) {
     case "==":
-    case "!=": // `holds` negates the result across all values.
+    case "!=": // `matchesCondition` negates the result across all values.
       return order === 0;
     case "<":
       return order < 0;
@@ -110,7 +110,7 @@ function holdsFor(value: unknown, { operator, operand }: Condition): boolean {
 export function holds(condition: Condition, json: unknown): boolean {
   let found = false;
   visitPath({ json }, "json", condition.path, (value) => {
-    found ||= holdsFor(value, condition);
+    found ||= matchesValue(value, condition);
   });
   return condition.operator === "!=" ? !found : found;
 }

@@ -74,7 +74,7 @@ export async function exportRecords(
     slot.onRelease(() => opened.client.close());
     const blocked = await blockedPartitions(opened.client, topic, request);
     const text = new ExportText(opened.scan, options);
-    return { body: await streamOf(text, serviceHost, caller, topic, slot), blocked };
+    return { body: await createStream(text, serviceHost, caller, topic, slot), blocked };
   } catch (error) {
     slot.release();
     throw error;
@@ -82,7 +82,7 @@ export async function exportRecords(
 }
 
 /** Creates the response body, which releases `slot` when it ends, fails or is canceled. */
-async function streamOf(
+async function createStream(
   text: ExportText,
   serviceHost: ServiceHost,
   caller: Caller,

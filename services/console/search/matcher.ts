@@ -12,14 +12,14 @@ import { type Condition, holds, parseCondition } from "./conditions.ts";
 export type Filter = Omit<RecordFilter, "isolation">;
 
 const encoder = new TextEncoder();
-const lenient = new TextDecoder();
-const keepingBom = new TextDecoder("utf-8", { ignoreBOM: true });
+const lenientDecoder = new TextDecoder();
+const bomPreservingDecoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
  * Returns the byte sequences that a displayed key may represent: its UTF-8 bytes, and its decoded
  * bytes if it is valid hex.
  */
-function keysOf(text: string): readonly Uint8Array[] {
+function keyCandidates(text: string): readonly Uint8Array[] {
   const isHex = /^(?:[\da-f]{2})+$/i.test(text);
   return [encoder.encode(text), ...(isHex ? [Uint8Array.fromHex(text)] : [])];
 }
@@ -35,7 +35,7 @@ export class Matcher {
   constructor(private readonly filter: Filter, private readonly masks: Masks) {
     const { text, key, fields = [] } = filter;
     this.text = text === undefined ? null : new ByteSearch(encoder.encode(text));
-    this.keys = key === undefined ? null : keysOf(key).map((each) => new ByteSearch(each));
+    this.keys = key === undefined ? null : keyCandidates(key).map((each) => new ByteSearch(each));
     this.conditions = fields.map(parseCondition);
     this.matchesAll = text === undefined && key === undefined && fields.length === 0 &&
       (filter.headers ?? []).length === 0;
@@ -72,9 +72,9 @@ export class Matcher {
   private hasHeaders(headers: DecodedRecord["record"]["headers"]): boolean {
     return (this.filter.headers ?? []).every((expected) =>
       headers.some(([name, value]) => {
-        if (keepingBom.decode(name) !== expected.name) return false;
+        if (bomPreservingDecoder.decode(name) !== expected.name) return false;
         if (expected.value === undefined) return true;
-        return value !== null && keepingBom.decode(value) === expected.value;
+        return value !== null && bomPreservingDecoder.decode(value) === expected.value;
       })
     );
   }
@@ -98,11 +98,13 @@ export class Matcher {
   private isTextIn(bytes: Uint8Array | null, decoded: Decoded | null): boolean {
     if (bytes === null) return false;
     const { text = "", ignoreCase = false } = this.filter;
-    const shown = decoded?.json;
+    const decodedJson = decoded?.json;
     if (ignoreCase) {
-      return (shown ?? lenient.decode(bytes)).toLowerCase().includes(text.toLowerCase());
+      return (decodedJson ?? lenientDecoder.decode(bytes)).toLowerCase().includes(
+        text.toLowerCase(),
+      );
     }
-    return shown === undefined ? this.text!.isIn(bytes) : shown.includes(text);
+    return decodedJson === undefined ? this.text!.isIn(bytes) : decodedJson.includes(text);
   }
 }
 
@@ -116,7 +118,7 @@ function visiblePart(decoded: DecodedRecord, masks: Masks): DecodedRecord {
     key: bytesOf(partJson(decoded, "key", options)),
     value: bytesOf(partJson(decoded, "value", options)),
     headers: decoded.record.headers.map(([name, value]) =>
-      [name, bytesOf(headerJson(lenient.decode(name), value, options))] as const
+      [name, bytesOf(headerJson(lenientDecoder.decode(name), value, options))] as const
     ),
   };
   return { record, key: null, value: null };

@@ -150,11 +150,14 @@ export class PartitionScan {
       firstTime = Math.min(firstTime, result.firstTime);
       const offsets = result.to - Math.min(at, result.from);
       at = result.to;
-      const fitting = Math.max(1, Math.floor(WINDOW_BYTES * offsets / Math.max(1, result.bytes)));
-      if (this.to - at <= WINDOWS_MAX * fitting) continue;
+      const offsetsPerWindow = Math.max(
+        1,
+        Math.floor(WINDOW_BYTES * offsets / Math.max(1, result.bytes)),
+      );
+      if (this.to - at <= WINDOWS_MAX * offsetsPerWindow) continue;
       // These records are larger than estimated, so shrink the window and leave the earlier offsets
       // for a later step.
-      at = edge = this.to - fitting;
+      at = edge = this.to - offsetsPerWindow;
       found = [];
       bytes = records = unreadable.length = 0;
       firstTime = Infinity;

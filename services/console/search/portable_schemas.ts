@@ -51,7 +51,7 @@ const PARSED_MAX = 1_000;
 /** Schemas parsed for earlier chunks, by ID and subject. */
 const parsedSchemas = new LRUCache<string, ParsedSchema>({ max: PARSED_MAX });
 
-function parsedOf({ id, subject, type, source }: NonNullable<PortableSchema["schema"]>) {
+function getParsedSchema({ id, subject, type, source }: NonNullable<PortableSchema["schema"]>) {
   const key = `${id} ${subject}`;
   let parsed = parsedSchemas.get(key);
   if (parsed === undefined) {
@@ -68,17 +68,19 @@ export interface SchemaReader {
 }
 
 export async function schemaReader(schemas: readonly PortableSchema[]): Promise<SchemaReader> {
-  const known = await withParsers(() =>
+  const schemasByKey = await withParsers(() =>
     new Map(schemas.map((each) => {
       const { schema } = each;
-      return [keyOf(each), schema && { ...schema, parsed: parsedOf(schema) }];
+      return [keyOf(each), schema && { ...schema, parsed: getParsedSchema(schema) }];
     }))
   );
   const needed = new Map<string, SchemaNeed>();
   const decode: DecodeBySchema = ({ mark, data }, _, isKey) => {
     const need = { mark, isKey };
-    const schema = known.get(keyOf(need));
-    if (schema === undefined && known.size + needed.size < NEEDS_MAX) needed.set(keyOf(need), need);
+    const schema = schemasByKey.get(keyOf(need));
+    if (schema === undefined && schemasByKey.size + needed.size < NEEDS_MAX) {
+      needed.set(keyOf(need), need);
+    }
     const rendered = schema ? renderData(schema.parsed, data, { logicalTypes: true }) : null;
     if (!schema || rendered === null) return null;
     const { id, type, subject, isAmbiguous } = schema;

@@ -9,7 +9,7 @@ import type { PartitionRange } from "./partition_scan.ts";
  * Producers set timestamps, so a record can follow newer ones by an unbounded delay. A search finds records that are
  * late by up to this time, and all late records of a partition whose remainder is no larger.
  */
-const LATE_MS = 5 * 60 * 1000;
+const LATENESS_MS = 5 * 60 * 1000;
 const REST_BYTES = 64 * 1024 * 1024;
 
 export type RangeRequest = Pick<SearchRequest, "partitions" | "from" | "to" | "isolation">;
@@ -31,7 +31,7 @@ export async function rangesOf(
   ]);
   const starts = from === undefined ? logStarts : await offsetsAt(client, topic, partitions, from);
   const [stops, lateStops] = to === undefined || sizeOf === null ? [ends, ends] : await Promise.all(
-    [to, to + LATE_MS].map((time) => offsetsAt(client, topic, partitions, time)),
+    [to, to + LATENESS_MS].map((time) => offsetsAt(client, topic, partitions, time)),
   );
   return partitions.map((partition) => {
     const [logStart, end] = [logStarts.get(partition)!, ends.get(partition)!];

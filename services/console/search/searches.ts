@@ -129,18 +129,18 @@ export class Searches {
   }
 }
 
-const opened = new WeakMap<ServiceHost, Searches>();
+const searchesByHost = new WeakMap<ServiceHost, Searches>();
 
 export function searchesOf(serviceHost: ServiceHost): Searches {
-  let searches = opened.get(serviceHost);
-  if (searches === undefined) opened.set(serviceHost, searches = new Searches(serviceHost));
+  let searches = searchesByHost.get(serviceHost);
+  if (searches === undefined) searchesByHost.set(serviceHost, searches = new Searches(serviceHost));
   return searches;
 }
 
 /** Called when the console shuts down. */
 export function closeSearches(serviceHost: ServiceHost): void {
-  opened.get(serviceHost)?.close();
-  opened.delete(serviceHost);
+  searchesByHost.get(serviceHost)?.close();
+  searchesByHost.delete(serviceHost);
 }
 
 function isSameCaller(a: Caller, b: Caller): boolean {

@@ -1,4 +1,4 @@
-/** The worker that searches fetched chunks. `SearchInWorker` starts it. */
+/** The worker that searches fetched chunks. `SearchWorker` starts it. */
 import { lowerThreadPriority } from "../../../lib/os/thread_priority.ts";
 import { serveJobs } from "../../../lib/async/worker_jobs.ts";
 import { searchChunk } from "./chunk.ts";

@@ -80,7 +80,7 @@ function resourceOf({ kind, name }: Entity) {
  * Returns the broker that must handle the request, because only it knows its static configs.
  * Returns null if any broker can.
  */
-async function nodeOf(client: ClusterClient, { kind, name }: Entity): Promise<Node | null> {
+async function findTargetNode(client: ClusterClient, { kind, name }: Entity): Promise<Node | null> {
   if (kind !== "broker" && kind !== "broker-logger") return null;
   if (kind === "broker" && name === ALL_BROKERS) return null;
   const node = (await client.nodes()).find(({ id }) => String(id) === name);
@@ -100,7 +100,7 @@ async function describe(
     includeSynonyms: true,
     includeDocumentation,
   };
-  const node = await nodeOf(client, entities[0]);
+  const node = await findTargetNode(client, entities[0]);
   const { results } = node === null
     ? await client.request(DescribeConfigs, body)
     : await client.sendToNode(node, DescribeConfigs, body);
@@ -116,7 +116,7 @@ function sourceOf({ kind, name }: Entity): ConfigSource {
  * Returns the value that applies if an override is removed. A topic config's synonyms may use
  * different units.
  */
-function inheritedOf({ name, synonyms }: Described, entity: Entity, broker: BrokerConfig) {
+function inheritedConfig({ name, synonyms }: Described, entity: Entity, broker: BrokerConfig) {
   const next = synonyms[1];
   const source = SOURCES[next?.source] ?? "default";
   const internal = entity.kind === "topic" ? findInternalTopic(entity.name, broker) : undefined;
@@ -130,7 +130,7 @@ function inheritedOf({ name, synonyms }: Described, entity: Entity, broker: Brok
   return next === undefined ? null : { name: next.name, value: next.value, source };
 }
 
-function configOf(described: Described, entity: Entity, broker: BrokerConfig): Config {
+function toConfig(described: Described, entity: Entity, broker: BrokerConfig): Config {
   const { name, value, configSource, isSensitive, readOnly } = described;
   const source = SOURCES[configSource] ?? "default";
   const isSet = source === sourceOf(entity);
@@ -143,7 +143,7 @@ function configOf(described: Described, entity: Entity, broker: BrokerConfig): C
     isReadOnly: readOnly,
     type: VALUE_TYPES[described.configType] ?? VALUE_TYPES[0],
     documentation: described.documentation || null,
-    inherited: isSet && !isSensitive ? inheritedOf(described, entity, broker) : null,
+    inherited: isSet && !isSensitive ? inheritedConfig(described, entity, broker) : null,
   };
 }
 
@@ -155,7 +155,7 @@ export async function configsOf(
 ): Promise<Config[]> {
   const [{ errorCode, errorMessage, configs }] = await describe(client, [entity], true);
   requireNoError(errorCode, errorMessage);
-  return configs.map((each) => configOf(each, entity, broker)).sort((a, b) =>
+  return configs.map((each) => toConfig(each, entity, broker)).sort((a, b) =>
     a.name < b.name ? -1 : 1
   );
 }
@@ -164,7 +164,7 @@ export async function configsOf(
  * Lists the entities of the given kinds. Topics without overrides are omitted, because there may be
  * thousands.
  */
-async function entitiesOf(
+async function listEntities(
   client: ClusterClient,
   all: readonly ConfigKind[],
   { topicsWithConfigs }: ServiceHost,
@@ -198,7 +198,7 @@ export async function allConfigs(
   kinds: readonly ConfigKind[],
   serviceHost: ServiceHost,
 ): Promise<FoundConfig[]> {
-  const entities = await entitiesOf(client, kinds, serviceHost);
+  const entities = await listEntities(client, kinds, serviceHost);
   const { pacer, config: broker } = serviceHost;
   const found: FoundConfig[] = [];
   // Each broker is queried separately, because only it knows its configs.
@@ -224,7 +224,7 @@ export async function allConfigs(
     for (const [i, { configs }] of results.entries()) {
       const { kind, name: entity } = chunk[i];
       for (const each of configs) {
-        const config = configOf(each, chunk[i], broker);
+        const config = toConfig(each, chunk[i], broker);
         if (config.isSet || kind === "broker") found.push({ ...config, kind, entity });
       }
     }
@@ -239,7 +239,7 @@ export type Values = Readonly<Record<string, string | null>>;
  * Returns the changes that `values` would cause. `entitySource` is the source of values set on the
  * entity.
  */
-function changesOf(
+function diffConfigs(
   configs: readonly Config[],
   values: Values,
   entitySource: ConfigSource,
@@ -282,7 +282,7 @@ export async function alterConfigs(
     }],
     validateOnly,
   };
-  const node = await nodeOf(client, entity);
+  const node = await findTargetNode(client, entity);
   const { responses: [{ errorCode, errorMessage }] } = node === null
     ? await client.request(IncrementalAlterConfigs, body)
     : await client.sendToNode(node, IncrementalAlterConfigs, body);
@@ -296,7 +296,7 @@ export async function changeConfigs(
   values: Values,
   { dryRun, broker }: { readonly dryRun: boolean; readonly broker: BrokerConfig },
 ): Promise<ConfigChange[]> {
-  const changes = changesOf(await configsOf(client, entity, broker), values, sourceOf(entity));
+  const changes = diffConfigs(await configsOf(client, entity, broker), values, sourceOf(entity));
   if (Object.keys(values).length > 0) await alterConfigs(client, entity, values, dryRun);
   return changes;
 }

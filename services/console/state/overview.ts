@@ -25,7 +25,10 @@ interface Totals {
   readonly replicas: Map<number, number>;
 }
 
-function* totalsOf({ topics }: ServiceHost, canDescribe: (name: string) => boolean): Steps<Totals> {
+function* computeTotals(
+  { topics }: ServiceHost,
+  canDescribe: (name: string) => boolean,
+): Steps<Totals> {
   const led = new Map<number, number>();
   const replicas = new Map<number, number>();
   const totals = { topics: 0, partitions: 0, withoutLeader: 0, underReplicated: 0, led, replicas };
@@ -60,7 +63,7 @@ interface Quorum {
 const QUORUM_MS_MAX = 2_000;
 const NO_QUORUM: Quorum = { leaderId: -1, voters: new Set(), lags: new Map() };
 
-async function quorumOf(cluster: ClusterClient): Promise<Quorum> {
+async function describeQuorum(cluster: ClusterClient): Promise<Quorum> {
   const { errorCode, topics } = await cluster.request(DescribeQuorum, {
     topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }],
   });
@@ -68,11 +71,13 @@ async function quorumOf(cluster: ClusterClient): Promise<Quorum> {
   const [{ partitions: [{ leaderId, currentVoters, observers }] }] = topics;
   const all = [...currentVoters, ...observers];
   const end = all.find(({ replicaId }) => replicaId === leaderId)?.logEndOffset ?? -1;
-  const known = all.filter(({ logEndOffset }) => end >= 0 && logEndOffset >= 0);
+  const reportingVoters = all.filter(({ logEndOffset }) => end >= 0 && logEndOffset >= 0);
   return {
     leaderId,
     voters: new Set(currentVoters.map(({ replicaId }) => replicaId)),
-    lags: new Map(known.map((each) => [each.replicaId, Math.max(0, end - each.logEndOffset)])),
+    lags: new Map(
+      reportingVoters.map((each) => [each.replicaId, Math.max(0, end - each.logEndOffset)]),
+    ),
   };
 }
 
@@ -81,7 +86,7 @@ function diskOf({ path, errorCode, bytes, totalBytes, usableBytes }: LogDirector
   return { path, error, bytes: error === null ? bytes : null, totalBytes, usableBytes };
 }
 
-function bytesIn(directories: readonly LogDirectory[]): number {
+function sumBytes(directories: readonly LogDirectory[]): number {
   return directories.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
@@ -90,7 +95,7 @@ const since = new WeakMap<ServiceHost, Map<string, number>>();
 
 type Problem = Omit<Cluster["problems"][number], "since">;
 
-async function problemsOf(serviceHost: ServiceHost, caller: Caller): Promise<Problem[]> {
+async function collectProblems(serviceHost: ServiceHost, caller: Caller): Promise<Problem[]> {
   const problems = await serviceHost.reports.problems(caller);
   return problems.map(({ code, problem, remedy, values = {}, nodeId }) => {
     return { code, message: problem, remedy, values, nodeId };
@@ -109,7 +114,10 @@ function offlineProblems(nodes: readonly Node[]): Problem[] {
   }));
 }
 
-function withTimes(serviceHost: ServiceHost, problems: readonly Problem[]): Cluster["problems"] {
+function withStartTimes(
+  serviceHost: ServiceHost,
+  problems: readonly Problem[],
+): Cluster["problems"] {
   const keyOf = ({ code, nodeId }: Problem) => `${code} ${nodeId}`;
   const before = since.get(serviceHost);
   const nowMs = Math.round(serviceHost.clock.now());
@@ -129,12 +137,12 @@ export async function clusterOverview(
       includeClusterAuthorizedOperations: false,
       includeFencedBrokers: true,
     }),
-    awaitWithTimeout(serviceHost.clock, QUORUM_MS_MAX, ifAvailable(quorumOf(cluster)))
+    awaitWithTimeout(serviceHost.clock, QUORUM_MS_MAX, ifAvailable(describeQuorum(cluster)))
       .then((quorum) => quorum ?? NO_QUORUM),
     state.sizes.get(),
     state.groups.get(),
-    problemsOf(serviceHost, caller),
-    serviceHost.pacer.run(totalsOf(serviceHost, serviceHost.describeFilter(caller, "TOPIC"))),
+    collectProblems(serviceHost, caller),
+    serviceHost.pacer.run(computeTotals(serviceHost, serviceHost.describeFilter(caller, "TOPIC"))),
   ]);
   requireNoError(described.errorCode, described.errorMessage);
   const disks = Map.groupBy(sizes.directories, ({ nodeId }) => nodeId);
@@ -161,7 +169,7 @@ export async function clusterOverview(
       replicas: totals.replicas.get(id) ?? 0,
       bytes: directories === undefined
         ? null
-        : lowerBound(bytesIn(directories), !sizes.missingNodes.includes(id)),
+        : lowerBound(sumBytes(directories), !sizes.missingNodes.includes(id)),
       disks: directories?.map(diskOf) ?? [],
       metadataLag: quorum.lags.get(id) ?? null,
     };
@@ -179,10 +187,10 @@ export async function clusterOverview(
       groups.unavailableCoordinators.length === 0,
     ),
     unavailableCoordinators: [...groups.unavailableCoordinators],
-    bytes: lowerBound(bytesIn(sizes.directories), sizes.missingNodes.length === 0),
+    bytes: lowerBound(sumBytes(sizes.directories), sizes.missingNodes.length === 0),
     missingNodes: [...sizes.missingNodes],
     partitionsWithoutLeader: totals.withoutLeader,
     partitionsUnderReplicated: totals.underReplicated,
-    problems: withTimes(serviceHost, [...offlineProblems(nodes), ...problems]),
+    problems: withStartTimes(serviceHost, [...offlineProblems(nodes), ...problems]),
   };
 }

@@ -40,7 +40,7 @@ export interface Page<T> {
   readonly next: string | null;
 }
 
-function cursorOf({ value, name }: SortKey): string {
+function encodeCursor({ value, name }: SortKey): string {
   return new TextEncoder().encode(JSON.stringify([value, name]))
     .toBase64({ alphabet: "base64url", omitPadding: true });
 }
@@ -82,7 +82,7 @@ export function* pageOf<T>(
     first = first.sort(compare).slice(0, capacity);
     isFull = true;
   }
-  const shown = first.sort(compare).slice(0, limit);
-  const next = first.length > limit ? cursorOf(shown[limit - 1]) : null;
-  return { items: shown.map(({ item }) => item), total, next };
+  const pageEntries = first.sort(compare).slice(0, limit);
+  const next = first.length > limit ? encodeCursor(pageEntries[limit - 1]) : null;
+  return { items: pageEntries.map(({ item }) => item), total, next };
 }

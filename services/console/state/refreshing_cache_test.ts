@@ -2,7 +2,7 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { RefreshingCache } from "./refreshing_cache.ts";
 
-Deno.test("RefreshingCache: within() returns null until the value has loaded", async () => {
+Deno.test("RefreshingCache: getWithTimeout() returns null until the value has loaded", async () => {
   const clock = new ManualClock();
   const load = Promise.withResolvers<string>();
   const cache = new RefreshingCache(clock, () => load.promise, () => 1);

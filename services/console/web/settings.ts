@@ -29,7 +29,7 @@ function isZone(zone: unknown): zone is string {
   }
 }
 
-function stored(): Partial<Record<keyof Settings, unknown>> {
+function readStoredSettings(): Partial<Record<keyof Settings, unknown>> {
   try {
     const read = JSON.parse(localStorage.getItem(STORAGE_KEY) ?? "{}");
     return typeof read === "object" && read !== null ? read : {};
@@ -38,8 +38,8 @@ function stored(): Partial<Record<keyof Settings, unknown>> {
   }
 }
 
-function initial(): Settings {
-  const { theme, language, zone } = stored();
+function initialSettings(): Settings {
+  const { theme, language, zone } = readStoredSettings();
   const preferred: Language = navigator.language.toLowerCase().startsWith("zh") ? "zh" : "en";
   return {
     theme: THEMES.find((each) => each === theme) ?? "system",
@@ -48,7 +48,7 @@ function initial(): Settings {
   };
 }
 
-let current = initial();
+let current = initialSettings();
 const listeners = new Listeners();
 
 const systemIsDark = matchMedia("(prefers-color-scheme: dark)");

@@ -139,7 +139,7 @@ export function MobileMenu({ before, trigger }: MobileMenuProps) {
 }
 
 /** At most this many time zones are listed. The filter finds the rest. */
-const SHOWN_MAX = 60;
+const VISIBLE_ZONES_MAX = 60;
 
 function ZoneDialog({ onClose }: { readonly onClose: () => void }) {
   const text = useText();
@@ -147,7 +147,10 @@ function ZoneDialog({ onClose }: { readonly onClose: () => void }) {
   const [filter, setFilter] = useState("");
   const words = filter.toLowerCase().replaceAll(" ", "_");
   const all = [...new Set(["UTC", LOCAL_ZONE, zone, ...Intl.supportedValuesOf("timeZone")])];
-  const found = all.filter((each) => each.toLowerCase().includes(words)).slice(0, SHOWN_MAX);
+  const found = all.filter((each) => each.toLowerCase().includes(words)).slice(
+    0,
+    VISIBLE_ZONES_MAX,
+  );
   return (
     <Dialog title={text.zone} description={text.zoneDescription} onClose={onClose}>
       <Filter value={filter} onChange={setFilter} autoFocus />

@@ -4,10 +4,10 @@
  * Escapes that `encodeURIComponent` produces for characters that are valid in a path (RFC 3986,
  * pchar).
  */
-const NEEDLESS_ESCAPES = /%(?:3A|40|24|26|2B|2C|3B|3D)/g;
+const UNNECESSARY_ESCAPES = /%(?:3A|40|24|26|2B|2C|3B|3D)/g;
 
 function segment(text: string): string {
-  return encodeURIComponent(text).replace(NEEDLESS_ESCAPES, decodeURIComponent);
+  return encodeURIComponent(text).replace(UNNECESSARY_ESCAPES, decodeURIComponent);
 }
 
 export class Links {

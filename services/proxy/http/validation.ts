@@ -13,7 +13,7 @@ const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d(:?\d\d)?
 const INT32_MAX = 2 ** 31 - 1;
 
 /** The maximum length of a value that an error message quotes. */
-const SHOWN_CHARS = 100;
+const QUOTED_CHARS_MAX = 100;
 
 const OBJECT = "a JSON object";
 
@@ -111,7 +111,7 @@ export function constraint<T>(
 /** Formats a value for an error message. */
 export function shown(value: unknown): string {
   const text = JSON.stringify(value) ?? "nothing";
-  return text.length > SHOWN_CHARS ? `${text.slice(0, SHOWN_CHARS)}…` : text;
+  return text.length > QUOTED_CHARS_MAX ? `${text.slice(0, QUOTED_CHARS_MAX)}…` : text;
 }
 
 /** Formats a path such as `records[0].key`. */

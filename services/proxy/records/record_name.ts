@@ -7,7 +7,7 @@ interface Named {
   readonly title?: unknown;
 }
 
-function parsed(text: string): Named {
+function parseNamedSchema(text: string): Named {
   try {
     return JSON.parse(text) ?? {};
   } catch {
@@ -35,7 +35,7 @@ export function recordName(
   { type, text }: { readonly type: SchemaType; readonly text: string },
 ): string | null {
   if (type === "PROTOBUF") return messageName(text);
-  const schema = parsed(text);
+  const schema = parseNamedSchema(text);
   if (type === "AVRO") return avroName(schema);
   return typeof schema.title === "string" ? schema.title : null;
 }

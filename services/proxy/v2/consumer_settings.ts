@@ -42,7 +42,7 @@ function parseOffsetReset(text: string): () => StartPosition | null {
 const OPTIONAL_INT32 = optional(INT32);
 const OPTIONAL_STRING = optional(STRING);
 
-function bytesMinFrom(bytes: number | undefined): number | undefined {
+function parseBytesMin(bytes: number | undefined): number | undefined {
   if (bytes === undefined || bytes === -1) return undefined;
   if (bytes >= 0 && bytes <= BYTES_MIN_MAX) return bytes;
   throw unprocessable(
@@ -58,7 +58,7 @@ export function settingsFrom(body: unknown): { name: string; settings: InstanceS
   const requested = (fields.format ?? "binary").toLowerCase();
   const format = FORMATS.find((each) => each === requested);
   if (format === undefined) throw unprocessable("Invalid format type.");
-  const bytesMin = bytesMinFrom(
+  const bytesMin = parseBytesMin(
     fields["fetch.min.bytes"] ??
       validate(OPTIONAL_INT32, fields.responseMinBytes, ["responseMinBytes"]),
   );

@@ -48,7 +48,7 @@ async function bodyOf(call: Call): Promise<unknown> {
   return body;
 }
 
-function partitionsFrom(body: unknown): (readonly [topic: string, partition: number])[] {
+function parsePartitions(body: unknown): (readonly [topic: string, partition: number])[] {
   return validate(PARTITIONS, body).partitions.map(({ topic, partition }) => [topic, partition]);
 }
 
@@ -77,7 +77,7 @@ async function subscribe({ consumer }: ConsumerInstance, call: Call): Promise<vo
 }
 
 async function assign({ consumer }: ConsumerInstance, call: Call): Promise<void> {
-  const partitions = partitionsFrom(await bodyOf(call));
+  const partitions = parsePartitions(await bodyOf(call));
   if (partitions.length === 0) return await consumer.unsubscribe();
   const byTopic = Map.groupBy(partitions, ([topic]) => topic);
   consumer.assign(
@@ -105,7 +105,7 @@ async function commit(instance: ConsumerInstance, call: Call): Promise<unknown> 
 async function committed({ consumer }: ConsumerInstance, call: Call) {
   const body = await call.json();
   if (body === undefined) throw partitionNotFound();
-  const partitions = partitionsFrom(body);
+  const partitions = parsePartitions(body);
   const all = await consumer.committed();
   return {
     offsets: partitions.flatMap(([topic, partition]) => {
@@ -135,7 +135,7 @@ async function seekTo(
   instance: ConsumerInstance,
   call: Call,
 ): Promise<void> {
-  const requested = partitionsFrom(await bodyOf(call));
+  const requested = parsePartitions(await bodyOf(call));
   const partitions = requested.length > 0
     ? requested
     : sortedPartitions(instance.consumer.assignment).map(({ topic, partition }) =>
@@ -145,7 +145,7 @@ async function seekTo(
 }
 
 /** Parses an integer query parameter. Zero or a negative value means no limit. */
-function limitFrom(call: Call, name: string): number | undefined {
+function parseLimit(call: Call, name: string): number | undefined {
   const text = call.query(name);
   if (text === null) return undefined;
   if (!/^[+-]?\d{1,15}$/.test(text)) throw notFound();
@@ -215,8 +215,8 @@ const INSTANCE_OPERATIONS: readonly InstanceOperation[] = [
     run(instance, call, services) {
       const convert = converterFor(services, instance.settings.format, call.responseType);
       return instance.read(convert, {
-        waitMs: limitFrom(call, "timeout"),
-        bytesMax: limitFrom(call, "max_bytes"),
+        waitMs: parseLimit(call, "timeout"),
+        bytesMax: parseLimit(call, "max_bytes"),
       });
     },
   },

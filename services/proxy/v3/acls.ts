@@ -99,7 +99,7 @@ function enumParameter<T extends string>(
   return found;
 }
 
-function filterFrom(call: Call, fallback: "ANY" | "UNKNOWN"): Acl {
+function parseFilter(call: Call, fallback: "ANY" | "UNKNOWN"): Acl {
   const filter = {
     resource_type: enumParameter(call, "resource_type", RESOURCE_TYPES, fallback),
     resource_name: call.query("resource_name") ?? "",
@@ -130,7 +130,7 @@ function toProtocolFilter(filter: Acl) {
 }
 
 async function searchAcls(call: Call) {
-  const filter = filterFrom(call, "ANY");
+  const filter = parseFilter(call, "ANY");
   requireCluster(call);
   const response = await call.client.request(DescribeAcls, toProtocolFilter(filter));
   requireNoError(response.errorCode, response.errorMessage);
@@ -145,7 +145,7 @@ async function searchAcls(call: Call) {
 }
 
 async function deleteAcls(call: Call) {
-  const filter = filterFrom(call, "UNKNOWN");
+  const filter = parseFilter(call, "UNKNOWN");
   requireCluster(call);
   const response = await call.client.request(DeleteAcls, { filters: [toProtocolFilter(filter)] });
   const [{ errorCode, errorMessage, matchingAcls }] = response.filterResults;

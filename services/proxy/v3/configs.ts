@@ -230,8 +230,8 @@ async function alterTopics(call: Call): Promise<Reply> {
   if (changes.length === 0) return new Reply(204);
   const described = await describeConfigs(call.client, changes.map(([target]) => target));
   for (const [i, [, entries]] of changes.entries()) {
-    const known = new Set(described[i].configs.map(({ name }) => name));
-    if (entries.some(({ name }) => !known.has(name))) throw notFound();
+    const validNames = new Set(described[i].configs.map(({ name }) => name));
+    if (entries.some(({ name }) => !validNames.has(name))) throw notFound();
   }
   const validateOnly = validate(optional(BOOLEAN), fields.validate_only, ["validate_only"]) ??
     false;

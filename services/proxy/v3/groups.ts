@@ -141,7 +141,7 @@ interface Lag extends TopicPartition {
  * Returns the lag of each partition with a committed offset, highest first. The API cannot express
  * an unknown lag, so this throws LEADER_NOT_AVAILABLE if a requested partition is unavailable.
  */
-async function lagsOf(
+async function fetchLags(
   call: Call,
   group: GroupDescription,
   isRequested: (partition: TopicPartition) => boolean,
@@ -178,7 +178,7 @@ async function findLags(
   isRequested: (partition: TopicPartition) => boolean = () => true,
 ): Promise<Lag[]> {
   const message = `Consumer Group ${call.param("group")} could not be found.`;
-  return await lagsOf(call, await findGroup(call, message), isRequested);
+  return await fetchLags(call, await findGroup(call, message), isRequested);
 }
 
 function lagData(call: Call, { topic, partition, current, end, lag, member }: Lag) {

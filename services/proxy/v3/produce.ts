@@ -129,7 +129,7 @@ async function produceAll(
 }
 
 /** Yields the body's chunks until it ends or the reader is canceled. */
-async function* chunksOf(
+async function* readChunks(
   reader: ReadableStreamDefaultReader<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
   for (let read; (read = await reader.read()).done !== true;) yield read.value;
@@ -149,7 +149,7 @@ async function* responseLines(services: Services, call: Call): AsyncGenerator<Ui
   const encoder = new TextEncoder();
   const reader = request.body!.getReader();
   const yielder = new EventLoopYielder(services.serviceHost, SLICE_MS_MAX);
-  const producing = produceAll(chunksOf(reader), producer, lines, yielder).finally(() =>
+  const producing = produceAll(readChunks(reader), producer, lines, yielder).finally(() =>
     lines.end()
   );
   const end = () => {

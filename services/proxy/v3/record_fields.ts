@@ -60,7 +60,7 @@ function checkSchemaFields(data: RecordData, where: string): void {
   }
 }
 
-function dataFrom(
+function parseData(
   fields: z.output<typeof RECORD_DATA> | null | undefined,
   name: "key" | "value",
 ): RecordData | undefined {
@@ -78,7 +78,7 @@ function dataFrom(
   return data;
 }
 
-function headerFrom(fields: z.output<typeof HEADER>): readonly [Uint8Array, Uint8Array | null] {
+function parseHeader(fields: z.output<typeof HEADER>): readonly [Uint8Array, Uint8Array | null] {
   const name = encoder.encode(fields.name);
   const { value } = fields;
   if (value === undefined || value === null) return [name, null];
@@ -94,9 +94,9 @@ function headerFrom(fields: z.output<typeof HEADER>): readonly [Uint8Array, Uint
 export function recordFrom(fields: z.output<typeof RECORD>): RecordFields {
   return {
     partition: fields.partition_id,
-    headers: fields.headers?.map(headerFrom) ?? [],
-    key: dataFrom(fields.key, "key"),
-    value: dataFrom(fields.value, "value"),
+    headers: fields.headers?.map(parseHeader) ?? [],
+    key: parseData(fields.key, "key"),
+    value: parseData(fields.value, "value"),
     timestamp: fields.timestamp,
   };
 }

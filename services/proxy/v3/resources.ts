@@ -13,12 +13,12 @@ export const WITH_BODY = { bodyTypes: [JSON_TYPE], contentTypes: [JSON_TYPE] } a
 type Path = readonly (string | number)[];
 
 /** Returns the URL of a resource in the cluster. */
-function selfOf(call: Call, path: Path): string {
+function selfUrl(call: Call, path: Path): string {
   return call.links.to("v3", "clusters", call.serviceHost.clusterId, ...path);
 }
 
 export function related(call: Call, ...path: Path): { readonly related: string } {
-  return { related: selfOf(call, path) };
+  return { related: selfUrl(call, path) };
 }
 
 /** The segments of a resource name that follow the cluster. */
@@ -34,7 +34,7 @@ export function resource<T extends object>(
   const { clusterId } = call.serviceHost;
   return {
     kind,
-    metadata: { self: selfOf(call, path), resource_name: crn(["kafka", clusterId], ...names) },
+    metadata: { self: selfUrl(call, path), resource_name: crn(["kafka", clusterId], ...names) },
     cluster_id: clusterId,
     ...fields,
   };
@@ -42,7 +42,7 @@ export function resource<T extends object>(
 
 /** If `data` is a generator, its items are built as the response is written. */
 export function collection(call: Call, kind: string, path: Path, data: Iterable<unknown>) {
-  return { kind, metadata: { self: selfOf(call, path), next: null }, data };
+  return { kind, metadata: { self: selfUrl(call, path), next: null }, data };
 }
 
 /** Throws a 404 error if the path names another cluster. */

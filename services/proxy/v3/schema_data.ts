@@ -10,7 +10,7 @@ import { schemaIdHeaderName } from "../../registry/schemas/payload.ts";
 import type { RecordData, RecordFields } from "./record_fields.ts";
 import type { Serialized } from "./record_producer.ts";
 
-function serialized(bytes: Uint8Array, schema: RegisteredSchema): Serialized {
+function toSerialized(bytes: Uint8Array, schema: RegisteredSchema): Serialized {
   return {
     bytes,
     details: {
@@ -28,7 +28,7 @@ async function findAndWrite(
   data: unknown,
 ): Promise<Serialized> {
   const schema = await schemas.resolve(request);
-  return serialized(await schemas.encode(schema, data), schema);
+  return toSerialized(await schemas.encode(schema, data), schema);
 }
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -42,7 +42,7 @@ async function writeWithHeader(
 ): Promise<Serialized> {
   const schema = schemas.cached(request) ?? await schemas.resolve(request);
   const { payload, header } = await schemas.encodeWithHeader(schema, data, request.isKey);
-  return { ...serialized(payload, schema), header: { index, value: header[1] } };
+  return { ...toSerialized(payload, schema), header: { index, value: header[1] } };
 }
 
 /**
@@ -72,6 +72,6 @@ export function schemaBytes(
   if (schema === null) return findAndWrite(schemas, request, data);
   const bytes = schemas.encode(schema, data);
   return bytes instanceof Promise
-    ? bytes.then((later) => serialized(later, schema))
-    : serialized(bytes, schema);
+    ? bytes.then((encoded) => toSerialized(encoded, schema))
+    : toSerialized(bytes, schema);
 }

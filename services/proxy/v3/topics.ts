@@ -68,7 +68,7 @@ function isTrue(text: string | null): boolean {
 const ASSIGNMENTS = mapOf(optional(arrayOf(z.unknown())));
 
 /** Parses a manual replica assignment: `{"0": [1, 2], ...}`. */
-function assignmentsFrom(input: unknown) {
+function parseAssignments(input: unknown) {
   if (input === undefined || input === null) return [];
   if (typeof input !== "object" || Array.isArray(input)) {
     throw badBody("replicas_assignments must map partitions to arrays of broker IDs");
@@ -87,7 +87,7 @@ async function createTopic(call: Call): Promise<Reply> {
   const body = await call.requiredJson("Request body is empty. Data is required.");
   const fields = validate(NEW_TOPIC, body);
   const { topic_name: name, partitions_count: partitions, replication_factor: replicas } = fields;
-  const assignments = assignmentsFrom(fields.replicas_assignments);
+  const assignments = parseAssignments(fields.replicas_assignments);
   const configs = (fields.configs ?? []).map(({ name, value }) => ({ name, value: value ?? null }));
   const validateOnly = fields.validate_only ?? false;
   if (topicNameProblem(name) !== null) throw payloadError("Invalid topic name.");

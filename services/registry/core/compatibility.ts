@@ -68,10 +68,10 @@ function compare(
   ];
   if (reasons.length === 0) return reasons;
   const { text, version } = stored;
-  const shown = text.length <= OLD_SCHEMA_CHARACTERS_MAX
+  const excerpt = text.length <= OLD_SCHEMA_CHARACTERS_MAX
     ? `{oldSchema: '${text}'}`
     : `{oldSchema: <truncated> '${text.slice(0, OLD_SCHEMA_CHARACTERS_MAX)}...'}`;
-  return [...reasons, `{oldSchemaVersion: ${version}}`, shown];
+  return [...reasons, `{oldSchemaVersion: ${version}}`, excerpt];
 }
 
 function describe(
@@ -89,7 +89,7 @@ function describe(
   return reader.incompatibilities(writer, policy ?? "STRICT").map(text);
 }
 
-function reservedIn(metadata: Metadata | null): string[] {
+function parseReservedNames(metadata: Metadata | null): string[] {
   const names = metadata?.properties?.[RESERVED]?.split(",") ?? [];
   return names.map((name) => name.trim()).filter((name) => name !== "");
 }
@@ -98,8 +98,10 @@ function reservedFields(
   { parsed, metadata }: CanonicalSchema,
   previous: StoredSchema | undefined,
 ): string[] {
-  const reserved = reservedIn(metadata);
-  const removed = reservedIn(previous?.metadata ?? null).filter((name) => !reserved.includes(name));
+  const reserved = parseReservedNames(metadata);
+  const removed = parseReservedNames(previous?.metadata ?? null).filter((name) =>
+    !reserved.includes(name)
+  );
   return [
     ...removed.map((name) =>
       "{errorType:'RESERVED_FIELD_REMOVED', description:'The new schema has reserved field " +

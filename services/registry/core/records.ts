@@ -123,7 +123,7 @@ class MalformedRecordError extends Error {
   override name = "MalformedRecordError";
 }
 
-function fieldsOf(json: string, part: string): Fields {
+function parseFields(json: string, part: string): Fields {
   let value: unknown;
   try {
     value = JSON.parse(json);
@@ -154,8 +154,8 @@ function invalidField(name: string, value: unknown): never {
 
 /** Returns null for a record that has no effect. Throws `MalformedRecordError`. */
 export function decodeChange({ key, value }: RecordText): Change | null {
-  const keyFields = fieldsOf(key, "key");
-  const fields = value === null ? null : fieldsOf(value, "value");
+  const keyFields = parseFields(key, "key");
+  const fields = value === null ? null : parseFields(value, "value");
   const scope = typeof keyFields.subject === "string" ? keyFields.subject : null;
   switch (keyFields.keytype) {
     case "SCHEMA": {

@@ -59,7 +59,7 @@ export function validateSchemaUse(
   const { mark } = marked;
   const identifier = "id" in mark ? `schema ID ${mark.id}` : `schema GUID ${mark.guid}`;
   let problem = `has ${identifier}, which is not registered`;
-  for (const schema of schemasOf(view.state, mark)) {
+  for (const schema of findSchemas(view.state, mark)) {
     // A Protobuf schema can have several messages, each with a different record name.
     if (use.strategy !== "TopicNameStrategy" && schema.type === "PROTOBUF") isCacheable = false;
     const subject = subjectOf(view, schema, marked, use);
@@ -77,7 +77,7 @@ export function validateSchemaUse(
 }
 
 /** Yields the schema with this ID or GUID from each context that has one. */
-function* schemasOf(state: RegistryState, mark: SchemaMark): Generator<StoredSchema> {
+function* findSchemas(state: RegistryState, mark: SchemaMark): Generator<StoredSchema> {
   const candidates: readonly ContextId[] = "guid" in mark
     ? idsOfGuid(state, mark.guid)
     : [DEFAULT_CONTEXT, ...state.namedContexts].map((context) => ({ context, id: mark.id }));

@@ -69,7 +69,7 @@ Deno.test("RegistryState: an ID stays readable after a soft delete until its las
   assertEquals(state.highestId("."), 2);
 });
 
-Deno.test("guidOf() hashes the text, and distinguishes empty metadata from none", () => {
+Deno.test("computeGuid() hashes the text, and distinguishes empty metadata from none", () => {
   const plain = { text: '"int"', references: [], metadata: null, ruleSet: null };
   assertEquals(guidOf(plain), "ef524ea1-b91e-7317-3d93-8ade36c1db32");
   assertEquals(guidOf({ ...plain, metadata: {} }) === guidOf(plain), false);

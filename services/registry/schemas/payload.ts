@@ -40,14 +40,14 @@ export function markOf(
 ): MarkedPayload | null {
   const name = schemaIdHeaderName(isKey);
   const header = headers.findLast((header) => header[0] === name)?.[1];
-  const marked = header ? markAtStart(header) : null;
-  if (marked === null) return payload[0] === MAGIC_ID ? markAtStart(payload) : null;
+  const marked = header ? readSchemaPrefix(header) : null;
+  if (marked === null) return payload[0] === MAGIC_ID ? readSchemaPrefix(payload) : null;
   // The header also contains the Protobuf message indexes.
   const { mark, data: indexes } = marked;
   return { mark, data: indexes.length === 0 ? payload : concatenate([indexes, payload]) };
 }
 
-function markAtStart(bytes: Uint8Array): MarkedPayload | null {
+function readSchemaPrefix(bytes: Uint8Array): MarkedPayload | null {
   if (bytes[0] === MAGIC_ID && bytes.length >= PREFIX_BYTES) {
     const id = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
     return { mark: { id }, data: bytes.subarray(PREFIX_BYTES) };
@@ -63,7 +63,7 @@ export interface PayloadWithHeader {
   readonly header: readonly [name: string, value: Uint8Array];
 }
 
-/** The inverse of `markOf` for a GUID in a header. `data` is the result of `fromJson`. */
+/** The inverse of `readSchemaMark` for a GUID in a header. `data` is the result of `fromJson`. */
 export function withGuidHeader(
   { type }: ParsedSchema,
   guid: string,

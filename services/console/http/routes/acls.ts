@@ -26,7 +26,7 @@ const PERMISSIONS = ["unknown", "any", "deny", "allow"] as const;
 const ANY = 1;
 
 /** Returns all ACLs, or null if no authorizer is configured. */
-async function aclsOf(cluster: ClusterClient): Promise<Acl[] | null> {
+async function describeAcls(cluster: ClusterClient): Promise<Acl[] | null> {
   const { errorCode, errorMessage, resources } = await cluster.request(DescribeAcls, {
     resourceTypeFilter: ANY,
     resourceNameFilter: null,
@@ -56,7 +56,7 @@ async function aclsOf(cluster: ClusterClient): Promise<Acl[] | null> {
 }
 
 /** Returns Kafka's enum codes for the fields of an ACL. */
-function codesOf({ resourceType, patternType, operation, permission }: Acl) {
+function toEnumCodes({ resourceType, patternType, operation, permission }: Acl) {
   return {
     resourceType: RESOURCE_TYPES.indexOf(resourceType) + FIRST_CODE,
     patternType: PATTERN_TYPES.indexOf(patternType) + 1,
@@ -85,7 +85,7 @@ const list = operation({
     { query: { q = "", sort = "resourceName", order, limit = PAGE_LIMIT, after } },
     context,
   ) => {
-    const acls = await aclsOf(context.cluster);
+    const acls = await describeAcls(context.cluster);
     const page = await listPage(context.serviceHost, acls ?? [], {
       q,
       order: order ?? "asc",
@@ -110,7 +110,7 @@ const change = operation({
   body: AclsChange,
   response: AclsChanged,
   run: async ({ query: { dryRun = false }, body }, { cluster }) => {
-    const existing = await aclsOf(cluster);
+    const existing = await describeAcls(cluster);
     if (existing === null) {
       throw new KafkaError("SECURITY_DISABLED", "No Authorizer is configured on the broker");
     }
@@ -120,7 +120,7 @@ const change = operation({
     if (!dryRun && created.length > 0) {
       const { results } = await cluster.request(CreateAcls, {
         creations: created.map((acl) => {
-          const { patternType: resourcePatternType, ...codes } = codesOf(acl);
+          const { patternType: resourcePatternType, ...codes } = toEnumCodes(acl);
           const { resourceName, principal, host } = acl;
           return { resourceName, principal, host, resourcePatternType, ...codes };
         }),
@@ -130,7 +130,7 @@ const change = operation({
     if (!dryRun && deleted.length > 0) {
       const { filterResults } = await cluster.request(DeleteAcls, {
         filters: deleted.map((acl) => {
-          const { resourceType, patternType, ...codes } = codesOf(acl);
+          const { resourceType, patternType, ...codes } = toEnumCodes(acl);
           return {
             ...codes,
             resourceTypeFilter: resourceType,

@@ -31,7 +31,7 @@ async function runStep(
   throw new Problem(409, "INVALID_REQUEST", message);
 }
 
-function failureOf(error: unknown, { logger }: ServiceHost): { status: number; body: unknown } {
+function toFailure(error: unknown, { logger }: ServiceHost): { status: number; body: unknown } {
   const problem = problemOf(error);
   if (problem !== null) return { status: problem.status, body: errorBody(problem) };
   logger.error("batch operation failed unexpectedly", { error: String(error) });
@@ -59,7 +59,7 @@ export function batchOf(operations: readonly Operation[]): Operation {
         try {
           results.push(await runStep(operations, step, context));
         } catch (error) {
-          results.push(failureOf(error, serviceHost));
+          results.push(toFailure(error, serviceHost));
         }
       }
       return { results };

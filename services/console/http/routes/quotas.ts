@@ -35,7 +35,7 @@ function nameOf(entity: QuotaEntity): string {
   return JSON.stringify(PARTS.map((part) => entity[part] === undefined ? 0 : entity[part]));
 }
 
-async function quotasOf(cluster: ClusterClient): Promise<Quota[]> {
+async function describeQuotas(cluster: ClusterClient): Promise<Quota[]> {
   const { errorCode, errorMessage, entries } = await cluster.request(DescribeClientQuotas, {
     components: [],
     strict: false,
@@ -59,7 +59,7 @@ const list = operation({
   query: QuotasQuery,
   response: Quotas,
   run: async ({ query: { q = "", order = "asc", limit = PAGE_LIMIT, after } }, context) =>
-    await listPage(context.serviceHost, await quotasOf(context.cluster), {
+    await listPage(context.serviceHost, await describeQuotas(context.cluster), {
       q,
       order,
       limit,
@@ -85,7 +85,7 @@ const change = operation({
       const message = "entity: Specify at least one of user, clientId and ip.";
       throw new Problem(400, "INVALID_REQUEST", message, "entity");
     }
-    const existing = (await quotasOf(cluster)).find((each) =>
+    const existing = (await describeQuotas(cluster)).find((each) =>
       nameOf(each.entity) === nameOf(entity)
     );
     const changes = QUOTA_KEYS.flatMap((name) => {

@@ -30,7 +30,7 @@ const DEFAULT_MECHANISM = "SCRAM-SHA-512";
  * Callers who change their own password revoke their credential with the first of several requests. Stopping
  * there would leave the old password valid for the other mechanism.
  */
-function uninterruptedClient({ serviceHost, caller }: ApiContext): ClusterClient {
+function irrevocableClient({ serviceHost, caller }: ApiContext): ClusterClient {
   serviceHost.requireAccess(caller);
   return serviceHost.clientOf({ ...caller, revocation: undefined });
 }
@@ -41,7 +41,7 @@ function nameOf(code: number): MechanismName {
   return SCRAM_MECHANISMS.find((each) => each.code === code)!.name as MechanismName;
 }
 
-async function usersOf(cluster: ClusterClient): Promise<User[]> {
+async function describeUsers(cluster: ClusterClient): Promise<User[]> {
   const { errorCode, errorMessage, results } = await cluster.request(DescribeUserScramCredentials, {
     users: null,
   });
@@ -65,7 +65,7 @@ const list = operation({
   query: UsersQuery,
   response: Users,
   run: async ({ query: { q = "", order = "asc", limit = PAGE_LIMIT, after } }, context) =>
-    await listPage(context.serviceHost, await usersOf(context.cluster), {
+    await listPage(context.serviceHost, await describeUsers(context.cluster), {
       q,
       order,
       limit,
@@ -90,7 +90,7 @@ const set = operation({
   run: async ({ params: { user }, query: { dryRun = false }, body }, context) => {
     const { password, mechanism = DEFAULT_MECHANISM, iterations } = body;
     if (!dryRun) {
-      using cluster = uninterruptedClient(context);
+      using cluster = irrevocableClient(context);
       await setPassword(cluster, user, password, { mechanism, iterations });
     }
     return { dryRun, warnings: [], name: user };
@@ -108,9 +108,9 @@ const remove = operation({
   response: UserChanged,
   run: async ({ params: { user }, query: { dryRun = false } }, context) => {
     if (!dryRun) {
-      using cluster = uninterruptedClient(context);
+      using cluster = irrevocableClient(context);
       await removeUser(cluster, user);
-    } else if (!(await usersOf(context.cluster)).some(({ name }) => name === user)) {
+    } else if (!(await describeUsers(context.cluster)).some(({ name }) => name === user)) {
       throw userNotFound(user);
     }
     return { dryRun, warnings: [], name: user };

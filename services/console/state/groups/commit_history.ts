@@ -43,7 +43,7 @@ function bufferOf(bytes: Uint8Array): Buffer {
  * Returns the partition name and the commit, or null if the record is not an offset commit of this
  * group.
  */
-function commitIn({ key, value, timestamp }: StoredRecord, groupId: string) {
+function parseCommit({ key, value, timestamp }: StoredRecord, groupId: string) {
   const type = key === null || key.length < 2 ? -1 : (key[0] << 8) | key[1];
   if (type < 0 || type > OFFSET_COMMIT_MAX) return null;
   const record = groupRecords.decode(key!, value);
@@ -92,7 +92,7 @@ export async function commitsSince(
       since ??= firstTime;
       for (const record of records) {
         if (record.control !== null || record.transaction === "aborted") continue;
-        const found = commitIn(record, groupId);
+        const found = parseCommit(record, groupId);
         if (found === null) continue;
         const commits = byPartition.get(found.name);
         if (commits === undefined) byPartition.set(found.name, [found.commit]);

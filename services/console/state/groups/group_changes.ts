@@ -55,7 +55,7 @@ interface OffsetReset {
 }
 
 /** Returns the partitions that a target selects, by topic. Throws UNKNOWN_TOPIC_OR_PARTITION. */
-function selectedBy(
+function selectPartitions(
   context: CallerContext,
   target: OffsetTarget,
   committed: Committed,
@@ -90,14 +90,14 @@ function requireUnchanged(name: string, expected: string | null, before: number 
   );
 }
 
-async function resetsOf(
+async function planResets(
   context: CallerContext,
   target: OffsetTarget,
   committed: Committed,
   warnings: Notice[],
 ): Promise<OffsetReset[]> {
   const { nodes } = stateOf(context.serviceHost);
-  const selected = selectedBy(context, target, committed);
+  const selected = selectPartitions(context, target, committed);
   const topics = [...selected.keys()].map((name) => requireTopic(context, name));
   // This throws if a leader is unavailable, which must not be mistaken for a partition with no
   // record that recent.
@@ -207,7 +207,7 @@ export async function setOffsets(
   const warnings: Notice[] = [];
   const resets = new Map<string, OffsetReset>();
   for (const target of targets) {
-    for (const reset of await resetsOf(context, target, committed, warnings)) {
+    for (const reset of await planResets(context, target, committed, warnings)) {
       resets.set(partitionName(reset.topic, reset.partition), reset);
     }
   }

@@ -34,7 +34,7 @@ const READ_COMMITTED = 1;
 /** The default of the consumer's `max.partition.fetch.bytes`. */
 const PARTITION_FETCH_BYTES_DEFAULT = 1024 * 1024;
 
-function listOf(assignment: Assignment | null) {
+function toTopicPartitions(assignment: Assignment | null) {
   return assignment === null
     ? null
     : Array.from(assignment, ([topic, partitions]) => ({ topic, partitions: [...partitions] }));
@@ -133,7 +133,7 @@ function groupProblems({ state, members }: GroupDescription, lag: number | null)
   }];
 }
 
-/** Groups the committed offsets by topic, as `rowsFrom` expects. */
+/** Groups the committed offsets by topic, as `buildGroupRows` expects. */
 function byTopic(groupId: string, committed: readonly CommittedOffset[]): CommittedTopic[] {
   return Array.from(Map.groupBy(committed, ({ topic }) => topic), ([topic, committedOffset]) => ({
     groupId,
@@ -252,8 +252,8 @@ export async function groupDetails(context: CallerContext, groupId: string): Pro
       host: member.clientHost.replace(/^\//, ""),
       rack: member.rackId,
       epoch: member.memberEpoch,
-      assignment: listOf(member.assignment),
-      target: listOf(member.targetAssignment),
+      assignment: toTopicPartitions(member.assignment),
+      target: toTopicPartitions(member.targetAssignment),
       subscribed: member.subscribedTopicNames === null ? null : [...member.subscribedTopicNames],
       subscribedPattern: member.subscribedTopicRegex,
     })),

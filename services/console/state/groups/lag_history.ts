@@ -87,8 +87,8 @@ export async function groupHistory(context: CallerContext, groupId: string): Pro
     return { samples: [], unavailablePartitions };
   }
   const commits = await commitsSince(context, groupId, now - SPAN_MS);
-  const affordable = Math.floor(LOOKUPS_MAX / partitions);
-  const count = Math.max(SAMPLES_MIN, Math.min(SAMPLES_MAX, affordable));
+  const sampleBudget = Math.floor(LOOKUPS_MAX / partitions);
+  const count = Math.max(SAMPLES_MIN, Math.min(SAMPLES_MAX, sampleBudget));
   const samples: GroupHistory["samples"] = [];
   for (let i = 1; i <= count; i++) {
     const timestamp = now - Math.round(SPAN_MS * (count - i) / count);

@@ -17,8 +17,8 @@ function fieldsOf({ key, value, headers }: Fields): Set<Uint8Array> {
 async function copiesMaskedBytes(record: EncodedRecord): Promise<boolean> {
   if (!record.source?.hasMasks) return false;
   const { key, value, headers } = record.source.record;
-  const { shown } = await record.source.view();
-  const contents = [shown.key, shown.value, ...shown.headers.map(({ value }) => value)];
+  const { rendered } = await record.source.view();
+  const contents = [rendered.key, rendered.value, ...rendered.headers.map(({ value }) => value)];
   const written = fieldsOf(record);
   return [key, value, ...headers.map(([, value]) => value)]
     .some((bytes, i) => contents[i]?.masked && written.has(bytes!));

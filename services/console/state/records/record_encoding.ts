@@ -87,13 +87,13 @@ class RecordEncoder {
     let { message } = content;
     const original = this.source?.record[part];
     if (original && !isBinary(content)) {
-      const { decoded, shown } = await this.source!.view();
-      rejectIncomplete(content.data, shown[part]!);
+      const { decoded, rendered } = await this.source!.view();
+      rejectIncomplete(content.data, rendered[part]!);
       // The result of this check would reveal something about bytes that are masked.
-      if (!shown[part]!.masked) {
+      if (!rendered[part]!.masked) {
         rejectLossy(content.data, original, isSchema ? decoded[part]?.json : undefined);
       }
-      const { schema } = shown[part]!;
+      const { schema } = rendered[part]!;
       if (isSchema && schema?.id === content.schemaId) message ??= schema?.message;
     }
     if (!isBinary(content)) rejectMasks(content.data, this.masks);
@@ -118,11 +118,11 @@ class RecordEncoder {
       throw this.invalid(`${path}.sourceIndex`, `The source has no header ${sourceIndex}`);
     }
     if (name === undefined && value === undefined) return original!;
-    const shown = original && (await this.source!.view()).shown.headers[sourceIndex!].value;
+    const rendered = original && (await this.source!.view()).rendered.headers[sourceIndex!].value;
     const nameBytes = name === undefined ? original![0] : await this.within(`${path}.name`, () => {
       requireWellFormed(name);
       if (original) rejectLossy(name, original[0]);
-      if (value === undefined && shown?.masked) {
+      if (value === undefined && rendered?.masked) {
         throw new ContentError("A header with a masked value cannot be renamed");
       }
       return encoder.encode(name);
@@ -130,8 +130,8 @@ class RecordEncoder {
     if (value === undefined) return [nameBytes, original![1]];
     const valueBytes = value && await this.within(`${path}.value`, async () => {
       if (!isBinary(value)) {
-        if (shown) rejectIncomplete(value.data, shown);
-        if (shown && !shown.masked) rejectLossy(value.data, original![1]!);
+        if (rendered) rejectIncomplete(value.data, rendered);
+        if (rendered && !rendered.masked) rejectLossy(value.data, original![1]!);
         rejectMasks(value.data, this.masks);
       }
       if (value.schemaIdIn === "header") {

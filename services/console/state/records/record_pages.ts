@@ -194,7 +194,7 @@ export async function readPage(
   client: ClusterClient,
   serviceHost: ServiceHost,
   request: PageRequest,
-  shownBytes: (record: StoredRecord) => number,
+  displayBytes: (record: StoredRecord) => number,
   bytesMax: number,
 ): Promise<RecordsPage> {
   const readers = Array.from(
@@ -218,7 +218,7 @@ export async function readPage(
       if (sign * (each[1].timestamp - first[1].timestamp) < 0) first = each;
     }
     const [reader, record] = first;
-    bytes += shownBytes(record);
+    bytes += displayBytes(record);
     if (bytes > bytesMax && records.length > 0) break;
     records.push({ partition: reader.partition, record });
     reader.take();

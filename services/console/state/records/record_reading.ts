@@ -109,7 +109,7 @@ export async function recordsPage(
   const { positions: resolved, beginnings, ends } = await resolve(monitored, state, topic, cursor);
   const isCommitted = ({ control, transaction }: StoredRecord) =>
     control === null && (transaction === null || transaction === "committed");
-  const shown = (bytes: Uint8Array | null) => Math.min(bytes?.length ?? 0, SHOWN_BYTES_MAX);
+  const displayBytes = (bytes: Uint8Array | null) => Math.min(bytes?.length ?? 0, SHOWN_BYTES_MAX);
   const page = await readPage(
     cluster,
     serviceHost,
@@ -122,7 +122,7 @@ export async function recordsPage(
       limit,
       isIncluded: isolation === "committed" ? isCommitted : () => true,
     },
-    ({ key, value }) => shown(key) + shown(value),
+    ({ key, value }) => displayBytes(key) + displayBytes(value),
     RECORDS_BYTES_MAX,
   );
   const view = viewOf(serviceHost, caller, name, {

@@ -18,7 +18,7 @@ export interface Source {
   /** Whether any masking rule applies to the record for the caller. */
   readonly hasMasks: boolean;
   /** Decodes on first use, so that copying bytes does not depend on the schema registry. */
-  view(): Promise<{ readonly decoded: DecodedRecord; readonly shown: Record }>;
+  view(): Promise<{ readonly decoded: DecodedRecord; readonly rendered: Record }>;
 }
 
 /** Requires permission to read the topic. Throws `Problem` and `KafkaError`. */
@@ -41,7 +41,7 @@ export async function readSource(
     view: () =>
       viewed ??= withRegistry(async () => {
         const decoded = await view.decode(record);
-        return { decoded, shown: view.renderDecoded(position.partition, decoded) };
+        return { decoded, rendered: view.renderDecoded(position.partition, decoded) };
       }),
   };
 }

@@ -154,7 +154,7 @@ export async function changeTopic(
 /**
  * Describing producers requires Read permission, which a caller who can delete the topic may lack.
  */
-function noneIfDenied(error: unknown): Producers {
+function emptyIfDenied(error: unknown): Producers {
   if (error instanceof KafkaError && error.errorName === "TOPIC_AUTHORIZATION_FAILED") {
     return { producers: [], unavailable: [] };
   }
@@ -166,14 +166,14 @@ function hasMembers({ state }: { readonly state: string }): boolean {
 }
 
 /** Returns the groups and producers that use a topic. */
-async function usageOf(context: CallerContext, topic: TopicImage): Promise<TopicUsage> {
+async function getTopicUsage(context: CallerContext, topic: TopicImage): Promise<TopicUsage> {
   const { serviceHost, caller } = context;
   const state = stateOf(serviceHost);
   const [consumers, groups, offsets, { producers, unavailable }] = await Promise.all([
     state.consumers.get(),
     state.groups.get(),
     topicOffsets(state.nodes, [topic]),
-    producersOf(context, topic).catch(noneIfDenied),
+    producersOf(context, topic).catch(emptyIfDenied),
   ]);
   const canDescribe = serviceHost.describeFilter(caller, "GROUP");
   const matching = (consumers.byTopic.get(topic.name) ?? []).filter(({ groupId }) =>
@@ -244,7 +244,7 @@ export async function deleteTopic(
 ): Promise<TopicDeleted> {
   const { serviceHost, caller, cluster } = context;
   const topic = requireTopic(context, name);
-  const usedBy = await usageOf(context, topic);
+  const usedBy = await getTopicUsage(context, topic);
   const [{ partitions, unavailablePartitions, records, bytes }] = await topicRows(
     serviceHost,
     caller,
@@ -309,7 +309,7 @@ export async function purgeTopic(
     }
     return { partition, before: start, after: Math.max(start, Math.min(end, until)) };
   });
-  const usedBy = await usageOf(context, topic);
+  const usedBy = await getTopicUsage(context, topic);
   if (!dryRun) await deleteRecords(context, topic, moves);
   return {
     dryRun,

@@ -29,7 +29,7 @@ export function unknownOffsets({ partitions }: TopicImage): TopicOffsets {
   return { beginnings: nulls, ends: nulls, unavailable: [...partitions.keys()] };
 }
 
-function paired(beginnings: Offsets, ends: Offsets): TopicOffsets {
+function toTopicOffsets(beginnings: Offsets, ends: Offsets): TopicOffsets {
   const isKnown = (partition: number) => beginnings[partition] !== null && ends[partition] !== null;
   const unavailable = [...ends.keys()].filter((partition) => !isKnown(partition));
   if (unavailable.length === 0) return { beginnings, ends, unavailable };
@@ -110,7 +110,7 @@ export async function topicOffsets(
   return new Map(
     topics.map(({ name }) => [
       name,
-      paired(beginnings.get(name)!, ends.get(name)!),
+      toTopicOffsets(beginnings.get(name)!, ends.get(name)!),
     ]),
   );
 }

@@ -35,23 +35,25 @@ function visibleConsumers(
   return (topic) => (byTopic.get(topic) ?? []).filter(({ groupId }) => canDescribe(groupId));
 }
 
-interface Straggler {
+interface SlowestConsumer {
   readonly committed: CommittedTopic;
   readonly position: Position;
 }
 
 /** Returns the group with the highest lag in each partition. */
-function stragglers(
+function slowestByPartition(
   topic: TopicImage,
   offsets: TopicOffsets,
   consumers: readonly CommittedTopic[],
-): Straggler[] {
+): SlowestConsumer[] {
   const last = new Map<number, { readonly committed: CommittedTopic; readonly offset: number }>();
   for (const committed of consumers) {
     for (const [i, partition] of committed.partitions.entries()) {
       const offset = committed.offsets[i];
-      const known = last.get(partition);
-      if (known === undefined || offset < known.offset) last.set(partition, { committed, offset });
+      const previous = last.get(partition);
+      if (previous === undefined || offset < previous.offset) {
+        last.set(partition, { committed, offset });
+      }
     }
   }
   return Array.from(last).flatMap(([partition, { committed, offset }]) => {
@@ -60,11 +62,11 @@ function stragglers(
   });
 }
 
-function slowestOf(
+function findSlowestGroup(
   state: ClusterState,
   topic: TopicImage,
   offsets: TopicOffsets,
-  candidates: readonly Straggler[],
+  candidates: readonly SlowestConsumer[],
 ): Topic["slowestGroup"] {
   let slowest: Topic["slowestGroup"] = null;
   for (const { committed, position } of candidates) {
@@ -119,7 +121,12 @@ export async function topicRows(
   const rows = await serviceHost.pacer.run(mapInSteps(topics, (topic) => {
     const logOffsets = offsets.get(topic.name) ?? unknownOffsets(topic);
     const reading = consumersOf(topic.name);
-    return { topic, logOffsets, reading, candidates: stragglers(topic, logOffsets, reading) };
+    return {
+      topic,
+      logOffsets,
+      reading,
+      candidates: slowestByPartition(topic, logOffsets, reading),
+    };
   }));
   await state.times.load(rows.flatMap(({ candidates }) => candidates.map((each) => each.position)));
   return await serviceHost.pacer.run(
@@ -143,7 +150,7 @@ export async function topicRows(
         groups: consumers === null
           ? null
           : lowerBound(reading.length, unavailableCoordinators.length === 0),
-        slowestGroup: slowestOf(state, topic, logOffsets, candidates),
+        slowestGroup: findSlowestGroup(state, topic, logOffsets, candidates),
       };
     }),
   );
@@ -206,7 +213,7 @@ function* positionsOf(
   const positions = new Map<string, Position[]>();
   for (const topic of topics) {
     yield;
-    const found = stragglers(topic, offsetsOf(topic), consumersOf(topic.name));
+    const found = slowestByPartition(topic, offsetsOf(topic), consumersOf(topic.name));
     positions.set(topic.name, found.map(({ position }) => position));
   }
   return positions;

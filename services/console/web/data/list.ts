@@ -11,7 +11,7 @@ const FIRST_PAGE_SIZE = 100;
 const PAGE_SIZE = 500;
 
 /** The fields in which list responses name the brokers whose entries are missing. */
-interface Incomplete {
+interface MissingBrokerFields {
   readonly unavailableCoordinators?: readonly number[];
   readonly missingNodes?: readonly number[];
 }
@@ -68,7 +68,7 @@ async function loadPage<T>(loader: Loader<T>, index: number): Promise<void> {
   const { key, path, query, signal, cache, onLoaded } = loader;
   const before = cache.current?.key === key ? cache.current : null;
   const cursor = index === 0 ? null : before!.cursors[index] ?? before!.next;
-  const response = await request<List<T> & Incomplete>(path, {
+  const response = await request<List<T> & MissingBrokerFields>(path, {
     query: { ...query, limit: sizeOf(index), after: cursor ?? undefined },
     signal,
   });

@@ -94,7 +94,7 @@ function Health({ cluster }: { readonly cluster: Cluster }) {
   );
 }
 
-function Figures({ cluster, history }: { readonly cluster: Cluster; readonly history?: History }) {
+function Stats({ cluster, history }: { readonly cluster: Cluster; readonly history?: History }) {
   const text = useText();
   const total = useTotal();
   const last = history?.samples.at(-1);
@@ -104,26 +104,26 @@ function Figures({ cluster, history }: { readonly cluster: Cluster; readonly his
     : last.recordsIn;
   return (
     <section className="figures">
-      <Figure value={total(recordsIn, missing, rate)} name={text.records} />
-      <Figure value={count(cluster.topics)} name={text.topics(cluster.topics)} link="#/topics" />
-      <Figure value={count(cluster.partitions)} name={text.partitions(cluster.partitions)} />
-      <Figure
+      <Stat value={total(recordsIn, missing, rate)} name={text.records} />
+      <Stat value={count(cluster.topics)} name={text.topics(cluster.topics)} link="#/topics" />
+      <Stat value={count(cluster.partitions)} name={text.partitions(cluster.partitions)} />
+      <Stat
         value={total(cluster.groups, cluster.unavailableCoordinators)}
         name={text.groups(cluster.groups ?? 0)}
         link="#/groups"
       />
-      <Figure value={total(cluster.bytes, cluster.missingNodes, bytes)} name={text.stored} />
+      <Stat value={total(cluster.bytes, cluster.missingNodes, bytes)} name={text.stored} />
     </section>
   );
 }
 
-interface FigureProps {
+interface StatProps {
   readonly value: string;
   readonly name: string;
   readonly link?: string;
 }
 
-function Figure({ value, name, link }: FigureProps) {
+function Stat({ value, name, link }: StatProps) {
   const content = (
     <>
       <strong>{value}</strong>
@@ -195,7 +195,7 @@ export default function Overview() {
           <>
             <Health cluster={cluster} />
             {cluster.topics === 0 && <GettingStarted />}
-            <Figures cluster={cluster} history={history} />
+            <Stats cluster={cluster} history={history} />
             {history && history.samples.length > 1 && <Charts history={history} />}
             {history && history.missingNodes.length > 0 && (
               <p className="muted">{text.missingNodes(history.missingNodes.join(", "))}</p>

@@ -165,8 +165,8 @@ export function Grid<T>(props: GridProps<T>) {
   const state = useRows(props, total);
   const { scroller, items, height, active, setActive, releaseEnd } = state;
   const width = useWidth(scroller);
-  const shown = columns.filter(({ minGridWidth = 0 }) => width >= minGridWidth);
-  const template = [onSelect && "42px", ...shown.map((column) => column.width)]
+  const visibleColumns = columns.filter(({ minGridWidth = 0 }) => width >= minGridWidth);
+  const template = [onSelect && "42px", ...visibleColumns.map((column) => column.width)]
     .filter(Boolean).join(" ");
   return (
     <div
@@ -182,7 +182,7 @@ export function Grid<T>(props: GridProps<T>) {
       onPointerDown={releaseEnd}
     >
       <div role="rowgroup">
-        <HeaderRow grid={props} columns={shown} template={template} />
+        <HeaderRow grid={props} columns={visibleColumns} template={template} />
       </div>
       <div role="rowgroup" style={{ height, position: "relative" }}>
         {items.map(({ index, start }) => (
@@ -190,7 +190,7 @@ export function Grid<T>(props: GridProps<T>) {
             key={rows[index] === undefined ? index : keyOf(rows[index])}
             id={`${id}-${index}`}
             grid={props}
-            columns={shown}
+            columns={visibleColumns}
             template={template}
             index={index}
             top={start}

@@ -47,7 +47,7 @@ export function JsonLine({ json }: { readonly json: string }) {
 }
 
 /** Puts each member on its own line. */
-function indented(json: string): Token[] {
+function indentTokens(json: string): Token[] {
   const tokens = tokenize(json);
   let depth = 0;
   const line = () => `\n${"  ".repeat(Math.max(0, Math.min(depth, INDENT_MAX)))}`;
@@ -71,7 +71,7 @@ function indented(json: string): Token[] {
 
 export function JsonText({ json }: { readonly json: string }) {
   if (json.length > FORMATTED_LENGTH_MAX) return <LongText text={json} />;
-  const tokens = indented(json);
+  const tokens = indentTokens(json);
   if (tokens.length > HIGHLIGHTED_TOKENS_MAX || json.length > HIGHLIGHTED_LENGTH_MAX) {
     return <LongText text={tokens.map(({ text }) => text).join("")} />;
   }

@@ -12,10 +12,10 @@ interface PageProps {
 
 /** The page layout: a header with title, summary and actions, followed by the content. */
 export function Page({ title, name, breadcrumb, summary, actions, children }: PageProps) {
-  const shown = name ?? (typeof title === "string" ? title : "");
+  const documentTitle = name ?? (typeof title === "string" ? title : "");
   useEffect(() => {
-    document.title = shown === "" ? "Takhin" : `${shown} · Takhin`;
-  }, [shown]);
+    document.title = documentTitle === "" ? "Takhin" : `${documentTitle} · Takhin`;
+  }, [documentTitle]);
   return (
     <>
       <header className="page-head">

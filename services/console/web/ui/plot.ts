@@ -73,13 +73,13 @@ export class Plot {
         ],
         hooks: { setCursor: [({ cursor }) => options.onPoint(cursor.idx ?? null)] },
       },
-      aligned(data),
+      toAlignedData(data),
       element,
     );
   }
 
   show(data: PlotData): void {
-    this.plot.setData(aligned(data));
+    this.plot.setData(toAlignedData(data));
   }
 
   resize(): void {
@@ -92,6 +92,6 @@ export class Plot {
   }
 }
 
-function aligned({ timestamps, series }: PlotData): UPlot.AlignedData {
+function toAlignedData({ timestamps, series }: PlotData): UPlot.AlignedData {
   return [timestamps.map((ms) => ms / 1000), ...series.map(({ values }) => [...values])];
 }

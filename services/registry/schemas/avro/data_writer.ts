@@ -30,8 +30,8 @@ function fail(path: string, expected: string, found: Json | undefined): never {
   const where = path === "" ? "The data" : `"${path}"`;
   if (found === undefined) throw new SchemaDataError(`${where} is missing: expected ${expected}`);
   const text = numberText(found) ?? JSON.stringify(found);
-  const shown = text.length > 100 ? `${text.slice(0, 100)}...` : text;
-  throw new SchemaDataError(`${where} must be ${expected}, got ${shown}`);
+  const excerpt = text.length > 100 ? `${text.slice(0, 100)}...` : text;
+  throw new SchemaDataError(`${where} must be ${expected}, got ${excerpt}`);
 }
 
 const within = (path: string, name: string) => path === "" ? name : `${path}.${name}`;
@@ -116,8 +116,10 @@ class DataWriter {
     if (json === "NaN" || json === "Infinity" || json === "-Infinity") return Number(json);
     const text = numberText(json) ?? fail(path, "a number", json);
     const value = kind === "float" ? Math.fround(Number(text)) : Number(text);
-    const isLost = !Number.isFinite(value) || (value === 0 && /^[^e]*[1-9]/i.test(text));
-    if (isLost && !this.options.lenient) fail(path, `a number in the range of a ${kind}`, json);
+    const isOutOfRange = !Number.isFinite(value) || (value === 0 && /^[^e]*[1-9]/i.test(text));
+    if (isOutOfRange && !this.options.lenient) {
+      fail(path, `a number in the range of a ${kind}`, json);
+    }
     return value;
   }
 

@@ -5,7 +5,7 @@
 import { integerOf, type Json } from "./json.ts";
 import type { AvroType } from "./types.ts";
 
-const ON_PRIMITIVES: Readonly<Record<string, AvroType["kind"]>> = {
+const UNDERLYING_PRIMITIVES: Readonly<Record<string, AvroType["kind"]>> = {
   date: "int",
   "time-millis": "int",
   "time-micros": "long",
@@ -27,8 +27,8 @@ export function logicalAttributes(type: AvroType): readonly string[] {
   const attributes = new Map<string, Json>(type.attributes);
   const name = attributes.get("logicalType");
   if (typeof name !== "string") return [];
-  if (Object.hasOwn(ON_PRIMITIVES, name)) {
-    return ON_PRIMITIVES[name] === type.kind ? ["logicalType"] : [];
+  if (Object.hasOwn(UNDERLYING_PRIMITIVES, name)) {
+    return UNDERLYING_PRIMITIVES[name] === type.kind ? ["logicalType"] : [];
   }
   const size = type.kind === "fixed" ? type.size : null;
   if (name === "uuid") return type.kind === "string" || size === UUID_BYTES ? ["logicalType"] : [];
@@ -38,12 +38,12 @@ export function logicalAttributes(type: AvroType): readonly string[] {
   const scale = attributes.has("scale") ? integerOf(attributes.get("scale")) : 0n;
   if (precision === undefined || scale === undefined) return [];
   const isValid = precision > 0n && scale >= 0n && scale <= precision &&
-    (size === null || precision <= digitsIn(size));
+    (size === null || precision <= maxPrecision(size));
   if (!isValid) return [];
   return scale === 0n ? ["logicalType", "precision"] : ["logicalType", "precision", "scale"];
 }
 
 /** Returns the number of decimal digits that always fit in a signed integer of this size. */
-function digitsIn(bytes: number): bigint {
+function maxPrecision(bytes: number): bigint {
   return BigInt(Math.floor(Math.log10(2) * (8 * bytes - 1)));
 }

@@ -8,32 +8,35 @@ import { type Attributes, type AvroType, type Field, fullName, type RecordType }
 
 const TAGS = "confluent:tags";
 
-function tagsIn(attributes: Attributes): string[] {
+function readTags(attributes: Attributes): string[] {
   const tags = attributes.find(([name]) => name === TAGS)?.[1];
   return Array.isArray(tags) ? tags.map(String) : [];
 }
 
 /** Returns each record once, outermost first. */
-function recordsIn(type: AvroType, records = new Set<RecordType>()): Set<RecordType> {
-  if (type.kind === "union") { for (const branch of type.branches) recordsIn(branch, records); }
-  else if (type.kind === "array") recordsIn(type.items, records);
-  else if (type.kind === "map") recordsIn(type.values, records);
+function collectRecords(type: AvroType, records = new Set<RecordType>()): Set<RecordType> {
+  if (type.kind === "union") {
+    for (const branch of type.branches) {
+      collectRecords(branch, records);
+    }
+  } else if (type.kind === "array") collectRecords(type.items, records);
+  else if (type.kind === "map") collectRecords(type.values, records);
   else if (type.kind === "record" && !records.has(type)) {
     records.add(type);
-    for (const field of type.fields) recordsIn(field.type, records);
+    for (const field of type.fields) collectRecords(field.type, records);
   }
   return records;
 }
 
 export function taggedEntities(root: AvroType): TaggedEntity[] {
-  return [...recordsIn(root)].flatMap((record) => {
+  return [...collectRecords(root)].flatMap((record) => {
     const path = fullName(record);
     const entities: TaggedEntity[] = [
-      { path, kind: "sr_record", tags: tagsIn(record.attributes) },
+      { path, kind: "sr_record", tags: readTags(record.attributes) },
       ...record.fields.map((field) => ({
         path: `${path}.${field.name}`,
         kind: "sr_field" as const,
-        tags: tagsIn(field.attributes),
+        tags: readTags(field.attributes),
       })),
     ];
     return entities.filter(({ tags }) => tags.length > 0);
@@ -46,13 +49,13 @@ export function changeTags(
   toAdd: readonly TaggedEntity[],
   toRemove: readonly TaggedEntity[],
 ): void {
-  const records = [...recordsIn(root)];
+  const records = [...collectRecords(root)];
   const change = ({ path, kind }: TaggedEntity, edit: (tags: Set<string>) => void) => {
     const target = find(records, path.replace(/^\./, ""), kind);
     if (target === undefined) {
       throw new InvalidSchemaError(`No matching path '${path}' found in the schema`);
     }
-    const tags = new Set(tagsIn(target.attributes));
+    const tags = new Set(readTags(target.attributes));
     edit(tags);
     const others = target.attributes.filter(([name]) => name !== TAGS);
     const tagged: Attributes = tags.size === 0 ? others : [...others, [TAGS, [...tags] as Json]];

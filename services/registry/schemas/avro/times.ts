@@ -58,8 +58,8 @@ export function timestampCodec(digits: number, zone: "utc" | "local"): LogicalCo
       if (days === null || time === null || (offset === undefined) !== (zone === "local")) {
         return reject(expected);
       }
-      const ahead = (BigInt(hours) * 3600n + BigInt(minutes) * 60n) * second;
-      const timestamp = days * day + time + (sign === "-" ? ahead : -ahead);
+      const utcOffset = (BigInt(hours) * 3600n + BigInt(minutes) * 60n) * second;
+      const timestamp = days * day + time + (sign === "-" ? utcOffset : -utcOffset);
       // Only nanoseconds can overflow.
       return BigInt.asIntN(64, timestamp) === timestamp
         ? timestamp

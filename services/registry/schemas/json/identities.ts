@@ -30,8 +30,8 @@ export class Identities {
 
   of(value: JsonValue): number {
     const isNested = isArray(value) || isObject(value);
-    const known = isNested ? this.#cache.get(value) : undefined;
-    if (known !== undefined) return known;
+    const cached = isNested ? this.#cache.get(value) : undefined;
+    if (cached !== undefined) return cached;
     const key = this.#keyOf(value);
     let number = this.#numbers.get(key);
     if (number === undefined) this.#numbers.set(key, number = this.#numbers.size);

@@ -52,8 +52,8 @@ class Loader {
   }
 
   #target(target: Target, path: string): SchemaNode {
-    const known = this.#targets.get(target.raw);
-    if (known !== undefined && typeof target.raw !== "boolean") return known;
+    const cached = this.#targets.get(target.raw);
+    if (cached !== undefined && typeof target.raw !== "boolean") return cached;
     const node = this.#read(target.raw, path, target);
     this.#targets.set(target.raw, node);
     return node;

@@ -170,9 +170,9 @@ function parseData(text: string): JsonValue {
 }
 
 function incompatibility({ kind, path, description, cause }: Finding): Incompatibility {
-  const because = cause === undefined ? "" : `: '#/${cause.path}' ${cause.description}`;
+  const causeSuffix = cause === undefined ? "" : `: '#/${cause.path}' ${cause.description}`;
   const location = `#/${path}`;
-  const message = `${summaryOf(kind, location)}: '${location}' ${description}${because}`;
+  const message = `${summaryOf(kind, location)}: '${location}' ${description}${causeSuffix}`;
   return { kind, path: location, message };
 }
 

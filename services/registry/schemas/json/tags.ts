@@ -74,7 +74,7 @@ function compareNodes(a: SchemaNode, b: SchemaNode): number {
     compareText(detailOf(a), detailOf(b));
 }
 
-function* entitiesIn(
+function* walkEntities(
   schema: LoadedSchema,
   node: SchemaNode,
   scope: string,
@@ -83,18 +83,18 @@ function* entitiesIn(
   const [, raw] = node.source;
   if (node.kind === "combined") {
     for (const [i, part] of node.parts.toSorted(compareNodes).entries()) {
-      yield* entitiesIn(schema, part, `${scope}${node.criterion.toLowerCase()}.${i}.`, false);
+      yield* walkEntities(schema, part, `${scope}${node.criterion.toLowerCase()}.${i}.`, false);
     }
   } else if (node.kind === "array" && node.items !== undefined) {
-    yield* entitiesIn(schema, node.items, `${scope}array.`, false);
-  } else if (node.kind === "not") yield* entitiesIn(schema, node.not, `${scope}not.`, false);
+    yield* walkEntities(schema, node.items, `${scope}array.`, false);
+  } else if (node.kind === "not") yield* walkEntities(schema, node.not, `${scope}not.`, false);
   else if (node.kind === "object" && isObject(raw)) {
     const path = `${scope}object`;
     if (!inField) yield { path, kind: "sr_record", raw };
     for (const [name, property] of node.properties) {
       const [, raw] = property.source;
       if (isObject(raw)) yield { path: `${path}.${name}`, kind: "sr_field", raw };
-      yield* entitiesIn(schema, property, `${path}.${name}.`, true);
+      yield* walkEntities(schema, property, `${path}.${name}.`, true);
     }
     for (const keyword of ["definitions", "$defs"]) {
       const definitions = raw.get(keyword);
@@ -102,7 +102,7 @@ function* entitiesIn(
       for (const [name, definition] of definitions) {
         const node = schema.read(definition);
         if (node !== null) {
-          yield* entitiesIn(schema, node, `${path}.${keyword}.${name}.`, false);
+          yield* walkEntities(schema, node, `${path}.${keyword}.${name}.`, false);
         }
       }
     }
@@ -115,7 +115,7 @@ function tagsOf(raw: JsonObject): string[] {
 }
 
 export function taggedEntities(schema: LoadedSchema): TaggedEntity[] {
-  return [...entitiesIn(schema, schema.root, "", false)]
+  return [...walkEntities(schema, schema.root, "", false)]
     .map(({ path, kind, raw }) => ({ path, kind, tags: tagsOf(raw) }))
     .filter(({ tags }) => tags.length > 0);
 }
@@ -128,7 +128,7 @@ export function changeTags(
   toAdd: readonly TaggedEntity[],
   toRemove: readonly TaggedEntity[],
 ): void {
-  const entities = [...entitiesIn(schema, schema.root, "", false)];
+  const entities = [...walkEntities(schema, schema.root, "", false)];
   const change = ({ path, kind }: TaggedEntity, edit: (tags: string[]) => string[]) => {
     const found = entities.find((entity) =>
       entity.kind === kind && entity.path === path.replace(/^\./, "")

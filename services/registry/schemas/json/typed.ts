@@ -31,8 +31,8 @@ export const TYPED_KEYWORDS: Readonly<Record<TypedKind, (draft: Draft) => readon
   object: (draft) => {
     if (draft === "4") return [...OBJECT, "dependencies"];
     if (!isModern(draft)) return [...OBJECT, "dependencies", "propertyNames"];
-    const later = ["dependentRequired", "dependentSchemas", "unevaluatedProperties"];
-    return [...OBJECT, "propertyNames", ...later];
+    const modernKeywords = ["dependentRequired", "dependentSchemas", "unevaluatedProperties"];
+    return [...OBJECT, "propertyNames", ...modernKeywords];
   },
   array: (draft) => {
     if (draft === "4") return [...ARRAY, "additionalItems"];

@@ -172,11 +172,11 @@ class Comparison {
       const members = fields.flatMap(({ tag }) => before.get(tag) ?? []);
       const groups = new Set(members.map(({ field, oneof }) => oneof ?? field.tag));
       if (groups.size < 2) continue;
-      const isSeveral = members.filter(({ oneof }) => oneof === undefined).length > 1;
+      const hasMultiplePlainFields = members.filter(({ oneof }) => oneof === undefined).length > 1;
       const names = members.map(({ field }) => field.name).join(", ");
       const description = `${names} could be set together`;
       this.add(
-        isSeveral ? "MULTIPLE_FIELDS_MOVED_TO_ONEOF" : "FIELD_MOVED_TO_EXISTING_ONEOF",
+        hasMultiplePlainFields ? "MULTIPLE_FIELDS_MOVED_TO_ONEOF" : "FIELD_MOVED_TO_EXISTING_ONEOF",
         [...path, name],
         description,
       );

@@ -79,8 +79,8 @@ function writeScalar(
 }
 
 function enumNumber({ values }: EnumElement, value: OptionScalar): OptionScalar {
-  const known = values.find(({ name }) => name === value.text);
-  return known === undefined ? value : { kind: "number", text: String(known.tag) };
+  const enumValue = values.find(({ name }) => name === value.text);
+  return enumValue === undefined ? value : { kind: "number", text: String(enumValue.tag) };
 }
 
 class OptionEncoder {

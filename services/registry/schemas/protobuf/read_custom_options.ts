@@ -39,7 +39,9 @@ function contentOf({ wireType, data }: WireField): Uint8Array {
 function fromSetItem(item: WireField): WireField {
   if (item.no !== 1) return item;
   const fields = wireFields(item.data);
-  const [number, message] = [2, 3].map((wanted) => fields.find(({ no }) => no === wanted));
+  const [number, message] = [2, 3].map((fieldNumber) =>
+    fields.find(({ no }) => no === fieldNumber)
+  );
   return number && message ? { ...message, no: new BinaryReader(number.data).uint32() } : item;
 }
 
@@ -104,7 +106,7 @@ export class CustomOptionReader {
     }
     const scalar = type === undefined ? member.field.type : "int32";
     if (!SCALARS.has(scalar)) throw new Error(`type ${scalar} not found in the references`);
-    const known = type?.element.kind === "enum" ? type.element.values : [];
+    const enumValues = type?.element.kind === "enum" ? type.element.values : [];
     const values = fields.flatMap((field): OptionScalar[] => {
       const bytes = contentOf(field);
       if (scalar === "string" || scalar === "bytes") {
@@ -114,7 +116,7 @@ export class CustomOptionReader {
       const numbers: OptionScalar[] = [];
       for (const reader = new BinaryReader(bytes); reader.pos < reader.len;) {
         const number = readNumber(reader, scalar);
-        const name = known.find(({ tag }) => String(tag) === number.text)?.name;
+        const name = enumValues.find(({ tag }) => String(tag) === number.text)?.name;
         numbers.push(name === undefined ? number : { kind: "enum", text: name });
       }
       return numbers;

@@ -26,8 +26,8 @@ function scalar(value: unknown): OptionScalar {
 
 function readSingle(field: DescField, value: unknown): OptionValue {
   if (field.fieldKind === "enum" || field.fieldKind === "list" && field.listKind === "enum") {
-    const known = field.enum.values.find(({ number }) => number === value);
-    return { kind: "enum", text: known?.name ?? String(value) };
+    const enumValue = field.enum.values.find(({ number }) => number === value);
+    return { kind: "enum", text: enumValue?.name ?? String(value) };
   }
   if (typeof value !== "object" || value === null) return scalar(value);
   const { message, desc } = value as { message: Message; desc: DescMessage };

@@ -133,7 +133,7 @@ export class Types {
       const imported = symbols.file(path);
       if (imported === undefined) continue;
       this.#visible.add(imported);
-      for (const further of imported.publicImports) paths.add(further);
+      for (const transitive of imported.publicImports) paths.add(transitive);
     }
   }
 

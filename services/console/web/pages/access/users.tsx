@@ -57,13 +57,13 @@ const useText = texts({
   create: "创建",
 });
 
-interface Edited {
+interface EditTarget {
   /** Empty for a new user. */
   readonly name: string;
   readonly isDeleting: boolean;
 }
 
-interface UserDialogProps extends Edited {
+interface UserDialogProps extends EditTarget {
   readonly onClose: () => void;
   readonly onDone: () => void;
 }
@@ -116,7 +116,7 @@ function UserDialog({ name: initialName, isDeleting, onClose, onDone }: UserDial
 export function Users() {
   const text = useText();
   const canChange = useCan("admin");
-  const [edited, setEdited] = useState<Edited | null>(null);
+  const [edited, setEdited] = useState<EditTarget | null>(null);
   const columns: Column<User>[] = [
     { id: "name", title: text.name, width: "minmax(120px, 1fr)", cell: ({ name }) => name },
     {

@@ -70,7 +70,7 @@ export function ConfigTable({ kind, entity, configs, onChanged }: ConfigTablePro
   const [isOnlySet, setOnlySet] = useState(false);
   const [edited, setEdited] = useState<Config | null>(null);
   const words = filter.toLowerCase().split(/\s+/);
-  const shown = configs
+  const visibleConfigs = configs
     .filter(({ name, documentation }) => {
       const all = `${name} ${documentation ?? ""}`.toLowerCase();
       return words.every((word) => all.includes(word));
@@ -84,7 +84,7 @@ export function ConfigTable({ kind, entity, configs, onChanged }: ConfigTablePro
         <Checkbox label={text.overridesOnly} checked={isOnlySet} onChange={setOnlySet} />
       </div>
       <ul className="configs">
-        {shown.map((config) => (
+        {visibleConfigs.map((config) => (
           <li key={config.name}>
             <div className="config-name">
               <code>{config.name}</code>
@@ -110,7 +110,7 @@ export function ConfigTable({ kind, entity, configs, onChanged }: ConfigTablePro
           </li>
         ))}
       </ul>
-      {shown.length === 0 && <p className="muted">{text.noMatch}</p>}
+      {visibleConfigs.length === 0 && <p className="muted">{text.noMatch}</p>}
       {edited && (
         <EditConfig
           kind={kind}

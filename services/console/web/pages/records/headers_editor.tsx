@@ -21,11 +21,11 @@ export function HeadersEditor(props: HeadersEditorProps) {
   const originalOf = ({ sourceIndex }: HeaderEdit) =>
     sourceIndex === undefined ? undefined : originals[sourceIndex].value;
   const isHex = (header: HeaderEdit) => originalOf(header)?.encoding === "hex";
-  const shown = headers.filter((header) => !isReplaced(header));
-  const binary = shown.filter(isHex).map(({ name }) => name);
+  const visibleHeaders = headers.filter((header) => !isReplaced(header));
+  const binary = visibleHeaders.filter(isHex).map(({ name }) => name);
   return (
     <div className="stack-small">
-      {shown.length > 0 && <div className="field-label">{text.headers}</div>}
+      {visibleHeaders.length > 0 && <div className="field-label">{text.headers}</div>}
       {headers.map((header, i) =>
         !isReplaced(header) && (
           <div key={i} className="pair">

@@ -133,8 +133,8 @@ export function PartEditor({ state, subjects, preview, error, onSubmit }: PartEd
   const isKey = part === "key";
   const isCollapsed = isUnchanged && !isExpanded && data.length > EDITED_LENGTH_MAX;
   const hasMask = !isUnchanged && original?.masked && format !== "null" && data.includes(MASK);
-  const shownError = hasMask ? text.hasMask : error;
-  const note = shownError ??
+  const visibleError = hasMask ? text.hasMask : error;
+  const note = visibleError ??
     (isUnchanged && original && (original.masked ? text.uneditedMasked : text.unedited));
   return (
     <div className="stack-small" role="group" aria-labelledby={`${id}-label`}>
@@ -166,7 +166,7 @@ export function PartEditor({ state, subjects, preview, error, onSubmit }: PartEd
             : format === "schema"
             ? text.asJson
             : undefined}
-          aria-invalid={shownError ? true : undefined}
+          aria-invalid={visibleError ? true : undefined}
           aria-describedby={note ? `${id}-note` : undefined}
           value={data}
           onChange={(event) => {
@@ -183,7 +183,7 @@ export function PartEditor({ state, subjects, preview, error, onSubmit }: PartEd
         />
       )}
       {note && (
-        <div id={`${id}-note`} className={shownError ? "field-error" : "field-hint"}>{note}</div>
+        <div id={`${id}-note`} className={visibleError ? "field-error" : "field-hint"}>{note}</div>
       )}
       <Warnings state={state} preview={preview} />
     </div>

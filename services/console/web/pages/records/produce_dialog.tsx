@@ -122,7 +122,7 @@ function useProduce(topic: string, record: NewRecord, isComplete: boolean, onDon
   const hasFailed = failure !== null && failure.body === JSON.stringify(record);
   const error = (hasFailed ? failure.error : outcome?.error) ?? null;
   const fieldError = fieldErrorOf(error);
-  const errorIn = (name: string) => fieldError?.name === name ? fieldError.message : null;
+  const errorForField = (name: string) => fieldError?.name === name ? fieldError.message : null;
 
   // The server repeats every check of the dry run, so there is no need to wait for it.
   const canSend = change !== null && !isSending &&
@@ -140,7 +140,15 @@ function useProduce(topic: string, record: NewRecord, isComplete: boolean, onDon
     });
     onDone();
   };
-  return { isCurrent: plan.isCurrent, preview, error, fieldError, errorIn, canSend, produce };
+  return {
+    isCurrent: plan.isCurrent,
+    preview,
+    error,
+    fieldError,
+    errorIn: errorForField,
+    canSend,
+    produce,
+  };
 }
 
 function ProduceForm(props: ProduceDialogProps & { readonly source: Record | null }) {
@@ -150,7 +158,8 @@ function ProduceForm(props: ProduceDialogProps & { readonly source: Record | nul
   const { subjects, key, value, headerList, partition, setPartition, record } = fields;
   const isComplete = key.isReady && value.isReady;
   const submission = useProduce(topic, record, isComplete, onDone);
-  const { isCurrent, preview, error, fieldError, errorIn, canSend, produce } = submission;
+  const { isCurrent, preview, error, fieldError, errorIn: errorForField, canSend, produce } =
+    submission;
 
   return (
     <Dialog
@@ -193,11 +202,11 @@ function ProduceForm(props: ProduceDialogProps & { readonly source: Record | nul
           state={state}
           subjects={subjects.data}
           preview={preview?.[state.part]}
-          error={errorIn(state.part)}
+          error={errorForField(state.part)}
           onSubmit={() => void produce()}
         />
       ))}
-      <HeadersEditor {...headerList} error={errorIn("headers")} />
+      <HeadersEditor {...headerList} error={errorForField("headers")} />
       {partitions > 1 && (
         <TextField
           label={text.partition}

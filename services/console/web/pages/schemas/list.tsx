@@ -44,7 +44,8 @@ export function SubjectList() {
     pollMs: POLL_INTERVAL_MS,
   });
   const q = query.get("q") ?? "";
-  const shown = data?.filter((name) => name.toLowerCase().includes(q.toLowerCase())) ?? [];
+  const visibleSubjects = data?.filter((name) => name.toLowerCase().includes(q.toLowerCase())) ??
+    [];
   const add = canWrite && (
     <Button kind="primary" icon="add" onClick={() => setAdding(true)}>{text.add}</Button>
   );
@@ -52,14 +53,14 @@ export function SubjectList() {
     <Page title={text.schemas} actions={add}>
       <div className="bar">
         <Filter value={q} onChange={(q) => changeQuery({ q })} placeholder={text.filter} />
-        {data && <span className="bar-count">{text.count(shown.length)}</span>}
+        {data && <span className="bar-count">{text.count(visibleSubjects.length)}</span>}
       </div>
       {error && (
         <div className="bar">
           <ErrorNotice error={error} onRetry={reload} />
         </div>
       )}
-      {data && shown.length === 0
+      {data && visibleSubjects.length === 0
         ? (
           <EmptyState
             icon="schemas"
@@ -72,7 +73,7 @@ export function SubjectList() {
         : (
           <Grid
             label={text.schemas}
-            rows={shown}
+            rows={visibleSubjects}
             keyOf={(name) => name}
             columns={[{
               id: "subject",

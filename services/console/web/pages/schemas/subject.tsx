@@ -91,12 +91,12 @@ export function SubjectPage(
   const canWrite = useCan("write");
   const [isAdding, setAdding] = useState(false);
   const versions = useResource<readonly number[]>(subjectPath(name, "versions"));
-  const shown = useResource<Schema>(subjectPath(name, "versions", version ?? "latest"), {
+  const selectedSchema = useResource<Schema>(subjectPath(name, "versions", version ?? "latest"), {
     keepPrevious: true,
   });
   const { level, setLevel, error: levelError } = useCompatibility(name);
-  const schema = shown.data;
-  const error = versions.error ?? shown.error ?? levelError;
+  const schema = selectedSchema.data;
+  const error = versions.error ?? selectedSchema.error ?? levelError;
   return (
     <Page
       title={name}

@@ -52,19 +52,19 @@ export class TooComplexError extends Error {
   override name = "TooComplexError";
 }
 
-type Pairs = Map<SchemaNode, Map<SchemaNode, readonly Finding[]>>;
+type FindingsByPair = Map<SchemaNode, Map<SchemaNode, readonly Finding[]>>;
 
 const NONE: readonly Finding[] = [];
 
 /** The state shared by all passes. */
-interface Work {
+interface SharedState {
   steps: number;
   readonly identities: Identities;
 }
 
 /** One pass over two schemas. */
 export class Comparison {
-  readonly #cache: Pairs = new Map();
+  readonly #cache: FindingsByPair = new Map();
   readonly #inProgress = new Map<SchemaNode, Set<SchemaNode>>();
   #depth = 0;
   /** Whether a pair was assumed to be compatible while its comparison was still in progress. */
@@ -73,8 +73,8 @@ export class Comparison {
   constructor(
     readonly policy: CompatibilityPolicy,
     /** The findings of the previous pass, used for recursive pairs. */
-    readonly before: Pairs,
-    readonly work: Work,
+    readonly before: FindingsByPair,
+    readonly work: SharedState,
   ) {}
 
   get identities(): Identities {
@@ -121,8 +121,8 @@ export class Comparison {
   }
 
   /** Returns the incompatible pairs and their count. */
-  incompatible(): { pairs: Pairs; count: number } {
-    const pairs: Pairs = new Map();
+  incompatible(): { pairs: FindingsByPair; count: number } {
+    const pairs: FindingsByPair = new Map();
     let count = 0;
     for (const [original, updates] of this.#cache) {
       const found = [...updates].filter(([, findings]) => findings.length > 0);
@@ -261,7 +261,7 @@ export function compareNodes(
   policy: CompatibilityPolicy,
 ): readonly Finding[] {
   const work = { steps: 0, identities: new Identities() };
-  let known: Pairs = new Map();
+  let known: FindingsByPair = new Map();
   let count = 0;
   while (true) {
     const pass = new Comparison(policy, known, work);

@@ -96,15 +96,15 @@ function compareMultipleOf(
 
 /** Uses exact arithmetic, because in floating point 0.3 is not a multiple of 0.1. */
 function isMultiple(number: Limit, of: Limit): boolean {
-  const [digits, exponent] = decimalOf(number);
-  const [ofDigits, ofExponent] = decimalOf(of);
+  const [digits, exponent] = parseDecimal(number);
+  const [ofDigits, ofExponent] = parseDecimal(of);
   const smallest = Math.min(exponent, ofExponent);
   const scaled = digits * 10n ** BigInt(exponent - smallest);
   return scaled % (ofDigits * 10n ** BigInt(ofExponent - smallest)) === 0n;
 }
 
 /** A number as `digits` times ten to the power of `exponent`. */
-function decimalOf({ text }: Limit): [digits: bigint, exponent: number] {
+function parseDecimal({ text }: Limit): [digits: bigint, exponent: number] {
   const [mantissa, exponent = "0"] = text.split("E");
   const [integer, fraction = ""] = mantissa.split(".");
   return [BigInt(integer + fraction), Number(exponent) - fraction.length];

@@ -24,7 +24,7 @@ const LISTED_NAMES_MAX = 20;
 
 const UNKNOWN_ANY_TYPE = /Any (?:to|from) JSON: "?(.*?)"? is not in the type registry$/;
 
-function messagesIn(types: readonly TypeElement[]): readonly MessageElement[] {
+function filterMessages(types: readonly TypeElement[]): readonly MessageElement[] {
   return types.filter((type) => type.kind === "message");
 }
 
@@ -47,7 +47,7 @@ export function definingFile(
 export function messageIndexes(file: FileElement): Map<string, readonly number[]> {
   const found = new Map<string, readonly number[]>();
   const visit = (types: readonly TypeElement[], scope: string, path: readonly number[]) => {
-    for (const [index, message] of messagesIn(types).entries()) {
+    for (const [index, message] of filterMessages(types).entries()) {
       if (mapTypeOf(message) !== undefined) continue;
       const name = join(scope, message.name);
       found.set(name, [...path, index]);
@@ -76,7 +76,7 @@ export class ProtobufData {
     let { types } = this.#definingFile;
     const names: string[] = [];
     for (const index of indexes) {
-      const message = messagesIn(types)[index];
+      const message = filterMessages(types)[index];
       if (message === undefined) {
         throw new SchemaDataError(`the schema has no message at indexes [${indexes.join(", ")}]`);
       }

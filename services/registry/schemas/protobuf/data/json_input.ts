@@ -66,7 +66,7 @@ function findField(message: DescMessage, key: string): DescField | undefined {
 /**
  * Walks JSON along its message type. Values of the wrong shape are left for the library to report.
  */
-class Inspection {
+class JsonInspector {
   /** Whether a number was replaced by its exact digits. */
   isChanged = false;
   readonly #sources = new Map<unknown, Map<string, string>>();
@@ -185,10 +185,10 @@ class Inspection {
 
 /** Throws `SchemaDataError`, or the library's errors. */
 export function readJsonMessage(type: DescMessage, json: string, registry: Registry): Message {
-  const inspection = new Inspection(registry);
-  const root = inspection.parse(json);
-  inspection.message(type, root, "", type.typeName, 0);
-  if (!inspection.isChanged) return fromJsonString(type, json, { registry });
+  const inspector = new JsonInspector(registry);
+  const root = inspector.parse(json);
+  inspector.message(type, root, "", type.typeName, 0);
+  if (!inspector.isChanged) return fromJsonString(type, json, { registry });
   // Duplicate keys are only detected in the text.
   fromJsonString(ValueSchema, json);
   return fromJson(type, root[""] as JsonValue, { registry });

@@ -124,9 +124,9 @@ class Parser {
     reader.expect("=");
     const start = reader.position;
     const name = reader.string();
-    const known = word === "syntax" ? ["proto2", "proto3"] : Object.keys(EDITIONS);
-    if (!known.includes(name)) {
-      reader.fail(`unsupported ${word} "${name}" (supported: ${known.join(", ")})`, start);
+    const supported = word === "syntax" ? ["proto2", "proto3"] : Object.keys(EDITIONS);
+    if (!supported.includes(name)) {
+      reader.fail(`unsupported ${word} "${name}" (supported: ${supported.join(", ")})`, start);
     }
     reader.expect(";");
     return name as Syntax;
