@@ -22,4 +22,4 @@ export function parseAddress(text: string): Address {
   return { host: match[1] ?? match[2], port: Number(match[3]) };
 }
 
-export const keyOf = ({ host, port }: Address) => `${host}:${port}`;
+export const addressKey = ({ host, port }: Address) => `${host}:${port}`;

@@ -13,7 +13,7 @@ import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/sc
 import { parseVersions } from "../protocol/schema/versions.ts";
 import { ClientConnection, ConnectionError } from "../peers/connection.ts";
 import type { PeerConnection } from "../peers/peer_connections.ts";
-import { type Address, keyOf, type Node, parseAddress } from "./address.ts";
+import { type Address, addressKey, type Node, parseAddress } from "./address.ts";
 import { CONNECT_HEDGE_MS, hedge } from "./hedge.ts";
 import { STALL_MS, StallWatch } from "./stall_watch.ts";
 
@@ -87,7 +87,7 @@ export class ClusterClient {
 
   /** Returns the connection to a broker. Concurrent callers share one connection attempt. */
   private broker(address: Address): Promise<Broker> {
-    const key = keyOf(address);
+    const key = addressKey(address);
     const cached = this.brokers.get(key);
     if (cached !== undefined && !cached.connection.isClosed) return Promise.resolve(cached);
     const opening = this.opening.get(key) ?? this.open(address)
@@ -140,12 +140,12 @@ export class ClusterClient {
       ...this.addresses.values(),
       ...bootstrap,
     ];
-    const unique = [...new Map(all.map((address) => [keyOf(address), address])).values()];
+    const unique = [...new Map(all.map((address) => [addressKey(address), address])).values()];
     return unique.sort((a, b) => Number(this.isOpen(b)) - Number(this.isOpen(a)));
   }
 
   private isOpen(address: Address): boolean {
-    return this.brokers.get(keyOf(address))?.connection.isClosed === false;
+    return this.brokers.get(addressKey(address))?.connection.isClosed === false;
   }
 
   /** Runs a repeatable operation on the first of the brokers that responds, and prefers it from now on. */
@@ -165,17 +165,17 @@ export class ClusterClient {
 
   private async liveBrokers(except: string): Promise<string[]> {
     // A bootstrap address comes last, because it may be another name of the stalled broker.
-    const others = this.candidates().filter((address) => keyOf(address) !== except)
+    const others = this.candidates().filter((address) => addressKey(address) !== except)
       .sort((a, b) => Number(this.isAdvertised(b)) - Number(this.isAdvertised(a)));
     const { result } = await this.onAny(
       others,
       (broker) => this.send(broker, Metadata, { topics: [] }),
     );
-    return result.brokers.map(keyOf);
+    return result.brokers.map(addressKey);
   }
 
   private isAdvertised(address: Address): boolean {
-    return this.addresses.values().some((each) => keyOf(each) === keyOf(address));
+    return this.addresses.values().some((each) => addressKey(each) === addressKey(address));
   }
 
   /** Sends a request to a broker's advertised address. Throws `ConnectionError` if it hangs and is fenced. */
@@ -192,7 +192,7 @@ export class ClusterClient {
     });
     const { maxWaitMs = 0 } = body as { maxWaitMs?: number };
     try {
-      return await (this.stalls?.watch(keyOf(address), maxWaitMs, response) ?? response);
+      return await (this.stalls?.watch(addressKey(address), maxWaitMs, response) ?? response);
     } catch (error) {
       isAbandoned = true;
       if (error instanceof ConnectionError) this.invalidateRoutes();

@@ -153,7 +153,7 @@ export class BrokerConfig {
   canonicalText(name: BrokerConfigName): string | null {
     const text = this.rawValue(name);
     const key = BROKER_CONFIGS[name];
-    if (text !== undefined) return this.canonicalOf(name, key, text);
+    if (text !== undefined) return this.canonicalize(name, key, text);
     return typeof key.default === "string" ? this.defaults.get(name)! : null;
   }
 
@@ -170,7 +170,7 @@ export class BrokerConfig {
     return this.staticConfigs.get(name);
   }
 
-  private canonicalOf(name: string, key: ConfigKey, text: string): string {
+  private canonicalize(name: string, key: ConfigKey, text: string): string {
     const cached = this.canonical.get(name);
     if (cached?.text === text) return cached.value;
     const value = canonicalValue(name, key, text);
@@ -186,7 +186,7 @@ export class BrokerConfig {
     const text = this.rawValue(name);
     const key = brokerConfigKey(name);
     if (text === undefined) return null;
-    return key === undefined ? text : this.canonicalOf(name, key, text);
+    return key === undefined ? text : this.canonicalize(name, key, text);
   }
 
   /** The keys that are set statically or dynamically. */

@@ -78,7 +78,7 @@ export interface KeyScope {
 export type SecurityRule = (value: string, scope: KeyScope) => string | null;
 
 /** Declares a key that Takhin ignores without any loss of security. */
-export function harmless(reason: string): Pick<ConfigOptions, "unused" | "ifIgnored"> {
+export function safeToIgnore(reason: string): Pick<ConfigOptions, "unused" | "ifIgnored"> {
   return { unused: reason, ifIgnored: "harmless" };
 }
 

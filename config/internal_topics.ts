@@ -26,7 +26,7 @@ export interface InternalTopic {
   /** Set if the topic's reader needs every record, in one partition. */
   readonly completeLog?: {
     /** The topic config with which the operator accepts that records may be missing. */
-    readonly acceptedBy: typeof FIRST_SCHEMA_ID;
+    readonly overrideKey: typeof FIRST_SCHEMA_ID;
     readonly consequence: string;
     readonly remedy: string;
   };
@@ -44,7 +44,7 @@ export const SCHEMAS = {
   isCoordinatorTopic: false,
   cleanupPolicy: "compact",
   completeLog: {
-    acceptedBy: FIRST_SCHEMA_ID,
+    overrideKey: FIRST_SCHEMA_ID,
     consequence: "The schema registry assigns no new IDs, because they may already be in use.",
     remedy: "Choose a number N above every schema ID ever used, and run " +
       `"takhin topic alter ${SCHEMAS_TOPIC} --config ${FIRST_SCHEMA_ID}=N".`,

@@ -90,7 +90,7 @@ function isDeclared(name: string): name is BrokerConfigName {
 }
 
 /** The listener names in a value of `listeners` or `listener.security.protocol.map`, in lower case. */
-export function listenerNamesIn(value: string): string[] {
+export function parseListenerNames(value: string): string[] {
   return value.split(",").map((entry) => entry.split(":")[0].trim().toLowerCase())
     .filter((name) => name !== "");
 }

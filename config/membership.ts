@@ -12,7 +12,7 @@ export interface Membership {
   /** Whether the node is configured as part of a multi-node cluster. */
   readonly isMultiNode: boolean;
   /** Whether other controllers are configured. If not, this node is the first. */
-  readonly knowsControllers: boolean;
+  readonly hasOtherControllers: boolean;
 }
 
 const VOTERS = "controller.quorum.voters";
@@ -43,7 +43,7 @@ export function membershipOf(config: BrokerConfig, nodeId: number | null): Membe
   }
   if (!isController) requireControllers(localId, voterIds, servers.length > 0);
   const isMultiNode = hasOtherControllers || !isBroker || !isController;
-  const membership = { isBroker, isController, isMultiNode, knowsControllers: hasOtherControllers };
+  const membership = { isBroker, isController, isMultiNode, hasOtherControllers };
   if (!isMultiNode) return membership;
   if (nodeId === null) fail("node.id", "must be set in a multi-node cluster");
   if (config.list(LISTENER_NAMES).length > 0) return membership;

@@ -25,9 +25,9 @@ const standalone: Membership = {
   isBroker: true,
   isController: true,
   isMultiNode: false,
-  knowsControllers: false,
+  hasOtherControllers: false,
 };
-const clustered = { ...standalone, isMultiNode: true, knowsControllers: true };
+const clustered = { ...standalone, isMultiNode: true, hasOtherControllers: true };
 
 Deno.test("membershipOf: a node that lists no other node is standalone", () => {
   const localListeners = {

@@ -27,7 +27,7 @@ Deno.test("nodeSettings: without configuration, the node and cluster IDs are lef
       isBroker: true,
       isController: true,
       isMultiNode: false,
-      knowsControllers: false,
+      hasOtherControllers: false,
     },
   });
 });

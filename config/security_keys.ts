@@ -1,5 +1,5 @@
 /** Recognizes the keys that concern authentication, authorization or encryption, even misspelled. */
-import { nearest } from "../lib/text/spelling.ts";
+import { closestMatch } from "../lib/text/spelling.ts";
 import { BROKER_CONFIGS } from "./broker/mod.ts";
 import { brokerConfigKey } from "./broker_config.ts";
 
@@ -70,9 +70,9 @@ export function isUnknownSecurityKey(name: string, value: string): boolean {
   if (CLIENT_SECURITY_KEYS.includes(name.replace(LISTENER_PREFIX, ""))) return false;
   const plain = normalized(name);
   if (/^listeners?\.names?\./.test(plain) || SECURITY_WORD.test(plain)) return true;
-  const namesListeners = plain.includes("listener") || nearest(plain, ["listeners"]) !== null;
+  const namesListeners = plain.includes("listener") || closestMatch(plain, ["listeners"]) !== null;
   if (namesListeners && mentionsSecureProtocol(value)) return true;
-  return nearest(plain, SECURITY_KEYS) !== null;
+  return closestMatch(plain, SECURITY_KEYS) !== null;
 }
 
 /** Whether a key, declared or not and with or without a listener prefix, is a security setting. */

@@ -11,7 +11,7 @@ export function appliesTo(name: string, { usesTls, mechanism }: KeyScope): boole
 }
 
 /** Throws `ConfigError` if Takhin would have to ignore a security setting that applies in `scope`. */
-export function requireHonored(config: ListenerConfig, scope: KeyScope): void {
+export function checkSecuritySettings(config: ListenerConfig, scope: KeyScope): void {
   for (const name of Object.keys(BROKER_CONFIGS) as BrokerConfigName[]) {
     const { ifIgnored: rule, default: defaultValue } = BROKER_CONFIGS[name];
     if (typeof rule !== "function" || !appliesTo(name, scope)) continue;

@@ -43,16 +43,16 @@ export class TopicTraffic {
     this.add(TRAFFIC.produced, 1);
   }
 
-  appended(records: number, bytes: number): void {
+  recordAppend(records: number, bytes: number): void {
     this.add(TRAFFIC.records, records);
     this.add(TRAFFIC.bytesIn, bytes);
   }
 
-  produceFailed(): void {
+  recordProduceFailure(): void {
     this.add(TRAFFIC.produceFailed, 1);
   }
 
-  rejected(bytes: number): void {
+  recordRejectedBytes(bytes: number): void {
     this.add(TRAFFIC.bytesRejected, bytes);
   }
 
@@ -60,17 +60,17 @@ export class TopicTraffic {
     this.add(TRAFFIC.fetched, 1);
   }
 
-  fetchFailed(): void {
+  recordFetchFailure(): void {
     this.add(TRAFFIC.fetchFailed, 1);
   }
 
   /** Counts bytes sent to a consumer or a follower. */
-  sent(bytes: number, toReplica: boolean): void {
+  recordBytesOut(bytes: number, toReplica: boolean): void {
     this.add(toReplica ? TRAFFIC.replicationBytesOut : TRAFFIC.bytesOut, bytes);
   }
 
   /** Counts bytes that this follower fetched from the leader. */
-  replicated(bytes: number): void {
+  recordReplicationBytesIn(bytes: number): void {
     this.add(TRAFFIC.replicationBytesIn, bytes);
   }
 
@@ -121,4 +121,4 @@ export class TopicTrafficRegistry {
 }
 
 /** For partitions whose traffic is not reported, as in tests and tools. */
-export const UNCOUNTED: TopicTraffic = new TopicTrafficRegistry(new CounterStore()).total;
+export const UNREPORTED_TRAFFIC: TopicTraffic = new TopicTrafficRegistry(new CounterStore()).total;

@@ -67,7 +67,7 @@ Deno.test("a listener that throws is fatal, and no later batch is delivered or a
   const first = quorum.write(leader, "a");
   await quorum.run(100);
   const second = quorum.write(leader, "b");
-  const reached = assertRejects(() => leader.node!.reached(Infinity), Error, failure.message);
+  const reached = assertRejects(() => leader.node!.waitForOffset(Infinity), Error, failure.message);
   await quorum.run(100);
   blocked.reject(failure);
   await quorum.run(10);
@@ -113,10 +113,10 @@ Deno.test("a member neither grants nor requests a vote before quorum-state is fs
 
 Deno.test("waiting for an offset fails once the member is abandoned, so that a start cannot hang", async () => {
   const { node } = await TestVoter.started();
-  const waiting = node.reached(100);
+  const waiting = node.waitForOffset(100);
   node.abandon();
   await assertRejects(() => waiting, Error, "closed");
-  await assertRejects(() => node.reached(100), Error, "closed");
+  await assertRejects(() => node.waitForOffset(100), Error, "closed");
 });
 
 Deno.test("a local snapshot that completes after the leader's was installed is discarded", async () => {

@@ -188,7 +188,7 @@ export class QuorumDriver {
       case "send":
         return void this.send(effect.to, effect.request);
       case "reply":
-        return this.requests.settle(effect.token, this.withRecords(effect.response));
+        return this.requests.complete(effect.token, this.withRecords(effect.response));
       case "appendLeaderChange":
         return this.appendLeaderChange(effect.epoch, effect.grantingVoters);
       case "appendFetched":

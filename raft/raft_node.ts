@@ -225,9 +225,9 @@ export class RaftNode {
       logger,
       stored: stored && electionStateOf(stored),
       persist: (state) => this.elections.save(state, staticVoterIds),
-      onLeader: (leader) => this.membership?.noteLeader(leader) ?? true,
+      onLeader: (leader) => this.membership?.onLeaderChange(leader) ?? true,
       onStep: () => this.membership?.advance(),
-      onFailure: (error) => this.noteFailure(error),
+      onFailure: (error) => this.handleFailure(error),
     });
     if (peers !== undefined) {
       const self = { replica: this.self, endpoints: localEndpoints };
@@ -293,8 +293,8 @@ export class RaftNode {
   }
 
   /** Resolves once listeners have all records before `endOffset`. Rejects if this member fails. */
-  reached(endOffset: number): Promise<void> {
-    return this.delivery.reached(endOffset);
+  waitForOffset(endOffset: number): Promise<void> {
+    return this.delivery.waitForOffset(endOffset);
   }
 
   /** Returns the address of a member's controller listener, if it is known. */
@@ -332,7 +332,7 @@ export class RaftNode {
   }
 
   /** A disk operation or a listener failed, so this member no longer takes part in the quorum. */
-  private noteFailure(error: unknown): void {
+  private handleFailure(error: unknown): void {
     if (this.failure !== null) return;
     this.failure = { error };
     // Any other error would become UNKNOWN_SERVER_ERROR, which clients and brokers do not retry.

@@ -98,11 +98,11 @@ export class ClientPermissions {
   }
 
   permits(operation: number, type: number, name: string): boolean {
-    return (this.operationsOn(type, name) & bitOf(operation)) !== 0;
+    return (this.allowedOperations(type, name) & bitOf(operation)) !== 0;
   }
 
   /** Returns the allowed operations on a resource, as a bit field indexed by operation code. */
-  operationsOn(type: number, name: string): number {
+  allowedOperations(type: number, name: string): number {
     if (this.isSuperUser) return ALL_OPERATIONS;
     if (name.length > CACHED_NAME_LENGTH_MAX) return this.findOperations(type, name);
     const { version } = this.authorizer.acls;

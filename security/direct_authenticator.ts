@@ -10,7 +10,7 @@ import { type AuthenticatedIdentity, SaslAuthenticationError } from "./sasl/exch
 import type { HashQueue } from "./sasl/hash_queue.ts";
 import { bearerMessage } from "./sasl/oauthbearer.ts";
 import { plainMessage } from "./sasl/plain.ts";
-import { credentialOf, saltPassword, SCRAM_MECHANISMS } from "./sasl/scram_keys.ts";
+import { deriveScramCredential, saltPassword, SCRAM_MECHANISMS } from "./sasl/scram_keys.ts";
 import type { ScramUsers } from "./sasl/scram_server.ts";
 
 /** Which of the Kafka listeners' users may authenticate over HTTP. */
@@ -102,7 +102,10 @@ export class DirectAuthenticator {
       const hash = () => saltPassword(mechanism, password, salt, iterations);
       const salted = await this.options.hashes.run(hash);
       if (
-        !constantTimeEqual(credentialOf(mechanism, salted, salt, iterations).storedKey, storedKey)
+        !constantTimeEqual(
+          deriveScramCredential(mechanism, salted, salt, iterations).storedKey,
+          storedKey,
+        )
       ) continue;
       return { principal: userNamed(user), expiresMs: null, revocation };
     }

@@ -2,7 +2,7 @@
 import type { Random } from "../lib/random.ts";
 import { type MetadataRecord, metadataRecord } from "../protocol/metadata_records/mod.ts";
 import {
-  credentialOf,
+  deriveScramCredential,
   saltPasswordSync,
   SCRAM_ITERATIONS_MIN,
   SCRAM_MECHANISMS,
@@ -28,7 +28,7 @@ export function initialUserRecords(
     SCRAM_MECHANISMS.map((mechanism) => {
       const salt = random.bytes(SALT_BYTES);
       const salted = saltPasswordSync(mechanism, password, salt, SCRAM_ITERATIONS_MIN);
-      const keys = credentialOf(mechanism, salted, salt, SCRAM_ITERATIONS_MIN);
+      const keys = deriveScramCredential(mechanism, salted, salt, SCRAM_ITERATIONS_MIN);
       return metadataRecord("UserScramCredentialRecord", 0, {
         name,
         mechanism: mechanism.code,

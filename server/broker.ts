@@ -5,7 +5,7 @@ import { isActive, type MetadataImage } from "../cluster/image/metadata_image.ts
 import { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import { BrokerConfig } from "../config/broker_config.ts";
 import { membershipOf } from "../config/membership.ts";
-import { afterSockets, inNextIteration } from "../lib/async/clock.ts";
+import { afterIoPoll, inNextIteration } from "../lib/async/clock.ts";
 import { descriptorLimit } from "../lib/os/descriptor_limit.ts";
 import { hostPort } from "../lib/net/ip_address.ts";
 import { Pacer } from "../lib/async/pacer.ts";
@@ -25,9 +25,13 @@ import type { RequestProcessor } from "../broker/network/connection.ts";
 import { type ListenerSpec, localClientListener } from "../broker/network/listeners.ts";
 import { type BoundListener, Server } from "../broker/network/server.ts";
 import { type OpenDirectories } from "./open_directories.ts";
-import { requireNoneReplaced } from "./missing_directories.ts";
+import { requireNoReplacedDirectory } from "./missing_directories.ts";
 import { NodeCoordinators } from "./node_coordinators.ts";
-import { failureUnreported, fatalDirectoryError, metadataLost } from "./node_failure.ts";
+import {
+  failureReportTimeoutError,
+  fatalDirectoryError,
+  metadataDirectoryError,
+} from "./node_failure.ts";
 import { NodeControl } from "./node_control.ts";
 import { NodeEncryption } from "./node_encryption.ts";
 import { NodeMetadata } from "./node_metadata.ts";
@@ -77,7 +81,7 @@ export class Broker {
   ) {
     const { clock, areas } = environment;
     const descriptors = divideDescriptors(descriptorLimit());
-    this.pacer = new Pacer(clock, (run) => afterSockets(clock, run));
+    this.pacer = new Pacer(clock, (run) => afterIoPoll(clock, run));
     this.monitoring = new Monitoring(config, environment);
     this.encryption = new NodeEncryption(config, environment);
     // Each part may use the parts above it immediately, and the parts below it only in callbacks.
@@ -141,7 +145,7 @@ export class Broker {
       pacer: this.pacer,
       logs: this.logs,
       controllers: this.peers.controllers,
-      onLost: (error) => this.fail(metadataLost(this.directories, error)),
+      onLost: (error) => this.fail(metadataDirectoryError(this.directories, error)),
       onFatal: (error) => this.fail(error),
     });
   }
@@ -155,7 +159,7 @@ export class Broker {
       peers: this.peers,
       handleLocally: (api, body) => handleLocalRequest(api, body, this.services),
       logStartOffset: (topic) => this.replicas.find(topic, 0)?.log.logStartOffset,
-      onUnreported: (timeoutMs) => this.fail(failureUnreported(timeoutMs)),
+      onUnreported: (timeoutMs) => this.fail(failureReportTimeoutError(timeoutMs)),
       onFatal: (error) => this.fail(error),
     });
   }
@@ -170,7 +174,7 @@ export class Broker {
       clock,
       logger: areas.of("storage"),
       pacer: this.pacer,
-      later: (run) => afterSockets(clock, run),
+      defer: (run) => afterIoPoll(clock, run),
       assign: (assignments) => lifecycle.assign(assignments),
       brokerEpoch: () => lifecycle.brokerEpoch,
       isInSession: () => lifecycle.isInSession,
@@ -245,7 +249,7 @@ export class Broker {
     this.security.start(this.metadata.controller);
     this.server.start("controller");
     if (raft.leaderAndEpoch.leaderId !== this.nodeId) await this.catchUp(signal);
-    requireNoneReplaced(loader.image, this.nodeId, this.logs.directories);
+    requireNoReplacedDirectory(loader.image, this.nodeId, this.logs.directories);
     this.applyConfigs(loader.image);
     warnIfMinIsrOverridden(this.config, this.environment.logger);
     this.quotas.applyImage(loader.image);
@@ -270,7 +274,7 @@ export class Broker {
     await lifecycle.registerBroker(this.endpoints("broker"));
     // Once the local metadata includes the registration, it also includes this broker's replica
     // assignments.
-    await raft.reached(lifecycle.brokerEpoch + 1);
+    await raft.waitForOffset(lifecycle.brokerEpoch + 1);
     this.monitoring.state.transitionTo("recovering");
     await this.recover(signal);
     if (this.replicas.hasLostRecords) await lifecycle.withdrawCleanShutdown();

@@ -18,7 +18,7 @@ export class NoQuorumError extends Error {
 export interface CatchUpOptions {
   readonly config: BrokerConfig;
   readonly controller: Pick<ControllerChannel, "request">;
-  readonly raft: Pick<RaftNode, "reached" | "waitUntilVoter" | "voters" | "logEndOffset">;
+  readonly raft: Pick<RaftNode, "waitForOffset" | "waitUntilVoter" | "voters" | "logEndOffset">;
   readonly logger: LogOutput;
   readonly signal?: AbortSignal;
 }
@@ -49,7 +49,7 @@ async function followLeader({ config, controller, raft, logger }: CatchUpOptions
   const topics = [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
   try {
     const quorum = await controller.request(DescribeQuorum, { topics }, timeoutMs);
-    await raft.reached(quorum.topics[0].partitions[0].highWatermark);
+    await raft.waitForOffset(quorum.topics[0].partitions[0].highWatermark);
     await raft.waitUntilVoter();
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;

@@ -3,7 +3,7 @@ import { apiKeyNameOf } from "../config/api_keys.ts";
 import { BrokerConfig, brokerConfigKey } from "../config/broker_config.ts";
 import { ConfigError } from "../config/parse.ts";
 import { isSecurityKey } from "../config/security_keys.ts";
-import { requireHonored } from "../config/security_rules.ts";
+import { checkSecuritySettings } from "../config/security_rules.ts";
 import { silentLog } from "../lib/logging/log_output.ts";
 import type { ListenerSpec } from "../broker/network/listeners.ts";
 import { NodeSecurity } from "./node_security.ts";
@@ -105,7 +105,9 @@ function firstUnsupportedSetting(
   specs: readonly ListenerSpec[],
 ): ConfigError | null {
   try {
-    for (const endpoint of endpointsOf(config, specs)) requireHonored(endpoint.config, endpoint);
+    for (const endpoint of endpointsOf(config, specs)) {
+      checkSecuritySettings(endpoint.config, endpoint);
+    }
     return null;
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;

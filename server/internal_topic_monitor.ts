@@ -177,7 +177,9 @@ export class InternalTopicMonitor {
 
   private incompleteProblem({ image, internal, overrides }: ExistingTopic): Problem | null {
     const { completeLog } = internal;
-    if (completeLog === undefined || Number(overrides.get(completeLog.acceptedBy)) > 0) return null;
+    if (completeLog === undefined || Number(overrides.get(completeLog.overrideKey)) > 0) {
+      return null;
+    }
     const logStartOffset = this.options.logStartOffset(image.name) ?? 0;
     const reason = incompleteLogReason(image.partitions.length, logStartOffset);
     return reason === null ? null : {

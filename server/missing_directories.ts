@@ -3,7 +3,7 @@
  * is not mounted.
  */
 import { isReservedDirectory } from "../cluster/directory_ids.ts";
-import { hasOtherCopy, type MetadataImage } from "../cluster/image/metadata_image.ts";
+import { hasOtherCompleteReplica, type MetadataImage } from "../cluster/image/metadata_image.ts";
 import { DirectoryUnusableError, type LogDirectory } from "../storage/manager/log_directory.ts";
 
 /**
@@ -16,7 +16,7 @@ function assignedDirectories(image: MetadataImage, nodeId: number): Map<string, 
     for (const partition of partitions) {
       const id = partition.directories[partition.replicas.indexOf(nodeId)];
       if (id === undefined || isReservedDirectory(id)) continue;
-      counts.set(id, (counts.get(id) ?? 0) + (hasOtherCopy(partition, nodeId) ? 0 : 1));
+      counts.set(id, (counts.get(id) ?? 0) + (hasOtherCompleteReplica(partition, nodeId) ? 0 : 1));
     }
   }
   return counts;
@@ -28,7 +28,7 @@ function assignedDirectories(image: MetadataImage, nodeId: number): Map<string, 
  * start with an unformatted directory, but Takhin formats it automatically. A directory that is
  * only removed from `log.dirs` is dropped, as in Kafka.
  */
-export function requireNoneReplaced(
+export function requireNoReplacedDirectory(
   image: MetadataImage,
   nodeId: number,
   directories: readonly LogDirectory[],

@@ -1,7 +1,7 @@
 import { assertThrows } from "../lib/testing/assert.ts";
 import type { MetadataImage } from "../cluster/image/metadata_image.ts";
 import { DirectoryUnusableError, type LogDirectory } from "../storage/manager/log_directory.ts";
-import { requireNoneReplaced } from "./missing_directories.ts";
+import { requireNoReplacedDirectory } from "./missing_directories.ts";
 
 const [OLD, NEW] = ["fteiNV7SSAedGiHU-jANvQ", "q1Sh-9_ISia_zwGINzRvyQ"];
 
@@ -20,7 +20,7 @@ Deno.test("requireNoReplacedDirectory() rejects an empty directory that replaces
   const message = "holds the only copy of 1 partition";
   for (const isr of [[1], []]) {
     assertThrows(
-      () => requireNoneReplaced(imageWith(isr), 1, fresh),
+      () => requireNoReplacedDirectory(imageWith(isr), 1, fresh),
       DirectoryUnusableError,
       message,
     );
@@ -28,8 +28,8 @@ Deno.test("requireNoReplacedDirectory() rejects an empty directory that replaces
 });
 
 Deno.test("requireNoReplacedDirectory() accepts an empty directory if other nodes have the data", () => {
-  requireNoneReplaced(imageWith([2]), 1, fresh);
-  requireNoneReplaced(imageWith([1, 2]), 1, fresh);
-  requireNoneReplaced(imageWith([], [2]), 1, fresh);
-  requireNoneReplaced(imageWith([1], [], [2]), 1, fresh);
+  requireNoReplacedDirectory(imageWith([2]), 1, fresh);
+  requireNoReplacedDirectory(imageWith([1, 2]), 1, fresh);
+  requireNoReplacedDirectory(imageWith([], [2]), 1, fresh);
+  requireNoReplacedDirectory(imageWith([1], [], [2]), 1, fresh);
 });

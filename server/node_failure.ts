@@ -4,7 +4,10 @@ import { isDiskFailure } from "../lib/fs/files.ts";
 import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
 import type { OpenDirectories } from "./open_directories.ts";
 
-export function metadataLost({ metadataDirectory }: OpenDirectories, error: unknown): Error {
+export function metadataDirectoryError(
+  { metadataDirectory }: OpenDirectories,
+  error: unknown,
+): Error {
   return new DirectoryUnusableError(
     `metadata.log.dir: the metadata log directory ${metadataDirectory} has failed: ` +
       `${error instanceof Error ? error.message : error}; repair the disk or free up space, ` +
@@ -15,7 +18,7 @@ export function metadataLost({ metadataDirectory }: OpenDirectories, error: unkn
 /** The error with which a node exits after its Raft member, controller or a metadata listener failed. */
 export function metadataFailure(directories: OpenDirectories, cause: unknown): Error {
   if (cause instanceof ConfigError) return cause;
-  if (isDiskFailure(cause)) return metadataLost(directories, cause);
+  if (isDiskFailure(cause)) return metadataDirectoryError(directories, cause);
   const reason = cause instanceof Error ? cause.message : String(cause);
   return new Error(`failed to process the metadata log: ${reason}`, { cause });
 }
@@ -39,14 +42,14 @@ export function fatalDirectoryError(directories: OpenDirectories): Error | null 
   const { logDirectories, metadataDirectory } = directories;
   const metadata = logDirectories.find(({ path }) => path === metadataDirectory);
   const cause = metadata?.failureCause ?? null;
-  if (cause !== null) return metadataLost(directories, cause);
+  if (cause !== null) return metadataDirectoryError(directories, cause);
   if (logDirectories.some(({ isOffline }) => !isOffline)) return null;
   return new DirectoryUnusableError(
     "log.dirs: all log directories have failed; repair the disks or free up space, then restart",
   );
 }
 
-export function failureUnreported(timeoutMs: number): Error {
+export function failureReportTimeoutError(timeoutMs: number): Error {
   return new DirectoryUnusableError(
     "log.dir.failure.timeout.ms: a log directory failure could not be reported to the " +
       `controller within ${timeoutMs} ms; repair the disk or free up space, then restart`,

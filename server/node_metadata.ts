@@ -41,12 +41,12 @@ function quorumPeers(
   { nodeId, clusterId }: OpenDirectories,
   transport: PeerTransport,
 ): QuorumPeers | undefined {
-  const { isController, isMultiNode, knowsControllers } = membershipOf(config, nodeId);
+  const { isController, isMultiNode, hasOtherControllers } = membershipOf(config, nodeId);
   const [listenerName] = config.list("controller.listener.names");
   if (!isMultiNode && listenerName === undefined) return undefined;
   const staticVoters = quorumVoters(config);
   // A node that is configured with no other controllers bootstraps a new quorum.
-  const isFirst = staticVoters.length === 0 && !knowsControllers;
+  const isFirst = staticVoters.length === 0 && !hasOtherControllers;
   return {
     voters: isFirst ? [{ id: nodeId, host: "", port: 0 }] : staticVoters,
     bootstrapServers: bootstrapServers(config),

@@ -15,7 +15,7 @@ import {
   type NodeConfig,
 } from "../broker/configs/node_config.ts";
 import { NodeEncryption } from "./node_encryption.ts";
-import { metadataLost } from "./node_failure.ts";
+import { metadataDirectoryError } from "./node_failure.ts";
 import { NodeSecurity } from "./node_security.ts";
 import { openDirectories } from "./open_directories.ts";
 import { withTemporaryData } from "./temporary_data.ts";
@@ -136,6 +136,7 @@ async function startNode(
   } catch (error) {
     broker?.abandon();
     directories.release();
-    throw broker?.failure ?? (isDiskFailure(error) ? metadataLost(directories, error) : error);
+    throw broker?.failure ??
+      (isDiskFailure(error) ? metadataDirectoryError(directories, error) : error);
   }
 }

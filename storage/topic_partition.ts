@@ -22,12 +22,16 @@ export function parsePartitionDirectoryName(name: string): TopicPartition | null
 const FILE_NAME_LENGTH_MAX = 255;
 
 /** The suffix of a directory that is pending deletion, or set aside for an operator to inspect. */
-export type AsideSuffix = "delete" | "stray";
+export type DeleteOrStraySuffix = "delete" | "stray";
 
 const FUTURE_NAME = /^(.+-\d+)\.[0-9a-f]{32}-future$/;
 
 /** Returns `TOPIC-N.UUID-SUFFIX`, with the topic shortened to fit the file name limit. */
-export function asideDirectoryName(name: string, suffix: AsideSuffix, random: Random): string {
+export function uniqueDirectoryName(
+  name: string,
+  suffix: DeleteOrStraySuffix,
+  random: Random,
+): string {
   const dash = name.lastIndexOf("-");
   const end = `${name.slice(dash)}.${randomUuidBytes(random).toHex()}-${suffix}`;
   return name.slice(0, Math.min(dash, FILE_NAME_LENGTH_MAX - end.length)) + end;

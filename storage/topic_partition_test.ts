@@ -1,7 +1,6 @@
 import { assertEquals, assertMatch } from "../lib/testing/assert.ts";
 import { SeededRandom } from "../lib/testing/seeded_random.ts";
 import {
-  asideDirectoryName,
   canHaveFuture,
   futureDirectoryName,
   isInternalTopic,
@@ -9,6 +8,7 @@ import {
   parsePartitionDirectoryName,
   partitionDirectoryName,
   topicNameProblem,
+  uniqueDirectoryName,
 } from "./topic_partition.ts";
 
 Deno.test("partition directory names have the form TOPIC-N and round-trip", () => {
@@ -33,8 +33,8 @@ Deno.test("parsePartitionDirectoryName() returns null for other names", () => {
 
 Deno.test("the name of a deleted or stray directory has at most 255 characters", () => {
   const random = new SeededRandom(1);
-  assertMatch(asideDirectoryName("a-b-12", "stray", random), /^a-b-12\.[0-9a-f]{32}-stray$/);
-  const long = asideDirectoryName(`${"x".repeat(249)}-3`, "delete", random);
+  assertMatch(uniqueDirectoryName("a-b-12", "stray", random), /^a-b-12\.[0-9a-f]{32}-stray$/);
+  const long = uniqueDirectoryName(`${"x".repeat(249)}-3`, "delete", random);
   assertMatch(long, /^x+-3\.[0-9a-f]{32}-delete$/);
   assertEquals(long.length, 255);
 });

@@ -94,7 +94,7 @@ export class AuditLimiter implements LogOutput {
 
   private write(level: Level, message: string, fields: LogFields = {}): void {
     const nowMs = this.clock.monotonic();
-    const kind = this.kindOf(level, message, nowMs);
+    const kind = this.getOrCreateKind(level, message, nowMs);
     const source = sourceKey(fields);
     const budget = kind.sources.get(source) ?? new Budget(SOURCE_RATE, nowMs);
     const total = budget.isNew(nowMs) ? kind.newSourceBudget : kind.repeatBudget;
@@ -109,7 +109,7 @@ export class AuditLimiter implements LogOutput {
     this.output[level](message, limited);
   }
 
-  private kindOf(level: Level, message: string, nowMs: number): Kind {
+  private getOrCreateKind(level: Level, message: string, nowMs: number): Kind {
     let kind = this.kinds.get(message);
     if (kind === undefined) {
       const rate = level === "debug" ? SUCCESS_RATE : FAILURE_RATE;

@@ -44,8 +44,8 @@ const isSame = (a: ScramCredential, b: ScramCredential) =>
 
 export class MetadataScramUsers implements ScramUsers {
   /** The credentials that were looked up and are still in the metadata, by `scramKey`. */
-  private readonly inUse = new Map<string, TrackedCredential>();
-  private checked: MetadataImage["scramCredentials"] | null = null;
+  private readonly trackedCredentials = new Map<string, TrackedCredential>();
+  private lastCheckedCredentials: MetadataImage["scramCredentials"] | null = null;
   private readonly tokens = new LRUCache<string, Promise<ScramCredential>>({
     max: CACHED_TOKENS_MAX,
   });
@@ -54,20 +54,20 @@ export class MetadataScramUsers implements ScramUsers {
 
   /** Call it for every image, so that a user who is removed and added again does not keep old sessions. */
   onImage({ scramCredentials }: MetadataImage): void {
-    if (scramCredentials === this.checked) return;
-    this.checked = scramCredentials;
-    for (const [key, used] of this.inUse) {
+    if (scramCredentials === this.lastCheckedCredentials) return;
+    this.lastCheckedCredentials = scramCredentials;
+    for (const [key, used] of this.trackedCredentials) {
       // Values are compared because loading a snapshot replaces every object.
       const current = scramCredentials.get(key);
       if (current !== undefined && isSame(current, used.credential)) continue;
       used.revocationReason = `the SCRAM credential was ${current ? "replaced" : "removed"}`;
-      this.inUse.delete(key);
+      this.trackedCredentials.delete(key);
     }
   }
 
   credentialOf({ code }: ScramMechanism, user: string): RevocableCredential | null {
     const key = scramKey(code, user);
-    const cached = this.inUse.get(key);
+    const cached = this.trackedCredentials.get(key);
     if (cached !== undefined) return cached.credential;
     const stored = this.sources.image().scramCredentials.get(key);
     if (stored === undefined) return null;
@@ -75,7 +75,7 @@ export class MetadataScramUsers implements ScramUsers {
       credential: { ...stored, revocation: () => used.revocationReason },
       revocationReason: null,
     };
-    this.inUse.set(key, used);
+    this.trackedCredentials.set(key, used);
     return used.credential;
   }
 

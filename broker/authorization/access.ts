@@ -81,7 +81,7 @@ export class Access {
    * code.
    */
   authorizedOperations(operations: number, type: ResourceTypeName, name = CLUSTER_NAME): number {
-    return operations & this.permissions.operationsOn(ResourceType[type], name);
+    return operations & this.permissions.allowedOperations(ResourceType[type], name);
   }
 
   /** Resolves a topic that is identified by name or by ID. Returns undefined for an unknown ID. */

@@ -4,7 +4,7 @@
  * (`ConfigAdminManager.preprocess`).
  */
 import type { ResourceChange, ResourceResult } from "../../cluster/controller/configs.ts";
-import { type ApiError, requireBounded } from "../../cluster/controller/operation.ts";
+import { type ApiError, checkRecordLimit } from "../../cluster/controller/operation.ts";
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
@@ -42,7 +42,7 @@ export function checkKeys(
   { configs }: AlteredResource,
   mayBeNull: (index: number) => boolean,
 ): void {
-  requireBounded(configs);
+  checkRecordLimit(configs);
   const names = configs.map(({ name }) => name);
   if (new Set(names).size !== names.length) {
     throw new KafkaError("INVALID_REQUEST", "Error due to duplicate config keys");

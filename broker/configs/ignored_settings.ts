@@ -4,10 +4,10 @@ import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
 import {
   type ListenerKey,
   listenerKeyName,
-  listenerNamesIn,
   MECHANISM_PREFIXES,
   mechanismOfKey,
   parseListenerKey,
+  parseListenerNames,
   supportsPrefix,
 } from "../../config/listener_keys.ts";
 import { isSecurityKey, isSecuritySetting } from "../../config/security_keys.ts";
@@ -68,7 +68,7 @@ export class IgnoredSettings {
       : config.string(PROTOCOL_MAP);
     this.listeners = new Set([
       ...endpoints.map(({ listener }) => listener),
-      ...listenerNamesIn(
+      ...parseListenerNames(
         [map, ...config.list("controller.listener.names"), ...extraListeners].join(),
       ),
       HTTP,

@@ -3,7 +3,7 @@ import { BrokerConfig, brokerConfigKey, checkBrokerConfigs } from "../../config/
 import { type NodeSettings, nodeSettings } from "../../config/node_settings.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { isSecuritySetting } from "../../config/security_keys.ts";
-import { requireHonored } from "../../config/security_rules.ts";
+import { checkSecuritySettings } from "../../config/security_rules.ts";
 import {
   hasSasl,
   hasTls,
@@ -42,7 +42,7 @@ export function checkNodeConfig(
   const specs = listenerSpecs(config);
   requireInterBrokerProtocol(config, specs);
   const endpoints = endpointsOf(config, specs);
-  for (const endpoint of endpoints) requireHonored(endpoint.config, endpoint);
+  for (const endpoint of endpoints) checkSecuritySettings(endpoint.config, endpoint);
   const checks = new IgnoredSettings(config, endpoints, extraListeners);
   const ignored: IgnoredKey[] = [];
   for (const key of config.staticConfigs.keys()) {

@@ -54,7 +54,7 @@ export class ControllerChannel implements RaftListener {
       const { leaderId } = this.options.leader();
       const response = leaderId < 0
         ? null
-        : await this.unlessReplaced(leaderId, this.sendTo(leaderId, api, body), endMs);
+        : await this.raceLeaderChange(leaderId, this.sendTo(leaderId, api, body), endMs);
       if (response !== null) return response;
       if (clock.monotonic() >= endMs) break;
       await this.backOff(Math.min(endMs, clock.monotonic() + RETRY_BACKOFF_MS));
@@ -89,7 +89,7 @@ export class ControllerChannel implements RaftListener {
    * Waits for a leader's response. Returns null on timeout, on close, or once there is a new
    * leader, because the old one may never respond.
    */
-  private async unlessReplaced<T>(
+  private async raceLeaderChange<T>(
     leaderId: number,
     pending: Promise<T>,
     endMs: number,

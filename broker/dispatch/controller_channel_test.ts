@@ -2,7 +2,7 @@ import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { inNextIteration } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { PeerUnreachableError } from "../../peers/peer_unreachable_error.ts";
-import { completed } from "../../protocol/codec/complete.ts";
+import { withDefaults } from "../../protocol/codec/complete.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { AllocateProducerIds } from "../../protocol/messages/67_allocate_producer_ids.ts";
@@ -34,7 +34,7 @@ class TestNode {
     this.recipients.push(id);
     const response = this.responses.get(id);
     if (response === null) return Promise.reject(new PeerUnreachableError("connection lost"));
-    return Promise.resolve(completed(api.response, response as Draft<Message<S>>));
+    return Promise.resolve(withDefaults(api.response, response as Draft<Message<S>>));
   }
 }
 

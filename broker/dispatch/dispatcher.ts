@@ -137,12 +137,12 @@ function dispatch(
     ? new RequestThrottle(quotas, client, clientId, requestBytes, clock, decodingMs ?? 0)
     : null;
   const counts = services.counts.requests.of(api, request);
-  counts.received(version);
+  counts.recordRequest(version);
   const context: RequestContext = { services, client, clientId, version, throttle, isLarge };
   const respond = (result: Draft<Message> | null): Outcome | Promise<Outcome> => {
     const body = throttle === null ? result : throttled(handler, throttle, result);
     if (body === null) return null;
-    counts.responded(version, body);
+    counts.recordResponse(version, body);
     const response = {
       counts,
       message: api.response,
@@ -197,7 +197,7 @@ function unsupportedApiVersions(
     errorCode: ErrorCode.UNSUPPORTED_VERSION,
     apiKeys: [{ apiKey: api.key, minVersion: min, maxVersion: max }],
   } as Draft<Message>;
-  counts.received(0);
-  counts.responded(0, body);
+  counts.recordRequest(0);
+  counts.recordResponse(0, body);
   return { message: api.response, version: 0, headerVersion: 0, correlationId, body, counts };
 }

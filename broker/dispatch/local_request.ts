@@ -1,5 +1,5 @@
 /** Requests that a node sends to its own controller, without a connection. */
-import { completed } from "../../protocol/codec/complete.ts";
+import { withDefaults } from "../../protocol/codec/complete.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { nodeClientId } from "../lifecycle/node_client_id.ts";
@@ -24,12 +24,12 @@ export async function handleLocalRequest<Q extends Fields, S extends Fields>(
   client.isNode = true;
   const clientId = nodeClientId(services.nodeId);
   const context: RequestContext = { services, client, clientId, version, throttle: null };
-  const request = completed(api.request, body);
+  const request = withDefaults(api.request, body);
   let response: Draft<Message> | null;
   try {
     response = await handler.handle(request, context);
   } catch (error) {
     response = failed(handler, error, request, context);
   }
-  return completed(api.response, (response ?? {}) as Draft<Message<S>>);
+  return withDefaults(api.response, (response ?? {}) as Draft<Message<S>>);
 }

@@ -16,11 +16,11 @@ export function decryptReads(
   reads: readonly PartitionRead[],
   cipher: BatchCipher = KEYLESS,
 ): readonly PartitionRead[] {
-  if (!reads.some(({ info }) => info?.slice?.isSealed)) return reads;
+  if (!reads.some(({ info }) => info?.slice?.isEncrypted)) return reads;
   let remainingBytes = DECRYPTED_BYTES_MAX;
   return reads.map((read) => {
     const { info } = read;
-    if (!info?.slice?.isSealed) return read;
+    if (!info?.slice?.isEncrypted) return read;
     try {
       const slice = remainingBytes > 0
         ? DecryptedSlice.of(info.slice, cipher, remainingBytes)

@@ -75,7 +75,9 @@ export class FetchPartition {
   }
 
   /** Whether the client has been sent these offsets. */
-  knowsOffsets(log: { readonly highWatermark: number; readonly logStartOffset: number }): boolean {
+  hasCachedOffsets(
+    log: { readonly highWatermark: number; readonly logStartOffset: number },
+  ): boolean {
     return log.highWatermark === this.highWatermark && log.logStartOffset === this.logStartOffset;
   }
 

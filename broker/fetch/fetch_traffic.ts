@@ -19,7 +19,7 @@ export function countSent(reads: readonly PartitionRead[], to: Client, isReplica
   for (const { partition, info, source } of reads) {
     const bytes = info?.slice?.byteLength ?? 0;
     if (bytes === 0) continue;
-    source!.traffic.sent(bytes, isReplica);
+    source!.traffic.recordBytesOut(bytes, isReplica);
     to.activity.fetched.add(partition.topic!, bytes);
   }
 }

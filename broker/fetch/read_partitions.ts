@@ -127,12 +127,13 @@ function isUpToDate(
   params: FetchParams,
 ): boolean {
   return params.preferredReplica === null && source!.changeCount === changeCount &&
-    partition.fetchOffset >= source!.upperOffset(params.isolation) && partition.knowsOffsets(info!);
+    partition.fetchOffset >= source!.upperOffset(params.isolation) &&
+    partition.hasCachedOffsets(info!);
 }
 
 /** Whether to respond immediately, even without records. */
 function isUrgent({ partition, info, preferredReplica }: PartitionRead): boolean {
-  return info === null || info.divergingEpoch !== null || info.slice?.continues === true ||
+  return info === null || info.divergingEpoch !== null || info.slice?.hasMore === true ||
     preferredReplica >= 0 || info.highWatermark > partition.knownWatermark;
 }
 

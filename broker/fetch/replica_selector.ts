@@ -30,7 +30,7 @@ export function preferredReplica(
     return NO_PREFERRED_REPLICA;
   }
   let best: Follower | null = null;
-  for (const follower of partition.followersWith(offset)) {
+  for (const follower of partition.followersCaughtUpTo(offset)) {
     if (nodeEndpoint(image, follower.id, listener)?.rack !== rack) continue;
     if (best === null || follower.isAheadOf(best)) best = follower;
   }

@@ -17,9 +17,9 @@ async function startCluster(configs: Record<string, string>): Promise<ReplicaClu
   const racks = { 1: "a", 2: "b", 3: "c" };
   const cluster = await new ReplicaCluster({ racks, configs }).startAll();
   cluster.createTopic("t", [[1, 2, 3]]);
-  await cluster.settle();
+  await cluster.runUntilIdle();
   cluster.nodes.get(1)!.partition("t")!.append(textBatch(["x", "y"]), "client", ACKS_ALL);
-  await cluster.settle();
+  await cluster.runUntilIdle();
   return cluster;
 }
 

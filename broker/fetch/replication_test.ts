@@ -25,7 +25,7 @@ class ThreeNodeCluster extends ReplicaCluster {
   static async started(configs: Record<string, string> = {}): Promise<ThreeNodeCluster> {
     const cluster = await new ThreeNodeCluster().startAll();
     cluster.createTopic("t", [[1, 2, 3]], configs);
-    await cluster.settle();
+    await cluster.runUntilIdle();
     return cluster;
   }
 
@@ -56,7 +56,7 @@ class ThreeNodeCluster extends ReplicaCluster {
   }
 
   /** Fences and unfences a broker, so that another one becomes the leader. */
-  depose(id: number): void {
+  forceLeaderChange(id: number): void {
     this.controller.fence(id);
     this.controller.heartbeat(id);
     this.publishMetadata();
@@ -66,7 +66,7 @@ class ThreeNodeCluster extends ReplicaCluster {
 Deno.test("replication: followers replicate a write without waiting for a timer", async () => {
   const cluster = await ThreeNodeCluster.started();
   const end = cluster.append(1, "a", "b");
-  await cluster.settle();
+  await cluster.runUntilIdle();
   assertEquals(cluster.all, Array(3).fill(["a", "b"]));
   assertEquals(cluster.of(1).replicationResult(end), ErrorCode.NONE);
   await cluster.run(1000);
@@ -78,7 +78,7 @@ Deno.test("replication: a killed follower does not block writes, and rejoins the
   const cluster = await ThreeNodeCluster.started();
   cluster.kill(3);
   const end = cluster.append(1, "a");
-  await cluster.settle();
+  await cluster.runUntilIdle();
   assertEquals(cluster.of(1).replicationResult(end), ErrorCode.NONE);
   assertEquals(cluster.partition.isr, [1, 2]);
   await cluster.start(3);
@@ -107,7 +107,7 @@ Deno.test("replication: a hung follower is soon removed from the ISR, unless min
 Deno.test("replication: a new leader has all committed records and accepts writes immediately", async () => {
   const cluster = await ThreeNodeCluster.started({ "min.insync.replicas": "2" });
   cluster.append(1, "a");
-  await cluster.settle();
+  await cluster.runUntilIdle();
   cluster.kill(1);
   cluster.fence(1);
   const end = cluster.append(2, "b");
@@ -191,7 +191,7 @@ for (const side of ["leader", "follower"]) {
     cluster.createTopic("t", [[1, 2, 3]], {
       [`${side}.replication.throttled.replicas`]: throttledReplicas,
     });
-    await cluster.settle();
+    await cluster.runUntilIdle();
     const files = cluster.kill(3);
     for (let i = 0; i < 30; i++) cluster.append(1, "x".repeat(1000));
     await cluster.run(100);
@@ -229,9 +229,9 @@ const SCENARIOS: readonly [
     async () => {
       const cluster = await ThreeNodeCluster.started();
       cluster.append(1, "a");
-      await cluster.settle();
+      await cluster.runUntilIdle();
       cluster.blockLink(1, 0); // Delay the leader's AlterPartition request.
-      cluster.depose(3);
+      cluster.forceLeaderChange(3);
       await cluster.run(1000);
       assertEquals(cluster.partition.isr, [1, 2]);
       cluster.kill(3);
@@ -252,7 +252,7 @@ const SCENARIOS: readonly [
       await cluster.run(1000);
       cluster.isolate(1);
       cluster.append(1, "lost", "lost, too");
-      cluster.depose(1);
+      cluster.forceLeaderChange(1);
       cluster.append(2, "b", "c", "d");
       await cluster.run(100);
       const { log } = cluster.of(1);
@@ -289,13 +289,13 @@ const SCENARIOS: readonly [
         return late.promise;
       };
       cluster.heal();
-      cluster.depose(1);
+      cluster.forceLeaderChange(1);
       await cluster.run(100);
-      cluster.depose(2);
+      cluster.forceLeaderChange(2);
       cluster.append(3, "b", "c");
       await cluster.run(1000);
       assertEquals([held, cluster.values(1)], [1, ["a", "b", "c"]]);
-      while (cluster.partition.leader !== 2) cluster.depose(cluster.partition.leader);
+      while (cluster.partition.leader !== 2) cluster.forceLeaderChange(cluster.partition.leader);
       await cluster.run(100);
       late.resolve();
       await cluster.run(1000);
@@ -336,7 +336,7 @@ const SCENARIOS: readonly [
       cluster.isolate(3);
       cluster.fence(3);
       const end = cluster.append(1, "a");
-      await cluster.settle();
+      await cluster.runUntilIdle();
       assertEquals(cluster.of(1).replicationResult(end), ErrorCode.NONE);
       // Node 2 does not know that the record is committed, and node 3 does not have it.
       cluster.kill(1);
@@ -360,7 +360,7 @@ const SCENARIOS: readonly [
       cluster.isolate(1);
       cluster.append(1, "lost");
       cluster.append(1, "lost, too");
-      cluster.depose(1);
+      cluster.forceLeaderChange(1);
       cluster.append(2, "b");
       await cluster.run(100);
       cluster.heal();

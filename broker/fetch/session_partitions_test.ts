@@ -8,7 +8,7 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import type { Decoded, Draft } from "../../protocol/schema/schema.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
-import { acknowledged } from "../produce/acknowledgment.ts";
+import { waitForAcks } from "../produce/acknowledgment.ts";
 import { ReplicaCluster } from "../../tests/support/replication/replica_cluster.ts";
 
 const ACKS_ALL = -1;
@@ -93,7 +93,7 @@ Deno.test("idle partitions: replicating a write costs the same with 2 and with 1
     counts.push(
       await countOperations(async () => {
         const endOffset = cluster.append(1);
-        await cluster.settle();
+        await cluster.runUntilIdle();
         assertEquals(cluster.replica(1, 1).replicationResult(endOffset), ErrorCode.NONE);
         await cluster.idle();
       }),
@@ -110,7 +110,7 @@ Deno.test("idle partitions: a follower stays in the ISR when a write follows a l
   cluster.append(0);
   cluster.nodes.get(1)!.endIteration();
   cluster.replica(1).maybeShrinkIsr();
-  await cluster.settle();
+  await cluster.runUntilIdle();
   assertEquals(cluster.controller.partition("t").partitionEpoch, 0);
 });
 
@@ -160,9 +160,9 @@ Deno.test("idle partitions: a consumer's waiting fetch is woken by a write to an
   const { next } = await cluster.openSession(20);
   assertEquals(await countOperations(() => next()), 0);
   const waiting = next({ maxWaitMs: 30_000 });
-  await cluster.settle();
+  await cluster.runUntilIdle();
   cluster.append(7);
-  await cluster.settle();
+  await cluster.runUntilIdle();
   const [data, ...others] = await waiting;
   assertEquals([data.partitionIndex, data.highWatermark, others], [7, 1, []]);
   assert(data.records!.byteLength > 0);
@@ -172,7 +172,7 @@ Deno.test("idle partitions: partitions that the byte limit excludes are served i
   const cluster = await IdleCluster.withPartitions(4);
   const { next } = await cluster.openSession(4);
   for (const index of [3, 0, 2]) cluster.append(index);
-  await cluster.settle();
+  await cluster.runUntilIdle();
   const served: number[] = [];
   for (let i = 0; i < 4; i++) {
     const partitions = await next({ maxBytes: 1 });
@@ -186,7 +186,7 @@ Deno.test("idle partitions: a consumer that seeks back in an idle partition gets
   const cluster = await IdleCluster.withPartitions(2);
   const { next } = await cluster.openSession(2);
   cluster.append(0);
-  await cluster.settle();
+  await cluster.runUntilIdle();
   await next({ topics: topicOf([fetchPartition(0, 1)]) });
   assertEquals(await next(), []);
   const [data] = await next({ topics: topicOf([fetchPartition(0, 0)]) });
@@ -198,7 +198,7 @@ Deno.test("idle partitions: a leader change ends a waiting fetch with an error",
   const { next } = await cluster.openSession(1);
   await next({ topics: [{ topic: "t", partitions: [{ partition: 0, currentLeaderEpoch: 0 }] }] });
   const waiting = next({ maxWaitMs: 30_000 });
-  await cluster.settle();
+  await cluster.runUntilIdle();
   cluster.fence(1);
   assertEquals((await waiting).map(({ errorCode }) => errorCode), [ErrorCode.FENCED_LEADER_EPOCH]);
 });
@@ -209,7 +209,7 @@ Deno.test("idle partitions: closing a session ends its waiting fetch and its sub
   const before = watchers();
   const { sessionId, next } = await cluster.openSession(1);
   const waiting = next({ maxWaitMs: 30_000 });
-  await cluster.settle();
+  await cluster.runUntilIdle();
   assertEquals(watchers(), before + 1);
   await cluster.fetch({ sessionId, sessionEpoch: -1 }, CONSUMER + 1);
   assertEquals(await waiting, []);
@@ -250,12 +250,12 @@ Deno.test("acknowledgment: a write fails if the leadership was interrupted befor
   const cluster = await IdleCluster.withPartitions(1);
   const partition = cluster.replica(1);
   const write = { partition, endOffset: cluster.append(0), leaderEpoch: partition.leaderEpoch };
-  await cluster.settle();
+  await cluster.runUntilIdle();
   const image = partition.image!;
   partition.applyImage({ ...image, leader: 2, leaderEpoch: 1, partitionEpoch: 1 });
   partition.applyImage({ ...image, leader: 1, leaderEpoch: 2, partitionEpoch: 2 });
   const { logs } = cluster.nodes.get(1)!;
-  const codes = acknowledged([write], ACKS_ALL, 1000, logs.manager, cluster.clock);
+  const codes = waitForAcks([write], ACKS_ALL, 1000, logs.manager, cluster.clock);
   logs.endIteration();
   assertEquals(await codes, [ErrorCode.NOT_LEADER_OR_FOLLOWER]);
 });

@@ -11,7 +11,7 @@ import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inSteps, inStepsIfLarge, inStepsThen } from "../dispatch/incremental.ts";
 import { LeaderHints } from "./shared/leader_hints.ts";
 import { CloseConnectionError } from "../network/connection.ts";
-import { acknowledged } from "../produce/acknowledgment.ts";
+import { waitForAcks } from "../produce/acknowledgment.ts";
 import {
   appendAll,
   checkWholeRequest,
@@ -108,7 +108,7 @@ async function respondAfterAcks(
   if (writes.length === 0) return buildResponse(appends, context);
   const { logs, clock, counts } = context.services;
   counts.unacknowledged++;
-  const codes = await acknowledged(writes, acks, timeoutMs, logs, clock);
+  const codes = await waitForAcks(writes, acks, timeoutMs, logs, clock);
   counts.unacknowledged--;
   if (codes.every((code) => code === ErrorCode.NONE)) return buildResponse(appends, context);
   let next = 0;

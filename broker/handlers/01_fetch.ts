@@ -147,7 +147,7 @@ function readInSteps(
 ): FetchReads | Promise<FetchReads> {
   const { replicas, logger, counts, clock } = context.services;
   const report: ReportError = (error, topic) => {
-    counts.topics.of(topic).fetchFailed();
+    counts.topics.of(topic).recordFetchFailure();
     logger.error("fetch failed", { error: String(error) });
   };
   let deadlineMs: number | undefined;

@@ -9,7 +9,7 @@ import {
 } from "../../protocol/messages/08_offset_commit.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { originOf } from "./shared/request_origin.ts";
-import { requireBounded } from "./shared/atomic_change_limits.ts";
+import { enforcePartitionLimit } from "./shared/atomic_change_limits.ts";
 
 async function commit(
   request: OffsetCommitRequest,
@@ -30,7 +30,7 @@ async function commit(
 export const offsetCommit = apiHandler({
   api: OffsetCommit,
   async handle(original, context) {
-    requireBounded(original.topics, context);
+    enforcePartitionLimit(original.topics, context);
     const { request, complete } = resolveCommit(context.services.image, original, context.version);
     return complete(await commit(request, context));
   },

@@ -2,7 +2,7 @@
  * API 23, OffsetForLeaderEpoch: returns the end offset of a leader epoch, to detect log divergence
  * (KIP-101, KIP-320).
  */
-import { candidatesOf, type PartitionImage } from "../../cluster/image/metadata_image.ts";
+import { type PartitionImage, recoveryCandidates } from "../../cluster/image/metadata_image.ts";
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
@@ -29,7 +29,7 @@ function findEpochEndOffset(
   try {
     // Any replica responds to a candidate that compares logs, because there is no leader (ADR 11).
     const isFromCandidate = (image: PartitionImage | null | undefined) =>
-      image !== null && image !== undefined && candidatesOf(image).includes(replicaId);
+      image !== null && image !== undefined && recoveryCandidates(image).includes(replicaId);
     const corrupt = services.replicas.findCorrupt(topic, index);
     if (isFromCandidate(corrupt?.image) && corrupt!.image.leaderEpoch === currentLeaderEpoch) {
       // A corrupt replica cannot lead, so it counts as empty.

@@ -18,7 +18,7 @@ import {
 } from "../../protocol/messages/24_add_partitions_to_txn.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { mapAsyncInSteps } from "../dispatch/incremental.ts";
-import { requireBounded } from "./shared/atomic_change_limits.ts";
+import { enforcePartitionLimit } from "./shared/atomic_change_limits.ts";
 
 /** The first version that supports several transactions per request. */
 const BATCH_VERSION = 4;
@@ -134,7 +134,7 @@ export const addPartitionsToTxn = apiHandler({
   api: AddPartitionsToTxn,
   async handle(request, context) {
     const transactions = transactionsOf(request, context.version);
-    requireBounded(transactions.flatMap(({ topics }) => topics), context);
+    enforcePartitionLimit(transactions.flatMap(({ topics }) => topics), context);
     const handled = await mapAsyncInSteps(context, transactions, async (transaction) => ({
       transactionalId: transaction.transactionalId,
       topicResults: await handleOne(transaction, context),

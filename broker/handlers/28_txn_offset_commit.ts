@@ -21,7 +21,7 @@ import {
   type TransactionSupport,
 } from "../transactions/add_partitions_to_txn_manager.ts";
 import { verifyInRounds } from "../transactions/verification_rounds.ts";
-import { requireBounded } from "./shared/atomic_change_limits.ts";
+import { enforcePartitionLimit } from "./shared/atomic_change_limits.ts";
 
 /**
  * The first versions that support COORDINATOR_LOAD_IN_PROGRESS, TRANSACTION_ABORTABLE and implicit
@@ -97,7 +97,7 @@ async function commit(
 export const txnOffsetCommit = apiHandler({
   api: TxnOffsetCommit,
   async handle(original, context) {
-    requireBounded(original.topics, context);
+    enforcePartitionLimit(original.topics, context);
     const { request, complete } = resolveTransactionalCommit(context.services.image, original);
     return complete(await commit(request, context));
   },

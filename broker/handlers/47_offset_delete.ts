@@ -6,14 +6,14 @@ import { resolveDelete } from "../../coordinator/group/offsets/topics.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { OffsetDelete } from "../../protocol/messages/47_offset_delete.ts";
 import { apiHandler } from "../dispatch/api_handler.ts";
-import { requireBounded } from "./shared/atomic_change_limits.ts";
+import { enforcePartitionLimit } from "./shared/atomic_change_limits.ts";
 
 export const offsetDelete = apiHandler({
   api: OffsetDelete,
   async handle(original, context) {
     const { services } = context;
     if (original.groupId === "") return { errorCode: ErrorCode.INVALID_GROUP_ID };
-    requireBounded(original.topics, context);
+    enforcePartitionLimit(original.topics, context);
     const { request, complete } = resolveDelete(services.image, original);
     const response = await services.groups.write(
       request.groupId,

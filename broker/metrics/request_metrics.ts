@@ -6,7 +6,7 @@ import { Fetch, type FetchRequest } from "../../protocol/messages/01_fetch.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import type { Api, Decoded, Draft, Message } from "../../protocol/schema/schema.ts";
 import { parseVersions } from "../../protocol/schema/versions.ts";
-import { codesOf, type CountCodes } from "./response_errors.ts";
+import { type CountCodes, createErrorCodeVisitor } from "./response_errors.ts";
 
 /** The lowest error code, UNKNOWN_SERVER_ERROR, is at index 0. */
 const ERROR_CODE_MIN = -1;
@@ -34,15 +34,15 @@ export class RequestCounts {
     this.durations = new LatencyHistogram(store);
   }
 
-  received(version: number): void {
+  recordRequest(version: number): void {
     this.store.values[this.versions + version]++;
-    this.parent?.received(version);
+    this.parent?.recordRequest(version);
   }
 
   /** Counts every error code in a response. */
-  responded(version: number, body: Draft<Message>): void {
-    if (this.parent !== null) return this.parent.responded(version, body);
-    const count = this.codes[version] ??= codesOf(this.response, version);
+  recordResponse(version: number, body: Draft<Message>): void {
+    if (this.parent !== null) return this.parent.recordResponse(version, body);
+    const count = this.codes[version] ??= createErrorCodeVisitor(this.response, version);
     count(body, this.countError);
   }
 
@@ -84,19 +84,19 @@ export class RequestMetrics {
 
   constructor(private readonly store: CounterStore) {
     const response = Fetch.response as Message;
-    const fetch = this.ofApi(Fetch);
+    const fetch = this.forApi(Fetch);
     this.fromConsumers = new RequestCounts(store, "FetchConsumer", response, fetch);
     this.fromFollowers = new RequestCounts(store, "FetchFollower", response, fetch);
-    this.produce = this.ofApi(Produce);
+    this.produce = this.forApi(Produce);
   }
 
-  private ofApi({ key, name, response }: Pick<Api, "key" | "name"> & { response: unknown }) {
+  private forApi({ key, name, response }: Pick<Api, "key" | "name"> & { response: unknown }) {
     return this.apis[key] ??= new RequestCounts(this.store, name, response as Message);
   }
 
   /** Returns the metrics of a request's API. Fetch is split into consumers and followers. */
   of(api: Api, request?: Decoded<Message>): RequestCounts {
-    if (api.key !== Fetch.key) return this.ofApi(api);
+    if (api.key !== Fetch.key) return this.forApi(api);
     const { replicaId, replicaState } = request as unknown as FetchRequest;
     const isFollower = replicaId >= 0 || replicaState.replicaId >= 0;
     return isFollower ? this.fromFollowers : this.fromConsumers;

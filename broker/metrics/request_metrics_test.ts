@@ -7,7 +7,7 @@ import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
 import type { Api, Decoded, Draft, Message } from "../../protocol/schema/schema.ts";
 import { API_TABLE } from "../dispatch/api_table.ts";
-import { codesOf } from "./response_errors.ts";
+import { createErrorCodeVisitor } from "./response_errors.ts";
 import { type RequestCounts, RequestMetrics } from "./request_metrics.ts";
 
 const { NONE, UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE } = ErrorCode;
@@ -27,7 +27,7 @@ Deno.test("response errors: finds the top-level, topic and partition error codes
   } as Draft<Message>;
   const found = (version: number) => {
     const codes: number[] = [];
-    codesOf(Metadata.response as Message, version)(body, (code) => codes.push(code));
+    createErrorCodeVisitor(Metadata.response as Message, version)(body, (code) => codes.push(code));
     return codes;
   };
   const inTopics = [UNKNOWN_TOPIC_OR_PARTITION, NONE, LEADER_NOT_AVAILABLE, NONE, NONE];
@@ -42,7 +42,7 @@ Deno.test("response errors: every API's response has an error code field", () =>
     const sample: Draft<Message> = new Proxy({}, {
       get: (_, name) => name === "errorCode" ? 1 : [sample],
     });
-    codesOf(api.response, max)(sample, () => count++);
+    createErrorCodeVisitor(api.response, max)(sample, () => count++);
     return count === 0;
   });
   assertEquals(without.map(({ api }) => api.name), []);
@@ -54,8 +54,8 @@ Deno.test("RequestMetrics: a Fetch is counted by caller type and in the Fetch to
     const bytes = encodeBytes(Fetch.request, version, body);
     const request = decodeBytes(Fetch.request, version, bytes) as Decoded<Message>;
     const counts = requests.of(Fetch as unknown as Api, request);
-    counts.received(version);
-    counts.responded(version, { responses: [{ partitions: [{}] }] } as Draft<Message>);
+    counts.recordRequest(version);
+    counts.recordResponse(version, { responses: [{ partitions: [{}] }] } as Draft<Message>);
     counts.took(3);
     return counts.name;
   };
@@ -79,11 +79,11 @@ Deno.test("RequestMetrics: a Fetch is counted by caller type and in the Fetch to
 Deno.test("RequestMetrics: counts requests by version and responses by error code", () => {
   const requests = new RequestMetrics(new CounterStore());
   const counts = requests.of(Heartbeat as unknown as Api);
-  counts.received(0);
-  counts.received(4);
-  counts.received(4);
-  counts.responded(4, { errorCode: -1 } as Draft<Message>);
-  counts.responded(4, {} as Draft<Message>);
+  counts.recordRequest(0);
+  counts.recordRequest(4);
+  counts.recordRequest(4);
+  counts.recordResponse(4, { errorCode: -1 } as Draft<Message>);
+  counts.recordResponse(4, {} as Draft<Message>);
   assertEquals([...counts.byVersion], [1, 0, 0, 0, 2]);
   assertEquals(errorsOf(counts), { [-1]: 1, 0: 1 });
 });

@@ -40,7 +40,7 @@ function visit(body: Body, { hasCode, arrays }: ErrorLayout, count: (code: numbe
 }
 
 /** Returns a function that visits the error codes of responses in one version. */
-export function codesOf(message: Message, version: number): CountCodes {
+export function createErrorCodeVisitor(message: Message, version: number): CountCodes {
   const layout = buildErrorLayout(message, version);
   return layout === null ? () => {} : (body, count) => visit(body as Body, layout, count);
 }

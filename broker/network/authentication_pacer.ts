@@ -1,5 +1,5 @@
 /** Limits how long the requests of unauthenticated connections, all together, may block the event loop. */
-import { afterSockets, type Clock } from "../../lib/async/clock.ts";
+import { afterIoPoll, type Clock } from "../../lib/async/clock.ts";
 import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
 import { CloseConnectionError, type Outcome, type RequestProcessor } from "./connection.ts";
 
@@ -36,7 +36,7 @@ export class AuthenticationPacer {
       return work();
     } finally {
       this.spentMs += this.clock.monotonic() - startMs;
-      if (this.spentMs >= STEP_MS_MAX) afterSockets(this.clock, () => this.resume());
+      if (this.spentMs >= STEP_MS_MAX) afterIoPoll(this.clock, () => this.resume());
     }
   }
 

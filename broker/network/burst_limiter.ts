@@ -1,5 +1,5 @@
 /** Spreads work that many connections start at the same time over several event loop iterations. */
-import { afterSockets, type Clock } from "../../lib/async/clock.ts";
+import { afterIoPoll, type Clock } from "../../lib/async/clock.ts";
 import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
 
 /** How many delayed callers continue per iteration. */
@@ -21,7 +21,7 @@ export class BurstLimiter {
   }
 
   private start(): number {
-    afterSockets(this.clock, () => {
+    afterIoPoll(this.clock, () => {
       this.startMs = null;
       for (const resume of this.delayed.splice(0, BATCH_SIZE)) resume();
       if (this.delayed.length > 0) this.start();

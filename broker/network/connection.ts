@@ -120,7 +120,7 @@ export class Connection implements ResponseWriterOwner {
           try {
             this.handleFrame();
           } catch (error) {
-            await this.flushed();
+            await this.waitUntilFlushed();
             throw error;
           } finally {
             while (client.frameInUse !== null) await client.frameInUse;
@@ -128,11 +128,11 @@ export class Connection implements ResponseWriterOwner {
         }
         if (!this.writer.isWriting) this.writer.recordTimes();
         // The outcome of the request decides which budget the next one is charged to.
-        if (client.pendingAuthentication !== null) await this.flushed();
+        if (client.pendingAuthentication !== null) await this.waitUntilFlushed();
         if (this.draining || this.closed) break;
         if (client.mutedUntilMs > 0) {
           frames.shrink();
-          await this.unmuted();
+          await this.waitUntilUnmuted();
           if (this.closed) return;
         }
         const readBuffer = frames.readBuffer();
@@ -163,7 +163,7 @@ export class Connection implements ResponseWriterOwner {
     if (!this.closed) this.options.client.markDisconnected();
     if (this.writer.isIdle) return;
     const linger = this.options.clock.schedule(LINGER_MS_MAX, () => this.close());
-    await this.flushed();
+    await this.waitUntilFlushed();
     linger.cancel();
   }
 
@@ -183,12 +183,12 @@ export class Connection implements ResponseWriterOwner {
       while (!this.closed && !this.mayProceed()) {
         await new Promise<void>((resolve) => this.onProgress = resolve);
       }
-      await this.unmuted();
+      await this.waitUntilUnmuted();
     })();
   }
 
   /** Resolves when the client is no longer throttled or the connection is closed. */
-  private async unmuted(): Promise<void> {
+  private async waitUntilUnmuted(): Promise<void> {
     const { client, clock } = this.options;
     while (!this.closed && client.mutedUntilMs > 0) {
       const remainingMs = client.mutedUntilMs - clock.monotonic();
@@ -230,7 +230,7 @@ export class Connection implements ResponseWriterOwner {
   }
 
   /** Resolves when every accepted request has completed and its response has been sent. */
-  private async flushed(): Promise<void> {
+  private async waitUntilFlushed(): Promise<void> {
     while (!this.closed && !this.writer.isIdle) {
       await new Promise<void>((resolve) => this.onProgress = resolve);
     }
@@ -256,7 +256,7 @@ export class Connection implements ResponseWriterOwner {
   }
 
   /** Logs the reason and closes immediately. */
-  closeBecause(reason: string): void {
+  closeWithReason(reason: string): void {
     this.abort(new CloseConnectionError(reason));
   }
 

@@ -73,11 +73,11 @@ export class ConnectionLimits {
   /** Returns the reason to reject another connection from `host`, or null if it is allowed. */
   rejectionReason(host: string): string | null {
     const count = this.countByHost.get(host) ?? 0;
-    if (count < this.maxFrom(host)) return null;
+    if (count < this.limitForHost(host)) return null;
     return `too many connections from this address: ${count} (max.connections.per.ip)`;
   }
 
-  private maxFrom(host: string): number {
+  private limitForHost(host: string): number {
     const { config } = this.options;
     for (const entry of listOf(config.text("max.connections.per.ip.overrides") ?? "")) {
       const colon = entry.lastIndexOf(":");
@@ -87,12 +87,12 @@ export class ConnectionLimits {
   }
 
   /** Counts an accepted connection. */
-  opened(host: string): void {
+  recordOpen(host: string): void {
     this.count++;
     this.countByHost.set(host, (this.countByHost.get(host) ?? 0) + 1);
   }
 
-  closed(host: string): void {
+  recordClose(host: string): void {
     this.count--;
     const count = this.countByHost.get(host)! - 1;
     if (count > 0) this.countByHost.set(host, count);

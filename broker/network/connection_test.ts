@@ -2,27 +2,27 @@ import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import type { Draft, Message } from "../../protocol/schema/schema.ts";
 import {
   connect,
+  flushMicrotasks,
   ids,
   largeResponseTo,
   OTHER,
   PRODUCE,
   request,
   responseTo,
-  settle,
 } from "../testing/test_connection.ts";
 import { CloseConnectionError } from "./connection.ts";
 
 Deno.test("connection: a request starts after the previous response has been sent", async () => {
   const { wire, dispatched, connection, ended } = connect();
   wire.deliver(request(OTHER, 1), request(OTHER, 2), request(OTHER, 3));
-  await settle();
+  await flushMicrotasks();
   assertEquals(ids(dispatched), [1]);
   wire.stalled = true;
   dispatched[0].respond();
-  await settle();
+  await flushMicrotasks();
   assertEquals(ids(dispatched), [1], "the response has not been sent yet");
   wire.resume();
-  await settle();
+  await flushMicrotasks();
   assertEquals(ids(dispatched), [1, 2]);
   assertEquals(wire.responses, [[1]]);
   connection.close();
@@ -32,17 +32,17 @@ Deno.test("connection: a request starts after the previous response has been sen
 Deno.test("connection: Produce requests are pipelined and get their responses in order", async () => {
   const { wire, dispatched, connection, ended } = connect();
   wire.deliver(...[1, 2, 3, 4].map((id) => request(PRODUCE, id)));
-  await settle();
+  await flushMicrotasks();
   assertEquals(ids(dispatched), [1, 2, 3, 4]);
   dispatched[2].respond();
   dispatched[1].respond();
-  await settle();
+  await flushMicrotasks();
   assertEquals(wire.responses, [], "the first response is not ready yet");
   dispatched[0].respond();
-  await settle();
+  await flushMicrotasks();
   assertEquals(wire.responses, [[1, 2, 3]], "ready responses share one write");
   dispatched[3].respond();
-  await settle();
+  await flushMicrotasks();
   assertEquals(wire.responses, [[1, 2, 3], [4]]);
   connection.close();
   await ended;
@@ -51,16 +51,16 @@ Deno.test("connection: Produce requests are pipelined and get their responses in
 Deno.test("connection: other requests are not pipelined with Produce requests", async () => {
   const { wire, dispatched, connection, ended } = connect();
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2), request(OTHER, 3), request(PRODUCE, 4));
-  await settle();
+  await flushMicrotasks();
   assertEquals(ids(dispatched), [1, 2]);
   dispatched[0].respond();
-  await settle();
+  await flushMicrotasks();
   assertEquals(ids(dispatched), [1, 2]);
   dispatched[1].respond();
-  await settle();
+  await flushMicrotasks();
   assertEquals(ids(dispatched), [1, 2, 3]);
   dispatched[2].respond();
-  await settle();
+  await flushMicrotasks();
   assertEquals(ids(dispatched), [1, 2, 3, 4]);
   assertEquals(wire.responses.flat(), [1, 2, 3]);
   connection.close();
@@ -70,14 +70,14 @@ Deno.test("connection: other requests are not pipelined with Produce requests", 
 Deno.test("connection: requests without a response do not block later ones", async () => {
   const { wire, dispatched, connection, ended } = connect((id) => id === 2 ? null : undefined);
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2), request(PRODUCE, 3));
-  await settle();
+  await flushMicrotasks();
   dispatched[1].respond();
   dispatched[0].respond();
-  await settle();
+  await flushMicrotasks();
   assertEquals(wire.responses.flat(), [1, 3]);
   const withoutResponse = request(PRODUCE, 2);
   wire.deliver(withoutResponse, withoutResponse, request(OTHER, 9));
-  await settle();
+  await flushMicrotasks();
   assertEquals(ids(dispatched), [1, 3, 9]);
   connection.close();
   await ended;
@@ -86,10 +86,10 @@ Deno.test("connection: requests without a response do not block later ones", asy
 Deno.test("connection: at most 64 Produce requests wait for acknowledgment", async () => {
   const { wire, dispatched, connection, ended } = connect();
   wire.deliver(...Array.from({ length: 100 }, (_, id) => request(PRODUCE, id)));
-  await settle();
+  await flushMicrotasks();
   assertEquals(dispatched.length, 64);
   dispatched[0].respond();
-  await settle();
+  await flushMicrotasks();
   assertEquals(dispatched.length, 65);
   connection.close();
   await ended;
@@ -100,7 +100,7 @@ Deno.test("connection: stops reading from a client that does not read its respon
   const { wire, connection, outputPool, ended } = connect((id) => largeResponseTo(id, bytes));
   wire.stalled = true;
   for (let id = 0; id < 500; id++) wire.deliver(request(OTHER, id));
-  await settle();
+  await flushMicrotasks();
   assert(wire.bytesRead <= 2 * 12, `read ${wire.bytesRead} bytes of requests`);
   assert(outputPool.size <= 256 * 1024, `buffered ${outputPool.size} bytes of responses`);
   connection.close();
@@ -112,7 +112,7 @@ Deno.test("connection: a large response is sent in bounded chunks", async () => 
   const bytes = 3_000_000;
   const { wire, connection, outputPool, ended } = connect((id) => largeResponseTo(id, bytes));
   wire.deliver(request(OTHER, 1));
-  await settle();
+  await flushMicrotasks();
   assert(wire.writes.every(({ length }) => length <= 1024 * 1024));
   const sent = wire.writes.reduce((sum, { length }) => sum + length, 0);
   assert(sent > bytes && sent < bytes + 200);
@@ -127,7 +127,7 @@ Deno.test("connection: an invalid request closes it after the earlier responses 
     return undefined;
   });
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2), request(PRODUCE, 3), request(PRODUCE, 4));
-  await settle();
+  await flushMicrotasks();
   assert(!wire.closed);
   dispatched[0].respond();
   dispatched[1].respond();
@@ -154,7 +154,7 @@ Deno.test("connection: an invalid request size closes it and logs the reason", a
 Deno.test("connection: a handler failure closes it and logs the reason", async () => {
   const { wire, dispatched, logger, ended } = connect();
   wire.deliver(request(OTHER, 1));
-  await settle();
+  await flushMicrotasks();
   dispatched[0].fail(new CloseConnectionError("acks=0 failed"));
   await ended;
   assert(wire.closed);
@@ -198,7 +198,7 @@ Deno.test("connection: a half-closed client gets its responses for up to 30 seco
   const inTime = connect();
   inTime.wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2));
   inTime.wire.end();
-  await settle();
+  await flushMicrotasks();
   inTime.clock.advance(29_000);
   for (const each of inTime.dispatched) each.respond();
   await inTime.ended;
@@ -207,7 +207,7 @@ Deno.test("connection: a half-closed client gets its responses for up to 30 seco
   const waiting = connect();
   waiting.client.waitFor({ complete: () => waiting.dispatched[0].respond() }, 1000, waiting.clock);
   waiting.wire.deliver(request(OTHER, 1));
-  await settle();
+  await flushMicrotasks();
   waiting.wire.end();
   await waiting.ended;
   assertEquals(waiting.wire.responses, [[1]], "a delayed operation completes immediately");
@@ -215,7 +215,7 @@ Deno.test("connection: a half-closed client gets its responses for up to 30 seco
   const timedOut = connect();
   timedOut.wire.deliver(request(PRODUCE, 1));
   timedOut.wire.end();
-  await settle();
+  await flushMicrotasks();
   assert(!timedOut.wire.closed);
   timedOut.clock.advance(30_000);
   await timedOut.ended;
@@ -224,16 +224,16 @@ Deno.test("connection: a half-closed client gets its responses for up to 30 seco
 
 Deno.test("connection: draining completes in-flight requests and accepts no new ones", async () => {
   const idle = connect();
-  await settle();
+  await flushMicrotasks();
   idle.connection.drain();
   await idle.ended;
   assert(idle.wire.closed);
 
   const busy = connect();
   busy.wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2), request(OTHER, 3));
-  await settle();
+  await flushMicrotasks();
   busy.connection.drain();
-  await settle();
+  await flushMicrotasks();
   assert(!busy.wire.closed);
   for (const each of busy.dispatched) each.respond();
   await busy.ended;
@@ -247,9 +247,9 @@ Deno.test("connection: closing completes the delayed operation and sends nothing
   let completions = 0;
   client.waitFor({ complete: () => void completions++ }, 1000, clock);
   wire.deliver(request(OTHER, 1));
-  await settle();
-  connection.closeBecause("idle");
-  connection.closeBecause("again");
+  await flushMicrotasks();
+  connection.closeWithReason("idle");
+  connection.closeWithReason("again");
   dispatched[0].respond();
   await ended;
   assertEquals(completions, 1);
@@ -264,11 +264,11 @@ Deno.test("connection: idle time starts when traffic was last observed", async (
   assertEquals(connection.idleSince(start), start);
   assertEquals(connection.idleSince(start + 10), start);
   wire.deliver(request(OTHER, 1));
-  await settle();
+  await flushMicrotasks();
   assertEquals(connection.idleSince(start + 20), start + 20);
   assertEquals(connection.idleSince(start + 30), start + 20);
   dispatched[0].respond();
-  await settle();
+  await flushMicrotasks();
   assertEquals(connection.idleSince(start + 40), start + 40);
   assertEquals(connection.idleSince(start + 50), start + 40);
   connection.close();
@@ -280,18 +280,18 @@ Deno.test("connection: request time lasts until the entire response is sent", as
   const counts = { took: (ms: number) => void took.push(ms) };
   const { wire, clock, dispatched, connection, ended } = connect();
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2));
-  await settle();
+  await flushMicrotasks();
   clock.advance(5);
   dispatched[0].respond({ ...responseTo(1)!, counts });
-  await settle();
+  await flushMicrotasks();
   clock.advance(2);
   wire.stalled = true;
   dispatched[1].respond({ ...largeResponseTo(2, 100_000)!, counts });
-  await settle();
+  await flushMicrotasks();
   assertEquals(took, [5]);
   clock.advance(10);
   wire.resume();
-  await settle();
+  await flushMicrotasks();
   assertEquals(took, [5, 17], "both were received at the same time");
   connection.close();
   await ended;
@@ -305,10 +305,10 @@ Deno.test("connection: the time of a request without a response lasts until it i
     { noResponseTimes },
   );
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2));
-  await settle();
+  await flushMicrotasks();
   clock.advance(4);
   dispatched[0].respond(null);
-  await settle();
+  await flushMicrotasks();
   assertEquals(took, [0, 4]);
   connection.close();
   await ended;

@@ -2,12 +2,12 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import {
   connect,
+  flushMicrotasks,
   ids,
   OTHER,
   PRODUCE,
   request,
   responseTo,
-  settle,
 } from "../testing/test_connection.ts";
 import { FetchResponse } from "../../protocol/messages/01_fetch.ts";
 import { RateSensor } from "../../quota/rate_sensor.ts";
@@ -30,14 +30,14 @@ Deno.test("throttled connection: the response is sent immediately, and the next 
     return responseTo(id);
   });
   wire.deliver(request(OTHER, 1), request(OTHER, 2));
-  await settle();
+  await flushMicrotasks();
   assertEquals(wire.responses, [[1]]);
   assertEquals(started, [1]);
   clock.advance(THROTTLE_MS - 1);
-  await settle();
+  await flushMicrotasks();
   assertEquals(started, [1]);
   clock.advance(1);
-  await settle();
+  await flushMicrotasks();
   assertEquals(wire.responses, [[1], [2]]);
   connection.close();
   await ended;
@@ -51,16 +51,16 @@ Deno.test("throttled connection: is not read and holds no buffer", async () => {
   const large = new Uint8Array(100_000);
   new DataView(large.buffer).setInt32(0, large.length - 4);
   wire.deliver(large);
-  await settle();
+  await flushMicrotasks();
   assertEquals(wire.responses.length, 1);
   const { bytesRead } = wire;
   assertEquals(bytesRead, large.length);
   assertEquals(inputPool.size, 0);
   wire.deliver(request(OTHER, 2));
-  await settle();
+  await flushMicrotasks();
   assertEquals(wire.bytesRead, bytesRead);
   clock.advance(THROTTLE_MS);
-  await settle();
+  await flushMicrotasks();
   assert(wire.bytesRead > bytesRead);
   connection.close();
   await ended;
@@ -73,9 +73,9 @@ Deno.test("throttled connection: a partially received request is not lost", asyn
   });
   const [first, second] = [request(OTHER, 1), request(OTHER, 2)];
   wire.deliver(Uint8Array.of(...first, ...second.subarray(0, 7)), second.subarray(7));
-  await settle();
+  await flushMicrotasks();
   clock.advance(THROTTLE_MS);
-  await settle();
+  await flushMicrotasks();
   assertEquals(wire.responses, [[1], [2]]);
   connection.close();
   await ended;
@@ -89,10 +89,10 @@ Deno.test("throttled connection: a Produce request without a response also mutes
     return null;
   });
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2));
-  await settle();
+  await flushMicrotasks();
   assertEquals(started, [1]);
   clock.advance(THROTTLE_MS);
-  await settle();
+  await flushMicrotasks();
   assertEquals(started, [1, 2]);
   connection.close();
   await ended;
@@ -103,14 +103,14 @@ Deno.test("throttled connection: Produce requests are not pipelined if quotas ar
     mayPipeline: false,
   });
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2));
-  await settle();
+  await flushMicrotasks();
   assertEquals(ids(dispatched), [1]);
   mute(client);
   dispatched[0].respond();
-  await settle();
+  await flushMicrotasks();
   assertEquals([ids(dispatched), wire.responses], [[1], [[1]]]);
   clock.advance(THROTTLE_MS);
-  await settle();
+  await flushMicrotasks();
   assertEquals(ids(dispatched), [1, 2]);
   connection.close();
   await ended;
@@ -123,7 +123,7 @@ Deno.test("throttled connection: draining or closing it does not wait for the th
       return responseTo(id);
     });
     wire.deliver(request(OTHER, 1), request(OTHER, 2));
-    await settle();
+    await flushMicrotasks();
     connection[end]();
     await ended;
     assert(wire.closed);
@@ -145,7 +145,7 @@ Deno.test("throttled connection: send time counts toward the request quota (KIP-
     controllerMutation: null,
   };
   wire.deliver(request(OTHER, 1));
-  await settle();
+  await flushMicrotasks();
   // Copying the records takes 200 ms, which is 20% of one second.
   const records = {
     byteLength: 1,
@@ -161,7 +161,7 @@ Deno.test("throttled connection: send time counts toward the request quota (KIP-
     correlationId: 1,
     body: { responses: [{ topic: "t", partitions: [{ partitionIndex: 0, records }] }] },
   });
-  await settle();
+  await flushMicrotasks();
   assertEquals(timeSensor.record(0, clock.monotonic()), 10_000);
   connection.close();
   await ended;

@@ -62,7 +62,7 @@ class Fixture implements AsyncDisposable {
   }
 
   /** Lets the server read what it has been sent, without advancing the clock. */
-  async settle(): Promise<void> {
+  async runEventLoop(): Promise<void> {
     for (let i = 0; i < 20; i++) await nextIteration();
   }
 
@@ -93,7 +93,7 @@ for (const hasSasl of [true, false]) {
     for (let i = 0; i < 300; i++) {
       await fixture.connect(frameStart([40_000, 500_000, 90_000_000][i % 3], i % 2 ? 4 : 600));
     }
-    await fixture.settle();
+    await fixture.runEventLoop();
     assert(fixture.served.server.bufferBytes.requests < MIB);
     assertEquals(await fixture.produce(producer), 0);
   });
@@ -102,7 +102,7 @@ for (const hasSasl of [true, false]) {
 Deno.test("overload: a new request overtakes a queue of requests that stall halfway", async () => {
   await using fixture = new Fixture(false);
   for (let i = 0; i < 80; i++) await fixture.connect(frameStart(500_000, 300_000));
-  await fixture.settle();
+  await fixture.runEventLoop();
   assertEquals(await fixture.produce(await fixture.connect(), 100), 0);
 });
 
@@ -112,12 +112,12 @@ Deno.test("overload: a waiting request is not buried by newer stalled requests o
   fixture.served.server.clients[0].identify(userNamed("alice"));
   const stall = async (count: number) => {
     for (let i = 0; i < count; i++) await fixture.connect(frameStart(500_000, 300_000));
-    await fixture.settle();
+    await fixture.runEventLoop();
   };
   await stall(40);
   let response: number | null | undefined;
   producer.send(frameStart(200_000)).then(() => producer.respond()).then((id) => response = id);
-  await fixture.settle();
+  await fixture.runEventLoop();
   await stall(10);
   fixture.clock.advance(100);
   for (let i = 0; i < 500 && response === undefined; i++) await nextIteration();
@@ -129,7 +129,7 @@ Deno.test("overload: the largest unauthenticated senders are closed when their b
   const producer = await fixture.authenticated();
   const small = await fixture.connect(frameStart(2_000, 1_000));
   for (let i = 0; i < 100; i++) await fixture.connect(frameStart(500_000, 400_000));
-  await fixture.settle();
+  await fixture.runEventLoop();
   assertEquals(fixture.served.server.bufferBytes.requests, 0);
   assertEquals(await fixture.produce(producer), 0);
   await waitUntil(() => fixture.served.server.connectionCount <= 70);
@@ -172,7 +172,7 @@ for (
     await fixture.served.untilConnections(11);
     fixture.clock.advance(2_000);
     await fixture.authenticated();
-    await fixture.settle();
+    await fixture.runEventLoop();
     assertEquals(fixture.served.server.connectionCount, 11);
     assertEquals(await idle[0].respond(), null);
     assertEquals([await idle[1].request(1), await producer.request(2)], [1, 2]);

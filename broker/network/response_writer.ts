@@ -1,5 +1,5 @@
 /** Sends the responses of one connection in request order, and records the total time of each request. */
-import { afterSockets, type Clock, inNextIteration } from "../../lib/async/clock.ts";
+import { afterIoPoll, type Clock, inNextIteration } from "../../lib/async/clock.ts";
 import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
 import { PERCENT_PER_MS } from "../../quota/quota_managers.ts";
 import type { BufferPool } from "./buffer_pool.ts";
@@ -138,7 +138,7 @@ export class ResponseWriter {
         // A write to a socket with free buffer space completes without yielding to other sockets.
         yieldAtMs ??= clock.monotonic() + STEP_MS_MAX;
         if (clock.monotonic() < yieldAtMs) continue;
-        await new Promise<void>((resolve) => afterSockets(clock, resolve));
+        await new Promise<void>((resolve) => afterIoPoll(clock, resolve));
         yieldAtMs = null;
       }
     } finally {
@@ -190,7 +190,7 @@ export class ResponseWriter {
       this.traffic.record(bytes);
       await new Promise<void>((resolve) =>
         chunks % FILE_CHUNKS_PER_ITERATION === 0
-          ? afterSockets(this.options.clock, resolve)
+          ? afterIoPoll(this.options.clock, resolve)
           : inNextIteration(resolve)
       );
     }

@@ -312,7 +312,7 @@ export class Server {
     }
     this.connections.add(connection);
     this.accepted.get(spec.name)!.opened++;
-    this.limits.opened(host);
+    this.limits.recordOpen(host);
     connection.run().then(() => this.ended(connection));
   }
 
@@ -320,7 +320,7 @@ export class Server {
     this.connections.delete(connection);
     connection.client.pendingAuthentication?.closed();
     this.accepted.get(connection.client.listener)!.ended++;
-    this.limits.closed(connection.client.host);
+    this.limits.recordClose(connection.client.host);
     this.onClosed?.(connection);
   }
 
@@ -331,11 +331,13 @@ export class Server {
     for (const connection of this.connections) {
       const idleMs = now - connection.idleSince(now);
       if (idleMsMax >= 0 && idleMs > idleMsMax) {
-        connection.closeBecause(`idle for ${Math.round(idleMs)} ms (connections.max.idle.ms)`);
+        connection.closeWithReason(`idle for ${Math.round(idleMs)} ms (connections.max.idle.ms)`);
       }
     }
     for (const connection of this.slowRequests.find(this.connections, now)) {
-      connection.closeBecause("a slow request holds memory that other connections are waiting for");
+      connection.closeWithReason(
+        "a slow request holds memory that other connections are waiting for",
+      );
     }
     this.limits.unauthenticated.closeExpired();
     this.inputPool.trim();

@@ -20,7 +20,7 @@ export interface Write {
 }
 
 /** Resolves with one error code per write, in order. */
-export function acknowledged(
+export function waitForAcks(
   writes: readonly Write[],
   acks: number,
   timeoutMs: number,
@@ -64,7 +64,7 @@ class WaitingWrite implements PartitionWatcher {
     this.result = this.request.resultOf(this.write);
     if (this.result === null) return;
     this.unwatch();
-    this.request.writeDecided();
+    this.request.onWriteCompleted();
   }
 
   unwatch(): void {
@@ -74,7 +74,7 @@ class WaitingWrite implements PartitionWatcher {
 
 class WaitingWrites {
   private readonly writes: readonly WaitingWrite[];
-  private undecided = 0;
+  private pendingCount = 0;
   private timer: Timer | null = null;
 
   constructor(
@@ -83,16 +83,16 @@ class WaitingWrites {
     private readonly resolve: (codes: number[]) => void,
   ) {
     this.writes = writes.map((write) => new WaitingWrite(write, this));
-    for (const { result } of this.writes) if (result === null) this.undecided++;
+    for (const { result } of this.writes) if (result === null) this.pendingCount++;
   }
 
   start(clock: Clock, timeoutMs: number): void {
-    if (this.undecided === 0) this.finish();
+    if (this.pendingCount === 0) this.finish();
     else this.timer = clock.schedule(timeoutMs, () => this.finish());
   }
 
-  writeDecided(): void {
-    if (--this.undecided === 0) this.finish();
+  onWriteCompleted(): void {
+    if (--this.pendingCount === 0) this.finish();
   }
 
   private finish(): void {

@@ -3,7 +3,7 @@ import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
-import { acknowledged } from "./acknowledgment.ts";
+import { waitForAcks } from "./acknowledgment.ts";
 
 /** A fake replicated partition with only the members that `waitForAcks` uses. */
 class FakePartition {
@@ -37,7 +37,7 @@ class FakePartition {
   }
 
   /** Simulates writing the log up to `offset`, including an fsync if the topic requires one. */
-  flushed(offset: number): void {
+  onFlushed(offset: number): void {
     this.flushedOffset = offset;
     for (const watcher of this.watchers) watcher.partitionChanged(this.partition);
   }
@@ -65,7 +65,7 @@ function write(
   const logs = { whenFlushed: (then: () => void) => flushes.push(then) } as unknown as LogManager;
   const writes = partitions.map(({ partition }, i) => ({ partition, endOffset: endOffsets[i] }));
   const state = { codes: null as number[] | null };
-  acknowledged(writes, acks, 1000, logs, clock).then((codes) => state.codes = codes);
+  waitForAcks(writes, acks, 1000, logs, clock).then((codes) => state.codes = codes);
   return {
     clock,
     flush: () => flushes.splice(0).forEach((then) => then()),
@@ -81,7 +81,7 @@ Deno.test("acknowledgment: acks=1 completes once the write is in the local log",
   const offline = new FakePartition();
   offline.log.isOffline = true;
   const waiting = write([partition, offline], [5, 5], 1);
-  partition.flushed(5);
+  partition.onFlushed(5);
   assertEquals(await waiting.codes(), null);
   waiting.flush();
   assertEquals(await waiting.codes(), [ErrorCode.NONE, ErrorCode.KAFKA_STORAGE_ERROR]);
@@ -91,9 +91,9 @@ Deno.test("acknowledgment: acks=1 waits for fsync if the topic requires it", asy
   const partition = new FakePartition();
   const waiting = write([partition], [5], 1);
   waiting.flush();
-  partition.flushed(4);
+  partition.onFlushed(4);
   assertEquals(await waiting.codes(), null);
-  partition.flushed(5);
+  partition.onFlushed(5);
   assertEquals(await waiting.codes(), [ErrorCode.NONE]);
   assertEquals(partition.watchers.size, 0);
 });

@@ -326,8 +326,8 @@ function appendPartition(
 /** Expected errors do not count as failed produce requests (`ReplicaManager.appendToLocalLog`). */
 function countFailure(error: unknown, bytes: number, traffic: TopicTraffic): void {
   const isExpected = error instanceof KafkaError && EXPECTED_ERRORS.has(error.errorName);
-  if (!isExpected) traffic.produceFailed();
-  if (codeOf(error) === ErrorCode.MESSAGE_TOO_LARGE) traffic.rejected(bytes);
+  if (!isExpected) traffic.recordProduceFailure();
+  if (codeOf(error) === ErrorCode.MESSAGE_TOO_LARGE) traffic.recordRejectedBytes(bytes);
 }
 
 function failureResponse(

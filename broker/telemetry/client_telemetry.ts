@@ -80,7 +80,7 @@ export class ClientTelemetry {
     return !this.subscriptions.isEmpty;
   }
 
-  private instanceOf(id: string, clientId: string | null, client: Client): ClientInstance {
+  private getOrCreateInstance(id: string, clientId: string | null, client: Client): ClientInstance {
     const { subscriptions } = this;
     const cached = this.instances.get(id);
     this.instances.delete(id);
@@ -124,7 +124,7 @@ export class ClientTelemetry {
   ): GetTelemetrySubscriptionsResponse {
     const { clock, random, bytesMax } = this.options;
     const id = instanceId === ZERO_UUID ? randomUuid(random) : instanceId;
-    const instance = this.instanceOf(id, clientId, client);
+    const instance = this.getOrCreateInstance(id, clientId, client);
     const { subscription, lastSubscribedMs, lastPushedMs } = instance;
     const nowMs = clock.monotonic();
     if (nowMs - Math.max(lastSubscribedMs, lastPushedMs) < subscription.intervalMs) {
@@ -148,16 +148,16 @@ export class ClientTelemetry {
     if (id === ZERO_UUID) {
       throw new KafkaError("INVALID_REQUEST", "The client instance ID is missing");
     }
-    const instance = this.instanceOf(id, clientId, client);
+    const instance = this.getOrCreateInstance(id, clientId, client);
     try {
-      this.requireAcceptable(request, instance);
+      this.validatePush(request, instance);
     } finally {
       instance.isTerminating = terminating;
     }
     if (metrics.length > 0) instance.values = parseTrackedMetrics(request);
   }
 
-  private requireAcceptable(request: PushTelemetryRequest, instance: ClientInstance): void {
+  private validatePush(request: PushTelemetryRequest, instance: ClientInstance): void {
     const { subscriptionId, compressionType, metrics, terminating } = request;
     const { clock, bytesMax } = this.options;
     if (instance.isTerminating) {

@@ -95,7 +95,7 @@ export function connect(
 }
 
 /** Runs pending microtasks. */
-export async function settle(): Promise<void> {
+export async function flushMicrotasks(): Promise<void> {
   for (let i = 0; i < 200; i++) await Promise.resolve();
 }
 

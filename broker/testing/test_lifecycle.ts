@@ -2,7 +2,7 @@
 import { Deadline } from "../../lib/testing/wait.ts";
 import { inNextIteration } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
-import { completed } from "../../protocol/codec/complete.ts";
+import { withDefaults } from "../../protocol/codec/complete.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import {
@@ -41,9 +41,9 @@ export class FakeController {
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
-    const request = completed(api.request, body) as unknown;
+    const request = withDefaults(api.request, body) as unknown;
     const response = await this.respond(api.key, request);
-    return completed(api.response, response as Draft<Message<S>>);
+    return withDefaults(api.response, response as Draft<Message<S>>);
   }
 
   private respond(key: number, request: unknown): unknown {

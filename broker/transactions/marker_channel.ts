@@ -55,7 +55,7 @@ export class MarkerChannel {
   /** Writes a marker to the leaders of its partitions. Never rejects. */
   readonly write: WriteMarker = async (marker) => {
     const { nodeId, writeLocally } = this.options;
-    const written = Array.from(this.byLeader(marker), ([leader, part]) => {
+    const written = Array.from(this.groupByLeader(marker), ([leader, part]) => {
       if (leader === nodeId) return writeLocally(part);
       if (leader < 0) return toMarkerResults(part, () => ErrorCode.LEADER_NOT_AVAILABLE);
       return this.writeRemotely(leader, part);
@@ -63,7 +63,7 @@ export class MarkerChannel {
     return (await Promise.all(written)).flat();
   };
 
-  private byLeader(marker: AddressedMarker): Map<number, AddressedMarker> {
+  private groupByLeader(marker: AddressedMarker): Map<number, AddressedMarker> {
     const image = this.options.image();
     const parts = new Map<number, Map<string, Set<number>>>();
     for (const [topic, indexes] of marker.partitions) {

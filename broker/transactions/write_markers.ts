@@ -18,7 +18,7 @@ import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
-import { acknowledged } from "../produce/acknowledgment.ts";
+import { waitForAcks } from "../produce/acknowledgment.ts";
 
 export interface MarkerWriterOptions {
   readonly replicas: ReplicaManager;
@@ -120,7 +120,7 @@ async function waitForReplication(
   appended: readonly Appended[],
   { logs, clock, timeoutMs }: MarkerWriterOptions,
 ): Promise<MarkerResult[]> {
-  const codes = await acknowledged(appended, ACKS_ALL, timeoutMs(), logs, clock);
+  const codes = await waitForAcks(appended, ACKS_ALL, timeoutMs(), logs, clock);
   return appended.map(({ partition: { topic, index } }, i) => ({
     topic,
     partition: index,

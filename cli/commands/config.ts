@@ -4,8 +4,8 @@ import { BrokerConfig, brokerConfigKey, checkBrokerConfigs } from "../../config/
 import { REQUIRED } from "../../config/define.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts";
 import { environmentName } from "../config/keys.ts";
-import { CONFIG_OPTIONS, givenConfig, requireUsable } from "../config/options.ts";
-import { type GivenConfig, type Origin, originText, valuesOf } from "../config/sources.ts";
+import { CONFIG_OPTIONS, loadRawConfig, runStartupChecks } from "../config/options.ts";
+import { configValues, type Origin, originText, type RawConfig } from "../config/sources.ts";
 import { pluralize, printError, printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
 
@@ -15,8 +15,8 @@ export const configCheck: Command = {
   usage: "config check [--config FILE] [--set KEY=VALUE]...",
   options: CONFIG_OPTIONS,
   async run(args) {
-    const rawConfig = givenConfig(args);
-    for (const { key, reason } of await requireUsable(rawConfig)) {
+    const rawConfig = loadRawConfig(args);
+    for (const { key, reason } of await runStartupChecks(rawConfig)) {
       printError(`${key} has no effect: ${reason}`);
     }
     printLine(
@@ -38,8 +38,8 @@ interface EffectiveValue {
 }
 
 /** Returns every key with its effective value, sorted by name. */
-function effectiveValues(rawConfig: GivenConfig): EffectiveValue[] {
-  const config = new BrokerConfig(checkBrokerConfigs(Object.entries(valuesOf(rawConfig))));
+function effectiveValues(rawConfig: RawConfig): EffectiveValue[] {
+  const config = new BrokerConfig(checkBrokerConfigs(Object.entries(configValues(rawConfig))));
   const names = new Set([...Object.keys(BROKER_CONFIGS), ...rawConfig.keys()]);
   return [...names].sort().map((name) => {
     const sources = NODE_ID_NAMES.includes(name) ? [name, ...NODE_ID_NAMES] : [name];
@@ -63,7 +63,7 @@ export const configShow: Command = {
   },
   notes: "Secrets are hidden. Use kafka-configs to see dynamic changes on a running node.",
   run(args) {
-    const values = effectiveValues(givenConfig(args))
+    const values = effectiveValues(loadRawConfig(args))
       .filter(({ origin }) => origin !== null || !args.has("given"));
     if (args.has("json")) {
       for (const { name, value, isSecret: secret, origin } of values) {

@@ -10,8 +10,8 @@ import { directoryParts } from "../debug_bundle/directory_parts.ts";
 import { kafkaParts } from "../debug_bundle/kafka_parts.ts";
 import { machineParts } from "../debug_bundle/machine_parts.ts";
 import { type Command, ExitCode } from "../command.ts";
-import { CONFIG_OPTIONS, givenConfig } from "../config/options.ts";
-import { valuesOf } from "../config/sources.ts";
+import { CONFIG_OPTIONS, loadRawConfig } from "../config/options.ts";
+import { configValues } from "../config/sources.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { HTTP_AUTH_OPTIONS, httpCredentials, httpUrl } from "../connection/http_credentials.ts";
 import { pluralize, printError, printLine } from "../format/output.ts";
@@ -109,8 +109,8 @@ export const debugBundle: Command = {
   async run(args) {
     const sinceMs = Date.now() - duration(args.text("since") ?? "24h");
     const intervalMs = (args.integer("interval", 0) ?? INTERVAL_S) * 1000;
-    const rawConfig = givenConfig(args);
-    const config = new BrokerConfig(new Map(Object.entries(valuesOf(rawConfig))));
+    const rawConfig = loadRawConfig(args);
+    const config = new BrokerConfig(new Map(Object.entries(configValues(rawConfig))));
     const path = args.text("to") ?? defaultPath();
     if (systemFiles.exists(path)) throw new ArgumentError(`--to: ${path} already exists`);
     const credentials = httpCredentials(args);

@@ -20,7 +20,7 @@ import { readRecords, type Record } from "../../protocol/records/read.ts";
 import { BatchCipher, KEYLESS } from "../../storage/encryption/batch_cipher.ts";
 import { parseEncryptionKeys } from "../../storage/encryption/encryption_keys.ts";
 import { MissingKeyError } from "../../storage/encryption/missing_key.ts";
-import { hasSealedRecords, keyIdOf } from "../../storage/encryption/sealed_batch.ts";
+import { hasEncryptedRecords, keyIdOf } from "../../storage/encryption/sealed_batch.ts";
 import { OFFSET_ENTRY_BYTES } from "../../storage/segment/offset_index.ts";
 import {
   type ProducerSnapshotEntry,
@@ -114,7 +114,7 @@ class Dump {
   private records(path: string, batch: BatchView, position: number): void {
     const isMetadata = path.includes(CLUSTER_METADATA_TOPIC) || path.endsWith(".checkpoint");
     try {
-      for (const record of readRecords(this.cipher.opened(batch))) {
+      for (const record of readRecords(this.cipher.decrypted(batch))) {
         if (this.withRecords) this.line(recordLine(record, batch, isMetadata));
       }
     } catch (error) {
@@ -218,7 +218,7 @@ function batchLine(batch: BatchView, position: number): string {
 
 /** Returns an empty string for unencrypted batches, so that the line matches Kafka's. */
 function encryption(batch: BatchView): string {
-  if (!batch.isValid || !hasSealedRecords(batch)) return "";
+  if (!batch.isValid || !hasEncryptedRecords(batch)) return "";
   return ` encryptedWith: ${keyIdOf(batch)}`;
 }
 

@@ -1,5 +1,5 @@
 /** `import`: writes the records of a CSV or JSON file to a topic. */
-import { formatHintOf, tableOptions } from "../../client/record_files/import/options.ts";
+import { inferFormatHint, tableOptions } from "../../client/record_files/import/options.ts";
 import type { PreviewContent } from "../../client/record_files/import/preview.ts";
 import type { ImportReport } from "../../client/record_files/import/report.ts";
 import { findTarget, requireWriteAccess } from "../../client/record_files/import/target.ts";
@@ -133,7 +133,7 @@ export const importCommand: Command = {
   async run(args) {
     if (args.positional.length !== 2) throw new ArgumentError("expected a topic and a file");
     const [topic, path] = args.positional;
-    const readOptions = { ...readOptionsFrom(args), formatHint: formatHintOf(path) };
+    const readOptions = { ...readOptionsFrom(args), formatHint: inferFormatHint(path) };
     using input = await InputFile.open(path === "-" ? undefined : path);
     return await withDestination(args, topic, true, async (destination) => {
       const options = {

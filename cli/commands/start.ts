@@ -1,7 +1,7 @@
 /** `start`: runs a node or a local cluster until it receives a stop signal. */
 import { type Command, ExitCode } from "../command.ts";
-import { usableConfig } from "../config/options.ts";
-import { valuesOf } from "../config/sources.ts";
+import { validateNodeConfig } from "../config/options.ts";
+import { configValues } from "../config/sources.ts";
 import { nodeLog } from "../node/node_log.ts";
 import { runProgram } from "../run_program.ts";
 import { nodeCount, START_OPTIONS, startConfig } from "../node/start_options.ts";
@@ -23,9 +23,9 @@ export const start: Command = {
       // Imported lazily, so that the supervisor process does not load the broker's modules.
       const { runCluster } = await import("../node/run_cluster.ts");
       return await runCluster(
-        valuesOf(rawConfig),
+        configValues(rawConfig),
         count,
-        nodeLog(usableConfig(rawConfig, ["CONTROLLER"])),
+        nodeLog(validateNodeConfig(rawConfig, ["CONTROLLER"])),
         stop,
       );
     }

@@ -39,7 +39,7 @@ async function readPassword(path: string | undefined): Promise<string> {
 }
 
 function userChangeOptions({ security }: ClientConfig): UserChange {
-  return { ownMechanism: security?.entries.get("sasl.mechanism")?.value.trim() };
+  return { callerMechanism: security?.entries.get("sasl.mechanism")?.value.trim() };
 }
 
 export const userList: Command = {

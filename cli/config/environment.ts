@@ -3,8 +3,8 @@ import { BROKER_CONFIGS, type BrokerConfigName } from "../../config/broker/mod.t
 import {
   type ListenerKey,
   listenerKeyName,
-  listenerNamesIn,
   MECHANISM_PREFIXES,
+  parseListenerNames,
   supportsPrefix,
 } from "../../config/listener_keys.ts";
 import { ConfigError } from "../../config/parse.ts";
@@ -45,7 +45,7 @@ export function isListenerVariable(variable: string): boolean {
 export function keyOfVariable(variable: string, listenerValues: readonly string[]): string {
   const decoded = decodeVariable(variable.slice(ENVIRONMENT_PREFIX.length));
   if (!isListenerVariable(variable)) return KEYS_BY_VARIABLE.get(variable) ?? decoded;
-  const configured = matchingKeys(variable, listenerValues.flatMap(listenerNamesIn));
+  const configured = matchingKeys(variable, listenerValues.flatMap(parseListenerNames));
   const matches = configured.length > 0 ? configured : matchingKeys(variable, COMMON_LISTENERS);
   const supported = matches.filter(supportsPrefix);
   const names = (supported.length > 0 ? supported : matches).map(listenerKeyName);

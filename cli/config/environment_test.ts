@@ -3,7 +3,7 @@ import { ConfigError } from "../../config/parse.ts";
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { keyOfVariable } from "./environment.ts";
 import { environmentName } from "./keys.ts";
-import { gatherConfig } from "./sources.ts";
+import { collectConfig } from "./sources.ts";
 
 const LISTENERS = ["SASL://:1,SASL_SSL://:2,PLAIN-9092://:3", "A:SSL,A_PLAIN:SSL,X_Y:SSL,X-Y:SSL"];
 
@@ -45,5 +45,5 @@ Deno.test("two variables must not set one key to different values", () => {
     TAKHIN_LISTENER_NAME_SASL__SSL_SSL_CLIENT_AUTH: "none",
   };
   const sources = { file: undefined, settings: [], environment, warn() {} };
-  assertThrows(() => gatherConfig(sources), ConfigError, "different values");
+  assertThrows(() => collectConfig(sources), ConfigError, "different values");
 });

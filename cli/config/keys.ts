@@ -1,6 +1,6 @@
 /** Environment variable names and spelling suggestions for broker config keys. */
 import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
-import { nearest } from "../../lib/text/spelling.ts";
+import { closestMatch } from "../../lib/text/spelling.ts";
 import { TOPIC_SYNONYMS, type TopicConfigName } from "../../config/topic/topic_configs.ts";
 
 export const ENVIRONMENT_PREFIX = "TAKHIN_";
@@ -19,6 +19,6 @@ export function suggestion(key: string): string {
   const [, prefix = "", name] = /^(listener\.name\.[^.]+\.)?(.*)$/s.exec(key)!;
   const closest = Object.hasOwn(TOPIC_SYNONYMS, key) && !Object.hasOwn(BROKER_CONFIGS, key)
     ? TOPIC_SYNONYMS[key as TopicConfigName]![0].name
-    : nearest(name, Object.keys(BROKER_CONFIGS));
+    : closestMatch(name, Object.keys(BROKER_CONFIGS));
   return closest === null ? "" : `; did you mean ${prefix}${closest}?`;
 }

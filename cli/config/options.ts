@@ -6,7 +6,7 @@ import { ConfigError } from "../../config/parse.ts";
 import type { Arguments, Options } from "../../lib/text/args.ts";
 import { type RootLog, silentLog } from "../../lib/logging/log_output.ts";
 import { keyValue, noArguments } from "../command.ts";
-import { gatherConfig, type GivenConfig, valuesOf, withOrigin } from "./sources.ts";
+import { collectConfig, configValues, type RawConfig, withOrigin } from "./sources.ts";
 import { checkKafkaVariables } from "./kafka_variables.ts";
 import { printError } from "../format/output.ts";
 
@@ -28,9 +28,9 @@ export const CONFIG_OPTIONS = {
  * Collects the values from the arguments, environment and file, and prints warnings to standard
  * error. Throws `ConfigError` or `ArgumentError`.
  */
-export function givenConfig(args: Arguments): GivenConfig {
+export function loadRawConfig(args: Arguments): RawConfig {
   noArguments(args, "; use --config to specify a configuration file");
-  return gatherConfig({
+  return collectConfig({
     file: args.text("config"),
     settings: args.texts("set").map((text) => keyValue(text, "set")),
     environment: Deno.env.toObject(),
@@ -40,30 +40,30 @@ export function givenConfig(args: Arguments): GivenConfig {
 
 /** Like `loadRawConfig`, but returns the values without their origins. */
 export function configFrom(args: Arguments): Record<string, string> {
-  return valuesOf(givenConfig(args));
+  return configValues(loadRawConfig(args));
 }
 
 /**
  * Validates that a node can start with the configuration. Throws `ConfigError` with the origin of
  * the invalid value.
  */
-export function usableConfig(
-  rawConfig: GivenConfig,
+export function validateNodeConfig(
+  rawConfig: RawConfig,
   addedListeners: readonly string[] = [],
 ): BrokerConfig {
   try {
     checkKafkaVariables(
       Deno.env.toObject(),
-      new BrokerConfig(new Map(Object.entries(valuesOf(rawConfig)))),
+      new BrokerConfig(new Map(Object.entries(configValues(rawConfig)))),
       printError,
     );
-    return checkNodeConfig(valuesOf(rawConfig), addedListeners).config;
+    return checkNodeConfig(configValues(rawConfig), addedListeners).config;
   } catch (error) {
     throw locateError(error, rawConfig);
   }
 }
 
-function locateError(error: unknown, rawConfig: GivenConfig): unknown {
+function locateError(error: unknown, rawConfig: RawConfig): unknown {
   const origin = error instanceof ConfigError ? rawConfig.get(error.key)?.origin : undefined;
   return origin === undefined ? error : withOrigin(origin, error as ConfigError);
 }
@@ -72,13 +72,13 @@ function locateError(error: unknown, rawConfig: GivenConfig): unknown {
  * Runs the startup checks, which also read keys, certificates and JAAS files, and prints their
  * warnings. Returns the settings that have no effect. Throws as `validateNodeConfig` does.
  */
-export async function requireUsable(rawConfig: GivenConfig): Promise<readonly IgnoredKey[]> {
-  usableConfig(rawConfig);
+export async function runStartupChecks(rawConfig: RawConfig): Promise<readonly IgnoredKey[]> {
+  validateNodeConfig(rawConfig);
   const warn: RootLog["warn"] = (message, fields) =>
     printError(fields === undefined ? message : `${message} ${JSON.stringify(fields)}`);
   const logger: RootLog = { ...silentLog, level: "warn", warn };
   try {
-    return await checkStart({ config: valuesOf(rawConfig), logger });
+    return await checkStart({ config: configValues(rawConfig), logger });
   } catch (error) {
     throw locateError(error, rawConfig);
   }

@@ -1,18 +1,18 @@
 /** SIGHUP reloads certificates, keys and JAAS files, but not the configuration that names them. */
 import { ConfigError } from "../../config/parse.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import type { GivenConfig } from "./sources.ts";
+import type { RawConfig } from "./sources.ts";
 
 /**
  * Warns about edits since startup, so that a removed user or a new restriction is not assumed to
  * apply.
  */
 export function warnIfChanged(
-  running: GivenConfig,
-  reread: () => GivenConfig,
+  running: RawConfig,
+  reread: () => RawConfig,
   logger: Pick<LogOutput, "warn">,
 ): void {
-  let current: GivenConfig;
+  let current: RawConfig;
   try {
     current = reread();
   } catch (error) {

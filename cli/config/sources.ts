@@ -28,15 +28,15 @@ export interface Origin {
   readonly line?: number;
 }
 
-export interface GivenValue {
+export interface RawConfigValue {
   readonly value: string;
   readonly origin: Origin;
 }
 
 /** The explicitly set values, by key. */
-export type GivenConfig = ReadonlyMap<string, GivenValue>;
+export type RawConfig = ReadonlyMap<string, RawConfigValue>;
 
-interface RawConfigEntry extends GivenValue {
+interface RawConfigEntry extends RawConfigValue {
   readonly key: string;
 }
 
@@ -48,7 +48,7 @@ export function originText({ name, line }: Origin): string {
 /**
  * Collects the values from all sources. Throws `ConfigError` with the origin of the invalid value.
  */
-export function gatherConfig(sources: ConfigSources): GivenConfig {
+export function collectConfig(sources: ConfigSources): RawConfig {
   const raw = new Map<string, RawConfigEntry>();
   const { environment, warn } = sources;
   const file = fromFile(sources);
@@ -77,7 +77,7 @@ export function gatherConfig(sources: ConfigSources): GivenConfig {
   );
 }
 
-export function valuesOf(raw: GivenConfig): Record<string, string> {
+export function configValues(raw: RawConfig): Record<string, string> {
   return Object.fromEntries([...raw].map(([key, { value }]) => [key, value]));
 }
 
@@ -164,7 +164,7 @@ function validateValue(
   { key: name, value: raw, origin }: RawConfigEntry,
   home: string | undefined,
   warn: ConfigSources["warn"],
-): GivenValue {
+): RawConfigValue {
   const key = brokerConfigKey(name)!;
   const fail = (problem: string): never => {
     throw withOrigin(origin, new ConfigError(name, `${name}: ${problem}`));

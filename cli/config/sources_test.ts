@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { gatherConfig, valuesOf } from "./sources.ts";
+import { collectConfig, configValues } from "./sources.ts";
 
 interface Sources {
   readonly file?: [name: string, text: string];
@@ -20,7 +20,7 @@ function collect({ file, environment = {}, set = {} }: Sources) {
     const settings = Object.entries(set);
     const warn = (message: string) => warnings.push(local(message));
     return {
-      values: valuesOf(gatherConfig({ file: path, environment, settings, warn })),
+      values: configValues(collectConfig({ file: path, environment, settings, warn })),
       warnings,
     };
   } catch (error) {
@@ -122,7 +122,7 @@ Deno.test("config sources: variables without the TAKHIN_ prefix are ignored", ()
 
 Deno.test("config sources: an unreadable or malformed file is reported", () => {
   const missing = assertThrows(() => {
-    gatherConfig({ file: "/does/not/exist", settings: [], environment: {}, warn() {} });
+    collectConfig({ file: "/does/not/exist", settings: [], environment: {}, warn() {} });
   }, ConfigError);
   assert(missing.message.startsWith("--config: cannot read /does/not/exist"), missing.message);
   const broken = rejectionOf({ file: ["node.yaml", "a: [1\nb: }"] });

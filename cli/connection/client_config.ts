@@ -11,7 +11,7 @@ import {
   type CompressionId,
   compressionId,
 } from "../../protocol/records/compression/compression.ts";
-import { nearest } from "../../lib/text/spelling.ts";
+import { closestMatch } from "../../lib/text/spelling.ts";
 import { checkDuplicates } from "../config/duplicates.ts";
 import { type FileEntry, readConfigFile } from "../config/file.ts";
 
@@ -74,7 +74,7 @@ function unknownKeyProblem(
 ): string | null {
   if (brokerConfigKey(key) !== undefined || CLIENT_SECURITY_KEYS.includes(key)) return null;
   const plain = key.toLowerCase().replace(/[_-]/g, ".");
-  const closest = nearest(key, [...Object.keys(BROKER_CONFIGS), ...CLIENT_SECURITY_KEYS]);
+  const closest = closestMatch(key, [...Object.keys(BROKER_CONFIGS), ...CLIENT_SECURITY_KEYS]);
   if (protocol === undefined) {
     const setsProtocol = closest === PROTOCOL || /(?:^|\.)protocol$/.test(plain);
     if (!setsProtocol || !mentionsSecureProtocol(value)) return null;
@@ -121,7 +121,7 @@ export function readClientConfig(path: string, warn: (message: string) => void):
       }
       continue;
     }
-    const closest = nearest(key, [...Object.keys(SUPPORTED_KEYS), PROTOCOL]);
+    const closest = closestMatch(key, [...Object.keys(SUPPORTED_KEYS), PROTOCOL]);
     if (closest !== null) {
       warn(`${location}unknown key ${key} is ignored; did you mean ${closest}?`);
     }

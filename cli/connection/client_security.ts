@@ -2,7 +2,7 @@
 import { BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
 import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { requireHonored } from "../../config/security_rules.ts";
+import { checkSecuritySettings } from "../../config/security_rules.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
@@ -14,7 +14,7 @@ import type { SecurityEntries } from "./client_config.ts";
 const PROTOCOLS = ["SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 
 /** Throws `ConfigError` with the path, line and key. */
-export async function securedConnect({ path, entries }: SecurityEntries): Promise<Connect> {
+export async function createSecureConnect({ path, entries }: SecurityEntries): Promise<Connect> {
   const valueOf = (key: string) => entries.get(key)?.value.trim();
   const protocol = valueOf("security.protocol")!.toUpperCase();
   try {
@@ -27,7 +27,7 @@ export async function securedConnect({ path, entries }: SecurityEntries): Promis
     const securityConfigs = [...entries].filter(([key]) => brokerConfigKey(key) !== undefined)
       .map(([key, { value }]): [string, string] => [key, value]);
     const config = ListenerConfig.ofClient(new BrokerConfig(new Map(securityConfigs)));
-    requireHonored(config, { isClient: true, usesTls: protocol.endsWith("SSL"), mechanism });
+    checkSecuritySettings(config, { isClient: true, usesTls: protocol.endsWith("SSL"), mechanism });
     const source = { config, files: systemFiles, clock: systemClock };
     const security = await readClientSecurity(source, protocol.endsWith("SSL"), mechanism);
     return secureConnect(Deno.connect, security, systemRandom);

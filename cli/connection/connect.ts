@@ -4,7 +4,7 @@ import { BrokerMonitor } from "../../client/broker_monitor.ts";
 import { ClusterClient } from "../../client/cluster.ts";
 import type { Arguments, Options } from "../../lib/text/args.ts";
 import { type ClientConfig, readClientConfig } from "./client_config.ts";
-import { securedConnect } from "./client_security.ts";
+import { createSecureConnect } from "./client_security.ts";
 import { printError } from "../format/output.ts";
 
 export const CONNECT_OPTIONS = {
@@ -34,7 +34,7 @@ export async function clusterOpener(
 ): Promise<ClusterOpener> {
   const file = args.text("command-config");
   const config = file === undefined ? {} : readClientConfig(file, printError);
-  const connect = config.security && await securedConnect(config.security);
+  const connect = config.security && await createSecureConnect(config.security);
   const open = () =>
     new ClusterClient({
       connect,

@@ -3,7 +3,7 @@
  * credentials.
  */
 import type { Arguments } from "../../lib/text/args.ts";
-import { afterSockets, systemClock } from "../../lib/async/clock.ts";
+import { afterIoPoll, systemClock } from "../../lib/async/clock.ts";
 import { Pacer } from "../../lib/async/pacer.ts";
 import { RegistryError } from "../../services/registry/core/errors.ts";
 import { Registry } from "../../services/registry/registry.ts";
@@ -33,7 +33,7 @@ export async function withRegistry<T>(
   const registry = new Registry({
     connect: open,
     clock: systemClock,
-    pacer: new Pacer(systemClock, (run) => afterSockets(systemClock, run)),
+    pacer: new Pacer(systemClock, (run) => afterIoPoll(systemClock, run)),
     logger: log,
     replicationFactor: BROKER_DEFAULT,
   });

@@ -3,7 +3,7 @@ import { cpus, loadavg, release, totalmem, uptime } from "node:os";
 import { BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
 import { readProcFile } from "../../lib/os/proc_file.ts";
 import { VERSION } from "../../lib/version.ts";
-import { type GivenConfig, originText } from "../config/sources.ts";
+import { originText, type RawConfig } from "../config/sources.ts";
 import type { Part } from "./bundle.ts";
 
 const BYTES_MAX = 1024 * 1024;
@@ -20,7 +20,7 @@ const FILES = [
 /**
  * Yields each configured key with its origin. The values of passwords and unknown keys are hidden.
  */
-function* configLines(rawConfig: GivenConfig): Generator<string> {
+function* configLines(rawConfig: RawConfig): Generator<string> {
   const values = new Map(Array.from(rawConfig, ([name, { value }]) => [name, value]));
   const config = new BrokerConfig(values);
   for (const [name, { origin }] of rawConfig) {
@@ -31,7 +31,7 @@ function* configLines(rawConfig: GivenConfig): Generator<string> {
   }
 }
 
-export function machineParts(rawConfig: GivenConfig): Part[] {
+export function machineParts(rawConfig: RawConfig): Part[] {
   return [
     { name: "config.jsonl", bytesMax: BYTES_MAX, collect: () => configLines(rawConfig) },
     {

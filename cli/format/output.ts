@@ -63,7 +63,7 @@ export class BufferedOutput {
 export class Progress {
   private static readonly INTERVAL_MS = 1000;
   private lastMs = performance.now();
-  private shown = false;
+  private isVisible = false;
 
   constructor(private readonly describe: () => string) {}
 
@@ -73,12 +73,12 @@ export class Progress {
     const now = performance.now();
     if (now - this.lastMs < Progress.INTERVAL_MS) return;
     this.lastMs = now;
-    this.shown = true;
+    this.isVisible = true;
     writeAll(Deno.stderr, encoder.encode(`\r${this.describe()}\x1b[K`));
   }
 
   /** Clears the progress line, if one was shown. */
   end(): void {
-    if (this.shown) writeAll(Deno.stderr, encoder.encode("\r\x1b[K"));
+    if (this.isVisible) writeAll(Deno.stderr, encoder.encode("\r\x1b[K"));
   }
 }

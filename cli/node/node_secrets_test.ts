@@ -1,6 +1,6 @@
 import { ConfigError } from "../../config/parse.ts";
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
-import { gatherConfig, valuesOf } from "../config/sources.ts";
+import { collectConfig, configValues } from "../config/sources.ts";
 import { type SplitConfigs, splitSecrets } from "./node_secrets.ts";
 
 const PUBLIC = {
@@ -18,8 +18,8 @@ const SECRETS = {
 /** The configuration as a node reads it, without the provider of the secrets. */
 function readByNode({ configs, environment }: SplitConfigs): Record<string, string> {
   const settings = Object.entries(configs);
-  const rawConfig = gatherConfig({ file: undefined, settings, environment, warn: () => {} });
-  const { "config.providers": _, ...values } = valuesOf(rawConfig);
+  const rawConfig = collectConfig({ file: undefined, settings, environment, warn: () => {} });
+  const { "config.providers": _, ...values } = configValues(rawConfig);
   return values;
 }
 

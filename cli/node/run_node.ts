@@ -17,9 +17,9 @@ import { MalformedFileError } from "../../storage/text_formats.ts";
 import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";
 import { CorruptLogError } from "../../storage/recovery/corruption.ts";
 import { ExitCode } from "../command.ts";
-import { usableConfig } from "../config/options.ts";
+import { validateNodeConfig } from "../config/options.ts";
 import { warnIfChanged } from "../config/reload.ts";
-import { type GivenConfig, valuesOf } from "../config/sources.ts";
+import { configValues, type RawConfig } from "../config/sources.ts";
 import { nodeLog } from "./node_log.ts";
 import { printError } from "../format/output.ts";
 import { onReloadRequested } from "./signals.ts";
@@ -90,17 +90,17 @@ function requireNoCluster(config: BrokerConfig): void {
  * code. `reread` reloads the configuration.
  */
 export async function runNode(
-  rawConfig: GivenConfig,
+  rawConfig: RawConfig,
   stop: Promise<string>,
-  reread: () => GivenConfig,
+  reread: () => RawConfig,
 ): Promise<number> {
   let code: number = ExitCode.USAGE;
   try {
-    const config = usableConfig(rawConfig);
+    const config = validateNodeConfig(rawConfig);
     requireNoCluster(config);
     const { logger } = nodeLog(config);
     const broker = await startUnlessStopped(stop, {
-      config: valuesOf(rawConfig),
+      config: configValues(rawConfig),
       logger,
       httpAddress: HTTP_ADDRESS,
     }, () => warnIfChanged(rawConfig, reread, logger));

@@ -2,8 +2,8 @@
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { ArgumentError, type Arguments, type Options } from "../../lib/text/args.ts";
 import { NODES_MAX, withPort } from "../../server/local_cluster/node_configs.ts";
-import { CONFIG_OPTIONS, givenConfig } from "../config/options.ts";
-import { type GivenConfig, type GivenValue, valuesOf } from "../config/sources.ts";
+import { CONFIG_OPTIONS, loadRawConfig } from "../config/options.ts";
+import { configValues, type RawConfig, type RawConfigValue } from "../config/sources.ts";
 
 export const START_OPTIONS = {
   ...CONFIG_OPTIONS,
@@ -29,10 +29,10 @@ export function nodeCount(args: Arguments): number {
 }
 
 /** Merges the file, environment and options. `--data` and `--port` override `--set`. */
-export function startConfig(args: Arguments): GivenConfig {
-  const rawConfig = new Map(givenConfig(args));
+export function startConfig(args: Arguments): RawConfig {
+  const rawConfig = new Map(loadRawConfig(args));
   const set = (key: string, value: string, name: string) => {
-    const entry: GivenValue = { value, origin: { source: "flag", name } };
+    const entry: RawConfigValue = { value, origin: { source: "flag", name } };
     rawConfig.set(key, entry);
   };
   const data = args.text("data");
@@ -42,7 +42,7 @@ export function startConfig(args: Arguments): GivenConfig {
   if (port > PORT_MAX) {
     throw new ArgumentError(`--port: ${port} is greater than the maximum of ${PORT_MAX}`);
   }
-  const [first, ...rest] = new BrokerConfig(new Map(Object.entries(valuesOf(rawConfig))))
+  const [first, ...rest] = new BrokerConfig(new Map(Object.entries(configValues(rawConfig))))
     .list("listeners");
   set("listeners", [withPort(first, port), ...rest].join(","), "--port");
   return rawConfig;

@@ -1,6 +1,6 @@
 /** `consume --schema`: decodes keys and values with the registry's schemas. */
 import type { CompactRecord, SchemaRendering } from "../../client/record_files/write_compact.ts";
-import { markOf, renderData } from "../../services/registry/schemas/payload.ts";
+import { readSchemaMark, renderData } from "../../services/registry/schemas/payload.ts";
 import type { Serdes } from "../../services/registry/serdes.ts";
 
 const decoder = new TextDecoder();
@@ -13,7 +13,7 @@ export function recordDecoder(
   const decode = async (record: CompactRecord, isKey: boolean): Promise<SchemaRendering | null> => {
     const bytes = isKey ? record.key : record.value;
     const headers = record.headers.map(([name, value]) => [decoder.decode(name), value] as const);
-    const marked = bytes && markOf(bytes, isKey, headers);
+    const marked = bytes && readSchemaMark(bytes, isKey, headers);
     if (marked === null) return null;
     const schema = await serdes.schemaOf(marked.mark, topic, isKey);
     const rendered = schema && renderData(schema.parsed, marked.data, { logicalTypes: true });

@@ -7,7 +7,7 @@ import {
   ExportText,
 } from "../../services/console/search/export_text.ts";
 import { searchChunk, type SearchSpec } from "../../services/console/search/chunk.ts";
-import { type RangeRequest, rangesOf } from "../../services/console/search/ranges.ts";
+import { type RangeRequest, resolveRanges } from "../../services/console/search/ranges.ts";
 import { TopicScan } from "../../services/console/search/topic_scan.ts";
 import { withSchemas } from "../../services/console/search/with_schemas.ts";
 import type { Arguments } from "../../lib/text/args.ts";
@@ -70,7 +70,7 @@ async function openScan(
   const search = withSchemas(registryFor, searchChunk);
   return new TopicScan(
     { client, spec, search },
-    await rangesOf(client, topic, range, null),
+    await resolveRanges(client, topic, range, null),
     "oldest",
   );
 }

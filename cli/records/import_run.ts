@@ -5,9 +5,9 @@ import type { ImportReport } from "../../client/record_files/import/report.ts";
 import { ResumeError } from "../../client/record_files/import/resume_token.ts";
 import { RecordFileError } from "../../client/record_files/types.ts";
 import { ArgumentError, type Arguments, type Options } from "../../lib/text/args.ts";
-import { afterSockets, systemClock } from "../../lib/async/clock.ts";
+import { afterIoPoll, systemClock } from "../../lib/async/clock.ts";
 import { Pacer } from "../../lib/async/pacer.ts";
-import { encodingNamed, TextEncodingError } from "../../lib/text/text_encoding.ts";
+import { resolveEncoding, TextEncodingError } from "../../lib/text/text_encoding.ts";
 import { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
 import {
   type CompressionId,
@@ -58,7 +58,7 @@ export type Destination = Pick<
 export function encodingFrom(args: Arguments): string | undefined {
   const label = args.text("encoding");
   try {
-    return label === undefined ? undefined : encodingNamed(label);
+    return label === undefined ? undefined : resolveEncoding(label);
   } catch (error) {
     if (!(error instanceof TextEncodingError)) throw error;
     throw new ArgumentError(`--encoding: ${error.message}`);
@@ -131,7 +131,7 @@ export async function runPass(
   input: AsyncIterable<Uint8Array>,
 ): Promise<Pass> {
   const clock = systemClock;
-  const pacer = new Pacer(clock, (run) => afterSockets(clock, run));
+  const pacer = new Pacer(clock, (run) => afterIoPoll(clock, run));
   const yielder = new EventLoopYielder({ clock, pacer }, SLICE_MS_MAX);
   const progress = new Progress(() =>
     options.dryRun

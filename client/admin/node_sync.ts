@@ -81,7 +81,7 @@ export class NodeSyncCheck {
         .map(({ partitionIndex }) => `${name}-${partitionIndex}`)
     );
     if (lagging.length === 0) return null;
-    const adding = await this.partitionsAdding(node.id);
+    const adding = await this.findAddingReplicas(node.id);
     const pending = lagging.filter((name) => !adding.has(name));
     if (pending.length === 0) return null;
     const named = pending.slice(0, LISTED_PARTITIONS_MAX).join(", ");
@@ -90,7 +90,7 @@ export class NodeSyncCheck {
   }
 
   /** Partitions that a reassignment is still copying to the node. They do not depend on it yet. */
-  private async partitionsAdding(nodeId: number): Promise<Set<string>> {
+  private async findAddingReplicas(nodeId: number): Promise<Set<string>> {
     const { errorCode, errorMessage, topics } = await this.cluster.request(
       ListPartitionReassignments,
       {

@@ -20,7 +20,7 @@ const SALT_BYTES = 16;
 
 export interface UserChange {
   /** The mechanism of the caller's own connection. It is changed last, since that may close the connection. */
-  readonly ownMechanism?: string;
+  readonly callerMechanism?: string;
 }
 
 export interface PasswordChange extends UserChange {
@@ -29,7 +29,7 @@ export interface PasswordChange extends UserChange {
   readonly iterations?: number;
 }
 
-const orderedMechanisms = ({ ownMechanism: callerMechanism }: UserChange): ScramMechanism[] =>
+const orderedMechanisms = ({ callerMechanism }: UserChange): ScramMechanism[] =>
   SCRAM_MECHANISMS.toSorted((a, b) =>
     Number(a.name === callerMechanism) - Number(b.name === callerMechanism)
   );

@@ -93,7 +93,7 @@ export async function sendFetch(
   }
 }
 
-export function batchesIn(data: TopicResponse["partitions"][number]): FetchedBatches {
+export function toFetchedBatches(data: TopicResponse["partitions"][number]): FetchedBatches {
   const { records, highWatermark, lastStableOffset, logStartOffset, abortedTransactions } = data;
   return {
     bytes: records ?? new Uint8Array(0),
@@ -125,7 +125,7 @@ export async function fetchBatches(
       throw offsetOutOfRangeError({ topic, partition, offset: offsets.get(partition)! });
     }
     requireNoError(errorCode);
-    fetched.set(partition, batchesIn(data));
+    fetched.set(partition, toFetchedBatches(data));
   }
   return fetched;
 }

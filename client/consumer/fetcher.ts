@@ -8,11 +8,11 @@ import { ErrorCode, errorMessage, errorName, KafkaError } from "../../protocol/e
 import { partitionName } from "../admin/group_offsets.ts";
 import { type ClusterClient, isRetriableError, type TopicMetadata } from "../cluster.ts";
 import {
-  batchesIn,
   type FetchedBatches,
   type FetchOptions,
   type FetchPosition,
   sendFetch,
+  toFetchedBatches,
   type TopicPartition,
 } from "./fetch.ts";
 import { withAbortedTransactions } from "./transactions.ts";
@@ -246,7 +246,7 @@ export class Fetcher implements Disposable {
       const name = topic || (names.get(topicId) ?? "");
       for (const data of partitions) {
         const state = byName.get(partitionName(name, data.partitionIndex));
-        if (state !== undefined) results.set(state, data.errorCode || batchesIn(data));
+        if (state !== undefined) results.set(state, data.errorCode || toFetchedBatches(data));
       }
     }
     if (!includeAborted || isolation === "committed") return results;

@@ -82,7 +82,9 @@ interface PartitionQueue {
 }
 
 /** Estimates the size of a record in an uncompressed batch, in bytes. */
-export function sizeOf({ key, value, headers = [] }: Omit<RecordInput, "timestamp">): number {
+export function estimateRecordSize(
+  { key, value, headers = [] }: Omit<RecordInput, "timestamp">,
+): number {
   const inHeaders = headers.reduce(
     (sum, [name, value]) => sum + name.length + (value?.length ?? 0),
     0,
@@ -163,12 +165,12 @@ export class Producer implements AsyncDisposable {
   /** Sends all queued records and waits for their results. Throws if the producer has failed. */
   async flush(): Promise<void> {
     this.closeBatches();
-    await this.settle();
+    await this.waitForInFlight();
     this.throwIfFailed();
   }
 
   /** Waits for the batches in flight, so that the deliveries are final after a failure. */
-  async settle(): Promise<void> {
+  async waitForInFlight(): Promise<void> {
     while (this.drainingCount > 0) await this.nextProgress();
   }
 
@@ -207,7 +209,7 @@ export class Producer implements AsyncDisposable {
     if (queue === undefined) {
       throw new RangeError(`Invalid partition ${target}: topic ${topic} has ${count} partitions`);
     }
-    const bytes = sizeOf(record);
+    const bytes = estimateRecordSize(record);
     let batch = queue.batches.at(-1);
     if (batch?.state === "open" && batch.bytes + bytes > BATCH_BYTES_MAX) batch.state = "full";
     if (batch?.state !== "open") {

@@ -11,7 +11,7 @@ import {
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true, fatal: true });
 
 /** Bytes that are not UTF-8 become `0x` and hex. */
-export function shown(content: FileContent): unknown {
+export function displayContent(content: FileContent): unknown {
   if (!(content instanceof Uint8Array)) return content;
   try {
     return decoder.decode(content);
@@ -41,8 +41,8 @@ export async function readChunks(chunks: AsyncIterable<Uint8Array>, options?: Re
   return {
     items,
     records,
-    pairs: records.map(({ key, value }) => [shown(key), shown(value)]),
-    headers: records.map(({ headers }) => headers.map((header) => header.map(shown))),
+    pairs: records.map(({ key, value }) => [displayContent(key), displayContent(value)]),
+    headers: records.map(({ headers }) => headers.map((header) => header.map(displayContent))),
     rejected: messages("rejected"),
     warnings: messages("warning"),
     error: error?.message,

@@ -23,10 +23,10 @@ import { matchesAcl } from "../../security/acl_filter.ts";
 import {
   type ApiError,
   apiError,
+  checkRecordLimit,
   type ControllerContext,
   type ControllerResult,
   NO_ERROR,
-  requireBounded,
 } from "./operation.ts";
 
 type Creation = CreateAclsRequest["creations"][number];
@@ -107,7 +107,7 @@ export function* createAcls(
     }
     return CREATED;
   });
-  requireBounded(records);
+  checkRecordLimit(records);
   return { records, response: { results } };
 }
 
@@ -162,6 +162,6 @@ export function* deleteAcls(
     deleted,
     (id) => metadataRecord("RemoveAccessControlEntryRecord", 0, { id }),
   );
-  requireBounded(records);
+  checkRecordLimit(records);
   return { records, response: { filterResults } };
 }

@@ -12,11 +12,11 @@ import type {
 } from "../../protocol/messages/56_alter_partition.ts";
 import { isInOnlineDirectory } from "../directory_ids.ts";
 import {
-  candidatesOf,
   isEligibleForIsr,
   LeaderRecoveryState,
   type MetadataImage,
   type PartitionImage,
+  recoveryCandidates,
   type TopicImage,
 } from "../image/metadata_image.ts";
 import { changedPartition } from "../image/partition_image.ts";
@@ -120,7 +120,7 @@ function validateProposal(
   }
   if (leaderEpoch < partition.leaderEpoch) return ErrorCode.FENCED_LEADER_EPOCH;
   // After comparing logs, a candidate nominates the leader as the only member of the ISR (ADR 11).
-  const isNomination = candidatesOf(partition).includes(brokerId) && members.length === 1;
+  const isNomination = recoveryCandidates(partition).includes(brokerId) && members.length === 1;
   if (brokerId !== partition.leader && !isNomination) return ErrorCode.INVALID_REQUEST;
   if (partitionEpoch < partition.partitionEpoch) return ErrorCode.INVALID_UPDATE_VERSION;
   const ids = new Set(members.map((member) => member.brokerId));

@@ -11,10 +11,10 @@ import { ClientQuotaEntityType, clientQuotaKey } from "../image/access.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import {
   apiErrorOf,
+  checkRecordLimit,
   type ControllerContext,
   type ControllerResult,
   NO_ERROR,
-  requireBounded,
 } from "./operation.ts";
 
 type Entry = AlterClientQuotasRequest["entries"][number];
@@ -53,8 +53,8 @@ export function* alterClientQuotas(
   const results = new Map<string, EntryResult>();
   for (const { entity: requested, ops } of entries) {
     yield;
-    requireBounded(requested);
-    requireBounded(ops);
+    checkRecordLimit(requested);
+    checkRecordLimit(ops);
     const entity = deduplicate(requested);
     const key = clientQuotaKey(entity);
     try {
@@ -66,7 +66,7 @@ export function* alterClientQuotas(
       results.set(key, { entity, ...apiErrorOf(error) });
     }
   }
-  requireBounded(records);
+  checkRecordLimit(records);
   return { records: validateOnly ? [] : records, response: { entries: [...results.values()] } };
 }
 

@@ -17,10 +17,10 @@ import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
 import {
   type ApiError,
   apiErrorOf,
+  checkRecordLimit,
   type ControllerContext,
   type ControllerResult,
   NO_ERROR,
-  requireBounded,
 } from "./operation.ts";
 import { internalConfigValue } from "./internal_topics.ts";
 import { minIsrChangeRecords } from "./min_isr_change.ts";
@@ -90,7 +90,7 @@ function* alterResources(
       return { resource: change.resource, ...apiErrorOf(error) };
     }
   });
-  requireBounded(records);
+  checkRecordLimit(records);
   // Like the records of a fenced broker, these are bounded by the number of partitions.
   return { records: records.concat(yield* minIsrChangeRecords(records, context)), response };
 }

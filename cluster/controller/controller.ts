@@ -135,7 +135,7 @@ export class Controller implements RaftListener {
   /** Replays committed records that this controller did not write in the current epoch. */
   private replay(records: readonly MetadataRecord[], lastOffset: number, epoch: number): void {
     const { image, registrationOffsets } = this.committed;
-    const readyRecords = this.transaction.settle(records);
+    const readyRecords = this.transaction.consume(records);
     this.committed = {
       image: applyRecords(image, readyRecords, lastOffset, epoch).image,
       registrationOffsets: withRegistrations(registrationOffsets, records, lastOffset),

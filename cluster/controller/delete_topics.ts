@@ -10,11 +10,11 @@ import {
   type ApiError,
   apiError,
   apiErrorOf,
+  checkRecordLimit,
   type ControllerContext,
   type ControllerResult,
   type MutationQuota,
   NO_ERROR,
-  requireBounded,
   UNLIMITED,
 } from "./operation.ts";
 import { countNames } from "./topics.ts";
@@ -85,6 +85,6 @@ export function* deleteTopics(
       addResult(name, topicId, apiErrorOf(error));
     }
   }
-  requireBounded(records);
+  checkRecordLimit(records);
   return { records, response: { responses: results } };
 }

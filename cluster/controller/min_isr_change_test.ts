@@ -1,7 +1,7 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { AlterPartitionRequest } from "../../protocol/messages/56_alter_partition.ts";
-import { candidatesOf, ConfigResourceType, NO_LEADER } from "../image/metadata_image.ts";
+import { ConfigResourceType, NO_LEADER, recoveryCandidates } from "../image/metadata_image.ts";
 import { requestOf, TestCluster } from "../testing/test_cluster.ts";
 import { alterPartition } from "./alter_partition.ts";
 import { type ConfigResource, incrementalAlterConfigs, legacyAlterConfigs } from "./configs.ts";
@@ -55,7 +55,7 @@ for (const [name, change] of Object.entries(CHANGES)) {
     const cluster = clusterWith(2, [3, 2, 1]);
     for (const id of [1, 2]) cluster.register(id);
     change(cluster);
-    assertEquals(candidatesOf(cluster.partition("t")).toSorted(), [1, 2]);
+    assertEquals(recoveryCandidates(cluster.partition("t")).toSorted(), [1, 2]);
   });
 }
 

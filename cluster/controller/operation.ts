@@ -74,7 +74,7 @@ export function apiErrorOf(error: unknown): ApiError {
 }
 
 /** Throws POLICY_VIOLATION if an operation produces too many records. */
-export function requireBounded(records: readonly unknown[]): void {
+export function checkRecordLimit(records: readonly unknown[]): void {
   if (records.length <= RECORDS_PER_REQUEST_MAX) return;
   throw new KafkaError(
     "POLICY_VIOLATION",

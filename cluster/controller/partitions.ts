@@ -30,10 +30,10 @@ import {
   type ApiError,
   apiError,
   apiErrorOf,
+  checkRecordLimit,
   type ControllerContext,
   type ControllerResult,
   NO_ERROR,
-  requireBounded,
 } from "./operation.ts";
 import { changeContext, partitionsOf } from "./partition_updates.ts";
 import { checkManualAssignment } from "./topics.ts";
@@ -71,7 +71,7 @@ export function* electLeaders(
     replicaElectionResults.push({ topic, partitionResult });
     yield;
   }
-  requireBounded(records);
+  checkRecordLimit(records);
   return { records, response: { replicaElectionResults } };
 }
 
@@ -159,7 +159,7 @@ export function* alterPartitionReassignments(
     responses.push({ name, partitions });
     yield;
   }
-  requireBounded(records);
+  checkRecordLimit(records);
   return { records, response: { allowReplicationFactorChange, errorMessage: null, responses } };
 }
 

@@ -60,7 +60,7 @@ interface Candidate {
    * Number of partitions this broker follows, by leader. Used to spread a failed leader's
    * partitions across many brokers.
    */
-  readonly follows: Map<number, number>;
+  readonly followerCountsByLeader: Map<number, number>;
 }
 
 function candidate({ id, rack, fenced, endpoints }: BrokerImage): Candidate {
@@ -71,7 +71,7 @@ function candidate({ id, rack, fenced, endpoints }: BrokerImage): Candidate {
     host: endpoints.at(0)?.host,
     leaders: 0,
     replicas: 0,
-    follows: new Map(),
+    followerCountsByLeader: new Map(),
   };
 }
 
@@ -96,7 +96,7 @@ function placeOne(ring: readonly Candidate[], replicationFactor: number): number
   const costOf = (each: Candidate): number => {
     if (placed.includes(each)) return Infinity;
     let cost = (each.fenced ? Weight.fenced : 0) + each.replicas * Weight.load +
-      (each.follows.get(leader.id) ?? 0) * Weight.tie;
+      (each.followerCountsByLeader.get(leader.id) ?? 0) * Weight.tie;
     for (const { rack, host } of placed) {
       if (rack === each.rack) cost += Weight.sameRack;
       if (host !== undefined && host === each.host) cost += Weight.sameHost;
@@ -106,7 +106,10 @@ function placeOne(ring: readonly Candidate[], replicationFactor: number): number
   while (placed.length < replicationFactor) {
     const next = cheapest(ring, costOf);
     next.replicas++;
-    next.follows.set(leader.id, (next.follows.get(leader.id) ?? 0) + 1);
+    next.followerCountsByLeader.set(
+      leader.id,
+      (next.followerCountsByLeader.get(leader.id) ?? 0) + 1,
+    );
     placed.push(next);
   }
   return placed.map(({ id }) => id);

@@ -6,7 +6,7 @@ import type {
 } from "../../protocol/messages/51_alter_user_scram_credentials.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import {
-  credentialOf,
+  deriveScramCredential,
   SCRAM_ITERATIONS_MAX,
   SCRAM_ITERATIONS_MIN,
   SCRAM_MECHANISMS,
@@ -15,10 +15,10 @@ import { scramKey } from "../image/access.ts";
 import {
   type ApiError,
   apiError,
+  checkRecordLimit,
   type ControllerContext,
   type ControllerResult,
   NO_ERROR,
-  requireBounded,
 } from "./operation.ts";
 
 type Upsertion = AlterUserScramCredentialsRequest["upsertions"][number];
@@ -54,7 +54,7 @@ function validateUpsertion(
 
 function credentialRecord(upsertion: Upsertion): MetadataRecord {
   const { name, mechanism, iterations, salt, saltedPassword } = upsertion;
-  const keys = credentialOf(mechanismOf(mechanism)!, saltedPassword, salt, iterations);
+  const keys = deriveScramCredential(mechanismOf(mechanism)!, saltedPassword, salt, iterations);
   return metadataRecord("UserScramCredentialRecord", 0, { name, mechanism, ...keys });
 }
 
@@ -90,7 +90,7 @@ export function* alterScramCredentials(
     add(upsertion.name, validateUpsertion(upsertion), () => credentialRecord(upsertion));
   }
   const valid = [...changes.values()].filter(({ error }) => error === null);
-  requireBounded(valid);
+  checkRecordLimit(valid);
   const results = yield* mapInSteps(
     changes,
     ([user, { error }]): Result => ({ user, ...error ?? NO_ERROR }),

@@ -18,11 +18,11 @@ import { configChangeRecords } from "./configs.ts";
 import {
   apiError,
   apiErrorOf,
+  checkRecordLimit,
   type ControllerContext,
   type ControllerResult,
   type MutationQuota,
   NO_ERROR,
-  requireBounded,
   UNLIMITED,
 } from "./operation.ts";
 import { defaultDirectory } from "../directory_ids.ts";
@@ -68,7 +68,7 @@ export function* createTopics(
       results.push({ name, ...apiError("INVALID_REQUEST", message) });
     }
   }
-  requireBounded(records);
+  checkRecordLimit(records);
   return { records: request.validateOnly ? [] : records, response: { topics: results } };
 }
 
@@ -103,7 +103,7 @@ function* createTopic(
   const { image } = context;
   checkNewName(topic.name, image);
   checkInternalPartitions(topic.name, topic.assignments.length || topic.numPartitions, context);
-  requireBounded(topic.configs);
+  checkRecordLimit(topic.configs);
   const configs = new Map<string, string>();
   const nulls = topic.configs.filter(({ value }) => value === null).map(({ name }) => name);
   if (nulls.length > 0) {
@@ -320,7 +320,7 @@ export function* createPartitions(
       results.push({ name: topic.name, ...apiErrorOf(error) });
     }
   }
-  requireBounded(records);
+  checkRecordLimit(records);
   return { records: request.validateOnly ? [] : records, response: { results } };
 }
 

@@ -7,7 +7,7 @@ import { type MapEdit, VersionedMap } from "../../lib/collections/versioned_map.
 import type { MetadataRecord, MetadataRecordData } from "../../protocol/metadata_records/mod.ts";
 import { KRAFT_VERSION } from "../features.ts";
 import { AccessBuilder } from "./access.ts";
-import { compacted } from "./compacted.ts";
+import { compactPartition } from "./compacted.ts";
 import {
   type BrokerImage,
   configResourceKey,
@@ -239,7 +239,7 @@ class ImageBuilder {
       this.mutablePartitions.set(topicId, partitions);
       this.putTopic({ ...topic, partitions });
     }
-    partitions[index] = compacted(partition);
+    partitions[index] = compactPartition(partition);
   }
 
   private putPartition(data: MetadataRecordData<"PartitionRecord">): void {

@@ -13,7 +13,7 @@ function compact<T>(list: readonly T[], shared: readonly T[] = EMPTY): readonly 
 }
 
 /** Returns the partition with each of its seven arrays trimmed or shared. */
-export function compacted(partition: PartitionImage): PartitionImage {
+export function compactPartition(partition: PartitionImage): PartitionImage {
   const replicas = compact(partition.replicas);
   return {
     ...partition,

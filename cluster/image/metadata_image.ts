@@ -38,13 +38,16 @@ export interface PartitionImage {
  * The replicas that compare logs to nominate a leader, because no replica is known to have all
  * committed records (ADR 11). A partition's only replica is elected without a comparison.
  */
-export function candidatesOf(partition: PartitionImage): readonly number[] {
+export function recoveryCandidates(partition: PartitionImage): readonly number[] {
   const { isr, elr, lastKnownElr, replicas } = partition;
   return isr.length === 0 && elr.length === 0 && replicas.length > 1 ? lastKnownElr : [];
 }
 
 /** Whether a replica on another broker has, or may have, all committed records. */
-export function hasOtherCopy({ isr, elr, lastKnownElr }: PartitionImage, nodeId: number): boolean {
+export function hasOtherCompleteReplica(
+  { isr, elr, lastKnownElr }: PartitionImage,
+  nodeId: number,
+): boolean {
   return [...isr, ...elr, ...lastKnownElr].some((replica) => replica !== nodeId);
 }
 

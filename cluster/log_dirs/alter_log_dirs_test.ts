@@ -15,7 +15,7 @@ import {
   move,
   nodeWith,
   partitionDirsOf,
-  placed,
+  partitionInDirectory,
 } from "../testing/test_moves.ts";
 import { partition, removal, topic } from "../testing/test_replicas.ts";
 import { Deadline } from "../../lib/testing/wait.ts";
@@ -37,7 +37,7 @@ Deno.test("moves: copy a bounded number of bytes per event loop iteration", asyn
 
 Deno.test("moves: concurrency is limited, and waiting moves start in partition order", async () => {
   const node = nodeWith({}, { "num.replica.alter.log.dirs.threads": "1" });
-  node.commit(placed("/a", 1), placed("/a", 2));
+  node.commit(partitionInDirectory("/a", 1), partitionInDirectory("/a", 2));
   const order: number[] = [];
   for (const index of [2, 0, 1]) move(node, "/b", index);
   await node.until(() => {
@@ -259,7 +259,7 @@ Deno.test("AlterReplicaLogDirs: validates requests in the same order as Kafka", 
 Deno.test("AlterReplicaLogDirs: a replica assigned later is created in the requested directory", () => {
   const node = nodeWith();
   assertEquals(errorOf(() => move(node, "/c", 1)), "UNKNOWN_TOPIC_OR_PARTITION");
-  node.commit(placed("/b", 1));
+  node.commit(partitionInDirectory("/b", 1));
   assertEquals(node.partitionDirs("/c"), ["t-1"]);
   assertEquals(node.assigned, [[{ topicId: idOf(1), partition: 1, directoryId: "id-of-/c" }]]);
   node.commit(removal(), topic("t", 2), partition(1, 2, { directory: "id-of-/b" }));

@@ -51,11 +51,11 @@ class Claim {
     const current = new Map<string, PartitionDirectory>();
     const future = new Map<string, PartitionDirectory>();
     for (const partitionDir of partitionDirectories.current()) {
-      if (this.isOurs(partitionDir)) this.claim(partitionDir, current);
+      if (this.isLocalReplica(partitionDir)) this.claim(partitionDir, current);
       yield;
     }
     for (const partitionDir of partitionDirectories.future()) {
-      if (this.isOurs(partitionDir)) this.claim(partitionDir, future);
+      if (this.isLocalReplica(partitionDir)) this.claim(partitionDir, future);
     }
     const promoted = new Set<string>();
     const unreachable = new Set<string>();
@@ -95,7 +95,7 @@ class Claim {
   }
 
   /** A directory may belong to a deleted topic or to an earlier topic with the same name. */
-  private isOurs(partitionDir: PartitionDirectory): boolean {
+  private isLocalReplica(partitionDir: PartitionDirectory): boolean {
     const { partitionDirectories, image } = this.options;
     const parsed = parsePartitionDirectoryName(partitionDir.partition);
     const topic = parsed === null ? undefined : image.topicsByName.get(parsed.topic);

@@ -67,7 +67,7 @@ export class DirectoryReports {
   }
 
   /** Resolves once the queue is empty or a request has failed. */
-  async settled(): Promise<void> {
+  async whenIdle(): Promise<void> {
     while (this.inFlight !== null) await this.inFlight;
   }
 

@@ -15,7 +15,7 @@ function reportsWith(failures: number) {
   const reports = new DirectoryReports({ clock, logger: silentLog, assign });
   const runRetries = async () => {
     for (let i = 0; i < 5; i++) {
-      await reports.settled();
+      await reports.whenIdle();
       clock.advance(1000);
     }
   };

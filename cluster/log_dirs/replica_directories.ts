@@ -34,7 +34,7 @@ export interface ReplicaDirectoriesOptions extends DirectoryReportsOptions {
   readonly config: BrokerConfig;
   readonly logs: LogManager;
   /** Runs a function after pending socket events. */
-  readonly later: (run: () => void) => void;
+  readonly defer: (run: () => void) => void;
 }
 
 export class ReplicaDirectories {
@@ -97,16 +97,18 @@ export class ReplicaDirectories {
     const { log } = partition;
     // During a move the controller learns the target directory first.
     if (log.isOffline || this.moves.targetOf(log) !== undefined) return;
-    this.correct(partition, image, this.options.logs.directoryIdOf(log));
+    this.correctAssignment(partition, image, this.options.logs.directoryIdOf(log));
   }
 
   /** Queues the report that a replica is unusable. The controller then never elects it. */
   markLost(replica: Partition | CorruptReplica): void {
     const { image } = replica;
-    if (image !== null && image.replicas.length > 1) this.correct(replica, image, LOST_DIRECTORY);
+    if (image !== null && image.replicas.length > 1) {
+      this.correctAssignment(replica, image, LOST_DIRECTORY);
+    }
   }
 
-  private correct(
+  private correctAssignment(
     { topicId, index: partition }: Partition | CorruptReplica,
     { replicas, directories }: PartitionImage,
     directoryId: string,

@@ -28,7 +28,7 @@ export interface ReplicaMovesOptions {
   readonly clock: Clock;
   readonly logger: LogOutput;
   /** Runs a function in a later event loop iteration. */
-  readonly later: (run: () => void) => void;
+  readonly defer: (run: () => void) => void;
   readonly quota: ReplicationQuota;
   /** Maximum number of concurrent moves. */
   readonly movesMax: () => number;
@@ -226,7 +226,7 @@ export class ReplicaMoves {
   private schedule(): void {
     if (this.isScheduled || this.ready.length === 0) return;
     this.isScheduled = true;
-    this.options.later(() => {
+    this.options.defer(() => {
       this.isScheduled = false;
       if (this.share.mayStep()) this.step(this.ready.shift()!);
       this.schedule();
@@ -272,12 +272,12 @@ export class ReplicaMoves {
       const copied = copyChunk(log, copy);
       quota.record(copied);
       bytes += copied;
-      if (copy.logEndOffset === log.logEndOffset) return this.caughtUp(move, copy);
+      if (copy.logEndOffset === log.logEndOffset) return this.onCaughtUp(move, copy);
     }
     this.continue(move);
   }
 
-  private caughtUp(move: Move, copy: PartitionLog): void {
+  private onCaughtUp(move: Move, copy: PartitionLog): void {
     if (move.assignmentState === "unsent") this.sendAssignment(move, copy);
     else if (move.assignmentState === "committed") this.replace(move);
   }

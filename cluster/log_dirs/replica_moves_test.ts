@@ -17,7 +17,7 @@ import {
   move,
   nodeWith,
   partitionDirsOf,
-  placed,
+  partitionInDirectory,
   topicConfig,
 } from "../testing/test_moves.ts";
 import { TestReplicas, topic } from "../testing/test_replicas.ts";
@@ -107,7 +107,7 @@ Deno.test("moves: a write that awaits the old log's fsync is acknowledged by the
   const files = new SlowDirectory();
   const node = new TestReplicas(files, DIRECTORIES).start(
     topic("t"),
-    placed("/a"),
+    partitionInDirectory("/a"),
     ...topicConfig({ "flush.messages": "1" }),
   );
   node.append("t", "a");

@@ -71,7 +71,7 @@ export class MetadataLoader implements RaftListener {
     { values, lastOffset, epoch, sizeBytes, timestampMs }: CommittedBatch,
   ): Steps<void> {
     const records = yield* mapInSteps(values, decodeMetadataRecord);
-    const readyRecords = this.transaction.settle(records);
+    const readyRecords = this.transaction.consume(records);
     this.bytesSinceImage += sizeBytes;
     if (readyRecords.length === 0 && this.transaction.isOpen) return;
     const bytes = this.bytesSinceImage;

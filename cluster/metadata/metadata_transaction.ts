@@ -13,7 +13,7 @@ export class MetadataTransaction {
   }
 
   /** Consumes records in log order and returns those that are ready to apply. */
-  settle(records: Iterable<MetadataRecord>): MetadataRecord[] {
+  consume(records: Iterable<MetadataRecord>): MetadataRecord[] {
     const readyRecords: MetadataRecord[] = [];
     for (const record of records) {
       switch (record.type) {

@@ -14,7 +14,7 @@ const [A, B, C, D] = [1, 2, 3, 4].map(feature);
 /** Returns the records released by each batch. */
 function readyRecords(...batches: MetadataRecord[][]): MetadataRecord[][] {
   const transaction = new MetadataTransaction();
-  return batches.map((batch) => transaction.settle(batch));
+  return batches.map((batch) => transaction.consume(batch));
 }
 
 Deno.test("MetadataTransaction: records outside a transaction are released immediately", () => {
@@ -37,7 +37,7 @@ Deno.test("MetadataTransaction: records before and after a transaction are relea
 Deno.test("MetadataTransaction: isOpen is true between the begin and the end or abort marker", () => {
   const transaction = new MetadataTransaction();
   const isOpen = (record: MetadataRecord) => {
-    transaction.settle([record]);
+    transaction.consume([record]);
     return transaction.isOpen;
   };
   assertEquals([A, BEGIN, B, END, BEGIN, ABORT].map(isOpen), [

@@ -4,7 +4,7 @@
  *
  * Images are immutable, so a snapshot can be written incrementally, yielding to the event loop.
  */
-import { afterSockets, type Clock, type Timer } from "../../lib/async/clock.ts";
+import { afterIoPoll, type Clock, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import { encodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
@@ -79,7 +79,7 @@ export class SnapshotGenerator {
       ? `${this.bytes} bytes committed since the last snapshot`
       : "snapshot interval elapsed";
     // Start in a later event loop iteration, when a newer image may be available.
-    this.running = new Promise<void>((resolve) => afterSockets(clock, resolve))
+    this.running = new Promise<void>((resolve) => afterIoPoll(clock, resolve))
       .then(() => this.write(reason))
       .finally(() => {
         this.running = null;

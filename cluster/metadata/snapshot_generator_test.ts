@@ -47,14 +47,14 @@ class TestGenerator {
   readonly generator: SnapshotGenerator;
   readonly errors: string[] = [];
   /** Callbacks deferred to later event loop iterations. */
-  readonly later: (() => void)[] = [];
+  readonly deferred: (() => void)[] = [];
 
   private constructor(files: MemoryFiles, limits: { bytesMax: number; intervalMs: number }) {
     this.voter = new TestVoter(files);
     this.generator = new SnapshotGenerator({
       raft: this.voter.node,
       clock: this.voter.clock,
-      pacer: new Pacer(ticking(this.voter.clock), (run) => void this.later.push(run)),
+      pacer: new Pacer(ticking(this.voter.clock), (run) => void this.deferred.push(run)),
       logger: { ...silentLog, error: (message) => void this.errors.push(message) },
       ...limits,
     });
@@ -84,7 +84,7 @@ class TestGenerator {
     let iterations = 0;
     for (let idle = 0; idle < 20; idle++) {
       this.voter.clock.advance(0);
-      const run = this.later.shift();
+      const run = this.deferred.shift();
       if (run !== undefined) {
         iterations++;
         idle = 0;
@@ -200,7 +200,7 @@ Deno.test("SnapshotGenerator: writes a large image incrementally and consistentl
   let iterations = 0;
   for (let idle = 0; idle < 20; idle++) {
     test.voter.clock.advance(0);
-    const run = test.later.shift();
+    const run = test.deferred.shift();
     if (run !== undefined) {
       idle = 0;
       run();
@@ -234,7 +234,7 @@ Deno.test("SnapshotGenerator: close() discards a snapshot in progress", async ()
   test.voter.clock.advance(0);
   for (let i = 0; i < 3; i++) {
     for (let k = 0; k < 20; k++) await Promise.resolve();
-    test.later.shift()!();
+    test.deferred.shift()!();
   }
   assertEquals(listLeftovers(test.files, DIRECTORY).length, 1);
   await test.close();

@@ -5,7 +5,7 @@
  * smallest flushed end offset in the ISR, and does not advance while the ISR is smaller than
  * `min.insync.replicas` (KIP-966).
  */
-import { type TopicTraffic, UNCOUNTED } from "../../metrics/topic_traffic.ts";
+import { type TopicTraffic, UNREPORTED_TRAFFIC } from "../../metrics/topic_traffic.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { AppendInfo } from "../../storage/log/log_environment.ts";
@@ -68,7 +68,7 @@ export class Partition extends Watchable {
     readonly index: number,
     private currentLog: PartitionLog,
     private readonly host: PartitionHost,
-    readonly traffic: TopicTraffic = UNCOUNTED,
+    readonly traffic: TopicTraffic = UNREPORTED_TRAFFIC,
   ) {
     super();
     this.flushedOffset = currentLog.logEndOffset;
@@ -174,7 +174,7 @@ export class Partition extends Watchable {
   }
 
   /** Records that everything before `endOffset` has reached its required local durability. */
-  flushed(endOffset: number): void {
+  onFlushed(endOffset: number): void {
     if (this.log.isOffline) return;
     const hasAdvanced = endOffset > this.flushedOffset;
     if (hasAdvanced) this.flushedOffset = endOffset;
@@ -212,7 +212,7 @@ export class Partition extends Watchable {
   appendFetched(data: FetchedData): boolean {
     const { log } = this;
     const { logEndOffset, highWatermark, logStartOffset } = log;
-    this.traffic.replicated(appendFetched(log, data, this.epoch));
+    this.traffic.recordReplicationBytesIn(appendFetched(log, data, this.epoch));
     if (log.highWatermark > highWatermark || log.logStartOffset > logStartOffset) this.notify();
     return log.logEndOffset > logEndOffset;
   }
@@ -254,7 +254,7 @@ export class Partition extends Watchable {
     // If another session skips this partition as idle, its next request must correct what a stale fetch reports.
     const { logStartOffset, hasSession } = follower;
     const hasProgressed = leadership.onFetch(follower, fetch, log.logEndOffset);
-    const expanded = leadership.expandedBy(follower, log.highWatermark);
+    const expanded = leadership.expandedIsr(follower, log.highWatermark);
     if (expanded !== null) this.propose(expanded);
     const isRaised = hasProgressed && this.raiseHighWatermark();
     if (isRaised || hasSession || fetch.logStartOffset > logStartOffset) this.notify();
@@ -274,8 +274,8 @@ export class Partition extends Watchable {
   /**
    * Returns the in-sync followers that can serve `offset`. Empty if this broker is not the leader.
    */
-  followersWith(offset: number): readonly Follower[] {
-    return this.leadership?.followersWith(offset) ?? [];
+  followersCaughtUpTo(offset: number): readonly Follower[] {
+    return this.leadership?.followersCaughtUpTo(offset) ?? [];
   }
 
   /** Removes a dead follower from the ISR without waiting for `replica.lag.time.max.ms`. */
@@ -292,7 +292,7 @@ export class Partition extends Watchable {
 
   /** Proposes an ISR without the followers that have lagged for too long. */
   maybeShrinkIsr(): void {
-    const shrunk = this.leadership?.shrunk(this.log.logEndOffset) ?? null;
+    const shrunk = this.leadership?.shrunkIsr(this.log.logEndOffset) ?? null;
     if (shrunk !== null && !this.log.isOffline) this.propose(shrunk);
   }
 
@@ -349,7 +349,7 @@ export class Partition extends Watchable {
       );
     }
     const info = this.log.appendAsLeader(bytes, this.epoch, origin, transaction);
-    this.traffic.appended(info.lastOffset - info.firstOffset + 1, bytes.length);
+    this.traffic.recordAppend(info.lastOffset - info.firstOffset + 1, bytes.length);
     return info;
   }
 

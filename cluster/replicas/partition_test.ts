@@ -61,7 +61,7 @@ class TestPartition {
 
   flush(): void {
     this.log.flush();
-    this.partition.flushed(this.log.logEndOffset);
+    this.partition.onFlushed(this.log.logEndOffset);
   }
 
   appendAndFlush(...values: string[]): void {

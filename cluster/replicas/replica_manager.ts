@@ -66,7 +66,7 @@ export class ReplicaManager {
 
   constructor(private readonly options: ReplicaManagerOptions) {
     const { logs, config } = options;
-    logs.onFlushed((log, endOffset) => this.byLog.get(log)?.flushed(endOffset));
+    logs.onFlushed((log, endOffset) => this.byLog.get(log)?.onFlushed(endOffset));
     logs.onOffline((log) => {
       this.directories.logFailed(log, this.byLog.get(log));
       this.byLog.get(log)?.notify();
@@ -123,7 +123,7 @@ export class ReplicaManager {
 
   /** Resolves once the controller knows the directories of the open replicas, or a request has failed. */
   directoriesReported(): Promise<void> {
-    return this.directories.reports.settled();
+    return this.directories.reports.whenIdle();
   }
 
   private *findLogs(image: MetadataImage): Steps<StartupLogs> {

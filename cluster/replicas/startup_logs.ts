@@ -13,7 +13,11 @@ import type { RecoveryOutcome } from "../../storage/recovery/recover_logs.ts";
 import type { RecoveryResult } from "../../storage/recovery/recovery.ts";
 import { parsePartitionDirectoryName } from "../../storage/topic_partition.ts";
 import type { ClaimedDirectories } from "../log_dirs/claimed_directories.ts";
-import { hasOtherCopy, type MetadataImage, type PartitionImage } from "../image/metadata_image.ts";
+import {
+  hasOtherCompleteReplica,
+  type MetadataImage,
+  type PartitionImage,
+} from "../image/metadata_image.ts";
 
 export interface StartupLogsOptions {
   readonly nodeId: number;
@@ -34,12 +38,12 @@ export class StartupLogs {
   async recover(): Promise<void> {
     const { current, future } = this.partitionDirs;
     const logs = [...current.values(), ...future.values()].map((partitionDir) =>
-      this.logIn(partitionDir)
+      this.toLogToOpen(partitionDir)
     );
     this.outcomes = await this.options.logs.recover(logs);
   }
 
-  private logIn(partitionDir: PartitionDirectory): LogToOpen {
+  private toLogToOpen(partitionDir: PartitionDirectory): LogToOpen {
     const partition = parsePartitionDirectoryName(partitionDir.partition)!;
     const { id: topicId, partitions } = this.image.topicsByName.get(partition.topic)!;
     const state = partitions[partition.partition];
@@ -49,7 +53,7 @@ export class StartupLogs {
       config: this.options.configOf(partition.topic),
       directory: partitionDir.directory,
       path: partitionDirectoryPath(partitionDir),
-      hasCopies: hasOtherCopy(state, this.options.nodeId),
+      hasOtherReplicas: hasOtherCompleteReplica(state, this.options.nodeId),
       isReplicated: state.replicas.length > 1,
     };
   }

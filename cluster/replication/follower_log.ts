@@ -61,7 +61,7 @@ function corruptionError({ name }: PartitionLog, reason: string): KafkaError {
  * Returns the base offset of the first fetched batch if the log is empty and starts inside that
  * batch, otherwise null. This happens if the leader's log start offset is in the middle of a batch.
  */
-export function earlierStart(log: PartitionLog, records: Uint8Array | null): number | null {
+export function earlierStartOffset(log: PartitionLog, records: Uint8Array | null): number | null {
   if (log.logStartOffset !== log.logEndOffset || records === null) return null;
   const batch = new BatchView(records);
   if (sizeAt(batch, log) < 0) return null;

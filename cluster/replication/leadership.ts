@@ -96,7 +96,7 @@ export class Leadership {
   }
 
   /** Returns the in-sync followers that can serve `offset`. */
-  followersWith(offset: number): Follower[] {
+  followersCaughtUpTo(offset: number): Follower[] {
     return this.followers.filter(({ id, logStartOffset, endOffset }) =>
       this.isrState.committed.includes(id) && logStartOffset <= offset && offset <= endOffset
     );
@@ -146,7 +146,7 @@ export class Leadership {
    * both the high watermark and the epoch start offset, because the previous leader may have
    * committed records up to that offset.
    */
-  expandedBy(follower: Follower, highWatermark: number): readonly number[] | null {
+  expandedIsr(follower: Follower, highWatermark: number): readonly number[] | null {
     const { isrState, epochStartOffset } = this;
     const isReady = !isrState.isPending && !isrState.committed.includes(follower.id) &&
       follower.endOffset >= highWatermark && follower.endOffset >= epochStartOffset &&
@@ -155,7 +155,7 @@ export class Leadership {
   }
 
   /** Returns the ISR without lagging followers, or null if it does not change. */
-  shrunk(leaderEndOffset: number): readonly number[] | null {
+  shrunkIsr(leaderEndOffset: number): readonly number[] | null {
     const { isrState, host } = this;
     if (isrState.isPending) return null;
     const now = host.nowMs();

@@ -32,12 +32,12 @@ class TestLeader {
     return this.leadership.committedOffset(this.endOffset, this.endOffset);
   }
 
-  expandedBy(id: number, highWatermark: number): readonly number[] | null {
-    return this.leadership.expandedBy(this.leadership.find(id)!, highWatermark);
+  expandedIsr(id: number, highWatermark: number): readonly number[] | null {
+    return this.leadership.expandedIsr(this.leadership.find(id)!, highWatermark);
   }
 
-  get shrunk(): readonly number[] | null {
-    return this.leadership.shrunk(this.endOffset);
+  get shrunkIsr(): readonly number[] | null {
+    return this.leadership.shrunkIsr(this.endOffset);
   }
 }
 
@@ -106,29 +106,29 @@ Deno.test("Leadership: a joining replica counts immediately and a leaving one un
 Deno.test("Leadership: a follower joins once it has every record that may be committed", () => {
   const leader = new TestLeader([1], 10);
   leader.fetch(2, 9);
-  assertEquals(leader.expandedBy(2, 5), null, "the epoch starts at offset 10");
+  assertEquals(leader.expandedIsr(2, 5), null, "the epoch starts at offset 10");
   leader.fetch(2, 10);
-  assertEquals(leader.expandedBy(2, 11), null, "2 is below the high watermark");
-  assertEquals(leader.expandedBy(2, 10), [1, 2]);
+  assertEquals(leader.expandedIsr(2, 11), null, "2 is below the high watermark");
+  assertEquals(leader.expandedIsr(2, 10), [1, 2]);
   leader.leadership.isrState.propose([1, 2]);
   leader.fetch(3, 10);
-  assertEquals(leader.expandedBy(3, 10), null, "one proposal at a time");
+  assertEquals(leader.expandedIsr(3, 10), null, "one proposal at a time");
   leader.apply([1, 2]);
-  assertEquals(leader.expandedBy(3, 10), [1, 2, 3]);
-  assertEquals(leader.expandedBy(2, 10), null, "2 is already in the ISR");
+  assertEquals(leader.expandedIsr(3, 10), [1, 2, 3]);
+  assertEquals(leader.expandedIsr(2, 10), null, "2 is already in the ISR");
 });
 
 Deno.test("Leadership: fenced brokers and stale broker epochs cannot join (KIP-841, KIP-903)", () => {
   const leader = new TestLeader([1]);
-  assertEquals(leader.expandedBy(2, -1), null, "2 has not fetched");
+  assertEquals(leader.expandedIsr(2, -1), null, "2 has not fetched");
   leader.host.epochs.set(2, 20);
   leader.fetch(2, 0, 19);
-  assertEquals(leader.expandedBy(2, 0), null);
+  assertEquals(leader.expandedIsr(2, 0), null);
   leader.fetch(2, 0, 20);
   leader.host.fenced.add(2);
-  assertEquals(leader.expandedBy(2, 0), null);
+  assertEquals(leader.expandedIsr(2, 0), null);
   leader.host.fenced.delete(2);
-  assertEquals(leader.expandedBy(2, 0), [1, 2]);
+  assertEquals(leader.expandedIsr(2, 0), [1, 2]);
   leader.host.epochs.set(1, 11);
   assertEquals(leader.leadership.withEpochs([1, 2, 3]), [
     { brokerId: 1, brokerEpoch: 11 },
@@ -142,15 +142,15 @@ Deno.test("Leadership: the ISR shrinks if a follower lags for too long", () => {
   leader.endOffset = 5;
   leader.nowMs += LAG_MS_MAX;
   leader.fetch(2, 5);
-  assertEquals(leader.shrunk, null);
+  assertEquals(leader.shrunkIsr, null);
   leader.nowMs += 1;
-  assertEquals(leader.shrunk, [1, 2]);
+  assertEquals(leader.shrunkIsr, [1, 2]);
   leader.nowMs += LAG_MS_MAX;
-  assertEquals(leader.shrunk, [1, 2], "an idle follower at the log end stays in sync");
+  assertEquals(leader.shrunkIsr, [1, 2], "an idle follower at the log end stays in sync");
   leader.endOffset = 6;
-  assertEquals(leader.shrunk, [1]);
+  assertEquals(leader.shrunkIsr, [1]);
   leader.leadership.isrState.propose([1]);
-  assertEquals(leader.shrunk, null);
+  assertEquals(leader.shrunkIsr, null);
 });
 
 Deno.test("Leadership: a follower that is always slightly behind under load stays in the ISR", () => {
@@ -160,7 +160,7 @@ Deno.test("Leadership: a follower that is always slightly behind under load stay
     const previousEnd = leader.endOffset;
     leader.endOffset += 100;
     leader.fetch(2, previousEnd);
-    assertEquals(leader.shrunk, null);
+    assertEquals(leader.shrunkIsr, null);
   }
 });
 
@@ -170,7 +170,7 @@ Deno.test("Leadership: a dead follower leaves the ISR immediately", () => {
   leader.fetch(2, 5);
   leader.fetch(3, 5);
   leader.leadership.find(3)!.markDead();
-  assertEquals(leader.shrunk, [1, 2]);
+  assertEquals(leader.shrunkIsr, [1, 2]);
   leader.apply([1, 2]);
   leader.endOffset = 6;
   leader.fetch(2, 6);
@@ -184,10 +184,10 @@ Deno.test("Leadership: ISR members get a full lag period in a new epoch", () => 
   leader.fetch(3, 5);
   leader.nowMs += LAG_MS_MAX + 1;
   leader.apply([1, 2], 5);
-  assertEquals(leader.shrunk, null);
+  assertEquals(leader.shrunkIsr, null);
   assertEquals([leader.leadership.hasFollowerContact, leader.committed], [true, 3]);
   leader.nowMs += LAG_MS_MAX + 1;
-  assertEquals([leader.shrunk, leader.leadership.hasFollowerContact], [[1], false]);
+  assertEquals([leader.shrunkIsr, leader.leadership.hasFollowerContact], [[1], false]);
 });
 
 Deno.test("Leadership: a late fetch from a replica in an offline directory is ignored", () => {
@@ -195,11 +195,11 @@ Deno.test("Leadership: a late fetch from a replica in an offline directory is ig
   leader.host.offlineDirectories.add("dir-3");
   leader.apply([1, 2]);
   leader.fetch(3, 10);
-  assertEquals(leader.expandedBy(3, 10), null);
+  assertEquals(leader.expandedIsr(3, 10), null);
   leader.endOffset = 12;
   leader.fetch(2, 12);
   assertEquals(leader.committed, 12);
   leader.host.offlineDirectories.clear();
   leader.fetch(3, 12);
-  assertEquals(leader.expandedBy(3, 12), [1, 2, 3]);
+  assertEquals(leader.expandedIsr(3, 12), [1, 2, 3]);
 });

@@ -12,16 +12,16 @@ import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { OffsetForLeaderEpoch } from "../../protocol/messages/23_offset_for_leader_epoch.ts";
 import {
-  candidatesOf,
   isActive,
   type MetadataImage,
   NO_LEADER,
   type PartitionImage,
+  recoveryCandidates,
 } from "../image/metadata_image.ts";
 import type { EpochEnd } from "../replicas/partition_reading.ts";
 import { Backoff } from "./backoff.ts";
 import type { IsrMember, IsrProposal } from "./isr.ts";
-import { byRecency, contains, isLongest } from "./log_ends.ts";
+import { compareByRecency, contains, isLongest } from "./log_ends.ts";
 
 /** The maximum number of partitions in one request. */
 const PARTITIONS_MAX = 2000;
@@ -108,7 +108,7 @@ export class LogComparison {
   /** Handles a change of the partition's metadata. */
   update(replica: ComparedReplica): void {
     const { image } = replica;
-    if (image === null || !candidatesOf(image).includes(this.options.nodeId)) {
+    if (image === null || !recoveryCandidates(image).includes(this.options.nodeId)) {
       if (image !== null && image.leader !== NO_LEADER) {
         this.expectedEnds.get(replica)?.onLeader?.();
         this.expectedEnds.delete(replica);
@@ -253,7 +253,7 @@ export class LogComparison {
     const { replica, image, local } = comparison;
     const peers = [...comparison.peers.values()]
       .filter((peer) => peer.brokerEpoch === this.brokerEpochOf(peer.brokerId));
-    const candidates = candidatesOf(image);
+    const candidates = recoveryCandidates(image);
     const otherCandidates = peers.filter(({ brokerId }) => candidates.includes(brokerId));
     if (otherCandidates.length < candidates.length - 1) return null;
     if (!isLongest(local, otherCandidates.map(({ end }) => end))) return null;
@@ -262,7 +262,7 @@ export class LogComparison {
       .filter(({ containsLocal, end }) =>
         containsLocal && (isCorrupt || end.endOffset > local.endOffset)
       )
-      .sort((a, b) => byRecency(a.end, b.end));
+      .sort((a, b) => compareByRecency(a.end, b.end));
     const unresponsive = image.replicas
       .filter((id) => id !== nodeId && !peers.some(({ brokerId }) => brokerId === id));
     if (this.mustWaitFor(unresponsive, comparison, better?.end ?? local)) return null;
@@ -284,7 +284,7 @@ export class LogComparison {
     const waitedMs = clock.monotonic() - comparison.startMs;
     if (waitedMs >= config.number("broker.session.timeout.ms")) return false;
     // Several candidates cover each other's losses, so only a single one waits for stopped brokers.
-    return candidatesOf(comparison.image).length === 1 ||
+    return recoveryCandidates(comparison.image).length === 1 ||
       unresponsive.some((brokerId) => isActive(image(), brokerId));
   }
 

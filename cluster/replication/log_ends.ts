@@ -26,6 +26,6 @@ export function contains(epochEnd: EpochEnd, local: EpochEnd): boolean {
 }
 
 /** Sorts the most recent log first. */
-export function byRecency(a: EpochEnd, b: EpochEnd): number {
+export function compareByRecency(a: EpochEnd, b: EpochEnd): number {
   return b.epoch - a.epoch || b.endOffset - a.endOffset;
 }

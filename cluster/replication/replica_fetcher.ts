@@ -19,7 +19,7 @@ import type { LogManager } from "../../storage/manager/log_manager.ts";
 import type { Partition, PartitionWatcher } from "../replicas/partition.ts";
 import { Backoff } from "./backoff.ts";
 import { FollowedPartition } from "./followed_partition.ts";
-import { earlierStart, truncationOffset } from "./follower_log.ts";
+import { earlierStartOffset, truncationOffset } from "./follower_log.ts";
 import { FollowerSession } from "./follower_session.ts";
 import type { ReplicationThrottle } from "./replication_throttle.ts";
 import { findRanges, type LeaderRange } from "./leader_range.ts";
@@ -241,7 +241,7 @@ export class ReplicaFetcher implements PartitionWatcher {
         const offset = truncationOffset(log, divergingEpoch);
         return this.truncate(followed, offset, () => logs.truncation.truncateReplica(log, offset));
       }
-      const start = earlierStart(log, records);
+      const start = earlierStartOffset(log, records);
       if (start !== null) {
         return this.truncate(followed, start, async () => {
           await logs.truncateFullyAndStartAt(log, start);

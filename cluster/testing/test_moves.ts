@@ -12,7 +12,7 @@ export const CURRENT = /^t-0$/;
 export const FUTURE = /^t-0\.[0-9a-f]{32}-future$/;
 export const DELETED = /^t-0\.[0-9a-f]{32}-delete$/;
 
-export const placed = (path: string, index = 0) =>
+export const partitionInDirectory = (path: string, index = 0) =>
   partition(index, 1, { directory: `id-of-${path}` });
 
 export const topicConfig = (values: Record<string, string>) =>
@@ -32,7 +32,7 @@ export function nodeWith(
 ): TestReplicas {
   const config = new BrokerConfig(new Map(Object.entries(settings)));
   const node = new TestReplicas(new MemoryFiles(), DIRECTORIES, config);
-  return node.start(topic("t"), placed("/a"), ...topicConfig(configs));
+  return node.start(topic("t"), partitionInDirectory("/a"), ...topicConfig(configs));
 }
 
 /** Returns the partition directories in each log directory. */

@@ -51,7 +51,7 @@ export class TestReplicas {
       clock: this.logs.clock,
       logger: { debug: logMessage, info: logMessage, warn: logMessage, error: logMessage },
       pacer: new Pacer(this.logs.clock, defer),
-      later: defer,
+      defer,
       assign: (assignments) => this.assign(assignments),
       brokerEpoch: () => -1,
       isInSession: () => true,

@@ -3,10 +3,10 @@ import {
   boolean,
   type ConfigKeys,
   double,
-  harmless,
   int,
   long,
   MAX_LONG,
+  safeToIgnore,
   UNUSED,
 } from "../define.ts";
 
@@ -18,7 +18,7 @@ export const CLEANER_CONFIGS = {
     doc: "Number of log cleaner threads in Apache Kafka.",
     min: 0,
     update: "cluster-wide",
-    ...harmless(UNUSED.threads),
+    ...safeToIgnore(UNUSED.threads),
   }),
   "log.cleaner.backoff.ms": long(15_000, {
     doc: "How long the log cleaner waits if there are no logs to compact, in milliseconds.",

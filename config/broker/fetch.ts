@@ -1,5 +1,5 @@
 /** Broker configs for fetches and for requests that wait for data or acknowledgments. */
-import { type ConfigKeys, harmless, int, UNUSED } from "../define.ts";
+import { type ConfigKeys, int, safeToIgnore, UNUSED } from "../define.ts";
 
 export const FETCH_CONFIGS = {
   "fetch.max.bytes": int(57_671_680, {
@@ -13,18 +13,18 @@ export const FETCH_CONFIGS = {
   }),
   "fetch.purgatory.purge.interval.requests": int(1000, {
     doc: "Purge interval of the fetch purgatory, in number of requests.",
-    ...harmless(UNUSED.purgatory),
+    ...safeToIgnore(UNUSED.purgatory),
   }),
   "producer.purgatory.purge.interval.requests": int(1000, {
     doc: "Purge interval of the produce purgatory, in number of requests.",
-    ...harmless(UNUSED.purgatory),
+    ...safeToIgnore(UNUSED.purgatory),
   }),
   "delete.records.purgatory.purge.interval.requests": int(1, {
     doc: "Purge interval of the DeleteRecords purgatory, in number of requests.",
-    ...harmless(UNUSED.purgatory),
+    ...safeToIgnore(UNUSED.purgatory),
   }),
   "share.fetch.purgatory.purge.interval.requests": int(1000, {
     doc: "Purge interval of the share fetch purgatory, in number of requests.",
-    ...harmless(UNUSED.purgatory),
+    ...safeToIgnore(UNUSED.purgatory),
   }),
 } as const satisfies ConfigKeys;

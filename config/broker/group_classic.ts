@@ -1,5 +1,14 @@
 /** Broker configs for the group coordinator, committed offsets and classic consumer groups. */
-import { type ConfigKeys, harmless, int, list, long, MAX_INT, short, UNUSED } from "../define.ts";
+import {
+  type ConfigKeys,
+  int,
+  list,
+  long,
+  MAX_INT,
+  safeToIgnore,
+  short,
+  UNUSED,
+} from "../define.ts";
 
 export const GROUP_CLASSIC_CONFIGS = {
   "group.coordinator.rebalance.protocols": list("classic,consumer,streams", {
@@ -11,13 +20,13 @@ export const GROUP_CLASSIC_CONFIGS = {
   "group.coordinator.threads": int(4, {
     doc: "Number of request threads in Apache Kafka's group coordinator.",
     min: 1,
-    ...harmless(UNUSED.threads),
+    ...safeToIgnore(UNUSED.threads),
   }),
   "group.coordinator.background.threads": int(2, {
     doc: "Number of threads that Apache Kafka's group coordinator uses for assignments and regex " +
       "subscriptions.",
     min: 1,
-    ...harmless(UNUSED.threads),
+    ...safeToIgnore(UNUSED.threads),
   }),
   "group.coordinator.append.linger.ms": int(-1, {
     doc: "How long the coordinator batches writes before appending them to its log, in " +
@@ -28,7 +37,7 @@ export const GROUP_CLASSIC_CONFIGS = {
     doc: "Maximum size of a write buffer that the coordinator caches for reuse, in bytes.",
     min: 524_288,
     update: "cluster-wide",
-    ...harmless("Write buffers are sized to fit each write."),
+    ...safeToIgnore("Write buffers are sized to fit each write."),
   }),
   "group.initial.rebalance.delay.ms": int(3000, {
     doc: "How long the coordinator waits for more members to join a new classic group before the " +

@@ -1,53 +1,53 @@
 /** Broker configs for share groups. */
-import { type ConfigKeys, harmless, int, list, string, UNUSED } from "../define.ts";
+import { type ConfigKeys, int, list, safeToIgnore, string, UNUSED } from "../define.ts";
 
 export const GROUP_SHARE_CONFIGS = {
   "group.share.assignors": list("simple", {
     doc: "Server-side assignor for share groups. The list must have exactly one entry.",
     nonEmpty: true,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.max.size": int(200, {
     doc: "Maximum number of members in a share group.",
     min: 1,
     max: 1000,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.max.share.sessions": int(2000, {
     doc: "Maximum number of share sessions per broker.",
     min: 1,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.session.timeout.ms": int(45_000, {
     doc: "Default session timeout, in milliseconds. A member that sends no heartbeat for this " +
       "long is removed from its group.",
     min: 1,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.min.session.timeout.ms": int(45_000, {
     doc: "Lower bound for the group config share.session.timeout.ms, in milliseconds.",
     min: 1,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.max.session.timeout.ms": int(60_000, {
     doc: "Upper bound for the group config share.session.timeout.ms, in milliseconds.",
     min: 1,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.heartbeat.interval.ms": int(5000, {
     doc: "Default interval between the heartbeats of a group member, in milliseconds.",
     min: 1,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.min.heartbeat.interval.ms": int(5000, {
     doc: "Lower bound for the group config share.heartbeat.interval.ms, in milliseconds.",
     min: 1,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.max.heartbeat.interval.ms": int(15_000, {
     doc: "Upper bound for the group config share.heartbeat.interval.ms, in milliseconds.",
     min: 1,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.assignment.interval.ms": int(1000, {
     doc:
@@ -55,86 +55,86 @@ export const GROUP_SHARE_CONFIGS = {
       "0 disables the delay.",
     min: 0,
     update: "cluster-wide",
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.min.assignment.interval.ms": int(0, {
     doc: "Lower bound for the group config share.assignment.interval.ms, in milliseconds.",
     min: 0,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.max.assignment.interval.ms": int(15_000, {
     doc: "Upper bound for the group config share.assignment.interval.ms, in milliseconds.",
     min: 0,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.delivery.count.limit": int(5, {
     doc: "Maximum number of delivery attempts for a record.",
     min: 2,
     max: 10,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.min.delivery.count.limit": int(2, {
     doc: "Lower bound for the group config share.delivery.count.limit.",
     min: 2,
     max: 5,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.max.delivery.count.limit": int(10, {
     doc: "Upper bound for the group config share.delivery.count.limit.",
     min: 5,
     max: 25,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.record.lock.duration.ms": int(30_000, {
     doc: "Duration of a record's acquisition lock, in milliseconds. A record that is not " +
       "acknowledged in time can be delivered to another consumer.",
     min: 1000,
     max: 3_600_000,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.min.record.lock.duration.ms": int(15_000, {
     doc: "Lower bound for the group config share.record.lock.duration.ms, in milliseconds.",
     min: 1000,
     max: 30_000,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.max.record.lock.duration.ms": int(60_000, {
     doc: "Upper bound for the group config share.record.lock.duration.ms, in milliseconds.",
     min: 30_000,
     max: 3_600_000,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.partition.max.record.locks": int(2000, {
     doc: "Maximum number of record locks per share-partition.",
     min: 100,
     max: 10_000,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.min.partition.max.record.locks": int(100, {
     doc: "Lower bound for the group config share.partition.max.record.locks.",
     min: 100,
     max: 2000,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.max.partition.max.record.locks": int(4000, {
     doc: "Upper bound for the group config share.partition.max.record.locks.",
     min: 2000,
     max: 10_000,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.initialize.retry.interval.ms": int(30_000, {
     doc: "Backoff before retrying the initialization of share group state, in milliseconds. Must " +
       "be at least offsets.commit.timeout.ms.",
     min: 1,
     internal: true,
-    ...harmless(UNUSED.shareGroups),
+    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.persister.class.name": string(
     "org.apache.kafka.server.share.persister.DefaultStatePersister",
     {
       doc: "Java class that persists share group state.",
       internal: true,
-      ...harmless(UNUSED.jvm),
+      ...safeToIgnore(UNUSED.jvm),
     },
   ),
 } as const satisfies ConfigKeys;

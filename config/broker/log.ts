@@ -2,11 +2,11 @@
 import {
   boolean,
   type ConfigKeys,
-  harmless,
   int,
   list,
   long,
   MAX_LONG,
+  safeToIgnore,
   string,
   UNUSED,
 } from "../define.ts";
@@ -36,7 +36,7 @@ export const LOG_CONFIGS = {
     min: 1,
     max: 17,
     update: "cluster-wide",
-    ...harmless("Takhin's LZ4 library supports only one compression level."),
+    ...safeToIgnore("Takhin's LZ4 library supports only one compression level."),
   }),
   "compression.zstd.level": int(3, {
     doc: "Compression level if compression.type is zstd, up to 22 (smallest). Negative levels " +
@@ -149,14 +149,14 @@ export const LOG_CONFIGS = {
       "log.retention.bytes.",
     min: -2,
     update: "cluster-wide",
-    ...harmless(UNUSED.tiered),
+    ...safeToIgnore(UNUSED.tiered),
   }),
   "log.local.retention.ms": long(-2, {
     doc: "How long a tiered partition's local segments are retained, in milliseconds; -2 means " +
       "log.retention.ms.",
     min: -2,
     update: "cluster-wide",
-    ...harmless(UNUSED.tiered),
+    ...safeToIgnore(UNUSED.tiered),
   }),
   "log.flush.interval.messages": long(MAX_LONG, {
     doc: "Number of records appended to a partition before its log is flushed (fsynced) to disk.",

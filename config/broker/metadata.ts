@@ -1,5 +1,5 @@
 /** Broker configs for the metadata log. */
-import { type ConfigKeys, harmless, int, long, string, UNUSED } from "../define.ts";
+import { type ConfigKeys, int, long, safeToIgnore, string, UNUSED } from "../define.ts";
 
 export const METADATA_CONFIGS = {
   "metadata.log.dir": string(null, {
@@ -38,7 +38,7 @@ export const METADATA_CONFIGS = {
       "Interval at which an idle controller writes a no-op record, in milliseconds; 0 disables " +
       "these records.",
     min: 0,
-    ...harmless(
+    ...safeToIgnore(
       "An idle quorum learns the high watermark immediately, so the metadata log needs no " +
         "no-op records.",
     ),
@@ -50,7 +50,7 @@ export const METADATA_CONFIGS = {
   "internal.metadata.max.batch.size.in.bytes": int(8_388_608, {
     doc: "For tests: maximum size of a metadata record batch, in bytes.",
     internal: true,
-    ...harmless(UNUSED.kafkaTests),
+    ...safeToIgnore(UNUSED.kafkaTests),
   }),
   "internal.metadata.delete.delay.millis": long(60_000, {
     doc:

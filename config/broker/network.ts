@@ -1,5 +1,5 @@
 /** Broker configs for connections and requests: limits, timeouts, buffers and threads. */
-import { type ConfigKeys, harmless, int, long, MAX_INT, string, UNUSED } from "../define.ts";
+import { type ConfigKeys, int, long, MAX_INT, safeToIgnore, string, UNUSED } from "../define.ts";
 
 export const NETWORK_CONFIGS = {
   "socket.request.max.bytes": int(104_857_600, {
@@ -15,20 +15,20 @@ export const NETWORK_CONFIGS = {
   }),
   "socket.receive.buffer.bytes": int(102_400, {
     doc: "SO_RCVBUF size of client connections, in bytes; -1 uses the operating system's default.",
-    ...harmless(UNUSED.socketBuffers),
+    ...safeToIgnore(UNUSED.socketBuffers),
   }),
   "socket.send.buffer.bytes": int(102_400, {
     doc: "SO_SNDBUF size of client connections, in bytes; -1 uses the operating system's default.",
-    ...harmless(UNUSED.socketBuffers),
+    ...safeToIgnore(UNUSED.socketBuffers),
   }),
   "socket.connection.setup.timeout.ms": long(10_000, {
     doc: "Initial timeout for connecting to another node, in milliseconds. It doubles after each " +
       "consecutive failure.",
-    ...harmless(UNUSED.outgoing),
+    ...safeToIgnore(UNUSED.outgoing),
   }),
   "socket.connection.setup.timeout.max.ms": long(30_000, {
     doc: "Maximum timeout for connecting to another node after repeated failures, in milliseconds.",
-    ...harmless(UNUSED.outgoing),
+    ...safeToIgnore(UNUSED.outgoing),
   }),
   "connections.max.idle.ms": long(600_000, {
     doc: "How long a connection can be idle before the broker closes it, in milliseconds.",
@@ -64,7 +64,7 @@ export const NETWORK_CONFIGS = {
   "queued.max.requests": int(500, {
     doc: "Maximum number of requests queued for Apache Kafka's request handler threads.",
     min: 1,
-    ...harmless(UNUSED.threads),
+    ...safeToIgnore(UNUSED.threads),
   }),
   "max.request.partition.size.limit": int(2000, {
     doc: "Maximum number of partitions in one DescribeTopicPartitions response. The client pages " +
@@ -79,18 +79,18 @@ export const NETWORK_CONFIGS = {
     doc: "Number of network threads per listener in Apache Kafka.",
     min: 1,
     update: "cluster-wide",
-    ...harmless(UNUSED.threads),
+    ...safeToIgnore(UNUSED.threads),
   }),
   "num.io.threads": int(8, {
     doc: "Number of request handler threads in Apache Kafka.",
     min: 1,
     update: "cluster-wide",
-    ...harmless(UNUSED.threads),
+    ...safeToIgnore(UNUSED.threads),
   }),
   "background.threads": int(10, {
     doc: "Number of threads for background tasks in Apache Kafka.",
     min: 1,
     update: "cluster-wide",
-    ...harmless(UNUSED.threads),
+    ...safeToIgnore(UNUSED.threads),
   }),
 } as const satisfies ConfigKeys;

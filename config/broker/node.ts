@@ -2,12 +2,12 @@
 import {
   boolean,
   type ConfigKeys,
-  harmless,
   int,
   list,
   long,
   MAX_LONG,
   REQUIRED,
+  safeToIgnore,
   string,
   UNUSED,
 } from "../define.ts";
@@ -84,7 +84,7 @@ export const NODE_CONFIGS = {
   "early.start.listeners": list(null, {
     doc:
       "Listeners that start before the authorizer is ready. Defaults to the controller listeners.",
-    ...harmless(UNUSED.earlyStart),
+    ...safeToIgnore(UNUSED.earlyStart),
   }),
   "broker.heartbeat.interval.ms": int(2000, {
     doc: "Interval between a broker's heartbeats to the controller, in milliseconds.",
@@ -104,7 +104,7 @@ export const NODE_CONFIGS = {
     doc: "Maximum startup time of a node, in milliseconds.",
     min: 0,
     internal: true,
-    ...harmless(UNUSED.kafkaTests),
+    ...safeToIgnore(UNUSED.kafkaTests),
   }),
   "config.providers": list("", {
     doc: "Names of config providers, which load values such as secrets from outside the config " +
@@ -114,11 +114,11 @@ export const NODE_CONFIGS = {
   "unstable.api.versions.enable": boolean(false, {
     doc: "Whether unstable API versions are advertised to clients.",
     internal: true,
-    ...harmless("Takhin advertises only stable API versions."),
+    ...safeToIgnore("Takhin advertises only stable API versions."),
   }),
   "unstable.feature.versions.enable": boolean(false, {
     doc: "Whether unstable feature versions can be enabled.",
     internal: true,
-    ...harmless("Takhin supports only stable feature versions."),
+    ...safeToIgnore("Takhin supports only stable feature versions."),
   }),
 } as const satisfies ConfigKeys;

@@ -1,5 +1,5 @@
 /** Broker configs for controllers and the metadata quorum. */
-import { boolean, type ConfigKeys, harmless, int, list, long, UNUSED } from "../define.ts";
+import { boolean, type ConfigKeys, int, list, long, safeToIgnore, UNUSED } from "../define.ts";
 
 const HOST_PORT = String.raw`(?:[\w.%-]*://)?\[?[\w.%:-]*\]?:[0-9]+`;
 
@@ -38,7 +38,7 @@ export const QUORUM_CONFIGS = {
   "controller.quorum.election.backoff.max.ms": int(1000, {
     doc: "Maximum random backoff after a failed election, in milliseconds.",
     min: 0,
-    ...harmless(DERIVED_BACKOFFS),
+    ...safeToIgnore(DERIVED_BACKOFFS),
   }),
   "controller.quorum.fetch.timeout.ms": int(2000, {
     doc: "Maximum time without a successful fetch before a voter starts an election, or without " +
@@ -57,7 +57,7 @@ export const QUORUM_CONFIGS = {
   "controller.quorum.append.linger.ms": int(25, {
     doc: "How long the quorum leader batches writes before it fsyncs them, in milliseconds.",
     min: 0,
-    ...harmless(
+    ...safeToIgnore(
       "Writes from the same event loop iteration are fsynced together, without lingering.",
     ),
   }),
@@ -69,22 +69,22 @@ export const QUORUM_CONFIGS = {
     doc: "Initial backoff before retrying a failed quorum request, in milliseconds. It grows " +
       "after each failure.",
     min: 0,
-    ...harmless(DERIVED_BACKOFFS),
+    ...safeToIgnore(DERIVED_BACKOFFS),
   }),
   "controller.socket.timeout.ms": int(30_000, {
     doc: "Timeout for requests from the controller to a broker, in milliseconds.",
-    ...harmless("Kafka has not used it since ZooKeeper was removed."),
+    ...safeToIgnore("Kafka has not used it since ZooKeeper was removed."),
   }),
   "controller.performance.sample.period.ms": long(60_000, {
     doc: "Interval at which controller event timings are logged, in milliseconds.",
     min: 100,
     internal: true,
-    ...harmless(UNUSED.metrics),
+    ...safeToIgnore(UNUSED.metrics),
   }),
   "controller.performance.always.log.threshold.ms": long(2000, {
     doc: "Duration above which a controller event is always logged, in milliseconds.",
     min: 0,
     internal: true,
-    ...harmless(UNUSED.metrics),
+    ...safeToIgnore(UNUSED.metrics),
   }),
 } as const satisfies ConfigKeys;

@@ -1,11 +1,11 @@
 /** Broker configs for the sample windows of quotas. */
-import { className, type ConfigKeys, harmless, int, UNUSED } from "../define.ts";
+import { className, type ConfigKeys, int, safeToIgnore, UNUSED } from "../define.ts";
 
 export const QUOTA_CONFIGS = {
   "client.quota.callback.class": className(null, {
     doc: "Java class that determines client quotas. If unset, the stored user and client ID " +
       "quotas apply.",
-    ...harmless(UNUSED.jvm),
+    ...safeToIgnore(UNUSED.jvm),
   }),
   "quota.window.num": int(11, {
     doc: "Number of sample windows for client quotas, including the current one.",

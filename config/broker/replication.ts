@@ -1,5 +1,5 @@
 /** Broker configs for replication and leader election. */
-import { boolean, type ConfigKeys, harmless, int, long, string, UNUSED } from "../define.ts";
+import { boolean, type ConfigKeys, int, long, safeToIgnore, string, UNUSED } from "../define.ts";
 
 export const REPLICATION_CONFIGS = {
   "min.insync.replicas": int(1, {
@@ -62,11 +62,11 @@ export const REPLICATION_CONFIGS = {
   "replica.socket.timeout.ms": int(30_000, {
     doc: "Timeout for a follower's requests to the leader, in milliseconds. Must be at least " +
       "replica.fetch.wait.max.ms.",
-    ...harmless("request.timeout.ms applies to all requests between brokers."),
+    ...safeToIgnore("request.timeout.ms applies to all requests between brokers."),
   }),
   "replica.socket.receive.buffer.bytes": int(65_536, {
     doc: "SO_RCVBUF size of a follower's connection to the leader, in bytes.",
-    ...harmless(UNUSED.socketBuffers),
+    ...safeToIgnore(UNUSED.socketBuffers),
   }),
   "replica.selector.class": string(null, {
     doc: "Set to org.apache.kafka.common.replica.RackAwareReplicaSelector to let consumers fetch " +
@@ -76,6 +76,6 @@ export const REPLICATION_CONFIGS = {
     doc: "Number of replica fetchers per source broker.",
     min: 1,
     update: "cluster-wide",
-    ...harmless("One fetcher per source broker replicates all of its partitions."),
+    ...safeToIgnore("One fetcher per source broker replicates all of its partitions."),
   }),
 } as const satisfies ConfigKeys;

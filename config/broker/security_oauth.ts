@@ -3,12 +3,12 @@ import {
   boolean,
   className,
   type ConfigKeys,
-  harmless,
   int,
   list,
   long,
   onlyBuiltIn,
   password,
+  safeToIgnore,
   securityRelevant,
   type SecurityRule,
   string,
@@ -81,7 +81,7 @@ export const SECURITY_OAUTH_CONFIGS = {
     doc: "Algorithm for signing the assertion.",
     in: ["ES256", "RS256"],
     ignoreCase: true,
-    ...harmless(UNUSED.assertions),
+    ...safeToIgnore(UNUSED.assertions),
   }),
   "sasl.oauthbearer.assertion.private.key.file": string(null, {
     doc: "PEM file with the private key for signing the assertion, reloaded when it changes.",
@@ -90,16 +90,16 @@ export const SECURITY_OAUTH_CONFIGS = {
   }),
   "sasl.oauthbearer.assertion.private.key.passphrase": password(null, {
     doc: "Passphrase of sasl.oauthbearer.assertion.private.key.file, if the key is encrypted.",
-    ...harmless(UNUSED.assertions),
+    ...safeToIgnore(UNUSED.assertions),
   }),
   "sasl.oauthbearer.assertion.template.file": string(null, {
     doc: "File with additional headers and claims for the assertion.",
     isPath: true,
-    ...harmless(UNUSED.assertions),
+    ...safeToIgnore(UNUSED.assertions),
   }),
   "sasl.oauthbearer.assertion.claim.aud": string(null, {
     doc: 'Audience ("aud") claim of the assertion.',
-    ...harmless(UNUSED.assertions),
+    ...safeToIgnore(UNUSED.assertions),
   }),
   "sasl.oauthbearer.assertion.claim.iss": string(null, {
     doc: 'Issuer ("iss") claim of the assertion.',
@@ -107,13 +107,13 @@ export const SECURITY_OAUTH_CONFIGS = {
   }),
   "sasl.oauthbearer.assertion.claim.sub": string(null, {
     doc: 'Subject ("sub") claim of the assertion.',
-    ...harmless(UNUSED.assertions),
+    ...safeToIgnore(UNUSED.assertions),
   }),
   "sasl.oauthbearer.assertion.claim.exp.seconds": int(300, {
     doc: 'Lifetime of the assertion ("exp" claim), in seconds.',
     min: 0,
     max: 86_400,
-    ...harmless(UNUSED.assertions),
+    ...safeToIgnore(UNUSED.assertions),
   }),
   "sasl.oauthbearer.assertion.claim.nbf.seconds": int(60, {
     doc:
@@ -121,11 +121,11 @@ export const SECURITY_OAUTH_CONFIGS = {
       "for clock skew.",
     min: 0,
     max: 3600,
-    ...harmless(UNUSED.assertions),
+    ...safeToIgnore(UNUSED.assertions),
   }),
   "sasl.oauthbearer.assertion.claim.jti.include": boolean(false, {
     doc: 'Whether each assertion includes a unique ID ("jti" claim).',
-    ...harmless(UNUSED.assertions),
+    ...safeToIgnore(UNUSED.assertions),
   }),
   "sasl.oauthbearer.expected.audience": list("", {
     doc: 'Accepted audiences. A token\'s "aud" claim must contain one of them. If empty, tokens ' +
@@ -139,7 +139,7 @@ export const SECURITY_OAUTH_CONFIGS = {
   }),
   "sasl.oauthbearer.scope.claim.name": string("scope", {
     doc: "Name of the claim that contains a token's scope.",
-    ...harmless(UNUSED.scopes),
+    ...safeToIgnore(UNUSED.scopes),
   }),
   "sasl.oauthbearer.sub.claim.name": string("sub", {
     doc: "Name of the claim that contains a token's subject.",

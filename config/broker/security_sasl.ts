@@ -3,12 +3,12 @@ import {
   className,
   type ConfigKeys,
   double,
-  harmless,
   int,
   list,
   long,
   onlyBuiltIn,
   password,
+  safeToIgnore,
   securityRelevant,
   type SecurityRule,
   short,
@@ -81,22 +81,22 @@ export const SECURITY_SASL_CONFIGS = {
     doc: "Path of the Kerberos kinit command.",
     isPath: true,
     update: "per-broker",
-    ...harmless(UNUSED.tickets),
+    ...safeToIgnore(UNUSED.tickets),
   }),
   "sasl.kerberos.min.time.before.relogin": long(60_000, {
     doc: "Minimum time between Kerberos ticket renewals, in milliseconds.",
     update: "per-broker",
-    ...harmless(UNUSED.tickets),
+    ...safeToIgnore(UNUSED.tickets),
   }),
   "sasl.kerberos.ticket.renew.jitter": double("0.05", {
     doc: "Random jitter added to the Kerberos ticket renewal time, as a fraction.",
     update: "per-broker",
-    ...harmless(UNUSED.tickets),
+    ...safeToIgnore(UNUSED.tickets),
   }),
   "sasl.kerberos.ticket.renew.window.factor": double("0.8", {
     doc: "Fraction of a Kerberos ticket's lifetime after which it is renewed.",
     update: "per-broker",
-    ...harmless(UNUSED.tickets),
+    ...safeToIgnore(UNUSED.tickets),
   }),
   "sasl.client.callback.handler.class": className(null, {
     doc: "Java class of the SASL client callback handler, which supplies credentials.",
@@ -123,43 +123,43 @@ export const SECURITY_SASL_CONFIGS = {
   "sasl.login.connect.timeout.ms": int(null, {
     doc: "Timeout for connecting to the OAuth provider, in milliseconds. If unset, there is no " +
       "limit.",
-    ...harmless(UNUSED.tokenRenewal),
+    ...safeToIgnore(UNUSED.tokenRenewal),
   }),
   "sasl.login.read.timeout.ms": int(null, {
     doc:
       "Read timeout for requests to the OAuth provider, in milliseconds. If unset, there is no " +
       "limit.",
-    ...harmless(UNUSED.tokenRenewal),
+    ...safeToIgnore(UNUSED.tokenRenewal),
   }),
   "sasl.login.refresh.window.factor": double("0.8", {
     doc: "Fraction of an OAuth token's lifetime after which it is refreshed, from 0.5 to 1.",
     update: "per-broker",
-    ...harmless(UNUSED.tokenRenewal),
+    ...safeToIgnore(UNUSED.tokenRenewal),
   }),
   "sasl.login.refresh.window.jitter": double("0.05", {
     doc: "Maximum random jitter added to the OAuth token refresh time, as a fraction of the " +
       "token's lifetime from 0 to 0.25.",
     update: "per-broker",
-    ...harmless(UNUSED.tokenRenewal),
+    ...safeToIgnore(UNUSED.tokenRenewal),
   }),
   "sasl.login.refresh.min.period.seconds": short(60, {
     doc: "Minimum time between OAuth token refreshes, in seconds (at most 900).",
     update: "per-broker",
-    ...harmless(UNUSED.tokenRenewal),
+    ...safeToIgnore(UNUSED.tokenRenewal),
   }),
   "sasl.login.refresh.buffer.seconds": short(300, {
     doc: "Minimum time before expiry at which an OAuth token is refreshed, in seconds (at most " +
       "3600).",
     update: "per-broker",
-    ...harmless(UNUSED.tokenRenewal),
+    ...safeToIgnore(UNUSED.tokenRenewal),
   }),
   "sasl.login.retry.backoff.ms": long(100, {
     doc: "Initial backoff before retrying a failed OAuth token request, in milliseconds. It " +
       "doubles after each failure.",
-    ...harmless(UNUSED.tokenRenewal),
+    ...safeToIgnore(UNUSED.tokenRenewal),
   }),
   "sasl.login.retry.backoff.max.ms": long(10_000, {
     doc: "Maximum backoff before retrying a failed OAuth token request, in milliseconds.",
-    ...harmless(UNUSED.tokenRenewal),
+    ...safeToIgnore(UNUSED.tokenRenewal),
   }),
 } as const satisfies ConfigKeys;

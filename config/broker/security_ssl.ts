@@ -3,10 +3,10 @@ import {
   boolean,
   className,
   type ConfigKeys,
-  harmless,
   list,
   onlyBuiltIn,
   password,
+  safeToIgnore,
   securityRelevant,
   type SecurityRule,
   string,
@@ -24,7 +24,7 @@ export const SECURITY_SSL_CONFIGS = {
     doc:
       "Protocol of the SSLContext in Apache Kafka. In Takhin, use ssl.enabled.protocols instead.",
     update: "per-broker",
-    ...harmless("ssl.enabled.protocols determines the TLS versions."),
+    ...safeToIgnore("ssl.enabled.protocols determines the TLS versions."),
   }),
   "ssl.enabled.protocols": list("TLSv1.2,TLSv1.3", {
     doc:
@@ -100,12 +100,12 @@ export const SECURITY_SSL_CONFIGS = {
   }),
   "ssl.allow.dn.changes": boolean(false, {
     doc: "Whether a dynamic keystore update can change the certificate's distinguished name.",
-    ...harmless(UNUSED.certificates),
+    ...safeToIgnore(UNUSED.certificates),
   }),
   "ssl.allow.san.changes": boolean(false, {
     doc:
       "Whether a dynamic keystore update can change the certificate's subject alternative names.",
-    ...harmless(UNUSED.certificates),
+    ...safeToIgnore(UNUSED.certificates),
   }),
   "ssl.engine.factory.class": className(null, {
     doc: "Java class that implements Kafka's SslEngineFactory.",
@@ -154,6 +154,6 @@ export const SECURITY_SSL_CONFIGS = {
   "ssl.secure.random.implementation": string(null, {
     doc: "Java SecureRandom implementation for TLS in Apache Kafka.",
     update: "per-broker",
-    ...harmless("TLS uses a random number generator that the operating system seeds."),
+    ...safeToIgnore("TLS uses a random number generator that the operating system seeds."),
   }),
 } as const satisfies ConfigKeys;

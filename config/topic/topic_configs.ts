@@ -4,11 +4,11 @@ import {
   boolean,
   type ConfigKeys,
   double,
-  harmless,
   int,
   list,
   long,
   MAX_LONG,
+  safeToIgnore,
   string,
   UNUSED,
 } from "../define.ts";
@@ -46,7 +46,7 @@ export const KAFKA_TOPIC_CONFIGS = {
     doc: "Compression level if compression.type is lz4, from 1 (fastest) to 17 (smallest).",
     min: 1,
     max: 17,
-    ...harmless("Takhin's LZ4 library supports only one compression level."),
+    ...safeToIgnore("Takhin's LZ4 library supports only one compression level."),
   }),
   "compression.zstd.level": int(3, {
     doc: "Compression level if compression.type is zstd, up to 22 (smallest). Negative levels " +
@@ -160,27 +160,27 @@ export const KAFKA_TOPIC_CONFIGS = {
   }),
   "remote.storage.enable": boolean(false, {
     doc: "Whether tiered storage is enabled for the topic.",
-    ...harmless(UNUSED.tiered),
+    ...safeToIgnore(UNUSED.tiered),
   }),
   "remote.log.copy.disable": boolean(false, {
     doc: "Whether copying to remote storage is disabled. Segments that were already copied stay " +
       "readable.",
-    ...harmless(UNUSED.tiered),
+    ...safeToIgnore(UNUSED.tiered),
   }),
   "remote.log.delete.on.disable": boolean(false, {
     doc: "Whether the remote segments are deleted when remote.storage.enable is set to false.",
-    ...harmless(UNUSED.tiered),
+    ...safeToIgnore(UNUSED.tiered),
   }),
   "local.retention.bytes": long(-2, {
     doc: "Maximum size of a tiered partition's local segments, in bytes; -2 means retention.bytes.",
     min: -2,
-    ...harmless(UNUSED.tiered),
+    ...safeToIgnore(UNUSED.tiered),
   }),
   "local.retention.ms": long(-2, {
     doc: "How long a tiered partition's local segments are retained, in milliseconds; -2 means " +
       "retention.ms.",
     min: -2,
-    ...harmless(UNUSED.tiered),
+    ...safeToIgnore(UNUSED.tiered),
   }),
   "leader.replication.throttled.replicas": list("", {
     doc: "Replicas whose replication is throttled on the leader side, as partition:broker pairs; " +

@@ -72,7 +72,7 @@ class Node {
   flush(): void {
     for (const partition of this.partitions) {
       partition.log.flush();
-      partition.flushed(partition.log.logEndOffset);
+      partition.onFlushed(partition.log.logEndOffset);
     }
   }
 }

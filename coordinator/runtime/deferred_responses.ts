@@ -34,7 +34,7 @@ export class DeferredResponses {
   }
 
   /** Completes the waiters up to the high watermark `offset`. */
-  settle(offset: number): void {
+  completeUpTo(offset: number): void {
     this.complete(null, (waiter) => waiter.offset <= offset);
   }
 
@@ -65,7 +65,7 @@ export class DeferredResponses {
   }
 
   /** Fails all waiters and cancels the timer. */
-  end(error: KafkaError): void {
+  failAll(error: KafkaError): void {
     this.timer?.cancel();
     this.complete(error, () => true);
   }

@@ -259,10 +259,10 @@ const FAULTS: Readonly<Record<string, Patch>> = {
   ),
   "a former leader treats its pending writes as committed": patchMethod(
     DeferredResponses,
-    "end",
+    "failAll",
     () =>
       function () {
-        this.settle(Infinity);
+        this.completeUpTo(Infinity);
       },
   ),
 };

@@ -41,7 +41,7 @@ export interface LoadOptions<T> extends ReplayOptions<T> {
   /** The read size, in bytes. A larger batch is still read completely. */
   readonly bufferBytes: number;
   /** Returns false to cancel the load. */
-  readonly isWanted: () => boolean;
+  readonly shouldContinue: () => boolean;
 }
 
 /**
@@ -49,7 +49,7 @@ export interface LoadOptions<T> extends ReplayOptions<T> {
  * Throws if the log cannot be read.
  */
 export function* loadShard<T>(options: LoadOptions<T>): Steps<number | null> {
-  const { log, bufferBytes, isWanted: shouldContinue } = options;
+  const { log, bufferBytes, shouldContinue } = options;
   const replay = new LogReplay(options);
   for (let offset = log.startOffset; offset < log.endOffset;) {
     const bytes = log.read(offset, bufferBytes);
@@ -89,7 +89,7 @@ export class LogReplay<T> {
     const batch = new BatchView(bytes);
     let next = from;
     for (let size = batch.sizeIfComplete(); size >= 0; size = batch.sizeIfComplete()) {
-      this.enter(batch);
+      this.startBatch(batch);
       if (batch.isControl) this.replayMarker(batch.producerId);
       else {
         const producerId = batch.isTransactional ? batch.producerId : NO_PRODUCER_ID;
@@ -108,7 +108,7 @@ export class LogReplay<T> {
     return next;
   }
 
-  private enter(batch: BatchView): void {
+  private startBatch(batch: BatchView): void {
     const { bytes, recordsStart, end, recordCount } = batch;
     const compression = batch.compression as CompressionId;
     if (compression === Compression.NONE) {

@@ -112,7 +112,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     this.unwatch();
     this.log = log;
     this.unwatch = log.watch(() => {
-      this.waiting.settle(log.committedOffset);
+      this.waiting.completeUpTo(log.committedOffset);
       if (log.isIsolated) this.redirectClients();
     });
   }
@@ -151,7 +151,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
         shard,
         decode: (reader, at) => format.decodeAt(reader, at),
         bufferBytes: loadBufferBytes(),
-        isWanted: () => this.state === "loading",
+        shouldContinue: () => this.state === "loading",
         onUnknown: (error) => {
           logger.warn("skipping unknown coordinator record", {
             partition: this.partition,
@@ -362,7 +362,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     this.unwatch();
     this.writer.abandon();
     this.shard.onUnloaded(error);
-    this.waiting.end(error);
+    this.waiting.failAll(error);
     this.timers.cancelAll();
   }
 }

@@ -94,7 +94,7 @@ export class ModelClassicConsumer implements ModelMember {
   }
 
   private join(): void {
-    if (!this.mayKeep) this.client.owned = {};
+    if (!this.canRetainPartitions) this.client.owned = {};
     this.stage = "joining";
     this.joining = this.client.sendJoin();
   }
@@ -104,7 +104,7 @@ export class ModelClassicConsumer implements ModelMember {
    * unaware of its removal then briefly owns reassigned partitions, so the model excludes this
    * case.
    */
-  private get mayKeep(): boolean {
+  private get canRetainPartitions(): boolean {
     const group = this.test.store.find(GROUP_ID);
     return this.isCooperative && this.inConsumerGroup && group?.hasMember(this.memberId) === true;
   }

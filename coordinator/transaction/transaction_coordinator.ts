@@ -84,8 +84,9 @@ export class TransactionCoordinator {
       createShard: (context) =>
         new TransactionShard(context, {
           settings: this.settings,
-          onPrepared: (shard, id, prepared) => this.inBackground(this.finish(shard, id, prepared)),
-          onTimedOut: (id, current) => this.inBackground(this.abort(id, current)),
+          onPrepared: (shard, id, prepared) =>
+            this.runInBackground(this.finish(shard, id, prepared)),
+          onTimedOut: (id, current) => this.runInBackground(this.abort(id, current)),
         }),
       appendLingerMs: () => 0,
       compression: () => Compression.NONE,
@@ -114,7 +115,7 @@ export class TransactionCoordinator {
    * Runs work that no request waits for. If the shard is unloaded meanwhile, the next coordinator
    * restarts it.
    */
-  private inBackground(work: Promise<void>): void {
+  private runInBackground(work: Promise<void>): void {
     work.catch((error) => {
       const isUnloaded = error instanceof KafkaError && error.errorName === "NOT_COORDINATOR";
       if (isUnloaded) return;

@@ -7,7 +7,7 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { type ErrorName, errorName } from "../../protocol/errors.ts";
 import type { TransactionMarker } from "../runtime/shard.ts";
 import {
-  joinPartitions,
+  mergePartitions,
   NO_PARTITIONS,
   type TopicPartitions,
   type TransactionMetadata,
@@ -68,7 +68,7 @@ export class MarkerSender {
     shouldContinue: () => boolean,
   ): Promise<boolean> {
     const { producerId, producerEpoch, status, clientVersion } = prepared;
-    let partitions = this.existing(prepared.partitions);
+    let partitions = this.existingPartitions(prepared.partitions);
     while (partitions.size > 0) {
       const results = await this.options.write({
         producerId,
@@ -92,9 +92,9 @@ export class MarkerSender {
         );
         return false;
       }
-      partitions = this.existing(failed.reduce(
+      partitions = this.existingPartitions(failed.reduce(
         (rest, { topic, partition }) =>
-          joinPartitions(rest, new Map([[topic, new Set([partition])]])),
+          mergePartitions(rest, new Map([[topic, new Set([partition])]])),
         NO_PARTITIONS,
       ));
       if (partitions.size === 0) break;
@@ -104,7 +104,7 @@ export class MarkerSender {
     return true;
   }
 
-  private existing(partitions: TopicPartitions): TopicPartitions {
+  private existingPartitions(partitions: TopicPartitions): TopicPartitions {
     const { exists } = this.options;
     const found = new Map<string, Set<number>>();
     for (const [topic, indexes] of partitions) {

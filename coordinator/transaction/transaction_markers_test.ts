@@ -32,7 +32,7 @@ class Fixture {
   /** The errors for the next writes, by partition. */
   readonly errors = new Map<string, ErrorName[]>();
   readonly missing = new Set<string>();
-  isWanted = true;
+  shouldContinue = true;
   readonly sender = new MarkerSender({
     write: (marker) => {
       this.written.push(marker);
@@ -51,7 +51,7 @@ class Fixture {
   });
 
   send(status: TransactionStatus = TransactionStatus.PREPARE_COMMIT): Promise<boolean> {
-    return this.sender.send("id", prepared(status), 3, () => this.isWanted);
+    return this.sender.send("id", prepared(status), 3, () => this.shouldContinue);
   }
 
   /** The partitions of each write. */
@@ -139,7 +139,7 @@ Deno.test("markers: a canceled or closed send is not retried", async () => {
   test.errors.set("a-0", ["NOT_LEADER_OR_FOLLOWER"]);
   const sent = test.send();
   await settle();
-  test.isWanted = false;
+  test.shouldContinue = false;
   test.clock.advance(100);
   assertEquals(await sent, false);
   assertEquals(test.rounds.length, 1);

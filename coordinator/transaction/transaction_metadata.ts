@@ -144,7 +144,7 @@ export function hasPartitions(current: TopicPartitions, requested: TopicPartitio
 }
 
 /** Returns the union of two sets of partitions. */
-export function joinPartitions(current: TopicPartitions, added: TopicPartitions): TopicPartitions {
+export function mergePartitions(current: TopicPartitions, added: TopicPartitions): TopicPartitions {
   const merged = new Map(current);
   for (const [topic, partitions] of added) {
     merged.set(topic, new Set([...current.get(topic) ?? [], ...partitions]));

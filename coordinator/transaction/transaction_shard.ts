@@ -304,11 +304,11 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
     const { timers } = this.context;
     timers.schedule(EXPIRATION_TIMER, this.options.settings.expirationCheckIntervalMs, () => {
       this.scheduleExpiration();
-      return { records: this.expired(), response: undefined, nonAtomic: true };
+      return { records: this.expirationRecords(), response: undefined, nonAtomic: true };
     });
   }
 
-  private expired(): TransactionRecord[] {
+  private expirationRecords(): TransactionRecord[] {
     const latest = this.context.now() - this.options.settings.idExpirationMs;
     const records: TransactionRecord[] = [];
     for (const [transactionalId, current] of this.transactions) {

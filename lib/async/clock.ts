@@ -32,7 +32,7 @@ export const systemClock: Clock = {
 /**
  * Calls `run` after the current task. This is cheap, but it does not yield to I/O: the runtime
  * polls sockets and timers only when it is idle or after 61 ticks (tokio's `event_interval`), so a
- * long chain of these calls starves all connections. Long-running work must use `afterSockets`.
+ * long chain of these calls starves all connections. Long-running work must use `afterIoPoll`.
  */
 export function inNextIteration(run: () => void): void {
   setImmediate(run);
@@ -42,7 +42,7 @@ export function inNextIteration(run: () => void): void {
  * Calls `run` after the runtime has polled its sockets, so that pending input is handled first. It
  * relies on timers firing only after a poll, and takes one to two milliseconds.
  */
-export function afterSockets(clock: Clock, run: () => void): void {
+export function afterIoPoll(clock: Clock, run: () => void): void {
   clock.schedule(0, run);
 }
 

@@ -1,4 +1,4 @@
-import { afterSockets, type Clock } from "./clock.ts";
+import { afterIoPoll, type Clock } from "./clock.ts";
 import { STEP_MS_MAX } from "./pacer.ts";
 
 /** Runs at most a fixed number of asynchronous tasks concurrently; the others wait in FIFO order. */
@@ -34,7 +34,7 @@ export class ConcurrencyLimit {
     await new Promise<void>((resolve) => this.waiting.add(resolve));
     if (clock.monotonic() - this.sliceStartMs < STEP_MS_MAX) return;
     await (this.yielding ??= new Promise((resolve) =>
-      afterSockets(clock, () => {
+      afterIoPoll(clock, () => {
         this.yielding = null;
         this.sliceStartMs = clock.monotonic();
         resolve();

@@ -1,6 +1,6 @@
 /**
  * Shares the event loop between one job and all other work. The job runs in short steps, with a
- * socket poll (`afterSockets`) between them. It gets half of the time while it makes progress, and
+ * socket poll (`afterIoPoll`) between them. It gets half of the time while it makes progress, and
  * a growing share while it falls behind.
  */
 import type { Clock } from "./clock.ts";

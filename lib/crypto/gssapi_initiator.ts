@@ -9,7 +9,7 @@ import {
   importName,
   minor,
   newPointer,
-  pointerIn,
+  readPointer,
   releaseName,
   takeBuffer,
   USER_NAME,
@@ -64,7 +64,7 @@ export class GssapiInitiator extends GssapiContext {
     const status = new Uint32Array(1);
     const major = await gss.gss_acquire_cred_from(
       bytesOf(status),
-      pointerIn(name),
+      readPointer(name),
       0,
       null,
       INITIATE,
@@ -102,9 +102,9 @@ export class GssapiInitiator extends GssapiContext {
     const input = bufferDescriptor(copy);
     const major = await gss.gss_init_sec_context(
       bytesOf(status),
-      pointerIn(credential),
+      readPointer(credential),
       bytesOf(context),
-      pointerIn(this.target),
+      readPointer(this.target),
       null,
       MUTUAL_AND_INTEGRITY,
       0,

@@ -140,7 +140,7 @@ const MECHANISM_CODE = 2;
 /** Allocates storage for a pointer that the library reads or writes. */
 export const newPointer = () => new BigUint64Array(1);
 export const bytesOf = (array: BigUint64Array | Uint32Array) => new Uint8Array(array.buffer);
-export const pointerIn = (array: BigUint64Array) => Deno.UnsafePointer.create(array[0]);
+export const readPointer = (array: BigUint64Array) => Deno.UnsafePointer.create(array[0]);
 
 /** Receives the minor status of synchronous calls. */
 export const minor = new Uint32Array(1);
@@ -211,7 +211,7 @@ export function releaseName(gss: Library, name: BigUint64Array): void {
 
 export function displayName(gss: Library, name: BigUint64Array): string {
   const text = new BigUint64Array(2);
-  const major = gss.gss_display_name(bytesOf(minor), pointerIn(name), bytesOf(text), null);
+  const major = gss.gss_display_name(bytesOf(minor), readPointer(name), bytesOf(text), null);
   const code = minor[0];
   const displayed = new TextDecoder().decode(takeBuffer(gss, text));
   checkStatus(gss, major, code);
@@ -227,7 +227,7 @@ export function defaultRealm(): string | null {
     name.set(importName(gss, "user", USER_NAME));
     const major = gss.gss_canonicalize_name(
       bytesOf(minor),
-      pointerIn(name),
+      readPointer(name),
       bytesOf(bufferDescriptor(KERBEROS)),
       bytesOf(canonical),
     );
@@ -262,7 +262,7 @@ export class GssapiContext {
     const names = { initiator: newPointer(), acceptor: newPointer() };
     const major = gss.gss_inquire_context(
       bytesOf(minor),
-      pointerIn(context),
+      readPointer(context),
       bytesOf(names.initiator),
       bytesOf(names.acceptor),
       null,
@@ -286,7 +286,7 @@ export class GssapiContext {
     const { gss, context } = this;
     const major = gss.gss_wrap(
       bytesOf(minor),
-      pointerIn(context),
+      readPointer(context),
       0,
       0,
       bytesOf(bufferDescriptor(copy)),
@@ -305,7 +305,7 @@ export class GssapiContext {
     const { gss, context } = this;
     const major = gss.gss_unwrap(
       bytesOf(minor),
-      pointerIn(context),
+      readPointer(context),
       bytesOf(bufferDescriptor(copy)),
       bytesOf(output),
       null,

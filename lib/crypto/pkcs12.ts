@@ -1,6 +1,6 @@
 /** Reads PKCS #12 keystores (RFC 7292). */
 import { createHmac } from "node:crypto";
-import { sameBytes } from "../bytes.ts";
+import { bytesEqual } from "../bytes.ts";
 import { derEncode, DerTag, type DerValue, derValues, objectId } from "./der.ts";
 import { withDefiniteLengths } from "./legacy_crypto.ts";
 import {
@@ -57,7 +57,7 @@ async function checkMac(mac: DerValue, content: Uint8Array, password: string): P
   const derivation = { hash, password, salt: salt.content, iterations: iterationsOf(count) };
   const actual = createHmac(hash, await pkcs12Key(derivation, Pkcs12Purpose.MAC)).update(content)
     .digest();
-  if (!sameBytes(actual, expected.content)) throw new PasswordError("incorrect password");
+  if (!bytesEqual(actual, expected.content)) throw new PasswordError("incorrect password");
 }
 
 async function readBags(contentInfo: DerValue, password: string): Promise<DerValue[]> {

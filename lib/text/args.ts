@@ -2,7 +2,7 @@
 // @ts-types="./args_types.d.ts"
 import { parseArgs } from "@std/cli/parse-args";
 import { expandHome, NoHomeDirectoryError } from "../fs/home_directory.ts";
-import { nearest } from "./spelling.ts";
+import { closestMatch } from "./spelling.ts";
 
 /** The command-line arguments are invalid. */
 export class ArgumentError extends Error {
@@ -95,7 +95,8 @@ export function readArguments(args: readonly string[], options: Options): Argume
 /** Returns `; did you mean --topic?` for a misspelled name, or for one word of a longer name. */
 function suggestion(name: string, names: readonly string[]): string {
   if (name.length === 1) return "";
-  const suggested = nearest(name, names) ?? names.find((known) => known.split("-").includes(name));
+  const suggested = closestMatch(name, names) ??
+    names.find((known) => known.split("-").includes(name));
   return suggested === undefined ? "" : `; did you mean --${suggested}?`;
 }
 

@@ -5,7 +5,7 @@ const EDIT_DISTANCE_MAX = 3;
 const LETTERS_PER_EDIT = 3;
 
 /** Returns the closest known name, ignoring case and word separators, or null if none is close. */
-export function nearest(name: string, candidates: readonly string[]): string | null {
+export function closestMatch(name: string, candidates: readonly string[]): string | null {
   const normalized = normalize(name);
   const distanceMax = Math.min(
     EDIT_DISTANCE_MAX,

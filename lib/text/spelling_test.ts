@@ -1,5 +1,5 @@
 import { assertEquals } from "../testing/assert.ts";
-import { nearest } from "./spelling.ts";
+import { closestMatch } from "./spelling.ts";
 
 Deno.test("closestMatch() returns the name with the smallest edit distance, ignoring case and separators", () => {
   const candidates = ["log.dirs", "log.dir", "num-partitions"];
@@ -13,6 +13,6 @@ Deno.test("closestMatch() returns the name with the smallest edit distance, igno
     "partitions": null,
   };
   for (const [name, expected] of Object.entries(cases)) {
-    assertEquals(nearest(name, candidates), expected, name);
+    assertEquals(closestMatch(name, candidates), expected, name);
   }
 });

@@ -20,7 +20,7 @@ const CHARACTER_BYTES_MAX = 4;
 
 const EMPTY = new Uint8Array(0);
 
-/** `encoding` is a standard name, as `encodingNamed` returns it. */
+/** `encoding` is a standard name, as `resolveEncoding` returns it. */
 export function chunkDecoder(encoding: string): ChunkDecoder {
   if (encoding === "utf-8") return unicodeDecoder(utf8Prefix);
   if (encoding.startsWith("utf-16")) return unicodeDecoder(utf16Prefix(encoding === "utf-16le"));

@@ -66,7 +66,7 @@ export class TextEncodingError extends Error {
 }
 
 /** Returns the standard name of an encoding. Throws `TextEncodingError` if it is not supported. */
-export function encodingNamed(label: string): string {
+export function resolveEncoding(label: string): string {
   try {
     return ALIASES.get(label.trim().toLowerCase()) ?? new TextDecoder(label).encoding;
   } catch (error) {
@@ -140,7 +140,7 @@ export class StreamDecoder {
 
   /** Throws `TextEncodingError` for an unknown encoding. */
   constructor(encoding?: string) {
-    this.named = encoding === undefined ? undefined : encodingNamed(encoding);
+    this.named = encoding === undefined ? undefined : resolveEncoding(encoding);
   }
 
   /** Final once the first text has been returned. */

@@ -37,7 +37,7 @@ export const cString = (text: string) => new TextEncoder().encode(`${text}\0`);
 const NO_PASSWORD = cString("");
 
 /** Returns the reason of the earliest error in OpenSSL's error queue. */
-export function reasonOf(library: Libssl): string {
+export function readErrorReason(library: Libssl): string {
   const text = new Uint8Array(256);
   const code = library.ERR_get_error();
   if (BigInt(code) === 0n) return "unexpected end of input";
@@ -54,7 +54,7 @@ export class WeakSignatureError extends TlsError {}
 
 function requirePointer(pointer: Deno.PointerValue, library: Libssl): Pointer {
   if (pointer !== null) return pointer;
-  throw new TlsError(reasonOf(library));
+  throw new TlsError(readErrorReason(library));
 }
 
 /** Creates a memory BIO that contains `text`. */
@@ -76,7 +76,7 @@ function forEachCertificate(
     for (let count = 0;; count++) {
       const certificate = library.PEM_read_bio_X509(stream, null, null, NO_PASSWORD);
       if (certificate === null) {
-        if (count === 0) throw new TlsError(`no certificate: ${reasonOf(library)}`);
+        if (count === 0) throw new TlsError(`no certificate: ${readErrorReason(library)}`);
         return library.ERR_clear_error();
       }
       try {
@@ -180,7 +180,7 @@ export class OpensslContext {
 
   private check(succeeded: boolean): void {
     if (succeeded) return;
-    const reason = reasonOf(this.library);
+    const reason = readErrorReason(this.library);
     throw reason.endsWith("md too weak") ? new WeakSignatureError(reason) : new TlsError(reason);
   }
 

@@ -4,7 +4,7 @@
  */
 import { isIP } from "node:net";
 import { type Libssl, libssl } from "./libssl.ts";
-import { cString, OpensslContext, type Pointer, reasonOf } from "./openssl_context.ts";
+import { cString, OpensslContext, type Pointer, readErrorReason } from "./openssl_context.ts";
 import type { Socket } from "../net/sockets.ts";
 import { closeSocket } from "./tls_stream.ts";
 import {
@@ -146,7 +146,7 @@ export class OpensslSocket implements SecuredSocket {
   /** Describes why the handshake failed. */
   private failure(): string {
     const { library, ssl } = this;
-    const reason = reasonOf(library);
+    const reason = readErrorReason(library);
     const result = library.SSL_get_verify_result(ssl);
     if (result === 0n) return `TLS handshake failed: ${reason}`;
     const message = Deno.UnsafePointerView.getCString(
@@ -223,7 +223,7 @@ export class OpensslSocket implements SecuredSocket {
       }
       if (at > 0) return at;
       if (error === ZERO_RETURN) return null;
-      throw new TlsError(`TLS failed: ${reasonOf(library)}`);
+      throw new TlsError(`TLS failed: ${readErrorReason(library)}`);
     }
     return at > 0 ? at : null;
   }
@@ -239,7 +239,7 @@ export class OpensslSocket implements SecuredSocket {
       if (this.ssl === null) throw new TlsError("the connection is closed");
       const chunk = bytes.subarray(at, Math.min(at + RECORD_BYTES, length)) as Buffer;
       if (library.SSL_write(this.ssl, chunk, chunk.length) !== chunk.length) {
-        throw new TlsError(`TLS failed: ${reasonOf(library)}`);
+        throw new TlsError(`TLS failed: ${readErrorReason(library)}`);
       }
       ciphertextLength += this.readEncrypted(ciphertext.subarray(ciphertextLength));
     }

@@ -1,6 +1,6 @@
 /** The certificates that a TLS context trusts, and the verification of a peer's chain against them. */
 import type { Libssl } from "./libssl.ts";
-import { certificatesIn, subjectIn } from "./tls_certificate.ts";
+import { decodePemCertificates, readSubject } from "./tls_certificate.ts";
 import { TlsError } from "./tls_settings.ts";
 
 /** `X509_VERIFY_PARAM_set_flags(3)`: a trusted certificate need not be a root, as in Java. */
@@ -34,7 +34,7 @@ export class OpensslTruststore {
   /** Throws `TlsError` if `pem` has no certificate, or a corrupt one. */
   constructor(private readonly library: Libssl, pem: string) {
     try {
-      for (const der of certificatesIn(pem)) {
+      for (const der of decodePemCertificates(pem)) {
         const hash = this.subjectHash(der);
         this.anchors.set(hash, [...this.anchors.get(hash) ?? [], { der, store: null }]);
       }
@@ -56,7 +56,7 @@ export class OpensslTruststore {
 
   private subjectHash(der: Uint8Array): bigint {
     const { library } = this;
-    const name = this.decode(library.X509_NAME_it(), subjectIn(der));
+    const name = this.decode(library.X509_NAME_it(), readSubject(der));
     if (name === null) throw new SyntaxError("invalid subject");
     const hash = library.X509_NAME_hash_ex(name, null, null, null);
     library.X509_NAME_free(name);

@@ -1,6 +1,6 @@
 /** Server-side TLS using the runtime's `node:tls`, for systems without OpenSSL 3. */
 import { createServer, type Server, type TlsOptions, type TLSSocket } from "node:tls";
-import { afterSockets, type Clock } from "../async/clock.ts";
+import { afterIoPoll, type Clock } from "../async/clock.ts";
 import {
   certificateProblem,
   checkCipherSuite,
@@ -63,7 +63,7 @@ export class RuntimeTls implements TlsEngine {
   async handshake(socket: Socket, hello: Uint8Array): Promise<TlsSocket> {
     const slot = this.idleSlots.pop() ?? createSlot(this.settings, this.protocols);
     try {
-      return await this.handshakeIn(slot, socket, hello);
+      return await this.runHandshake(slot, socket, hello);
     } finally {
       if (slot.settings === this.settings && !slot.isBusy) this.idleSlots.push(slot);
     }
@@ -87,7 +87,7 @@ export class RuntimeTls implements TlsEngine {
     return { certificate: chain[0], isTrusted: problem === null };
   }
 
-  private handshakeIn(slot: HandshakeSlot, socket: Socket, hello: Uint8Array): Promise<TlsSocket> {
+  private runHandshake(slot: HandshakeSlot, socket: Socket, hello: Uint8Array): Promise<TlsSocket> {
     const { server } = slot;
     slot.isBusy = true;
     return new Promise((resolve, reject) => {
@@ -113,7 +113,7 @@ export class RuntimeTls implements TlsEngine {
       // Defer this, so that a final alert from the client is reported instead. The slot is not
       // reused, because its handshake may still fail.
       const onDisconnect = () =>
-        afterSockets(this.clock, () => {
+        afterIoPoll(this.clock, () => {
           reject(new TlsError("the client disconnected during the TLS handshake"));
         });
       server.emit("connection", streamOver(socket, hello, onDisconnect));

@@ -1,8 +1,8 @@
 /** Checks that must follow a `node:tls` handshake, before any data is exchanged (ADR 15). */
 import type { TLSSocket } from "node:tls";
 import { LRUCache } from "lru-cache";
-import { sameBytes } from "../bytes.ts";
-import { type Certificate, certificatesIn, parseCertificate } from "./tls_certificate.ts";
+import { bytesEqual } from "../bytes.ts";
+import { type Certificate, decodePemCertificates, parseCertificate } from "./tls_certificate.ts";
 import { chainProblem, type Expectations } from "./tls_chain.ts";
 import { TlsError, type TlsPolicy } from "./tls_settings.ts";
 
@@ -17,7 +17,7 @@ const truststores = new LRUCache<string, readonly Certificate[]>({ max: TRUSTSTO
 function parseTruststore(pem: string): readonly Certificate[] {
   let parsed = truststores.get(pem);
   if (parsed === undefined) {
-    truststores.set(pem, parsed = certificatesIn(pem).map(parseCertificate));
+    truststores.set(pem, parsed = decodePemCertificates(pem).map(parseCertificate));
   }
   return parsed;
 }
@@ -63,7 +63,7 @@ function dependsOnVersion1(
   const old = chain.filter(({ isVersion3 }) => !isVersion3);
   if (old.length === 0) return false;
   return old[0] === chain[0] ||
-    old.some(({ der }) => !trusted.some((each) => sameBytes(each.der, der))) ||
+    old.some(({ der }) => !trusted.some((each) => bytesEqual(each.der, der))) ||
     [...chain, ...trusted].some(({ hasNameConstraints }) => hasNameConstraints);
 }
 

@@ -108,7 +108,7 @@ function readIssuerAndSubject(fields: readonly DerValue[]) {
 }
 
 /** The encoded subject, without parsing the rest. Throws if `der` is not a certificate. */
-export function subjectIn(der: Uint8Array): Uint8Array {
+export function readSubject(der: Uint8Array): Uint8Array {
   const [signed] = derValues(derValues(der)[0].content);
   return readIssuerAndSubject(derValues(signed.content)).subject.encoded;
 }
@@ -172,6 +172,6 @@ export function isSignedBy(
 }
 
 /** The certificates in a PEM text, as DER. */
-export const certificatesIn = (pem: string): Uint8Array[] =>
+export const decodePemCertificates = (pem: string): Uint8Array[] =>
   [...pem.matchAll(/-----BEGIN CERTIFICATE-----([^-]+)-----END/g)]
     .map(([, base64]) => Uint8Array.fromBase64(base64));

@@ -2,7 +2,7 @@
  * Validates a certificate path as a second check after the runtime's, which has gaps (ADR 15).
  * Name constraints are left to the runtime.
  */
-import { sameBytes } from "../bytes.ts";
+import { bytesEqual } from "../bytes.ts";
 import { type Certificate, isSignedBy } from "./tls_certificate.ts";
 import { hostProblem, usesCommonName } from "./tls_host_names.ts";
 
@@ -47,7 +47,7 @@ class PathSearch {
     const last = path.at(-1)!;
     const invalid = this.validityProblem(last);
     if (invalid !== null) return invalid;
-    if (this.trusted.some(({ der }) => sameBytes(der, last.der))) return null;
+    if (this.trusted.some(({ der }) => bytesEqual(der, last.der))) return null;
     if (last.algorithm === null) {
       return `${nameOf(last)} is signed with a weak or unknown algorithm; use SHA-256`;
     }

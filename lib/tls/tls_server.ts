@@ -2,7 +2,7 @@
  * Server-side TLS over accepted connections. Handshakes run on the event loop, so their messages
  * are queued and processed in time slices. A stalled client does not occupy the queue.
  */
-import { afterSockets, type Clock, inNextIteration } from "../async/clock.ts";
+import { afterIoPoll, type Clock, inNextIteration } from "../async/clock.ts";
 import { WeakSignatureError } from "./openssl_context.ts";
 import { opensslTls } from "./openssl_tls.ts";
 import { STEP_MS_MAX } from "../async/pacer.ts";
@@ -144,7 +144,7 @@ export class TlsServer {
       // The resumed handshakes run before this returns, so their time is measured.
       await new Promise<void>(inNextIteration);
       if (clock.monotonic() - startMs < STEP_MS_MAX) continue;
-      await new Promise<void>((resolve) => afterSockets(clock, resolve));
+      await new Promise<void>((resolve) => afterIoPoll(clock, resolve));
       startMs = clock.monotonic();
     }
     this.isDraining = false;

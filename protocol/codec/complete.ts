@@ -9,7 +9,7 @@ import { defaultOf } from "./shape.ts";
  * Returns the draft with defaults for all omitted fields. Arrays are copied, and scalars are
  * shared.
  */
-export function completed<F extends Fields>(
+export function withDefaults<F extends Fields>(
   message: Message<F>,
   draft: Draft<Message<F>>,
 ): Decoded<Message<F>> {

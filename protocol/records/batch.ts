@@ -208,7 +208,7 @@ export class BatchView {
    * Whether the batch's records are encrypted or, if it has no client records, those of its
    * neighbors (`storage/encryption/`). Only other replicas ever receive an encrypted batch.
    */
-  get isSealed(): boolean {
+  get isEncrypted(): boolean {
     return (this.bytes[this.at + ATTRIBUTES] & ENCRYPTED) !== 0;
   }
 
@@ -218,12 +218,12 @@ export class BatchView {
    */
   setStored(size: number, isEncrypted: boolean): this {
     this.view.setInt32(this.at + LENGTH, size - LOG_OVERHEAD_BYTES);
-    this.markSealed(isEncrypted);
+    this.setEncryptedFlag(isEncrypted);
     this.updateCrc();
     return this;
   }
 
-  private markSealed(isEncrypted: boolean): void {
+  private setEncryptedFlag(isEncrypted: boolean): void {
     if (isEncrypted) this.bytes[this.at + ATTRIBUTES] |= ENCRYPTED;
     else this.bytes[this.at + ATTRIBUTES] &= ~ENCRYPTED;
   }
@@ -232,7 +232,7 @@ export class BatchView {
   clearStored(): void {
     this.view.setInt32(this.at + LENGTH, 0);
     this.view.setInt32(this.at + CRC, 0);
-    this.markSealed(false);
+    this.setEncryptedFlag(false);
   }
 
   get baseTimestamp(): number {

@@ -81,7 +81,7 @@ export interface QuorumLog {
   readonly endOffset: number;
   readonly lastEpoch: number;
   /** Returns the end of the largest epoch in the log that is less than or equal to `epoch`. */
-  endOf(epoch: number): LogEnd;
+  endOffsetForEpoch(epoch: number): LogEnd;
   /**
    * The latest voter set, committed or not. `votersEndOffset` is the offset after its VotersRecord.
    */

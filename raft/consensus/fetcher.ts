@@ -94,18 +94,18 @@ export class Fetcher {
   }
 
   /** Records a fetch response that carried the leader's `highWatermark`. */
-  noteResponse(leaderId: number, highWatermark: number, committed: number): void {
+  recordResponse(leaderId: number, highWatermark: number, committed: number): void {
     const { sentMs } = this;
     this.lastLeaderContact = { leaderId, contactMs: sentMs };
     // Keep the target until it is reached, or a steady stream of records would keep moving it.
     if (this.catchUpTarget.sentMs <= this.caughtUpMs) {
       this.catchUpTarget = { sentMs, committed: highWatermark };
     }
-    this.noteCommitted(committed);
+    this.recordHighWatermark(committed);
   }
 
   /** Records that the local high watermark advanced. */
-  noteCommitted(highWatermark: number): void {
+  recordHighWatermark(highWatermark: number): void {
     if (highWatermark >= this.catchUpTarget.committed) this.caughtUpMs = this.catchUpTarget.sentMs;
   }
 
@@ -145,7 +145,7 @@ export class Fetcher {
       : { kind: "truncate", endOffset };
   }
 
-  noteStored(): void {
+  onStored(): void {
     this.isStoring = false;
   }
 

@@ -2,7 +2,7 @@
  * The leader's view of each replica's progress, from which it derives the high watermark and
  * whether a majority is still fetching.
  */
-import { isAmong, isSameReplica, type ReplicaKey } from "./messages.ts";
+import { includesReplica, isSameReplica, type ReplicaKey } from "./messages.ts";
 
 /** A replica's progress, as DescribeQuorum reports it (KIP-836). */
 export interface Progress {
@@ -128,7 +128,7 @@ export class Followers {
     const self = { endOffset: leaderEnd, lastFetchMs: nowMs, caughtUpMs: nowMs };
     const unknown = { endOffset: -1, lastFetchMs: -1, caughtUpMs: -1 };
     const observers = [...this.progress.values()].filter(({ replica, lastFetchMs }) =>
-      !isAmong(voters, replica) && nowMs - lastFetchMs < OBSERVER_MS_MAX
+      !includesReplica(voters, replica) && nowMs - lastFetchMs < OBSERVER_MS_MAX
     );
     return {
       voters: voters.map((voter): Progress =>
@@ -136,7 +136,7 @@ export class Followers {
           ? { ...self, replica: this.self }
           : this.of(voter) ?? { ...unknown, replica: voter }
       ),
-      observers: isAmong(voters, this.self)
+      observers: includesReplica(voters, this.self)
         ? observers
         : [...observers, { ...self, replica: this.self }],
     };

@@ -2,7 +2,7 @@
 import type { QuorumEffect, QuorumLog, ReplyToken } from "./effects.ts";
 import { Followers } from "./followers.ts";
 import { DelayedFetches } from "./delayed_fetches.ts";
-import { outcomeFor } from "./log_divergence.ts";
+import { validateFetchOffset } from "./log_divergence.ts";
 import { type FetchRequest, isSameReplica, type ReplicaKey } from "./messages.ts";
 
 /** The check-quorum timeout, as a multiple of the fetch timeout. */
@@ -77,7 +77,7 @@ export class Leadership {
   /** Updates a replica's progress from its fetch. */
   recordFetch(request: FetchRequest, nowMs: number): void {
     const { log } = this.options;
-    const isConsistent = outcomeFor(log, request).kind === "records";
+    const isConsistent = validateFetchOffset(log, request).kind === "records";
     const endOffset = isConsistent ? request.fetchOffset : null;
     // Negative ids belong to tools, which are not replicas.
     if (request.replica.id >= 0) {
@@ -92,7 +92,7 @@ export class Leadership {
   }
 
   /** Records that a replica is alive while it fetches a snapshot. */
-  noteAlive(replica: ReplicaKey, nowMs: number): void {
+  markAlive(replica: ReplicaKey, nowMs: number): void {
     this.followers.recordFetch(replica, null, this.options.log.endOffset, nowMs);
   }
 
@@ -105,7 +105,7 @@ export class Leadership {
   ): QuorumEffect[] {
     const isUpToDate = request.fetchOffset === this.options.log.endOffset &&
       request.highWatermark >= committed;
-    if (!isUpToDate || outcomeFor(this.options.log, request).kind !== "records") {
+    if (!isUpToDate || validateFetchOffset(this.options.log, request).kind !== "records") {
       return [this.reply(request, token, committed)];
     }
     const replaced = this.delayed.add(request, token, nowMs);
@@ -125,7 +125,7 @@ export class Leadership {
 
   private reply(request: FetchRequest, token: ReplyToken, highWatermark: number): QuorumEffect {
     const { log, epoch, self } = this.options;
-    const outcome = outcomeFor(log, request);
+    const outcome = validateFetchOffset(log, request);
     const leader = { epoch, leaderId: self.id };
     return {
       kind: "reply",

@@ -6,19 +6,22 @@ import type { FetchOutcome, FetchRequest, LogEnd } from "./messages.ts";
  * Validates a fetch against the leader's log: the replica gets records, a diverging epoch or a
  * snapshot id.
  */
-export function outcomeFor(log: QuorumLog, { lastEpoch, fetchOffset }: FetchRequest): FetchOutcome {
+export function validateFetchOffset(
+  log: QuorumLog,
+  { lastEpoch, fetchOffset }: FetchRequest,
+): FetchOutcome {
   const { start } = log;
   const hasStartEpochMismatch = start.endOffset > 0 && fetchOffset === start.endOffset &&
     lastEpoch !== start.epoch;
   if (fetchOffset < start.endOffset || hasStartEpochMismatch || lastEpoch < start.epoch) {
     return { kind: "snapshot", end: log.snapshotEnd };
   }
-  const end = log.endOf(lastEpoch);
+  const end = log.endOffsetForEpoch(lastEpoch);
   const isConsistent = end.epoch === lastEpoch && fetchOffset <= end.endOffset;
   return isConsistent ? { kind: "records", offset: fetchOffset } : { kind: "diverging", end };
 }
 
 /** Returns the offset to which a follower truncates, given the diverging epoch from the leader. */
 export function truncationOffset(log: QuorumLog, end: LogEnd): number {
-  return Math.min(log.endOf(end.epoch).endOffset, end.endOffset);
+  return Math.min(log.endOffsetForEpoch(end.epoch).endOffset, end.endOffset);
 }

@@ -18,7 +18,7 @@ export function isSameReplica(a: ReplicaKey, b: ReplicaKey): boolean {
   return a.id === b.id && (!isKnown || a.directoryId === b.directoryId);
 }
 
-export function isAmong(voters: readonly ReplicaKey[], replica: ReplicaKey): boolean {
+export function includesReplica(voters: readonly ReplicaKey[], replica: ReplicaKey): boolean {
   return voters.some((voter) => isSameReplica(voter, replica));
 }
 

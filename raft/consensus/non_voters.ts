@@ -5,7 +5,7 @@
  * (KIP-853).
  */
 import {
-  isAmong,
+  includesReplica,
   type KnownLeader,
   type PeerRequest,
   type PeerResponse,
@@ -21,9 +21,9 @@ export interface QuorumView {
 function isVoter(request: PeerRequest, voters: readonly ReplicaKey[]): boolean {
   switch (request.kind) {
     case "vote":
-      return isAmong(voters, request.candidate);
+      return includesReplica(voters, request.candidate);
     case "fetch":
-      return isAmong(voters, request.replica);
+      return includesReplica(voters, request.replica);
     case "beginEpoch":
     case "endEpoch":
       return voters.some(({ id }) => id === request.leaderId);

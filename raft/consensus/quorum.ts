@@ -12,7 +12,7 @@ import { Fetcher, type FetcherOptions } from "./fetcher.ts";
 import { Leadership } from "./leadership.ts";
 import {
   type FetchRequest,
-  isAmong,
+  includesReplica,
   isSameReplica,
   type KnownLeader,
   type PeerRequest,
@@ -114,22 +114,22 @@ export class Quorum {
         this.handleDisconnect(event.from, nowMs);
         break;
       case "flushed":
-        this.fetching.noteStored();
+        this.fetching.onStored();
         this.flushed = Math.min(event.endOffset, this.log.endOffset);
-        if (this.role.kind === "leader") this.advance(nowMs);
+        if (this.role.kind === "leader") this.advanceHighWatermark(nowMs);
         else this.commit(Math.min(this.leaderHighWatermark, this.flushed));
         break;
       case "appended":
-        this.advance(nowMs);
+        this.advanceHighWatermark(nowMs);
         break;
       case "snapshotChunkSent":
-        if (this.role.kind === "leader") this.role.noteAlive(event.replica, nowMs);
+        if (this.role.kind === "leader") this.role.markAlive(event.replica, nowMs);
         break;
       case "installing":
         this.resetFetchTimer(nowMs);
         break;
       case "installed":
-        this.fetching.noteStored();
+        this.fetching.onStored();
         this.flushed = this.log.endOffset;
         if (event.succeeded) this.commit(this.log.snapshotEnd.endOffset);
         break;
@@ -150,7 +150,7 @@ export class Quorum {
   }
 
   private get isVoter(): boolean {
-    return isAmong(this.log.voters, this.self);
+    return includesReplica(this.log.voters, this.self);
   }
 
   get isOnlyVoter(): boolean {
@@ -222,7 +222,7 @@ export class Quorum {
     if (isWon === null) return;
     if (!isWon) this.loseElection(candidacy, nowMs);
     else if (candidacy.kind === "prospective") this.startElection("candidate", nowMs);
-    else this.becomeLeader(candidacy.grantedBy(this.log.voters), nowMs);
+    else this.becomeLeader(candidacy.grantingVoters(this.log.voters), nowMs);
   }
 
   /**
@@ -251,7 +251,7 @@ export class Quorum {
   }
 
   /** Adopts a peer's epoch and leader. A higher epoch ends the current role. */
-  private adopt({ epoch, leaderId }: KnownLeader, nowMs: number): void {
+  private adoptLeaderAndEpoch({ epoch, leaderId }: KnownLeader, nowMs: number): void {
     if (epoch < this.epoch) return;
     const isNewLeader = leaderId >= 0 && leaderId !== this.self.id;
     if (epoch > this.epoch) {
@@ -269,11 +269,11 @@ export class Quorum {
     }
     if (request.kind === "vote") return this.handleVote(request, token, nowMs);
     if (request.kind === "fetch") {
-      this.adopt({ epoch: request.epoch, leaderId: -1 }, nowMs);
+      this.adoptLeaderAndEpoch({ epoch: request.epoch, leaderId: -1 }, nowMs);
       return this.handleFetch(request, token, nowMs);
     }
     const { kind, epoch, leaderId } = request;
-    this.adopt({ epoch, leaderId: kind === "beginEpoch" ? leaderId : -1 }, nowMs);
+    this.adoptLeaderAndEpoch({ epoch, leaderId: kind === "beginEpoch" ? leaderId : -1 }, nowMs);
     if (kind === "endEpoch" && epoch === this.epoch && this.role.kind !== "leader") {
       const { successors } = request;
       const electionMs = this.elections.afterResignation(successors, this.self.id, nowMs);
@@ -293,7 +293,7 @@ export class Quorum {
     const { epoch, candidate, voter, preVote } = request;
     // A node whose disk was replaced must not vote as the old replica.
     const isRecipient = isSameReplica(voter, this.self);
-    if (isRecipient) this.adopt({ epoch, leaderId: -1 }, nowMs);
+    if (isRecipient) this.adoptLeaderAndEpoch({ epoch, leaderId: -1 }, nowMs);
     const { state, log } = this;
     const isGranted = isRecipient && epoch === this.epoch &&
       wouldVote({ state, log, hasLeader: hasLiveLeader(this.role) }, request);
@@ -304,7 +304,7 @@ export class Quorum {
     this.reply(token, { kind: "vote", isGranted, ...this.leader });
     const isCompetingCandidate = !preVote && epoch === this.epoch;
     if (isCompetingCandidate && this.role.kind === "candidate") {
-      this.role.endBy(this.elections.splitVote(nowMs));
+      this.role.shortenDeadline(this.elections.splitVote(nowMs));
     }
     // Both lost the leader and this log is more up-to-date, so this replica can win now with the
     // sender's vote.
@@ -321,13 +321,13 @@ export class Quorum {
     const { role } = this;
     if (role.kind !== "leader" || request.epoch !== this.epoch) return this.rejectFetch(token);
     role.recordFetch(request, nowMs);
-    this.advance(nowMs);
+    this.advanceHighWatermark(nowMs);
     if (this.role !== role) this.rejectFetch(token);
     else this.effects.push(...role.handleFetch(request, token, this.committed, nowMs));
   }
 
   /** On the leader, advances the high watermark and completes delayed fetches. */
-  private advance(nowMs: number): void {
+  private advanceHighWatermark(nowMs: number): void {
     const { role, committed } = this;
     if (role.kind !== "leader") return;
     this.commit(role.highWatermarkFor(this.flushed));
@@ -343,7 +343,7 @@ export class Quorum {
   private commit(highWatermark: number): void {
     if (highWatermark <= this.committed) return;
     this.committed = highWatermark;
-    this.fetching.noteCommitted(highWatermark);
+    this.fetching.recordHighWatermark(highWatermark);
     this.effects.push({ kind: "commit", highWatermark });
   }
 
@@ -354,7 +354,7 @@ export class Quorum {
     nowMs: number,
   ): void {
     const isFetch = this.fetching.end(request);
-    if (response !== null) this.adopt(response, nowMs);
+    if (response !== null) this.adoptLeaderAndEpoch(response, nowMs);
     else if (isFetch) this.fetching.retryLater(nowMs);
     // Ignore responses to requests from an earlier epoch.
     if (request.epoch !== this.epoch) return;
@@ -377,7 +377,7 @@ export class Quorum {
     const isFromLeader = this.role.kind === "follower" && from === this.state.leaderId;
     if (!isFromLeader || outcome === null) return this.fetching.retryLater(nowMs);
     this.resetFetchTimer(nowMs);
-    this.fetching.noteResponse(from, highWatermark, this.committed);
+    this.fetching.recordResponse(from, highWatermark, this.committed);
     if (outcome.kind === "records") this.leaderHighWatermark = highWatermark;
     this.effects.push(this.fetching.store(from, outcome, this.committed, nowMs));
   }

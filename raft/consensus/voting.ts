@@ -1,6 +1,6 @@
 /** The rules for granting and counting votes. */
 import type { ElectionState, QuorumEffect, QuorumLog } from "./effects.ts";
-import { isAmong, isSameReplica, type ReplicaKey, type VoteRequest } from "./messages.ts";
+import { includesReplica, isSameReplica, type ReplicaKey, type VoteRequest } from "./messages.ts";
 
 /** The state on which a vote depends. */
 export interface VoterState {
@@ -27,8 +27,8 @@ export function wouldVote(
  * because it could be the only one that has the change (Raft dissertation, section 4.2.2).
  */
 export function canStartElection(self: ReplicaKey, log: QuorumLog, committed: number): boolean {
-  return isAmong(log.voters, self) ||
-    (committed < log.votersEndOffset && isAmong(log.formerVoters, self));
+  return includesReplica(log.voters, self) ||
+    (committed < log.votersEndOffset && includesReplica(log.formerVoters, self));
 }
 
 /** An election (`candidate`) or pre-vote (`prospective`) in progress. */
@@ -64,7 +64,7 @@ export class Candidacy {
   }
 
   /** Moves the deadline up to `deadlineMs`, if that is earlier. */
-  endBy(deadlineMs: number): void {
+  shortenDeadline(deadlineMs: number): void {
     this.deadlineMs = Math.min(this.deadlineMs, deadlineMs);
   }
 
@@ -72,7 +72,7 @@ export class Candidacy {
     (isGranted ? this.granted : this.rejected).add(from);
   }
 
-  grantedBy(voters: readonly ReplicaKey[]): ReplicaKey[] {
+  grantingVoters(voters: readonly ReplicaKey[]): ReplicaKey[] {
     return voters.filter(({ id }) => this.granted.has(id));
   }
 

@@ -76,11 +76,11 @@ export class ListenerDelivery {
     await this.queue.run(() => Promise.resolve());
   }
 
-  noteAppended(batch: CommittedBatch): void {
+  onAppended(batch: CommittedBatch): void {
     this.uncommitted.push(batch);
   }
 
-  noteTruncated(endOffset: number): void {
+  onTruncated(endOffset: number): void {
     this.uncommitted = this.uncommitted.filter(({ lastOffset }) => lastOffset < endOffset);
   }
 
@@ -93,7 +93,7 @@ export class ListenerDelivery {
   }
 
   /** Resolves once all records below `endOffset` are committed and delivered, under any leader. */
-  reached(endOffset: number): Promise<void> {
+  waitForOffset(endOffset: number): Promise<void> {
     if (this.deliveredEndOffset >= endOffset) return Promise.resolve();
     return this.waitFor(endOffset - 1, false);
   }
@@ -103,7 +103,7 @@ export class ListenerDelivery {
     this.enqueue(() => {
       if (this.hasListenerFailed) return;
       for (const listener of this.listeners) listener.handleSnapshot?.(id, values);
-      this.noteDelivered(id.endOffset);
+      this.markDelivered(id.endOffset);
     });
   }
 
@@ -119,11 +119,11 @@ export class ListenerDelivery {
           if (work !== undefined) await work;
         }
       }
-      this.noteDelivered(endOffset);
+      this.markDelivered(endOffset);
     });
   }
 
-  private noteDelivered(endOffset: number): void {
+  private markDelivered(endOffset: number): void {
     this.deliveredEndOffset = endOffset;
     for (const { resolve } of this.takeWaiters(({ offset }) => offset < endOffset)) resolve();
   }

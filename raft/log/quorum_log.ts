@@ -28,8 +28,8 @@ export class MetadataQuorumLog implements QuorumLog {
     return this.log.lastEpoch;
   }
 
-  endOf(epoch: number): LogEnd {
-    return this.log.endOf(epoch);
+  endOffsetForEpoch(epoch: number): LogEnd {
+    return this.log.endOffsetForEpoch(epoch);
   }
 
   get voters(): readonly ReplicaKey[] {

@@ -145,7 +145,7 @@ export class RaftLog {
    * Returns the end of the largest epoch that is less than or equal to `epoch`, or `start` if there
    * is none.
    */
-  endOf(epoch: number): SnapshotId {
+  endOffsetForEpoch(epoch: number): SnapshotId {
     const { leaderEpochs, logEndOffset } = this.log;
     const entries = leaderEpochs.all;
     const at = entries.findLastIndex((entry) => entry.epoch <= epoch);
@@ -327,7 +327,7 @@ export class RaftLog {
       const [oldest, next] = this.snapshots;
       // Advance the log start offset first, because the oldest snapshot is needed until then.
       this.log.raiseLogStart(next.endOffset);
-      this.log.noteStartCheckpointed();
+      this.log.onStartCheckpointed();
       this.snapshots = this.snapshots.slice(1);
       this.markDeleted(oldest);
       this.options.logger.info("deleted old metadata snapshot", { ...oldest, reason });

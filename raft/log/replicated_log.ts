@@ -49,7 +49,7 @@ export class ReplicatedLog {
   private trackBatch(batch: BatchView): void {
     if (!batch.isControl) {
       this.hasRecords = true;
-      return this.delivery.noteAppended(committedBatch(batch));
+      return this.delivery.onAppended(committedBatch(batch));
     }
     for (const { offset, key, value } of readRecords(batch)) {
       this.history.applyControlRecord(offset, key![3], value!);
@@ -67,7 +67,7 @@ export class ReplicatedLog {
     const lastOffset = baseOffset + values.length - 1;
     const sizeBytes = batch.length;
     this.hasRecords = true;
-    this.delivery.noteAppended({ baseOffset, lastOffset, epoch, values, sizeBytes, timestampMs });
+    this.delivery.onAppended({ baseOffset, lastOffset, epoch, values, sizeBytes, timestampMs });
     return lastOffset;
   }
 
@@ -108,7 +108,7 @@ export class ReplicatedLog {
   /** Truncates the log immediately, and resolves once that is durable. */
   truncate(endOffset: number): Promise<void> {
     this.history.truncate(endOffset);
-    this.delivery.noteTruncated(endOffset);
+    this.delivery.onTruncated(endOffset);
     return this.raftLog.truncate(endOffset);
   }
 
@@ -117,7 +117,7 @@ export class ReplicatedLog {
     await this.raftLog.restartFrom(snapshot.id, install);
     this.hasRecords = true;
     this.history.restart(snapshot.id.endOffset - 1, snapshot.quorum);
-    this.delivery.noteTruncated(0);
+    this.delivery.onTruncated(0);
     this.delivery.deliverSnapshot(snapshot);
   }
 }

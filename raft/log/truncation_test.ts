@@ -26,7 +26,7 @@ function append(log: RaftLog, leaderEpoch: number): void {
 
 Deno.test("metadata log: an epoch ends at the start offset of the next", () => {
   const log = logOf(new MemoryFiles(), 1, 3, 4);
-  const ends = [0, 1, 2, 3, 4, 9].map((epoch) => log.endOf(epoch));
+  const ends = [0, 1, 2, 3, 4, 9].map((epoch) => log.endOffsetForEpoch(epoch));
   assertEquals(ends.map(({ epoch, endOffset }) => [epoch, endOffset]), [
     [0, 0],
     [1, 2],
@@ -50,7 +50,7 @@ Deno.test("metadata log: truncated records stay deleted after a power failure", 
     const again = logOf(files.afterPowerLoss(new SeededRandom(seed)));
     assertEquals([again.endOffset, again.lastEpoch], [2, 1]);
     append(again, 5);
-    assertEquals(again.endOf(4), { epoch: 1, endOffset: 2 });
+    assertEquals(again.endOffsetForEpoch(4), { epoch: 1, endOffset: 2 });
     log.abandon();
     again.abandon();
   }
@@ -91,7 +91,11 @@ Deno.test("metadata log: recovery truncates at a page lost in a power failure", 
   bytes.fill(0, 4096, 8192);
   files.put(path, bytes);
   const again = logOf(files, 2);
-  assertEquals([again.endOffset, again.endOf(1).endOffset, again.endOf(2).endOffset], [4, 2, 4]);
+  assertEquals([
+    again.endOffset,
+    again.endOffsetForEpoch(1).endOffset,
+    again.endOffsetForEpoch(2).endOffset,
+  ], [4, 2, 4]);
   await again.sync();
   again.abandon();
   const third = logOf(files);

@@ -19,7 +19,7 @@ export class InitialVoters {
   ) {}
 
   /** Records a leader change. Returns whether it can be delivered to listeners now. */
-  noteLeader(leader: LeaderAndEpoch, isLeader: boolean): boolean {
+  onLeaderChange(leader: LeaderAndEpoch, isLeader: boolean): boolean {
     const isNew = !this.log.hasRecords && this.staticVoterIds.length > 1;
     this.leader = isLeader && isNew ? leader : null;
     return this.leader === null;

@@ -2,7 +2,7 @@
  * Manages quorum membership: how this node becomes a voter and, on the leader, how the voter set
  * changes.
  */
-import { isAmong, type KnownLeader } from "../consensus/messages.ts";
+import { includesReplica, type KnownLeader } from "../consensus/messages.ts";
 import { DuplicateCheck, duplicateNodeId } from "./duplicate_check.ts";
 import { InitialVoters } from "./initial_voters.ts";
 import type { JoinMarker } from "./join_marker.ts";
@@ -47,11 +47,11 @@ export class Membership {
   }
 
   /** Records a leader change. Returns whether it can be delivered to listeners now. */
-  noteLeader({ leaderId, epoch }: KnownLeader): boolean {
+  onLeaderChange({ leaderId, epoch }: KnownLeader): boolean {
     this.autoJoin?.check();
     const isLeader = leaderId === this.options.self.replica.id;
-    if (isLeader) this.changes.noteElected();
-    return this.initialVoters.noteLeader({ leaderId, epoch }, isLeader);
+    if (isLeader) this.changes.onElected();
+    return this.initialVoters.onLeaderChange({ leaderId, epoch }, isLeader);
   }
 
   /** Called after every step of the Raft core. */
@@ -80,7 +80,7 @@ export class Membership {
   private async checkLeaderId(): Promise<void> {
     const { self, log, driver, addresses, clock, logger } = this.options;
     if (addresses.of(SAME_ID_LEADER) === undefined) return;
-    const isVoter = isAmong(log.history.latest.voters?.map(keyOf) ?? [], self.replica);
+    const isVoter = includesReplica(log.history.latest.voters?.map(keyOf) ?? [], self.replica);
     if (isVoter || clock.monotonic() < this.nextLeaderCheckMs) return;
     this.nextLeaderCheckMs = Infinity;
     try {

@@ -49,7 +49,7 @@ export class VoterChanges {
   constructor(private readonly options: VoterChangesOptions) {}
 
   /** Called when this node has become the leader. */
-  noteElected(): void {
+  onElected(): void {
     this.electedMs = this.options.clock.monotonic();
   }
 
@@ -69,7 +69,7 @@ export class VoterChanges {
     const isReplacement = old !== undefined && old.voterDirectoryId !== replica.directoryId &&
       !this.isFetching(keyOf(old));
     if (isReplacement) {
-      return this.exclusively(limits, () => this.replace(keyOf(old), member, limits));
+      return this.runExclusively(limits, () => this.replace(keyOf(old), member, limits));
     }
     return this.change(limits, async (voters) => {
       const next = withVoter(voters, voterEntry(member));
@@ -176,14 +176,17 @@ export class VoterChanges {
     limits: ChangeOptions,
     computeVoters: (voters: readonly VoterEntry[]) => Promise<VoterEntry[]>,
   ): Promise<void> {
-    return this.exclusively(
+    return this.runExclusively(
       limits,
       () => this.applyChange(computeVoters, limits.ackWhenCommitted ?? true),
     );
   }
 
-  private async exclusively({ timeoutMs }: ChangeOptions, run: () => Promise<void>): Promise<void> {
-    this.requirePossible();
+  private async runExclusively(
+    { timeoutMs }: ChangeOptions,
+    run: () => Promise<void>,
+  ): Promise<void> {
+    this.requireChangeAllowed();
     if (this.isBusy) {
       throw new KafkaError(
         "REQUEST_TIMED_OUT",
@@ -208,7 +211,7 @@ export class VoterChanges {
     const next = await computeVoters(current);
     await this.waitForMajority(next);
     // The quorum may have changed during the awaits above.
-    this.requirePossible();
+    this.requireChangeAllowed();
     const isOutdated = quorum.epoch !== epoch || log.history.endOffset !== endOffset;
     if (isOutdated) {
       throw timeoutError("The leader epoch or the set of voters changed during the operation");
@@ -223,7 +226,7 @@ export class VoterChanges {
     });
   }
 
-  private requirePossible(): void {
+  private requireChangeAllowed(): void {
     const { quorum } = this.options.driver;
     if (!quorum.isLeader) throw new KafkaError("NOT_LEADER_OR_FOLLOWER");
     const problem = quorum.voterChangeProblem;

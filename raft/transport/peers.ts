@@ -106,7 +106,7 @@ export class PendingRequests {
     });
   }
 
-  settle(token: ReplyToken, reply: PeerReply): void {
+  complete(token: ReplyToken, reply: PeerReply): void {
     this.pending.get(token)?.resolve(reply);
     this.pending.delete(token);
   }

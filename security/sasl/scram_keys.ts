@@ -80,7 +80,7 @@ export const serverKeyOf = (mechanism: ScramMechanism, saltedPassword: Uint8Arra
   hmac(mechanism, saltedPassword, "Server Key");
 
 /** Derives the stored credential from a salted password. */
-export function credentialOf(
+export function deriveScramCredential(
   mechanism: ScramMechanism,
   saltedPassword: Uint8Array,
   salt: Uint8Array,
@@ -102,5 +102,5 @@ export async function createScramCredential(
   iterations = SCRAM_ITERATIONS_MIN,
 ): Promise<ScramCredential> {
   const salted = await saltPassword(mechanism, password, salt, iterations);
-  return credentialOf(mechanism, salted, salt, iterations);
+  return deriveScramCredential(mechanism, salted, salt, iterations);
 }

@@ -39,7 +39,7 @@ function trimAscii(text: string): string {
 }
 
 /** The user name, as Kafka reads it from a claim. Throws `TokenError`. */
-export function subjectOf(claims: Claims, subjectClaim: string): string {
+export function readSubject(claims: Claims, subjectClaim: string): string {
   const value = claimAt(claims, [subjectClaim]);
   const subject = typeof value === "string" ? trimAscii(value) : "";
   if (subject !== "") return subject;
@@ -63,14 +63,18 @@ function readExpiryMs({ exp }: Claims): number {
   return Math.min(Math.round(exp * 1000), Number.MAX_SAFE_INTEGER);
 }
 
-export interface SignedRules {
+export interface SignedTokenRules {
   readonly clockSkewSeconds: number;
   /** Checks the claims of a verified token, and returns the user name. Throws `TokenError`. */
   readonly userOf: (claims: Claims) => string;
 }
 
 /** Checks tokens that an identity provider has signed. A token is revoked if its key leaves the JWKS. */
-export function signedTokens(jwks: JwksCache, rules: SignedRules, clock: Clock): CheckToken {
+export function createSignedTokenCheck(
+  jwks: JwksCache,
+  rules: SignedTokenRules,
+  clock: Clock,
+): CheckToken {
   return async (token) => {
     const keys = await jwks.keysFor(await readJwtHeader(token));
     const { claims, key } = await verifyJwt(token, keys, clock.now(), rules.clockSkewSeconds);
@@ -82,7 +86,7 @@ export function signedTokens(jwks: JwksCache, rules: SignedRules, clock: Clock):
   };
 }
 
-export interface UnsecuredRules {
+export interface UnsecuredTokenRules {
   readonly subjectClaim: string;
   readonly scopeClaim: string;
   readonly requiredScopes: readonly string[];
@@ -101,7 +105,7 @@ function decodePart(text: string): Claims {
 }
 
 /** Checks unsigned tokens. For development only, because anyone can create one. */
-export function unsecuredTokens(rules: UnsecuredRules, clock: Clock): CheckToken {
+export function createUnsecuredTokenCheck(rules: UnsecuredTokenRules, clock: Clock): CheckToken {
   const { subjectClaim, scopeClaim, requiredScopes, clockSkewMs } = rules;
   // deno-lint-ignore require-await
   return async (token) => {
@@ -113,7 +117,7 @@ export function unsecuredTokens(rules: UnsecuredRules, clock: Clock): CheckToken
       throw new TokenError('the token\'s "alg" is not "none"');
     }
     const claims = decodePart(parts[1]);
-    const principal = userNamed(subjectOf(claims, subjectClaim));
+    const principal = userNamed(readSubject(claims, subjectClaim));
     const identity = { principal, expiresMs: readExpiryMs(claims) };
     const nowMs = clock.now();
     const { iat } = claims;

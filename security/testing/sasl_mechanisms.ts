@@ -16,7 +16,7 @@ import {
   type ScramCredential,
 } from "../sasl/scram_keys.ts";
 import { scramExchange, type ScramUsers } from "../sasl/scram_server.ts";
-import { unsecuredTokens } from "../sasl/tokens.ts";
+import { createUnsecuredTokenCheck } from "../sasl/tokens.ts";
 
 export const PASSWORDS = new Map([["alice", "alice-secret"], ["mallory", "mallory-secret"]]);
 
@@ -52,7 +52,7 @@ export function testMechanisms(
   return new Map<string, SaslMechanism>([
     ["PLAIN", { createExchange: () => plainExchange(PASSWORDS), sessionMsMax }],
     ["OAUTHBEARER", {
-      createExchange: () => bearerExchange(unsecuredTokens(rules, clock)),
+      createExchange: () => bearerExchange(createUnsecuredTokenCheck(rules, clock)),
       sessionMsMax,
     }],
     ...SCRAM_MECHANISMS.map((mechanism): [string, SaslMechanism] => [

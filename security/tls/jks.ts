@@ -3,7 +3,7 @@
  * and a salt, and a digest keyed with the store password protects the file's integrity.
  */
 import { createHash } from "node:crypto";
-import { plainBytes, sameBytes } from "../../lib/bytes.ts";
+import { bytesEqual, plainBytes } from "../../lib/bytes.ts";
 import { derValues } from "../../lib/crypto/der.ts";
 
 interface JksKey {
@@ -47,7 +47,7 @@ function decryptKey(entry: Uint8Array, password: Uint8Array): Uint8Array {
     if (at % DIGEST_BYTES === 0) digest = sha1(password, digest);
     key[at] = ciphertext[at] ^ digest[at % DIGEST_BYTES];
   }
-  if (!sameBytes(sha1(password, key), protectedKey.subarray(-DIGEST_BYTES))) {
+  if (!bytesEqual(sha1(password, key), protectedKey.subarray(-DIGEST_BYTES))) {
     throw new SyntaxError(
       "incorrect key password (ssl.key.password, or else ssl.keystore.password)",
     );
@@ -66,7 +66,7 @@ export function readJks(
   if (storePassword !== null) {
     const phrase = new TextEncoder().encode(WHITENER);
     const signed = sha1(passwordBytes(storePassword), phrase, bytes.subarray(0, -DIGEST_BYTES));
-    if (!sameBytes(signed, bytes.subarray(-DIGEST_BYTES))) {
+    if (!bytesEqual(signed, bytes.subarray(-DIGEST_BYTES))) {
       throw new SyntaxError("incorrect store password, or the file is corrupt");
     }
   }

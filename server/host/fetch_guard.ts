@@ -45,7 +45,7 @@ export class FetchGuard implements PeerConnection {
       this.requireUnmasked(api.key, body as Draft<typeof Fetch.request>);
     }
     if (api.key === Produce.key) {
-      this.requireSchemasUntouched(body as Draft<typeof Produce.request>);
+      this.denySchemaTopicWrites(body as Draft<typeof Produce.request>);
     }
     const response = await this.connection.request(api, version, body);
     return explainDecryptionFailures(services, caller, api.key, response);
@@ -76,7 +76,7 @@ export class FetchGuard implements PeerConnection {
   }
 
   /** A record in the registry's topic can replace a schema, and so rename a masked field. */
-  private requireSchemasUntouched({ topicData = [] }: Draft<typeof Produce.request>): void {
+  private denySchemaTopicWrites({ topicData = [] }: Draft<typeof Produce.request>): void {
     const { services: { config, image }, caller } = this.options;
     const schemasId = image.topicsByName.get(SCHEMAS_TOPIC)?.id;
     const isTarget = topicData.some(({ name, topicId }) =>

@@ -4,7 +4,7 @@
  */
 import { ConnectionError } from "../../peers/connection.ts";
 import type { PeerConnection } from "../../peers/peer_connections.ts";
-import { completed } from "../../protocol/codec/complete.ts";
+import { withDefaults } from "../../protocol/codec/complete.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
@@ -44,7 +44,7 @@ export class RemoteConnection implements PeerConnection {
     const { connection, services } = this.options;
     const client = this.options.client();
     const { handler: baseHandler } = apiEntry(api.key)!;
-    const request = completed(api.request, body);
+    const request = withDefaults(api.request, body);
     const throttle = this.throttleOf(api, version, request as Draft<Message>, client);
     const context: RequestContext = {
       services,
@@ -81,7 +81,7 @@ export class RemoteConnection implements PeerConnection {
     }
     if (throttle !== null) response = throttled(baseHandler, throttle, response);
     await waitWhileMuted(client, services.clock);
-    return completed(api.response, (response ?? {}) as Draft<Message<S>>);
+    return withDefaults(api.response, (response ?? {}) as Draft<Message<S>>);
   }
 
   /**

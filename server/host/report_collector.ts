@@ -9,7 +9,7 @@ import { connectionReports, mergeClients } from "../monitoring/client_report.ts"
 import type {
   ClientReport,
   ClusterReports,
-  Gathered,
+  ClusterWideResult,
   Problem,
   ReportKind,
   Reports,
@@ -17,9 +17,9 @@ import type {
   TrafficReport,
 } from "../../services/host.ts";
 import { healthFacts } from "../monitoring/health_facts.ts";
-import { problemsOf } from "../monitoring/health_problems.ts";
+import { findHealthProblems } from "../monitoring/health_problems.ts";
 import type { NodeView } from "../monitoring/node_view.ts";
-import { SAMPLE_MS, summedSamples, type TrafficHistory } from "../monitoring/traffic_history.ts";
+import { SAMPLE_MS, sumSamples, type TrafficHistory } from "../monitoring/traffic_history.ts";
 import { nodeClientId } from "../../broker/lifecycle/node_client_id.ts";
 import type { Caller } from "../../services/host/caller.ts";
 import { requestReport } from "./report_exchange.ts";
@@ -45,7 +45,7 @@ export class ReportCollector implements ClusterReports {
     const builders: { [Kind in ReportKind]: () => Promise<Reports[Kind]> } = {
       clients: async () => await pacer.run(mergeClients(connectionReports(view))),
       traffic: () => Promise.resolve(this.traffic.samples),
-      problems: async () => problemsOf(await pacer.run(healthFacts(view))),
+      problems: async () => findHealthProblems(await pacer.run(healthFacts(view))),
     };
     return await builders[kind]();
   }
@@ -110,7 +110,7 @@ export class ReportCollector implements ClusterReports {
   async clients(
     caller: Caller,
     withNodes = false,
-  ): Promise<Gathered & { readonly clients: ClientReport[] }> {
+  ): Promise<ClusterWideResult & { readonly clients: ClientReport[] }> {
     this.requireDescribeCluster(caller);
     const { reports, missingNodes } = await this.gather("clients");
     const { pacer, image: { brokers, controllers } } = this.view.services;
@@ -129,7 +129,7 @@ export class ReportCollector implements ClusterReports {
   async trafficHistory(caller: Caller): Promise<TrafficReport> {
     this.requireDescribeCluster(caller);
     const { reports, missingNodes } = await this.gather("traffic");
-    return { intervalMs: SAMPLE_MS, samples: summedSamples([...reports.values()]), missingNodes };
+    return { intervalMs: SAMPLE_MS, samples: sumSamples([...reports.values()]), missingNodes };
   }
 
   /**

@@ -32,7 +32,7 @@ const NO_MEMORY: BodyRejection = {
 };
 
 /** A request whose body is subject to the limits. */
-export interface BoundedRequest {
+export interface LimitedRequest {
   readonly request: Request;
   /** Why reading the body was aborted, or null. */
   failure(): BodyRejection | null;
@@ -92,21 +92,21 @@ export class BodyLimiter {
   }
 
   /** `onRead` is called when the handler starts to read the body. */
-  admit(request: Request, onRead: () => void = () => {}): BoundedRequest | BodyRejection {
+  admit(request: Request, onRead: () => void = () => {}): LimitedRequest | BodyRejection {
     const length = request.headers.get("content-length");
     if (Number(length) > this.limit) return this.tooLarge();
     const isEmpty = length === "0" || request.method === "GET" || request.method === "HEAD";
     if (isEmpty || request.body === null) return { request, failure: () => null, done() {} };
-    return this.counted(request, onRead, true);
+    return this.limitBody(request, onRead, true);
   }
 
   /** Admits a body that the handler processes as it arrives, so that only the timeout applies. */
-  admitUpload(request: Request, onRead: () => void): BoundedRequest {
+  admitUpload(request: Request, onRead: () => void): LimitedRequest {
     if (request.body === null) return { request, failure: () => null, done() {} };
-    return this.counted(request, onRead, false);
+    return this.limitBody(request, onRead, false);
   }
 
-  private counted(request: Request, onRead: () => void, isBuffered: boolean): BoundedRequest {
+  private limitBody(request: Request, onRead: () => void, isBuffered: boolean): LimitedRequest {
     const { clock, incomplete } = this;
     let source: ReadableStreamDefaultReader<Uint8Array> | null = null;
     let target: ReadableStreamDefaultController<Uint8Array>;

@@ -109,7 +109,7 @@ function readProxyHeaders(
 }
 
 /** Null if the headers are malformed or contradict each other. */
-export function forwardedBy(headers: Headers, proxies: ProxyRules): Forwarded | null {
+export function resolveForwarded(headers: Headers, proxies: ProxyRules): Forwarded | null {
   const header = (name: string) =>
     proxies.headers.length === 0 || proxies.headers.includes(name) ? headers.get(name) : null;
   const report = readProxyHeaders(header, proxies);

@@ -19,7 +19,7 @@ import type { HttpAddress } from "./http_server.ts";
 import type { HttpPolicy } from "./http_policy.ts";
 import { LazyResource } from "./lazy_resource.ts";
 import { INNER_HOST } from "./loopback_relay.ts";
-import { type Exchange, INVALID_ORIGIN_MESSAGE, requestOriginOf } from "./request_origin.ts";
+import { type Exchange, INVALID_ORIGIN_MESSAGE, resolveRequestOrigin } from "./request_origin.ts";
 
 export interface Http2ServerOptions {
   readonly address: HttpAddress;
@@ -120,7 +120,7 @@ export class Http2Server {
       if (webRequest.headers.has("origin")) {
         return reject(response, 403, "Browser requests are not allowed on this port.");
       }
-      const origin = requestOriginOf(webRequest, connection.peer, policy.proxies, []);
+      const origin = resolveRequestOrigin(webRequest, connection.peer, policy.proxies, []);
       if (origin === null) return reject(response, 400, INVALID_ORIGIN_MESSAGE);
       const context = { ...origin, exchange: createExchange(response) };
       const caller = await authenticator.authenticate(webRequest, context);

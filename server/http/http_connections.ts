@@ -159,7 +159,7 @@ export class HttpConnections {
     };
     relay.allow(UNAUTHENTICATED_BYTES_MAX);
     this.open.add(relay);
-    limits.opened(host);
+    limits.recordOpen(host);
     try {
       await relay.run(serverPort, {
         opened,
@@ -172,7 +172,7 @@ export class HttpConnections {
       pending.closed();
       closed.resolve();
       this.open.delete(relay);
-      limits.closed(host);
+      limits.recordClose(host);
     }
   }
 

@@ -6,7 +6,7 @@ import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { ConnectionLimits } from "../../broker/network/connection_limits.ts";
 import { UnauthenticatedConnections } from "../../broker/network/unauthenticated.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
-import { BodyLimiter, type BodyRejection, type BoundedRequest } from "./bodies.ts";
+import { BodyLimiter, type BodyRejection, type LimitedRequest } from "./bodies.ts";
 import { httpPolicy } from "./http_policy.ts";
 import { type HttpHandler, HttpServer } from "./http_server.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
@@ -147,7 +147,7 @@ Deno.test("http overload: when memory is short, the largest incomplete body is r
       },
     });
     const request = new Request("http://localhost/", { method: "POST", body });
-    const bounded = bodies.admit(request) as BoundedRequest;
+    const bounded = bodies.admit(request) as LimitedRequest;
     const read = bounded.request.body!.pipeTo(new WritableStream()).then(() => true, () => false);
     return { bounded, read };
   };
@@ -241,7 +241,7 @@ Deno.test("http overload: the time that a handler takes does not count against t
   const clock = new ManualClock();
   const { readable: body, writable } = new TransformStream<Uint8Array, Uint8Array>();
   const request = new Request("http://localhost/", { method: "POST", body });
-  const bounded = new BodyLimiter(() => MIB, "key", clock).admit(request) as BoundedRequest;
+  const bounded = new BodyLimiter(() => MIB, "key", clock).admit(request) as LimitedRequest;
   const [reader, writer] = [bounded.request.body!.getReader(), writable.getWriter()];
   const transfer = async (waitMs: number) => {
     const read = reader.read().catch(() => {});

@@ -19,7 +19,7 @@ import {
   type Exchange,
   INVALID_ORIGIN_MESSAGE,
   type RequestOrigin,
-  requestOriginOf,
+  resolveRequestOrigin,
 } from "./request_origin.ts";
 import { errorResponse } from "./responses.ts";
 
@@ -118,7 +118,7 @@ export class HttpServer {
     connection: HttpConnection,
   ): Promise<Response> {
     const { policy, logger } = this.options;
-    const origin = requestOriginOf(request, connection.peer, policy.proxies, policy.names());
+    const origin = resolveRequestOrigin(request, connection.peer, policy.proxies, policy.names());
     if (origin === null) return errorResponse(400, INVALID_ORIGIN_MESSAGE);
     const status = Promise.withResolvers<number>();
     const context = { ...origin, exchange: createExchange(connection, info, status.promise) };

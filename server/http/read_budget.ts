@@ -2,7 +2,7 @@
  * Limits the bytes that unauthenticated HTTP/2 connections together deliver per event loop iteration. A few bytes open
  * a stream, and the runtime opens all streams that it has received before it yields.
  */
-import { afterSockets, type Clock } from "../../lib/async/clock.ts";
+import { afterIoPoll, type Clock } from "../../lib/async/clock.ts";
 
 /** Enough for an ordinary request, or a few dozen minimal ones. */
 export const BYTES_PER_ITERATION = 512;
@@ -31,7 +31,7 @@ export class ReadBudget {
       this.spentBytes += Math.max(bytes, READ_BYTES_MIN);
       resolve();
       if (this.spentBytes < BYTES_PER_ITERATION) continue;
-      afterSockets(this.clock, () => {
+      afterIoPoll(this.clock, () => {
         this.spentBytes = 0;
         this.grant();
       });

@@ -5,7 +5,7 @@
  */
 import { BlockList, isIP } from "node:net";
 import type { Principal } from "../../security/principal.ts";
-import { type Forwarded, forwardedBy } from "./forwarded.ts";
+import { type Forwarded, resolveForwarded } from "./forwarded.ts";
 import { type AllowedHost, nameOf } from "./allowed_hosts.ts";
 
 /** The remote end of a connection. */
@@ -88,7 +88,7 @@ export const INVALID_ORIGIN_MESSAGE =
   "disagree. Set takhin.http.proxy.headers to the headers that the proxy sets.";
 
 /** Null if the URL or the headers of a trusted proxy are invalid. */
-export function requestOriginOf(
+export function resolveRequestOrigin(
   request: Request,
   peer: Peer,
   proxies: TrustedProxies,
@@ -96,7 +96,7 @@ export function requestOriginOf(
 ): RequestOrigin | null {
   const { headers } = request;
   const isTrusted = proxies.include(peer.host);
-  const forwarded = isTrusted ? forwardedBy(headers, proxies) : NOT_FORWARDED;
+  const forwarded = isTrusted ? resolveForwarded(headers, proxies) : NOT_FORWARDED;
   if (forwarded === null) return null;
   const hasProxyHeaders = PROXY_HEADERS.some((name) => headers.has(name));
   const remote: RemoteClient = {

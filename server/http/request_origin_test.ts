@@ -1,12 +1,17 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { requestOriginOf, TrustedProxies } from "./request_origin.ts";
+import { resolveRequestOrigin, TrustedProxies } from "./request_origin.ts";
 
 const PROXY = { host: "10.1.0.1", port: 1, isEncrypted: false, principal: null };
 
 /** The client's address and the URL of a request from the proxy, or null if the request is rejected. */
 function resolve(headers: Record<string, string>, trusted: string[] = []): string | null {
   const request = new Request("http://node/", { headers });
-  const origin = requestOriginOf(request, PROXY, new TrustedProxies(["10.1.0.0/16"], trusted), []);
+  const origin = resolveRequestOrigin(
+    request,
+    PROXY,
+    new TrustedProxies(["10.1.0.0/16"], trusted),
+    [],
+  );
   return origin && `${origin.remote.host} ${origin.url.href}`;
 }
 

@@ -9,7 +9,7 @@ const FREE_RATIO_MIN = 0.1;
 /** The event loop is overloaded if the 99th percentile of the timer delay exceeds this. */
 const DELAY_MS_MAX = 200;
 
-export function problemsOf(facts: HealthFacts): Problem[] {
+export function findHealthProblems(facts: HealthFacts): Problem[] {
   return [
     ...readinessProblems(facts),
     ...storageProblems(facts),

@@ -6,7 +6,7 @@ import type { NodeStateName } from "../../broker/lifecycle/node_state.ts";
 import { startBroker } from "../start_broker.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { type HealthFacts, notReadyReason } from "./health_facts.ts";
-import { problemsOf } from "./health_problems.ts";
+import { findHealthProblems } from "./health_problems.ts";
 import type { Problem } from "../../services/host.ts";
 
 const HTTP = { "takhin.http.address": "127.0.0.1:0" };
@@ -80,7 +80,7 @@ Deno.test("health: each problem is reported with a remedy", () => {
     eventLoopDelayMs: 1,
   };
   const found = (overrides: Partial<HealthFacts>) => {
-    const problems = problemsOf({ ...healthy, ...overrides });
+    const problems = findHealthProblems({ ...healthy, ...overrides });
     assert(problems.every(({ remedy }) => /\.$/.test(remedy)));
     return problems.map(({ problem }) => problem).join("\n");
   };
@@ -104,7 +104,7 @@ Deno.test("health: each problem is reported with a remedy", () => {
 
   // The console's translations read the partition count from `values`.
   for (const fact of ["leaderless", "underMinIsr", "underReplicated"] as const) {
-    const problems = problemsOf({ ...healthy, partitions: { ...partitions, [fact]: 2 } });
+    const problems = findHealthProblems({ ...healthy, partitions: { ...partitions, [fact]: 2 } });
     assertEquals(problems.map(({ values }) => values), [{ partitions: 2 }], fact);
   }
 });

@@ -4,11 +4,11 @@ import { KafkaError } from "../../protocol/errors.ts";
 import { CONTENT_TYPES, type TextFormat } from "../../metrics/metrics_text.ts";
 import type { NodeView } from "./node_view.ts";
 import { type Chunks, Scrapes } from "./scrapes.ts";
-import { selectionOf } from "./selection.ts";
+import { parseSelection } from "./selection.ts";
 import type { ReportCollector } from "../host/report_collector.ts";
 import type { HttpAuthenticator } from "../http/authentication/authenticator.ts";
 import { healthFacts, notReadyReason, withoutNames } from "./health_facts.ts";
-import { problemsOf } from "./health_problems.ts";
+import { findHealthProblems } from "./health_problems.ts";
 import type { HttpRoutes } from "../http/http_server.ts";
 import { InSyncProbe } from "./in_sync_probe.ts";
 import type { RequestOrigin } from "../http/request_origin.ts";
@@ -66,7 +66,7 @@ export function metricsRoutes(view: NodeView): MonitoringRoutes {
     }
     const isOpenMetrics = /application\/openmetrics-text/.test(request.headers.get("accept") ?? "");
     const format: TextFormat = isOpenMetrics ? "openmetrics" : "prometheus";
-    const chunks = await scrapes.text(format, selectionOf(url.searchParams, showsNames));
+    const chunks = await scrapes.text(format, parseSelection(url.searchParams, showsNames));
     return new Response(ReadableStream.from(paced(chunks, pacer)), {
       headers: { ...HEADERS, "content-type": CONTENT_TYPES[format] },
     });
@@ -121,7 +121,7 @@ export function healthRoutes(view: NodeView): MonitoringRoutes {
       readOnly(async (_request, _origin, showsNames: boolean) => {
         const all = await view.services.pacer.run(healthFacts(view));
         const facts = showsNames ? all : withoutNames(all);
-        return json({ ...facts, problems: problemsOf(facts) });
+        return json({ ...facts, problems: findHealthProblems(facts) });
       }),
     ],
   ]);

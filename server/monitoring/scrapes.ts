@@ -19,7 +19,7 @@ import { securityFamilies } from "./families/security.ts";
 import { telemetryFamilies } from "./families/telemetry.ts";
 import { topicFamilies, trafficFamilies } from "./families/topics.ts";
 import type { NodeView } from "./node_view.ts";
-import { EVERYTHING, type Selection } from "./selection.ts";
+import { SELECT_ALL, type Selection } from "./selection.ts";
 
 export const SCRAPE_METRICS = {
   omitted: gauge(
@@ -60,7 +60,7 @@ export class Scrapes {
   }
 
   /** Returns the text of the selected metrics, in chunks. */
-  text(format: TextFormat, selection: Selection = EVERYTHING): Promise<Chunks> {
+  text(format: TextFormat, selection: Selection = SELECT_ALL): Promise<Chunks> {
     if (isDetail(selection)) return this.build(format, selection);
     const key = `${format} ${selection.showsNames}`;
     let text = this.cache.get(key);

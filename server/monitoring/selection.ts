@@ -10,10 +10,10 @@ export interface Selection {
   readonly showsNames: boolean;
 }
 
-export const EVERYTHING: Selection = { topic: null, group: null, names: [], showsNames: true };
+export const SELECT_ALL: Selection = { topic: null, group: null, names: [], showsNames: true };
 
 /** Reads `?topic=NAME&group=NAME&name[]=FAMILY`. */
-export function selectionOf(query: URLSearchParams, showsNames: boolean): Selection {
+export function parseSelection(query: URLSearchParams, showsNames: boolean): Selection {
   const [topic, group] = [query.get("topic"), query.get("group")];
   return { topic, group, names: query.getAll("name[]"), showsNames };
 }

@@ -36,7 +36,7 @@ function readTotals({ topics: { total }, requests: { all } }: NodeCounters): Tot
  * Sums the histories of several nodes. They sample at different times, so each sample of the
  * longest history is combined with the nearest sample of every other history.
  */
-export function summedSamples(histories: readonly (readonly TrafficSample[])[]): TrafficSample[] {
+export function sumSamples(histories: readonly (readonly TrafficSample[])[]): TrafficSample[] {
   const [longest, ...others] = histories.toSorted((a, b) => b.length - a.length);
   const sums = longest.map((sample) => ({ ...sample }));
   for (const samples of others.filter(({ length }) => length > 0)) {

@@ -3,7 +3,7 @@ import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
 import { NodeCounters } from "../../broker/metrics/node_counters.ts";
-import { SAMPLE_MS, summedSamples, TrafficHistory } from "./traffic_history.ts";
+import { SAMPLE_MS, sumSamples, TrafficHistory } from "./traffic_history.ts";
 
 Deno.test("TrafficHistory: records per-second rates and retains them for an hour", () => {
   const clock = new ManualClock(0);
@@ -11,11 +11,11 @@ Deno.test("TrafficHistory: records per-second rates and retains them for an hour
   const history = new TrafficHistory(counts, clock);
   const heartbeats = counts.requests.of(Heartbeat);
   const topic = counts.topics.of("t");
-  topic.appended(50, 1000);
-  topic.sent(500, false);
+  topic.recordAppend(50, 1000);
+  topic.recordBytesOut(500, false);
   for (const errorCode of [ErrorCode.NONE, ErrorCode.REBALANCE_IN_PROGRESS]) {
-    heartbeats.received(4);
-    heartbeats.responded(4, { errorCode });
+    heartbeats.recordRequest(4);
+    heartbeats.recordResponse(4, { errorCode });
   }
   clock.advance(SAMPLE_MS);
   const traffic = { bytesIn: 100, bytesOut: 50, recordsIn: 5, requests: 0.2, errors: 0.1 };
@@ -36,6 +36,6 @@ Deno.test("sumSamples() adds the nearest sample of each node", () => {
       requests: 0,
       errors: 0,
     }));
-  const sums = summedSamples([of(1, 33), of(10, 0, 10, 20, 30, 40), [], of(100, 4, 14, 24, 34)]);
+  const sums = sumSamples([of(1, 33), of(10, 0, 10, 20, 30, 40), [], of(100, 4, 14, 24, 34)]);
   assertEquals(sums.map(({ bytesIn }) => bytesIn), [110, 110, 110, 111, 111]);
 });

@@ -57,12 +57,12 @@ export interface Reports {
 export type ReportKind = keyof Reports;
 
 /** A result collected from all unfenced brokers. */
-export interface Gathered {
+export interface ClusterWideResult {
   /** Brokers that did not respond, or that have no HTTP listener and therefore keep no reports. */
   readonly missingNodes: number[];
 }
 
-export interface TrafficReport extends Gathered {
+export interface TrafficReport extends ClusterWideResult {
   /** The time between two samples. */
   readonly intervalMs: number;
   /** The last hour, oldest first. */
@@ -94,7 +94,7 @@ export interface ClusterReports {
   clients(
     caller: Caller,
     withNodes?: boolean,
-  ): Promise<Gathered & { readonly clients: ClientReport[] }>;
+  ): Promise<ClusterWideResult & { readonly clients: ClientReport[] }>;
   /** The traffic of all brokers, summed. */
   trafficHistory(caller: Caller): Promise<TrafficReport>;
   /** Throws TOPIC_AUTHORIZATION_FAILED if the caller lacks DescribeConfigs on the topic. */

@@ -13,7 +13,12 @@ import { RegistryError } from "./core/errors.ts";
 import { type SchemaVerdict, validateSchemaUse } from "./core/schema_use.ts";
 import type { Registry } from "./registry.ts";
 import { type EncodeOptions, SchemaDataError } from "./schemas/parsed_schema.ts";
-import { type Header, markOf, PREFIX_BYTES, schemaIdHeaderName } from "./schemas/payload.ts";
+import {
+  type Header,
+  PREFIX_BYTES,
+  readSchemaMark,
+  schemaIdHeaderName,
+} from "./schemas/payload.ts";
 import type { RegisteredSchema, Serdes } from "./serdes.ts";
 
 /** Bounds each cache of lookups. */
@@ -190,7 +195,7 @@ export class RegistrySchemas implements ImportSchemas {
       throw new RejectedRecordError(`Schema ${schemaId} is not in the registry; register it first`);
     }
     this.compare(schema, content, warn);
-    const marked = markOf(EMPTY, isKey, decodeHeaderNames(headers));
+    const marked = readSchemaMark(EMPTY, isKey, decodeHeaderNames(headers));
     const message = content.message ?? this.messageFor(schema, content, isKey, marked?.data);
     const encode: Encode = (json, logicalTypes) =>
       this.encode(schema, json, { message, logicalTypes }, isKey, headers, marked !== null);
@@ -281,7 +286,7 @@ export class RegistrySchemas implements ImportSchemas {
     headers: readonly RecordHeader[],
     warn: (message: string) => void,
   ): Promise<void> {
-    const mark = markOf(bytes, isKey, decodeHeaderNames(headers))?.mark;
+    const mark = readSchemaMark(bytes, isKey, decodeHeaderNames(headers))?.mark;
     // Small big-endian integers look like the ID 0, which no schema has.
     if (mark === undefined || ("id" in mark && mark.id === 0)) return;
     const name = "id" in mark ? `ID ${mark.id}` : `GUID ${mark.guid}`;
@@ -315,7 +320,7 @@ export class RegistrySchemas implements ImportSchemas {
       const bytes = record[partName(isKey)];
       const strategy = validation[partName(isKey)] as SubjectNameStrategy | null;
       if (bytes === null || strategy === null) continue;
-      const marked = markOf(bytes, isKey, decodeHeaderNames(record.headers));
+      const marked = readSchemaMark(bytes, isKey, decodeHeaderNames(record.headers));
       const key = `${isKey} ${JSON.stringify(marked?.mark)}`;
       const verdict = this.verdicts.get(key) ??
         await registry.read((view) => validateSchemaUse(view, marked, { topic, isKey, strategy }));

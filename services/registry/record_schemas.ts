@@ -16,7 +16,7 @@ import { InvalidRecordError, RecordCursor } from "../../protocol/records/record_
 import { RegistryError } from "./core/errors.ts";
 import { type SchemaUse, type SchemaVerdict, validateSchemaUse } from "./core/schema_use.ts";
 import type { Registry, RegistryView } from "./registry.ts";
-import { type MarkedPayload, markOf, PREFIX_BYTES } from "./schemas/payload.ts";
+import { type MarkedPayload, PREFIX_BYTES, readSchemaMark } from "./schemas/payload.ts";
 
 /** The maximum number of cache entries. A topic has one for its keys and one for its values. */
 const PARTS_MAX = 10_000;
@@ -136,7 +136,7 @@ export class RecordSchemas implements SchemaValidator {
   private marked({ isKey }: Part): MarkedPayload | null {
     const { cursor } = this;
     const headers = cursor.headers().map(([name, value]) => [decoder.decode(name), value] as const);
-    return markOf((isKey ? cursor.key : cursor.value)!, isKey, headers);
+    return readSchemaMark((isKey ? cursor.key : cursor.value)!, isKey, headers);
   }
 
   private validate(

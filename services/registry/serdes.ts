@@ -20,9 +20,9 @@ import type {
 import { withParsers } from "./schemas/parsers.ts";
 import {
   type Header,
-  markOf,
   type PayloadWithHeader,
   PREFIX_BYTES,
+  readSchemaMark,
   renderDataOrError,
   schemaIdHeaderName,
   type SchemaMark,
@@ -155,7 +155,7 @@ export class Serdes {
     headers: readonly Header[],
     options?: DecodeOptions,
   ): Promise<DecodedData | { readonly problem: string }> {
-    const marked = markOf(payload, isKey, headers);
+    const marked = readSchemaMark(payload, isKey, headers);
     if (marked === null) {
       return {
         problem: `has no schema ID, as a prefix or in the header ${schemaIdHeaderName(isKey)}`,

@@ -30,7 +30,7 @@ class ChecksummedFile implements BatchBytes {
   readonly size: number;
   private crc = 0;
   /** The position up to which the checksum is computed, so that rereads are not included twice. */
-  private summedTo = 0;
+  private checksummedBytes = 0;
 
   constructor(private readonly file: FileHandle) {
     this.size = file.size();
@@ -38,9 +38,9 @@ class ChecksummedFile implements BatchBytes {
 
   readInto(target: Uint8Array, position: number): number {
     const read = this.file.readAt(target, position);
-    if (position <= this.summedTo && position + read > this.summedTo) {
-      this.crc = crc32cAppend(this.crc, target.subarray(this.summedTo - position, read));
-      this.summedTo = position + read;
+    if (position <= this.checksummedBytes && position + read > this.checksummedBytes) {
+      this.crc = crc32cAppend(this.crc, target.subarray(this.checksummedBytes - position, read));
+      this.checksummedBytes = position + read;
     }
     return read;
   }
@@ -48,7 +48,7 @@ class ChecksummedFile implements BatchBytes {
   /** Returns the checksum of the entire file. */
   checksum(): string {
     const buffer = new Uint8Array(READ_BYTES);
-    while (this.summedTo < this.size && this.readInto(buffer, this.summedTo) > 0);
+    while (this.checksummedBytes < this.size && this.readInto(buffer, this.checksummedBytes) > 0);
     return this.crc.toString(16).padStart(8, "0");
   }
 }
@@ -94,7 +94,7 @@ function inspectBatches(file: BatchBytes, { baseOffset, endOffset }: OffsetBound
 }
 
 /** Returns a file's checksum without parsing its content. */
-export function checksumOf(files: FileSystem, path: string): string {
+export function computeChecksum(files: FileSystem, path: string): string {
   const handle = files.openRead(path);
   try {
     return new ChecksummedFile(handle).checksum();

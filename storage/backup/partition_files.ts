@@ -8,7 +8,7 @@ import { LOG_SUFFIX, SWAP_SUFFIX } from "../segment/file_names.ts";
 import { partitionDirectoryName, type TopicPartition } from "../topic_partition.ts";
 
 /** A log file to include in a snapshot, as of one directory listing. */
-export interface FoundFile {
+export interface PartitionFile {
   readonly name: string;
   readonly baseOffset: number;
   /** False for a transaction index. */
@@ -31,7 +31,7 @@ export function findFiles(
   logDirs: readonly string[],
   partition: TopicPartition,
   topicId: string,
-): FoundFile[] | null {
+): PartitionFile[] | null {
   try {
     for (const logDir of logDirs) {
       const directory = joinPath(logDir, partitionDirectoryName(partition));
@@ -44,11 +44,11 @@ export function findFiles(
   return null;
 }
 
-function listPartitionFiles(files: FileSystem, directory: string): FoundFile[] | null {
+function listPartitionFiles(files: FileSystem, directory: string): PartitionFile[] | null {
   const names = files.list(directory).map(({ name }) => name);
   // During a swap of compacted segments, the segments that they replace may already be deleted.
   if (names.some((name) => name.endsWith(SWAP_SUFFIX))) return null;
-  const found: FoundFile[] = [];
+  const found: PartitionFile[] = [];
   for (const name of names.filter((name) => SNAPSHOT_FILE_NAME.test(name)).sort()) {
     const path = joinPath(directory, name);
     const status = files.status(path);

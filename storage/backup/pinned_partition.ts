@@ -12,7 +12,7 @@ import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { partitionDirectoryName, type TopicPartition } from "../topic_partition.ts";
 import { batchesInFile } from "../segment/batches_in_file.ts";
 import { copyBytes, tryLink } from "./copy_file.ts";
-import { findFiles, type FoundFile } from "./partition_files.ts";
+import { findFiles, type PartitionFile } from "./partition_files.ts";
 
 /** Maximum number of attempts to get two directory listings that match. */
 const LISTINGS_MAX = 20;
@@ -45,7 +45,7 @@ interface ScanState {
 
 /** A file that is pinned by hard link or copy. */
 export interface PinnedFile {
-  readonly found: FoundFile;
+  readonly found: PartitionFile;
   /** The path in the snapshot. */
   readonly path: string;
   /** Whether it is a hard link to the broker's file. */
@@ -71,7 +71,7 @@ export class PinnedPartition {
     );
   }
 
-  private list(): FoundFile[] | null {
+  private list(): PartitionFile[] | null {
     const { files, logDirs, partition, topicId } = this.options;
     return findFiles(files, logDirs, partition, topicId);
   }
@@ -92,13 +92,13 @@ export class PinnedPartition {
     throw new ConcurrentChangeError(`the files of ${this.name} are missing or keep changing`);
   }
 
-  private pinAll(found: readonly FoundFile[]): boolean {
+  private pinAll(found: readonly PartitionFile[]): boolean {
     const names = new Set(found.map(({ name }) => name));
     for (const pinned of this.pinned.values()) if (!names.has(pinned.found.name)) this.drop(pinned);
     return found.every((file) => this.pinFile(file));
   }
 
-  private areUnchanged(files: readonly FoundFile[], found: readonly FoundFile[]): boolean {
+  private areUnchanged(files: readonly PartitionFile[], found: readonly PartitionFile[]): boolean {
     const inodes = new Map(found.map(({ name, inode }) => [name, inode]));
     return files.every(({ name, inode }) => inodes.get(name) === inode);
   }
@@ -109,7 +109,7 @@ export class PinnedPartition {
   }
 
   /** Pins a file. Returns false if it no longer exists; the next listing shows what replaced it. */
-  private pinFile(found: FoundFile): boolean {
+  private pinFile(found: PartitionFile): boolean {
     const { files, directory } = this.options;
     const existing = this.pinned.get(found.name);
     try {

@@ -5,7 +5,7 @@ import type { FileSystem } from "../../lib/fs/files.ts";
 import { readTransactionIndex, transactionIndexBytes } from "../segment/transaction_index.ts";
 import { batchesInFile } from "../segment/batches_in_file.ts";
 import { copyBytes, syncFile } from "./copy_file.ts";
-import { checksumOf, inspectSegmentFile } from "./inspect_segment_file.ts";
+import { computeChecksum, inspectSegmentFile } from "./inspect_segment_file.ts";
 import type { SnapshotFile } from "./manifest.ts";
 import type { PinnedFile, PinnedPartition } from "./pinned_partition.ts";
 
@@ -138,7 +138,7 @@ class PartitionTrimmer {
     this.listed.push({
       name: pinned.found.name,
       length: bytes.length,
-      crc32c: checksumOf(files, pinned.path),
+      crc32c: computeChecksum(files, pinned.path),
     });
   }
 }

@@ -6,7 +6,7 @@ import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { MalformedFileError } from "../text_formats.ts";
 import { LOG_SUFFIX } from "../segment/file_names.ts";
 import { readTransactionIndex } from "../segment/transaction_index.ts";
-import { checksumOf, inspectSegmentFile } from "./inspect_segment_file.ts";
+import { computeChecksum, inspectSegmentFile } from "./inspect_segment_file.ts";
 import {
   readManifest,
   type SnapshotFile,
@@ -106,7 +106,7 @@ class PartitionCheck {
   }
 
   private checkTransactionIndex(file: SnapshotFile, path: string, endOffset: number): void {
-    this.compareChecksum(file, checksumOf(this.files, path));
+    this.compareChecksum(file, computeChecksum(this.files, path));
     try {
       const beyond = readTransactionIndex(this.files, path)
         .find(({ lastOffset }) => lastOffset >= endOffset);

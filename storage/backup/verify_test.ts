@@ -4,7 +4,7 @@ import { MalformedFileError } from "../text_formats.ts";
 import { CompactedLog } from "../testing/cleaning.ts";
 import { LogSource, SNAPSHOT_DIRECTORY, takeSnapshot } from "../testing/snapshots.ts";
 import { transactionIndexBytes } from "../segment/transaction_index.ts";
-import { checksumOf } from "./inspect_segment_file.ts";
+import { computeChecksum } from "./inspect_segment_file.ts";
 import { MANIFEST_FILE, readManifest, type SnapshotPartition, writeManifest } from "./manifest.ts";
 import { verifySnapshot } from "./verify.ts";
 
@@ -47,7 +47,7 @@ function updateChecksums(files: MemoryFiles): void {
     ...partition,
     files: partition.files.map(({ name }) => {
       const path = `${PARTITION_DIRECTORY}/${name}`;
-      return { name, length: files.status(path)!.size, crc32c: checksumOf(files, path) };
+      return { name, length: files.status(path)!.size, crc32c: computeChecksum(files, path) };
     }),
   }));
 }

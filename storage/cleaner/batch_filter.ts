@@ -24,7 +24,7 @@ import type { CleanedTransactions } from "./cleaned_transactions.ts";
 import type { OffsetMap } from "./offset_map.ts";
 
 /** Producer state that must remain recoverable from the log's batches after compaction. */
-export interface KnownProducer {
+export interface ActiveProducer {
   readonly producerId: number;
   readonly producerEpoch: number;
   /**
@@ -40,7 +40,7 @@ export interface KnownProducer {
 export interface FilterRules {
   readonly map: OffsetMap;
   readonly transactions: CleanedTransactions;
-  readonly producers: ReadonlyMap<number, KnownProducer>;
+  readonly producers: ReadonlyMap<number, ActiveProducer>;
   /**
    * The end of the cleaned range (exclusive). The batch that ends there is retained, even if empty.
    */

@@ -16,7 +16,7 @@ import { BatchCipher } from "../encryption/batch_cipher.ts";
 import { BATCHES_RETAINED } from "../producer/producer_entry.ts";
 import { segmentPaths } from "../segment/file_names.ts";
 import { type AbortedTransaction, readTransactionIndex } from "../segment/transaction_index.ts";
-import { BatchFilter, type KnownProducer } from "./batch_filter.ts";
+import { type ActiveProducer, BatchFilter } from "./batch_filter.ts";
 import { CleanedSegment } from "./cleaned_segment.ts";
 import { CleanedTransactions } from "./cleaned_transactions.ts";
 import type { CleaningJob, CleaningResult, SourceSegment } from "./cleaning.ts";
@@ -86,8 +86,8 @@ class LogCleaning {
   }
 
   private readAbortedTransactions(): AbortedTransaction[] {
-    const { directory, segments, laterBaseOffsets, logStartOffset } = this.job;
-    const baseOffsets = [...segments.map(({ baseOffset }) => baseOffset), ...laterBaseOffsets];
+    const { directory, segments, remainingBaseOffsets, logStartOffset } = this.job;
+    const baseOffsets = [...segments.map(({ baseOffset }) => baseOffset), ...remainingBaseOffsets];
     return baseOffsets.flatMap((baseOffset) => {
       const [, , , path] = segmentPaths(directory, baseOffset);
       return readTransactionIndex(this.environment.files, path);
@@ -132,7 +132,7 @@ class LogCleaning {
    * Finds the earlier batches that each producer can retry, so that their headers are retained.
    * Producer state that was loaded from a snapshot lists only the last batch.
    */
-  private completeProducers(): Map<number, KnownProducer> {
+  private completeProducers(): Map<number, ActiveProducer> {
     const producers = new Map(this.job.producers.map((each) => [each.producerId, each]));
     const incomplete = this.job.producers.filter(({ isIncomplete }) => isIncomplete);
     const earlier = new Map(incomplete.map(({ producerId }) => [producerId, [] as number[]]));
@@ -216,7 +216,7 @@ class LogCleaning {
       return {
         ...segment,
         // Turning encryption off applies to new records only.
-        isSealed: this.job.encrypted || this.reader.isSealed(segment),
+        isEncrypted: this.job.encrypted || this.reader.isEncrypted(segment),
         indexBytes: index?.size ?? 0,
         timeIndexBytes: timeIndex?.size ?? 0,
         modifiedMs: log?.modifiedMs ?? this.job.nowMs,
@@ -245,7 +245,9 @@ class LogCleaning {
           const bytes = filter.filter(batch);
           if (bytes === null) return true;
           // Sealing uses the current key, so that older keys fall out of use.
-          const stored = segment.isSealed ? this.cipher!.seal(new BatchView(bytes)).bytes : bytes;
+          const stored = segment.isEncrypted
+            ? this.cipher!.seal(new BatchView(bytes)).bytes
+            : bytes;
           cleaned.append(stored);
           this.throttle.add(stored.length);
           return true;

@@ -5,7 +5,7 @@ import { DEFAULT_LEVELS } from "../../protocol/records/compression/compression.t
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 import { TEST_TIME_MS } from "../testing/batches.ts";
 import { keyedBatch, markerBatch, offsetMapOf, textsIn } from "../testing/cleaning.ts";
-import { BatchFilter, type FilterRules, type KnownProducer } from "./batch_filter.ts";
+import { type ActiveProducer, BatchFilter, type FilterRules } from "./batch_filter.ts";
 import { CleanedTransactions } from "./cleaned_transactions.ts";
 
 const RETENTION_MS = 60_000;
@@ -104,7 +104,7 @@ Deno.test("CleanedTransactions: a commit marker is retained while its data exist
 });
 
 Deno.test("CleanedTransactions: the last marker of a producer without data is retained, even if empty", () => {
-  const producerOf = (epoch: number): ReadonlyMap<number, KnownProducer> =>
+  const producerOf = (epoch: number): ReadonlyMap<number, ActiveProducer> =>
     new Map([[1, { producerId: 1, producerEpoch: epoch, lastOffsets: [] }]]);
   const [marker] = cleaned([markerBatch("abort", 1, 11, 3)]).batches;
   const nowMs = TEST_TIME_MS + RETENTION_MS;

@@ -5,7 +5,7 @@
 import type { JobRunner, RunningJob } from "../../lib/async/jobs.ts";
 import type { CompressionLevels } from "../../protocol/records/compression/compression.ts";
 import type { EncryptionKeys } from "../encryption/encryption_keys.ts";
-import type { KnownProducer } from "./batch_filter.ts";
+import type { ActiveProducer } from "./batch_filter.ts";
 import type { CleanerSettings } from "./cleaner_settings.ts";
 
 /** A closed segment. */
@@ -22,7 +22,7 @@ export interface CleaningJob {
   /** All segments below `firstUncleanableOffset`, in offset order. */
   readonly segments: readonly SourceSegment[];
   /** The remaining segments, whose transaction indexes are also read. */
-  readonly laterBaseOffsets: readonly number[];
+  readonly remainingBaseOffsets: readonly number[];
   readonly logStartOffset: number;
   /** Everything below this offset is already compacted. */
   readonly firstDirtyOffset: number;
@@ -32,7 +32,7 @@ export interface CleaningJob {
    */
   readonly firstDirtyPosition: number;
   readonly firstUncleanableOffset: number;
-  readonly producers: readonly KnownProducer[];
+  readonly producers: readonly ActiveProducer[];
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
   readonly segmentBytes: number;

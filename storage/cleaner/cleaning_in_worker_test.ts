@@ -65,7 +65,7 @@ Deno.test("CleaningInWorker: reads and writes encrypted logs with the job's keys
   const [path] = disk.names.filter((name) => name.endsWith(".log.cleaned"));
   const [batch] = batchesOf(await Deno.readFile(`${disk.directory}/${path}`));
   assertEquals(keyIdOf(batch), "a");
-  assertEquals(textsIn(TEST_CIPHER.opened(batch).bytes), ["1 b=1"]);
+  assertEquals(textsIn(TEST_CIPHER.decrypted(batch).bytes), ["1 b=1"]);
 });
 
 Deno.test("CleaningInWorker: a job can be aborted", async () => {

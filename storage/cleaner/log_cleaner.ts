@@ -140,7 +140,7 @@ export class LogCleaner {
       const choice = pacer.run(this.chooseDirtiest());
       const log = choice instanceof Promise ? await choice : choice;
       // The log may have changed while the others were inspected.
-      const target = log === null || this.stopped ? null : this.targetOf(log);
+      const target = log === null || this.stopped ? null : this.evaluateLog(log);
       cleaned = target !== null && await this.clean(target);
       const deletion = pacer.run(this.deleteExpired());
       if (deletion instanceof Promise) await deletion;
@@ -152,7 +152,7 @@ export class LogCleaner {
     let dirtiest: LogToClean | null = null;
     for (const log of this.context.logs()) {
       if (this.stopped) return null;
-      const target = this.targetOf(log);
+      const target = this.evaluateLog(log);
       if (target !== null && target.range.dirtyRatio > (dirtiest?.range.dirtyRatio ?? -1)) {
         dirtiest = target;
       }
@@ -162,7 +162,7 @@ export class LogCleaner {
   }
 
   /** Returns the log's compaction target, or null if it should not be compacted now. */
-  private targetOf(log: PartitionLog): LogToClean | null {
+  private evaluateLog(log: PartitionLog): LogToClean | null {
     const { clock, logger, directoryOf } = this.context;
     if (!log.config.compact || log.isOffline || this.isUncleanable(log)) return null;
     const directory = directoryOf(log);
@@ -224,7 +224,7 @@ export class LogCleaner {
     this.active = active;
     const onCleaned = (replaced: readonly number[]) => this.swapIn(replaced);
     try {
-      const job = this.jobOf(target);
+      const job = this.createJob(target);
       // A newer record must be durable before the record that it supersedes is removed.
       await log.sync();
       // Recovery treats a gap above the checkpointed recovery point as lost records.
@@ -246,7 +246,7 @@ export class LogCleaner {
     }
   }
 
-  private jobOf({ log, range }: LogToClean): CleaningJob {
+  private createJob({ log, range }: LogToClean): CleaningJob {
     const { config, activeSegmentOffset } = log;
     const closedSegments = log.segments.closed;
     const { firstDirtyOffset, firstUncleanableOffset } = range;
@@ -257,7 +257,7 @@ export class LogCleaner {
       directory: log.directory,
       segments: closedSegments.filter(isSource)
         .map(({ baseOffset, size }) => ({ baseOffset, size })),
-      laterBaseOffsets: [
+      remainingBaseOffsets: [
         ...remainingSegments.map(({ baseOffset }) => baseOffset),
         activeSegmentOffset,
       ],
@@ -278,7 +278,7 @@ export class LogCleaner {
       indexIntervalBytes: config.indexIntervalBytes,
       compressionLevels: config.compressionLevels,
       encrypted: config.encrypted,
-      keys: config.encrypted || closedSegments.some(({ isSealed }) => isSealed)
+      keys: config.encrypted || closedSegments.some(({ isEncrypted }) => isEncrypted)
         ? this.context.cipher?.keysInUse ?? NO_KEYS
         : null,
       settings: this.settings,

@@ -8,7 +8,7 @@ export interface GroupedSegment {
   readonly indexBytes: number;
   readonly timeIndexBytes: number;
   /** Whether the output is encrypted. A group never mixes encrypted and plaintext segments. */
-  readonly isSealed?: boolean;
+  readonly isEncrypted?: boolean;
 }
 
 /**
@@ -41,7 +41,7 @@ export function groupSegments<S extends GroupedSegment>(
     const timeIndex = sums.timeIndexBytes + segment.timeIndexBytes;
     const lastOffset = (segments[i + 1]?.baseOffset ?? endOffset) - 1;
     const fits = group !== undefined && group.length < GROUP_SEGMENTS_MAX &&
-      (segment.size === 0 || sums.size === 0 || segment.isSealed === isEncrypted) &&
+      (segment.size === 0 || sums.size === 0 || segment.isEncrypted === isEncrypted) &&
       size <= segmentBytes && index <= indexBytes && timeIndex <= indexBytes &&
       (segment.size === 0 || lastOffset - group[0].baseOffset <= OFFSET_SPAN_MAX);
     if (fits) {
@@ -51,7 +51,7 @@ export function groupSegments<S extends GroupedSegment>(
       groups.push([segment]);
       sums = { ...segment };
     }
-    if (segment.size > 0) isEncrypted = segment.isSealed;
+    if (segment.size > 0) isEncrypted = segment.isEncrypted;
   });
   return groups;
 }

@@ -50,7 +50,7 @@ export class SourceReader {
         this.check(batch, path, position);
         this.throttle.add(batch.size);
         this.bytesRead += batch.size;
-        if (!visit(this.cipher?.opened(batch) ?? batch)) return false;
+        if (!visit(this.cipher?.decrypted(batch) ?? batch)) return false;
         end = position + batch.size;
       }
       if (end < size) throw new CorruptBatchError(`Incomplete batch at position ${end} of ${path}`);
@@ -61,14 +61,14 @@ export class SourceReader {
   }
 
   /** Whether a segment is encrypted, which its first batch shows (ADR 10). */
-  isSealed({ baseOffset, size }: SourceSegment): boolean {
+  isEncrypted({ baseOffset, size }: SourceSegment): boolean {
     if (this.cipher === null || size < BATCH_HEADER_BYTES) return false;
     const [path] = segmentPaths(this.directory, baseOffset);
     const file = this.files.openRead(path);
     try {
       const header = new Uint8Array(BATCH_HEADER_BYTES);
       file.readAt(header, 0);
-      return new BatchView(header).isSealed;
+      return new BatchView(header).isEncrypted;
     } finally {
       file.close();
     }

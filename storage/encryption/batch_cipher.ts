@@ -23,7 +23,7 @@ import {
   counterPosition,
   encodeEnvelopePrefix,
   ENVELOPE_BYTES_MAX,
-  hasSealedRecords,
+  hasEncryptedRecords,
   parseEnvelope,
   SALT_BYTES,
 } from "./sealed_batch.ts";
@@ -175,9 +175,9 @@ export class BatchCipher {
   open(batch: BatchView, target: Uint8Array, targetAt: number): number {
     const { bytes, at, size } = batch;
     const decrypted = new BatchView(target, targetAt);
-    if (!hasSealedRecords(batch)) {
+    if (!hasEncryptedRecords(batch)) {
       target.set(bytes.subarray(at, at + size), targetAt);
-      if (batch.isSealed) decrypted.setStored(size, false);
+      if (batch.isEncrypted) decrypted.setStored(size, false);
       return targetAt + size;
     }
     const startEnd = counterPosition(batch);
@@ -203,8 +203,8 @@ export class BatchCipher {
   }
 
   /** Returns a decrypted copy, or the batch itself if it is not encrypted. Throws like `open`. */
-  opened(batch: BatchView): BatchView {
-    if (!batch.isSealed) return batch;
+  decrypted(batch: BatchView): BatchView {
+    if (!batch.isEncrypted) return batch;
     const target = new Uint8Array(batch.size);
     return new BatchView(target.subarray(0, this.open(batch, target, 0)));
   }

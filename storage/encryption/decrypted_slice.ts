@@ -10,10 +10,10 @@ const READ_BYTES = 256 * 1024;
 
 export class DecryptedSlice extends LogSlice {
   private constructor(
-    { segment, position, continues }: LogSlice,
+    { segment, position, hasMore }: LogSlice,
     private readonly bytes: Uint8Array,
   ) {
-    super(segment, position, bytes.length, continues, () => {});
+    super(segment, position, bytes.length, hasMore, () => {});
   }
 
   /**

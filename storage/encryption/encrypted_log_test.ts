@@ -113,7 +113,7 @@ Deno.test("encrypted log: duplicate detection and transactions work", () => {
   assertEquals(test.log.abortedTransactions(test.read(0)!, 0).length, 1);
   const batches = [...batchesOf(bytesOf(test.readDecrypted(0)))];
   assertEquals(batches.map(({ isControl }) => isControl), [false, true, false]);
-  assert(batches.every(({ isSealed, isValid }) => !isSealed && isValid));
+  assert(batches.every(({ isEncrypted, isValid }) => !isEncrypted && isValid));
   test.crash();
   assertEquals(test.appendBatch(producerBatch(8, 0, 0).bytes.slice()).duplicate, true);
 });
@@ -185,7 +185,7 @@ Deno.test("encrypted log: a modified byte or a wrong key is detected", () => {
   const stored = bytesOf(test.read(0));
   const { cipher } = test;
   const open = (bytes: Uint8Array, by = cipher!) =>
-    by.opened(new BatchView(bytes).setStored(bytes.length, true));
+    by.decrypted(new BatchView(bytes).setStored(bytes.length, true));
   const isRejected = (bytes: Uint8Array) => {
     try {
       open(bytes);

@@ -56,12 +56,12 @@ export function parseEnvelope(start: Uint8Array): { aead: Aead; keyId: string; s
 
 /** Returns the ID of the key that is needed to read a batch, or null if none is needed. */
 export function keyIdOf(batch: BatchView): string | null {
-  if (!hasSealedRecords(batch)) return null;
+  if (!hasEncryptedRecords(batch)) return null;
   const { bytes, at } = batch;
   return parseEnvelope(bytes.subarray(at + BATCH_HEADER_BYTES, at + counterPosition(batch))).keyId;
 }
 
 /** Whether reading the records requires a key. */
-export function hasSealedRecords(batch: BatchView): boolean {
-  return batch.isSealed && !batch.isControl && batch.recordCount > 0;
+export function hasEncryptedRecords(batch: BatchView): boolean {
+  return batch.isEncrypted && !batch.isControl && batch.recordCount > 0;
 }

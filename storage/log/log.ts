@@ -197,7 +197,9 @@ export class PartitionLog {
 
   /** Returns the aborted transactions that may overlap a slice that was read from `offset`. */
   abortedTransactions(slice: LogSlice, offset: number): AbortedTransaction[] {
-    return this.health.guard(() => this.parts.segments.abortedIn(slice, offset, this.logEndOffset));
+    return this.health.guard(() =>
+      this.parts.segments.collectAbortedTransactions(slice, offset, this.logEndOffset)
+    );
   }
 
   /** Writes appended records to the file. They stay in the tail cache if `keepsTail` is true. */
@@ -214,7 +216,7 @@ export class PartitionLog {
   async sync(): Promise<number> {
     this.health.requireOnline();
     const { progress } = this.parts;
-    progress.noteSyncRequested();
+    progress.recordSyncRequest();
     await this.health.guardAsync(this.parts.syncs.syncAll());
     return progress.endOffset;
   }
@@ -284,7 +286,7 @@ export class PartitionLog {
   }
 
   /** Called once the log start offset is checkpointed, so that earlier epochs can be dropped. */
-  noteStartCheckpointed(): void {
+  onStartCheckpointed(): void {
     this.syncs.scheduleEpochStartSync();
   }
 
@@ -374,7 +376,7 @@ export class PartitionLog {
   endClosing(): void {
     const { parts } = this;
     this.health.guard(() => parts.leaderEpochs.endClosing());
-    parts.progress.noteClosed(this.logEndOffset);
+    parts.progress.markClosed(this.logEndOffset);
     parts.isReleased = true;
     parts.segments.close();
   }

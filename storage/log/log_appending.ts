@@ -26,7 +26,7 @@ export function assignBatch(
   const incoming = new BatchView(bytes);
   requireValidBatch(incoming, origin, name, config);
   // Kafka ignores this attribute bit, but here it would mark the batch as encrypted.
-  if (incoming.isSealed) incoming.setStored(incoming.size, false);
+  if (incoming.isEncrypted) incoming.setStored(incoming.size, false);
   const assigned = { config, origin, baseOffset: offsets.logEndOffset, leaderEpoch, nowMs };
   const { batch, rebuilt } = validateAndAssign(incoming, assigned);
   if (rebuilt) requireSize(batch, name, config);
@@ -107,14 +107,14 @@ function appendBatch(parts: LogParts, batch: BatchView): void {
   parts.leaderEpochs.assign(batch.leaderEpoch, batch.baseOffset);
   if (segments.shouldRollFor(batch)) parts.roll(rollOffsetFor(offsets.logEndOffset, batch));
   const segment = segments.active;
-  const aborted = producerState.abortedBy(batch);
+  const aborted = producerState.transactionAbortedBy(batch);
   if (aborted !== null) indexAbortedTransaction(segment, aborted);
   const position = segment.size;
   segment.append(batch.bytes.subarray(batch.at, batch.end));
   indexBatch(segment, batch, position);
   producerState.update(batch);
   offsets.setEnd(batch.nextOffset);
-  progress.noteAppend(environment.clock);
+  progress.recordAppend(environment.clock);
 }
 
 /** The batch is already appended, so running out of file descriptors only skips an index entry. */

@@ -54,7 +54,7 @@ export interface LoadOptions {
   readonly clean: boolean;
   readonly logStartOffset: number;
   /** See `RecoveryJob`. */
-  readonly hasCopies?: boolean;
+  readonly hasOtherReplicas?: boolean;
   /** See `RecoveryJob`. */
   readonly isReplicated?: boolean;
   readonly recoveryPoint: number;
@@ -211,7 +211,7 @@ function openSegments(
     const { baseOffset, indexes, transactionIndex } = segment;
     const nextBase = baseOffsets[++at] ?? Infinity;
     try {
-      if (isRewritten.has(baseOffset)) segment.noteIndexesWritten();
+      if (isRewritten.has(baseOffset)) segment.markIndexesUnsynced();
       else {
         indexes.checkFiles();
         indexes.markUnchecked(nextBase);
@@ -325,7 +325,7 @@ function recoveryJob(
   scanned: readonly number[],
 ): RecoveryJob {
   const { partition, directory, config, clean, recoveryPoint, logStartOffset } = options;
-  const { hasCopies: hasOtherReplicas = false } = options;
+  const { hasOtherReplicas = false } = options;
   const isScanned = new Set(scanned);
   segments.close(); // Recovery reopens them.
   return {
@@ -339,7 +339,7 @@ function recoveryJob(
     ),
     recoveryPoint: clean ? Infinity : recoveryPoint,
     logStartOffset,
-    hasCopies: hasOtherReplicas,
+    hasOtherReplicas,
     indexIntervalBytes: config.indexIntervalBytes,
     segmentIndexBytes: config.segmentIndexBytes,
     producerIdExpirationMs: config.producerIdExpirationMs,

@@ -39,7 +39,7 @@ export class LogParts {
     this.producerState = state.producerState;
     const nowMs = environment.clock.monotonic();
     this.progress = new SyncProgress(state.recoveryPoint, state.logEndOffset, nowMs);
-    if (!state.isTopicIdDurable) this.progress.noteTouched();
+    if (!state.isTopicIdDurable) this.progress.markTouched();
     this.syncs = new LogSync(this, state.isTopicIdDurable, onFailure);
     this.offsets = new LogOffsets(state, state.producerState);
   }

@@ -88,11 +88,11 @@ Deno.test("read: a batch that contains the upper offset is excluded entirely", (
 Deno.test("read: a slice ends at the segment boundary and reports whether more follows", () => {
   const test = logOfTen();
   const first = test.log.read(0, 10_000, 10, true)!;
-  assertEquals([offsetsIn(first), first.continues], [[0, 1], true]);
+  assertEquals([offsetsIn(first), first.hasMore], [[0, 1], true]);
   const last = test.log.read(8, 10_000, 10, true)!;
-  assertEquals([offsetsIn(last), last.continues], [[8, 9], false]);
+  assertEquals([offsetsIn(last), last.hasMore], [[8, 9], false]);
   const bounded = test.log.read(0, 10_000, 2, true)!;
-  assertEquals([offsetsIn(bounded), bounded.continues], [[0, 1], false]);
+  assertEquals([offsetsIn(bounded), bounded.hasMore], [[0, 1], false]);
   assertEquals(test.records().map(({ offset }) => offset), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
 });
 
@@ -280,7 +280,7 @@ Deno.test("delete records: leader epochs below the log start offset are dropped"
   // Until the log start offset is checkpointed, a crash can restore records of any epoch.
   const checkpoint = () => test.files.readText(test.path("leader-epoch-checkpoint"));
   assertEquals(checkpoint(), "0\n3\n1 0\n2 2\n3 4\n");
-  test.log.noteStartCheckpointed();
+  test.log.onStartCheckpointed();
   await new Promise<void>(inNextIteration);
   assertEquals(checkpoint(), "0\n2\n2 3\n3 4\n");
   assertNotEquals(test.log.leaderEpochs.earliest, undefined);

@@ -4,18 +4,18 @@ import type { Segment } from "../segment/segment.ts";
 
 export class LogSlice implements RecordsSource {
   /** Whether the bytes are encrypted, in which case only replicas may receive them verbatim. */
-  readonly isSealed: boolean;
+  readonly isEncrypted: boolean;
 
   constructor(
     readonly segment: Segment,
     readonly position: number,
     readonly byteLength: number,
     /** Whether a later segment has more records below the read's upper offset. */
-    readonly continues: boolean,
+    readonly hasMore: boolean,
     /** Called if reading from disk fails. */
     private readonly onFailure: (error: unknown) => void,
   ) {
-    this.isSealed = segment.isSealed;
+    this.isEncrypted = segment.isEncrypted;
   }
 
   /**

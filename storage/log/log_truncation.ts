@@ -43,7 +43,7 @@ export class LogTruncation {
     }
     await this.run(task);
     if (!parts.leaderEpochs.isWritten) {
-      await this.settle(parts.syncs.leaderEpochs(), waitsForSync);
+      await this.awaitOrDetach(parts.syncs.leaderEpochs(), waitsForSync);
     }
     return false;
   }
@@ -69,10 +69,10 @@ export class LogTruncation {
       throw error;
     }
     const synced = syncs.syncActiveSegment().finally(() => leaderEpochs.release());
-    await this.settle(synced.then(() => syncs.leaderEpochs()), waitsForSync);
+    await this.awaitOrDetach(synced.then(() => syncs.leaderEpochs()), waitsForSync);
   }
 
-  private async settle(work: Promise<void>, isAwaited: boolean): Promise<void> {
+  private async awaitOrDetach(work: Promise<void>, isAwaited: boolean): Promise<void> {
     const done = this.health.guardAsync(work);
     if (isAwaited) await done;
     else done.catch((error) => this.health.fail(error));
@@ -146,7 +146,7 @@ function* dropSegments(parts: LogParts, offset: number): Steps<void> {
 
 function setLogEnd(parts: LogParts, offset: number): void {
   parts.offsets.setEnd(offset);
-  parts.progress.noteTruncation(parts.extent);
+  parts.progress.recordTruncation(parts.extent);
   parts.hasStaleProducers = true;
 }
 
@@ -179,5 +179,5 @@ function restartAt(parts: LogParts, offset: number): void {
   parts.producerState.restartAt(offset);
   parts.offsets.resetTo(offset);
   parts.hasStaleProducers = false;
-  parts.progress.noteTruncation(parts.extent);
+  parts.progress.recordTruncation(parts.extent);
 }

@@ -58,18 +58,18 @@ export class SyncProgress {
   }
 
   /** The log has files that must be fsynced on shutdown, although nothing was appended. */
-  noteTouched(): void {
+  markTouched(): void {
     this.untouched = false;
   }
 
   /** Records an append. Reads the clock only for the first unsynced append, to save a call. */
-  noteAppend(clock: Clock): void {
+  recordAppend(clock: Clock): void {
     this.untouched = false;
     this.waitingSinceMs ??= clock.monotonic();
   }
 
   /** Stops the `flush.ms` timer, because an fsync of all appended records has been requested. */
-  noteSyncRequested(): void {
+  recordSyncRequest(): void {
     this.waitingSinceMs = null;
   }
 
@@ -87,7 +87,7 @@ export class SyncProgress {
    * Records a truncation to this new end. The active segment may previously have been closed, in
    * which case its indexes on disk extend beyond the new end.
    */
-  noteTruncation({ endOffset, activeSegmentOffset }: SyncScope): void {
+  recordTruncation({ endOffset, activeSegmentOffset }: SyncScope): void {
     this.truncations++;
     this.untouched = false;
     this.indexedOffset = Math.min(this.indexedOffset, activeSegmentOffset);
@@ -95,7 +95,7 @@ export class SyncProgress {
   }
 
   /** Records that the log was closed with all records and indexes fsynced. */
-  noteClosed(logEndOffset: number): void {
+  markClosed(logEndOffset: number): void {
     this.indexedOffset = logEndOffset;
   }
 }

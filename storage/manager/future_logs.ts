@@ -15,10 +15,10 @@ import { type LogDirectory, partitionPath } from "./log_directory.ts";
 import type { PartitionDirectory } from "./partition_directories.ts";
 import type { LogToOpen } from "./log_opener.ts";
 import {
-  asideDirectoryName,
   futureDirectoryName,
   partitionDirectoryName,
   type TopicPartition,
+  uniqueDirectoryName,
 } from "../topic_partition.ts";
 
 /** A log and the log directory that contains it. */
@@ -83,7 +83,7 @@ export class FutureLogs {
   ): PartitionLog {
     const path = joinPath(directory.path, name);
     const request = { partition, topicId, config, directory, path, baseOffset };
-    const log = this.within(directory, () => this.options.open(request));
+    const log = this.runInDirectory(directory, () => this.options.open(request));
     this.logs.set(log.name, { log, directory });
     this.options.io.add(log, directory);
     return log;
@@ -93,7 +93,7 @@ export class FutureLogs {
    * Runs an operation on a directory and rethrows any error. A disk failure takes the directory
    * offline.
    */
-  private within<T>(directory: LogDirectory, run: () => T): T {
+  private runInDirectory<T>(directory: LogDirectory, run: () => T): T {
     try {
       return run();
     } catch (error) {
@@ -163,14 +163,14 @@ export class FutureLogs {
     const from = current.log.directory;
     const deletedPath = joinPath(
       current.directory.path,
-      asideDirectoryName(name, "delete", random),
+      uniqueDirectoryName(name, "delete", random),
     );
     const to = partitionPath(future.directory, partition);
-    this.within(current.directory, () => files.rename(from, deletedPath));
+    this.runInDirectory(current.directory, () => files.rename(from, deletedPath));
     try {
-      this.within(future.directory, () => files.rename(future.log.directory, to));
+      this.runInDirectory(future.directory, () => files.rename(future.log.directory, to));
     } catch (error) {
-      this.within(current.directory, () => files.rename(deletedPath, from));
+      this.runInDirectory(current.directory, () => files.rename(deletedPath, from));
       throw error;
     }
     current.log.movedTo(deletedPath);

@@ -2,7 +2,7 @@
  * Manages a node's logs: directory placement, opening, deletion, periodic tasks and graceful
  * shutdown.
  */
-import { afterSockets, type Clock } from "../../lib/async/clock.ts";
+import { afterIoPoll, type Clock } from "../../lib/async/clock.ts";
 import { type CleanerOptions, LogCleaner } from "../cleaner/log_cleaner.ts";
 import { type FileSystem, isDiskFailure, joinPath } from "../../lib/fs/files.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
@@ -28,9 +28,9 @@ import { PeriodicWork, type WorkIntervals } from "./periodic_work.ts";
 import type { RecoveryRunners } from "../recovery/recover_logs.ts";
 import { TailCache } from "../segment/tail_cache.ts";
 import {
-  asideDirectoryName,
   partitionDirectoryName,
   type TopicPartition,
+  uniqueDirectoryName,
 } from "../topic_partition.ts";
 
 /** Maximum combined size of a broker's in-memory log tails. */
@@ -88,7 +88,7 @@ export class LogManager {
       options.logger,
       (log, endOffset) => this.flushed.emit(log, endOffset),
     );
-    const pacer = this.pacer = new Pacer(clock, (run) => afterSockets(clock, run));
+    const pacer = this.pacer = new Pacer(clock, (run) => afterIoPoll(clock, run));
     const { files } = this.environment;
     const io = this.io = new DirectoryIo({
       ...options,
@@ -319,7 +319,7 @@ export class LogManager {
 
   private scheduleDeletion({ log, directory }: LogInDirectory): void {
     const { files, random } = this.options;
-    const path = joinPath(directory.path, asideDirectoryName(log.name, "delete", random));
+    const path = joinPath(directory.path, uniqueDirectoryName(log.name, "delete", random));
     this.detach({ log, directory });
     log.retire();
     this.failures.within(directory, () => files.rename(log.directory, path));

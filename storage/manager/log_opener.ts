@@ -2,7 +2,7 @@
  * Opens a node's logs using their directories' checkpoints. At startup, all logs that need recovery
  * are recovered together first, and then opened one at a time.
  */
-import { afterSockets } from "../../lib/async/clock.ts";
+import { afterIoPoll } from "../../lib/async/clock.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { OffsetsByPartition } from "../text_formats.ts";
@@ -34,7 +34,7 @@ export interface LogToOpen {
   /** The first offset of a new log (default: 0). */
   readonly baseOffset?: number;
   /** Whether other replicas have the committed records. See `RecoveryJob`. */
-  readonly hasCopies?: boolean;
+  readonly hasOtherReplicas?: boolean;
   /** Whether the partition has other replicas. See `RecoveryJob`. */
   readonly isReplicated?: boolean;
 }
@@ -57,7 +57,9 @@ function pathOf({ path, directory, partition }: LogToOpen): string {
 function withReplication(job: RecoveryJob, { isReplicated, config }: LogToOpen): RecoveryJob {
   // Compaction also leaves gaps, so a compacted log is truncated at one only if other replicas have
   // the committed records.
-  return isReplicated ? { ...job, isReplicated, isGapHole: !config.compact || job.hasCopies } : job;
+  return isReplicated
+    ? { ...job, isReplicated, treatsGapAsLoss: !config.compact || job.hasOtherReplicas }
+    : job;
 }
 
 export class LogOpener {
@@ -98,7 +100,7 @@ export class LogOpener {
 
   /** Yields to pending I/O events, which may include a shutdown request. */
   private yieldToEventLoop(): Promise<void> {
-    return new Promise((resolve) => afterSockets(this.environment.clock, resolve));
+    return new Promise((resolve) => afterIoPoll(this.environment.clock, resolve));
   }
 
   private prepare(log: LogToOpen): PartitionLog | RecoveryJob | Error {
@@ -115,7 +117,7 @@ export class LogOpener {
     const { files } = this.environment;
     const marker = joinPath(pathOf(log), REPAIR_MARKER);
     if (!files.exists(marker)) return;
-    if (log.hasCopies) throw new RepairedLogError(pathOf(log));
+    if (log.hasOtherReplicas) throw new RepairedLogError(pathOf(log));
     files.remove(marker);
     if (!log.isReplicated) return;
     this.logger.warn(
@@ -170,8 +172,7 @@ export class LogOpener {
   }
 
   private loadOptions(log: LogToOpen): LoadOptions {
-    const { partition, topicId, config, directory, baseOffset = 0, hasCopies: hasOtherReplicas } =
-      log;
+    const { partition, topicId, config, directory, baseOffset = 0, hasOtherReplicas } = log;
     const name = partitionDirectoryName(partition);
     const { state } = directory;
     const path = pathOf(log);
@@ -185,7 +186,7 @@ export class LogOpener {
       topicId,
       config,
       clean: state.clean,
-      hasCopies: hasOtherReplicas,
+      hasOtherReplicas,
       isReplicated: log.isReplicated,
       logStartOffset: checkpointed(state.logStartOffsets),
       recoveryPoint: checkpointed(state.recoveryPoints),

@@ -11,9 +11,9 @@ import {
 } from "../text_formats.ts";
 import { listSubdirectories, type LogDirectory, type SubdirectoryKind } from "./log_directory.ts";
 import {
-  asideDirectoryName,
   parseFutureDirectoryName,
   partitionDirectoryName,
+  uniqueDirectoryName,
 } from "../topic_partition.ts";
 
 /** The directory of a partition's current or future log (KIP-113). */
@@ -29,14 +29,14 @@ export function partitionDirectoryPath({ directory, name }: PartitionDirectory):
 }
 
 /** Runs an operation on a log directory unless it is offline. A disk failure takes it offline. */
-export type InDirectory = (directory: LogDirectory, run: () => void) => void;
+export type DirectoryGuard = (directory: LogDirectory, run: () => void) => void;
 
 export class PartitionDirectories {
   constructor(
     private readonly files: FileSystem,
     private readonly random: Random,
     private readonly directories: readonly LogDirectory[],
-    private readonly inDirectory: InDirectory,
+    private readonly inDirectory: DirectoryGuard,
     /** Removes a directory in the background. */
     private readonly remove: (directory: LogDirectory, path: string) => void,
   ) {}
@@ -122,12 +122,12 @@ export class PartitionDirectories {
 
   /** Renames an unassigned directory to a stray, which keeps its data. Returns the new name. */
   markStray(dir: PartitionDirectory): string {
-    return this.rename(dir, asideDirectoryName(dir.partition, "stray", this.random));
+    return this.rename(dir, uniqueDirectoryName(dir.partition, "stray", this.random));
   }
 
   /** Renames a directory that is no longer needed, and removes it in the background. */
   discard(dir: PartitionDirectory): void {
-    const name = this.rename(dir, asideDirectoryName(dir.partition, "delete", this.random));
+    const name = this.rename(dir, uniqueDirectoryName(dir.partition, "delete", this.random));
     if (!dir.directory.isOffline) {
       this.remove(dir.directory, partitionDirectoryPath({ ...dir, name }));
     }

@@ -223,7 +223,7 @@ export class ProducerState {
    * Returns the index entry for the transaction that this marker will abort, or null for other
    * batches.
    */
-  abortedBy(batch: BatchView): AbortedTransaction | null {
+  transactionAbortedBy(batch: BatchView): AbortedTransaction | null {
     if (!batch.isControl || endTxnMarkerOf(batch)?.committed !== false) return null;
     const { producerId, baseOffset: lastOffset } = batch;
     const firstOffset = this.openTransactions.get(producerId);

@@ -127,7 +127,7 @@ class LogRecovery {
         this.finish(at, checked);
         continue;
       }
-      if (this.job.hasCopies) {
+      if (this.job.hasOtherReplicas) {
         this.truncateLog(at, checked);
         break;
       }
@@ -146,9 +146,9 @@ class LogRecovery {
 
   /** A power failure can shorten a segment to a batch boundary and keep the next segment. */
   private endsInHole(at: number, { nextOffset }: CheckedBatches): boolean {
-    const { isGapHole = false, recoveryPoint, logStartOffset } = this.job;
+    const { treatsGapAsLoss = false, recoveryPoint, logStartOffset } = this.job;
     const nextBase = this.segments[at + 1]?.baseOffset ?? nextOffset;
-    return isGapHole && nextOffset >= recoveryPoint &&
+    return treatsGapAsLoss && nextOffset >= recoveryPoint &&
       Math.max(nextOffset, logStartOffset) < nextBase;
   }
 
@@ -299,7 +299,7 @@ class LogRecovery {
     const cause = fault === null
       ? "the following records are missing"
       : `a batch there ${describeFault(fault.kind)}`;
-    const reason = job.hasCopies
+    const reason = job.hasOtherReplicas
       ? "other replicas have the committed records"
       : "a replicated log cannot have a hole";
     this.reports.push(`truncated to offset ${nextOffset}: ${cause}, and ${reason}`);
@@ -340,7 +340,7 @@ class LogRecovery {
     } catch (error) {
       const corruption = this.findCorruption(from);
       if (corruption === null) throw error;
-      if (job.hasCopies) {
+      if (job.hasOtherReplicas) {
         const at = segments.findIndex(({ logPath }) => logPath === corruption.path);
         this.truncateLog(at, checkBatches(segments[at], segmentCheckStart(segments, at), onBatch));
         return this.recoverProducers();

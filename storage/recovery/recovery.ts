@@ -27,7 +27,7 @@ export interface RecoveryJob {
    * Whether other replicas have the committed records. If so, the log is truncated at its first
    * fault, and the rest is fetched from the leader.
    */
-  readonly hasCopies: boolean;
+  readonly hasOtherReplicas: boolean;
   /**
    * Whether the partition has other replicas, in sync or not. Replicas reconcile by leader epoch and
    * end offset (KIP-101), which only works if no log has a hole, so nothing after a hole is kept.
@@ -37,7 +37,7 @@ export interface RecoveryJob {
    * Whether a gap between two segments after the recovery point means that a power failure shortened
    * the first one. Otherwise compaction may have left it.
    */
-  readonly isGapHole?: boolean;
+  readonly treatsGapAsLoss?: boolean;
   readonly indexIntervalBytes: number;
   readonly segmentIndexBytes: number;
   readonly producerIdExpirationMs: number;

@@ -127,16 +127,16 @@ export class LogSegments {
   shouldRollFor(batch: BatchView): boolean {
     const { active, config } = this;
     if (active.size === 0) return !active.canHold(batch.lastOffset);
-    const waitedMs = this.timeWaited(active, batch.maxTimestamp);
+    const waitedMs = this.timeWaitedForRoll(active, batch.maxTimestamp);
     return active.size > config.segmentBytes - batch.size ||
       waitedMs > maxSegmentMs(config) - active.rollJitterMs ||
       active.indexes.isFull || !active.canHold(batch.lastOffset) ||
       // Reads use the first batch to determine whether the whole segment is encrypted.
-      active.isSealed !== batch.isSealed;
+      active.isEncrypted !== batch.isEncrypted;
   }
 
   /** Returns the segment's age in record time, or in wall-clock time if it has no timestamp. */
-  private timeWaited(segment: Segment, timestamp: number): number {
+  private timeWaitedForRoll(segment: Segment, timestamp: number): number {
     const { firstBatchTimestamp } = segment;
     return firstBatchTimestamp >= 0
       ? timestamp - firstBatchTimestamp
@@ -195,7 +195,11 @@ export class LogSegments {
   }
 
   /** Returns the aborted transactions that may overlap a slice that was read from `offset`. */
-  abortedIn(slice: LogSlice, offset: number, logEndOffset: number): AbortedTransaction[] {
+  collectAbortedTransactions(
+    slice: LogSlice,
+    offset: number,
+    logEndOffset: number,
+  ): AbortedTransaction[] {
     const found: AbortedTransaction[] = [];
     let at = this.floor(slice.segment.baseOffset);
     // The segment has since been deleted, so the slice returns no records either.

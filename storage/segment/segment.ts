@@ -32,15 +32,15 @@ interface FirstBatch {
   /** The batch's max timestamp, or -1 if it has none. */
   readonly timestamp: number;
   /** Whether the segment is encrypted. */
-  readonly isSealed: boolean;
+  readonly isEncrypted: boolean;
 }
 
-const NO_BATCH: FirstBatch = { timestamp: NO_TIMESTAMP, isSealed: false };
+const NO_BATCH: FirstBatch = { timestamp: NO_TIMESTAMP, isEncrypted: false };
 
 function firstBatchOf(
-  { recordsMaxTimestamp: timestamp, isSealed: isEncrypted }: BatchView,
+  { recordsMaxTimestamp: timestamp, isEncrypted }: BatchView,
 ): FirstBatch {
-  return { timestamp, isSealed: isEncrypted };
+  return { timestamp, isEncrypted };
 }
 
 export interface SegmentOptions extends SegmentIndexOptions {
@@ -155,8 +155,8 @@ export class Segment {
   }
 
   /** Whether the segment is encrypted. Encrypted and plaintext batches never share a segment. */
-  get isSealed(): boolean {
-    return this.firstBatch.isSealed;
+  get isEncrypted(): boolean {
+    return this.firstBatch.isEncrypted;
   }
 
   private get firstBatch(): FirstBatch {
@@ -336,7 +336,7 @@ export class Segment {
   }
 
   /** Marks rebuilt index files to be fsynced with the segment. */
-  noteIndexesWritten(): void {
+  markIndexesUnsynced(): void {
     this.indexesUnsynced = true;
   }
 

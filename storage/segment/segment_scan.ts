@@ -174,7 +174,7 @@ export function findByTimestamp(
   const from = segment.indexes.lookup(Math.max(indexed.offset, startOffset)).position;
   for (const { batch } of scanBatches(segment, from)) {
     if (batch.maxTimestamp < timestamp) continue;
-    for (const record of readRecords(cipher.opened(batch))) {
+    for (const record of readRecords(cipher.decrypted(batch))) {
       if (record.timestamp >= timestamp && record.offset >= startOffset) {
         return {
           timestamp: record.timestamp,
@@ -196,7 +196,7 @@ export function findMaxTimestamp(
   const from = segment.indexes.lookup(offset).position;
   for (const { batch } of scanBatches(segment, from)) {
     if (batch.maxTimestamp !== timestamp) continue;
-    const record = readRecords(cipher.opened(batch))
+    const record = readRecords(cipher.decrypted(batch))
       .find((found) => found.timestamp === timestamp);
     if (record !== undefined) {
       return { timestamp, offset: record.offset, leaderEpoch: batch.leaderEpoch };

@@ -135,7 +135,7 @@ export class CompactedLog {
     return {
       directory: this.log.directory,
       segments: segments.closed.map(({ baseOffset, size }) => ({ baseOffset, size })),
-      laterBaseOffsets: [activeSegmentOffset],
+      remainingBaseOffsets: [activeSegmentOffset],
       logStartOffset: this.log.logStartOffset,
       firstDirtyOffset: this.cleanedOffset,
       firstDirtyPosition: 0,

@@ -148,7 +148,7 @@ export class TestLog {
   /** Like `read`, but decrypts the slice as for a client. */
   readDecrypted(offset: number, bytesMax = Infinity): LogSlice | null {
     const slice = this.read(offset, bytesMax);
-    return slice?.isSealed ? DecryptedSlice.of(slice, this.cipher ?? KEYLESS, Infinity) : slice;
+    return slice?.isEncrypted ? DecryptedSlice.of(slice, this.cipher ?? KEYLESS, Infinity) : slice;
   }
 
   /** Returns all records from `offset`, reading about `bytesMax` bytes at a time. */

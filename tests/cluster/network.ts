@@ -37,7 +37,7 @@ export async function whyNetworkUnavailable(): Promise<string | null> {
 
 export class ClusterNetwork implements AsyncDisposable {
   /** Idle processes that keep the nodes' namespaces alive, by node ID. */
-  private readonly keepers = new Map<number, Deno.ChildProcess>();
+  private readonly namespaceHolders = new Map<number, Deno.ChildProcess>();
 
   /** The process must have its own network namespace. */
   static async create(ids: readonly number[]): Promise<ClusterNetwork> {
@@ -59,7 +59,7 @@ export class ClusterNetwork implements AsyncDisposable {
   private async add(id: number): Promise<void> {
     const args = ["--net", "sh", "-c", "echo; exec sleep infinity"];
     const holder = new Deno.Command("unshare", { args, stdout: "piped" }).spawn();
-    this.keepers.set(id, holder);
+    this.namespaceHolders.set(id, holder);
     // The namespace exists after the first output.
     const { done } = await holder.stdout.getReader().read();
     if (done) throw new Error(`failed to create a network namespace for node ${id}`);
@@ -78,13 +78,13 @@ export class ClusterNetwork implements AsyncDisposable {
   }
 
   /** Returns the command prefix that runs a process in a node's namespace. */
-  through(id: number): string[] {
-    const holder = this.keepers.get(id);
+  wrapperFor(id: number): string[] {
+    const holder = this.namespaceHolders.get(id);
     return holder === undefined ? [] : ["nsenter", `--net=/proc/${holder.pid}/ns/net`];
   }
 
   private async run(id: number, ...command: string[]): Promise<void> {
-    await mustRun([...this.through(id), ...command]);
+    await mustRun([...this.wrapperFor(id), ...command]);
   }
 
   /** Silently drops all packets from one node to another. */
@@ -94,12 +94,12 @@ export class ClusterNetwork implements AsyncDisposable {
 
   /** Stops dropping packets. */
   async heal(): Promise<void> {
-    const all = [...this.keepers.keys(), CLIENTS];
+    const all = [...this.namespaceHolders.keys(), CLIENTS];
     await Promise.all(all.map((id) => this.run(id, "nft", "flush set ip faults senders")));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const holder of this.keepers.values()) {
+    for (const holder of this.namespaceHolders.values()) {
       holder.kill("SIGKILL");
       await holder.stdout.cancel().catch(() => {});
       await holder.status;

@@ -40,7 +40,7 @@ async function startTakhin(configs: Configs, wrapper?: readonly string[]): Promi
   const node = await NodeProcess.launch({
     dataDirectory: configs["log.dirs"],
     settings,
-    through: wrapper,
+    wrapper,
   });
   try {
     await node.logged("takhin is ready");

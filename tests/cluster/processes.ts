@@ -90,7 +90,7 @@ export class ClusterProcesses implements AsyncDisposable {
   /** Starts stopped nodes concurrently, and resolves when they serve clients. */
   async start(...ids: number[]): Promise<void> {
     const started = await Promise.allSettled(ids.map(async (id) => {
-      const wrapper = this.options.network?.through(id);
+      const wrapper = this.options.network?.wrapperFor(id);
       this.nodes.set(id, await startNode(this.configs.get(id)!, wrapper));
     }));
     for (const each of started) if (each.status === "rejected") throw each.reason;

@@ -2,7 +2,7 @@
 import { joinPath } from "../../lib/fs/files.ts";
 import { createSite, type RunningNode, startKafka } from "./nodes.ts";
 import { dataDirectory, emptyDirectory } from "./paths.ts";
-import { startSubject } from "./subject.ts";
+import { startBrokerUnderTest } from "./subject.ts";
 
 export interface Pair {
   readonly kafka: RunningNode;
@@ -19,7 +19,7 @@ export async function withPair(
   const directory = await emptyDirectory(dataDirectory(name));
   const site = (name: string) => createSite(joinPath(directory, name), configs, directories);
   await using kafka = await startKafka(await site("kafka"));
-  await using takhin = await startSubject(await site("takhin"));
+  await using takhin = await startBrokerUnderTest(await site("takhin"));
   await run({ kafka, takhin });
   await takhin.stop();
   await kafka.stop();

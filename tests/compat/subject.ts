@@ -16,15 +16,15 @@ import {
 /** Whether Apache Kafka replaces Takhin. */
 export const isKafka = Deno.env.get("COMPAT_AGAINST") === "kafka";
 
-export const subjectName = isKafka ? "Apache Kafka" : "Takhin";
+export const brokerName = isKafka ? "Apache Kafka" : "Takhin";
 
 /** Starts the broker under test. */
-export function startSubject(site: NodeSite): Promise<RunningNode> {
+export function startBrokerUnderTest(site: NodeSite): Promise<RunningNode> {
   return isKafka ? startKafka(site) : startTakhin(site);
 }
 
 /** The broker or cluster under test. Its directories and ports stay the same across restarts. */
-export class Subject implements AsyncDisposable {
+export class BrokerUnderTest implements AsyncDisposable {
   /** The number of kills so far, which selects the next node to kill. */
   private killCount = 0;
 
@@ -34,11 +34,11 @@ export class Subject implements AsyncDisposable {
     directory: string,
     configs: Readonly<Record<string, string>> = {},
     count = 1,
-  ): Promise<Subject> {
+  ): Promise<BrokerUnderTest> {
     const sites = count === 1
       ? [await createSite(directory, configs)]
       : await createSites(directory, count, configs);
-    return new Subject(await Promise.all(sites.map(startSubject)));
+    return new BrokerUnderTest(await Promise.all(sites.map(startBrokerUnderTest)));
   }
 
   get bootstrap(): string {
@@ -51,7 +51,7 @@ export class Subject implements AsyncDisposable {
       if (this.nodes.length > 1) await waitForFullIsr(this.bootstrap);
       await this.nodes[i].stop();
       await whileDown();
-      this.nodes[i] = await startSubject(this.nodes[i].site);
+      this.nodes[i] = await startBrokerUnderTest(this.nodes[i].site);
     }
   }
 
@@ -64,7 +64,7 @@ export class Subject implements AsyncDisposable {
     if (this.nodes.length > 1) await waitForFullIsr(this.bootstrap);
     await this.nodes[i].kill();
     if (this.nodes.length > 1) await waitForFailover(this.bootstrap, i + 1);
-    this.nodes[i] = await startSubject(this.nodes[i].site);
+    this.nodes[i] = await startBrokerUnderTest(this.nodes[i].site);
   }
 
   async stop(): Promise<void> {

@@ -117,7 +117,9 @@ Deno.test("the recovery worker restores every acknowledged record after kill -9"
     await node.kill();
   }
   await using node = await startNode(directory);
-  await node.loggedWhere((line) => line.message === "logs recovered" && Number(line.workers) > 0);
+  await node.waitForLogMatching((line) =>
+    line.message === "logs recovered" && Number(line.workers) > 0
+  );
   assertEquals(await new Clients(node.address, directory).consume("orders"), lines);
 });
 

@@ -105,14 +105,14 @@ export class NodeProcess implements AsyncDisposable {
    * node exits first.
    */
   logged(message: string, fields: Readonly<Record<string, unknown>> = {}): Promise<LogLine> {
-    return this.loggedWhere((line) =>
+    return this.waitForLogMatching((line) =>
       line.message === message &&
       Object.entries(fields).every(([name, value]) => line[name] === value)
     );
   }
 
   /** Like `logged`, for any predicate. */
-  loggedWhere(matches: (line: LogLine) => boolean): Promise<LogLine> {
+  waitForLogMatching(matches: (line: LogLine) => boolean): Promise<LogLine> {
     const found = this.log.find(matches);
     if (found !== undefined) return Promise.resolve(found);
     if (this.failure !== null) return Promise.reject(this.failure);

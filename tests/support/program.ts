@@ -48,13 +48,13 @@ export interface ProgramOptions {
   /** The working directory (default: the project root). */
   readonly cwd?: string;
   /** A wrapper command, to which Takhin's command line is appended. */
-  readonly through?: readonly string[];
+  readonly wrapper?: readonly string[];
 }
 
 /** Starts Takhin with piped standard output and standard error. */
 export async function startProgram(
   args: readonly string[],
-  { environment, cwd, through: wrapper = [] }: ProgramOptions,
+  { environment, cwd, wrapper = [] }: ProgramOptions,
   stdin: "null" | "piped",
 ): Promise<Deno.ChildProcess> {
   const command = [...wrapper, ...await programCommand(), ...args];

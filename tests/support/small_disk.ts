@@ -6,7 +6,7 @@
 /** A small disk for one log directory. */
 export interface SmallDisk extends AsyncDisposable {
   /** The wrapper command that runs the node while the disk is small. */
-  readonly through: readonly string[];
+  readonly wrapper: readonly string[];
   /** Adds disk space. The node must be stopped. */
   expand(): Promise<void>;
 }
@@ -20,7 +20,7 @@ const LIMITED = ["sh", "-c", `trap "" XFSZ; ulimit -f ${FILE_BLOCKS_MAX}; exec "
 
 /** A file size limit. It applies only to a node that is started with the wrapper command. */
 export const LIMITED_FILES: SmallDisk = {
-  through: LIMITED,
+  wrapper: LIMITED,
   expand: () => Promise.resolve(),
   [Symbol.asyncDispose]: () => Promise.resolve(),
 };
@@ -38,7 +38,7 @@ async function run(...command: string[]): Promise<void> {
 export async function mountSmallDisk(directory: string): Promise<SmallDisk> {
   await run("mount", "-t", "tmpfs", "-o", `size=${DISK_BYTES}`, "tmpfs", directory);
   return {
-    through: [],
+    wrapper: [],
     expand: () => run("mount", "-o", `remount,size=${16 * DISK_BYTES}`, directory),
     [Symbol.asyncDispose]: () => run("umount", directory),
   };

@@ -27,25 +27,25 @@ interface Picture {
   readonly view: string;
   readonly colorScheme: "light" | "dark";
   /** Text that must be visible when the screenshot is taken. */
-  readonly shows: string;
+  readonly expectedText: string;
   readonly prepare?: (page: Page) => Promise<void>;
 }
 
 const PICTURES: Readonly<Record<string, Picture>> = {
-  overview: { view: "", colorScheme: "light", shows: "Cluster is healthy" },
-  topics: { view: "topics", colorScheme: "dark", shows: "page-views" },
+  overview: { view: "", colorScheme: "light", expectedText: "Cluster is healthy" },
+  topics: { view: "topics", colorScheme: "dark", expectedText: "page-views" },
   messages: {
     view: "topics/orders/messages",
     colorScheme: "light",
-    shows: "Metadata",
+    expectedText: "Metadata",
     prepare: (page) => page.getByRole("row").nth(4).click(),
   },
-  group: { view: "groups/billing", colorScheme: "dark", shows: "Committed offset" },
+  group: { view: "groups/billing", colorScheme: "dark", expectedText: "Committed offset" },
 };
 
 /** Returns the screenshot as WebP. */
 async function capture(browser: Browser, url: string, picture: Picture): Promise<Uint8Array> {
-  const { view, colorScheme, shows: expectedText, prepare } = picture;
+  const { view, colorScheme, expectedText, prepare } = picture;
   const page = await newPage(browser, { colorScheme, size: SIZE, scale: SCALE, zone: "UTC" });
   await page.goto(`${url}/#/${view}`);
   await prepare?.(page);

@@ -10,7 +10,7 @@ import {
   type TopicConfigName,
 } from "../../config/topic/topic_configs.ts";
 import { READ_AT_START } from "../../server/dynamic_security.ts";
-import { subjectOf, SUBJECTS } from "./config_subjects.ts";
+import { CATEGORIES, findCategory } from "./config_subjects.ts";
 import { code, escapeText, type Section, sectionsWithContents, table } from "./markdown.ts";
 
 type Entry = readonly [name: string, key: ConfigKey];
@@ -56,8 +56,8 @@ function plainTable(keys: ConfigKeys): string {
 }
 
 function brokerSections(): Section[] {
-  const byCategory = Map.groupBy(implemented(BROKER_CONFIGS), ([name]) => subjectOf(name));
-  return SUBJECTS.map((category) => ({
+  const byCategory = Map.groupBy(implemented(BROKER_CONFIGS), ([name]) => findCategory(name));
+  return CATEGORIES.map((category) => ({
     title: category.title,
     body: table(
       ["Key", "Type", "Default", "Update", "Description"],

@@ -5,7 +5,7 @@ import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts"
 import { nodeSettings } from "../../config/node_settings.ts";
 import { TOPIC_CONFIGS } from "../../config/topic/topic_configs.ts";
 import { configReference } from "./config_reference.ts";
-import { subjectOf } from "./config_subjects.ts";
+import { findCategory } from "./config_subjects.ts";
 import { ignoredKeysList } from "./ignored_keys.ts";
 
 const GUIDE = Deno.readTextFileSync(new URL("../../docs/operate/configure.md", import.meta.url));
@@ -54,7 +54,7 @@ Deno.test("configuration reference: shows both defaults if a cluster has a diffe
 });
 
 Deno.test("subjectOf: throws for a key without a section", () => {
-  assertThrows(() => subjectOf("group.share.enable"), Error, "has no section");
+  assertThrows(() => findCategory("group.share.enable"), Error, "has no section");
 });
 
 Deno.test("ignored keys: keys with a common prefix are listed once, in lines of at most 100 columns", () => {

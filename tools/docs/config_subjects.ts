@@ -26,7 +26,7 @@ import { TOPIC_CREATION_CONFIGS } from "../../config/broker/topics.ts";
 import { TRANSACTION_CONFIGS } from "../../config/broker/transaction.ts";
 import type { ConfigKeys } from "../../config/define.ts";
 
-export interface Subject {
+export interface ConfigCategory {
   readonly title: string;
   readonly declarations: readonly ConfigKeys[];
   /** Keys that belong to this category regardless of where they are declared. */
@@ -34,7 +34,7 @@ export interface Subject {
 }
 
 /** In the order of the page. */
-export const SUBJECTS: readonly Subject[] = [
+export const CATEGORIES: readonly ConfigCategory[] = [
   { title: "Node and listeners", declarations: [NODE_CONFIGS], pattern: /^cluster\.id$/ },
   { title: "Connections and requests", declarations: [NETWORK_CONFIGS, FETCH_CONFIGS] },
   { title: "Topic creation", declarations: [TOPIC_CREATION_CONFIGS] },
@@ -69,9 +69,9 @@ export const SUBJECTS: readonly Subject[] = [
 ];
 
 /** Returns the category of a broker config. Throws if it has none. */
-export function subjectOf(name: string): Subject {
-  const category = SUBJECTS.find(({ pattern }) => pattern?.test(name)) ??
-    SUBJECTS.find(({ declarations }) => declarations.some((keys) => Object.hasOwn(keys, name)));
+export function findCategory(name: string): ConfigCategory {
+  const category = CATEGORIES.find(({ pattern }) => pattern?.test(name)) ??
+    CATEGORIES.find(({ declarations }) => declarations.some((keys) => Object.hasOwn(keys, name)));
   if (category !== undefined) return category;
   throw new Error(`${name} has no section in the configuration reference; add it to CATEGORIES`);
 }

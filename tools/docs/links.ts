@@ -7,7 +7,7 @@ function withoutCodeBlocks(markdown: string): string {
 }
 
 /** Returns the anchors of a page. As on GitHub, a repeated heading gets the suffix -1, -2 and so on. */
-export function anchorsOf(markdown: string): Set<string> {
+export function extractAnchors(markdown: string): Set<string> {
   const text = withoutCodeBlocks(markdown);
   const anchors = new Set<string>();
   const counts = new Map<string, number>();
@@ -25,7 +25,7 @@ export function anchorsOf(markdown: string): Set<string> {
 const LINK = /\]\(([^)\s]+)(?: "[^"]*")?\)|^\[[^\]^]+\]: +(\S+)|\b(?:href|src|srcset)="([^"]+)"/gm;
 
 /** Returns the targets of all links that have no URL scheme. */
-export function relativeLinksOf(markdown: string): string[] {
+export function extractRelativeLinks(markdown: string): string[] {
   const text = withoutCodeBlocks(markdown).replace(/`[^`\n]*`/g, "");
   return [...text.matchAll(LINK)]
     .map(([, inline, definition, attribute]) => inline ?? definition ?? attribute)
@@ -33,6 +33,6 @@ export function relativeLinksOf(markdown: string): string[] {
 }
 
 /** Returns the paths of manual pages that a text mentions, with their anchors. */
-export function pagePathsOf(text: string): string[] {
+export function extractPagePaths(text: string): string[] {
   return text.match(/(?<![\w-])docs\/[\w/-]+\.md(?:#[\w-]+)?/g) ?? [];
 }

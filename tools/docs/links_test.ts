@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import { anchorsOf, pagePathsOf, relativeLinksOf } from "./links.ts";
+import { extractAnchors, extractPagePaths, extractRelativeLinks } from "./links.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 const INDEX = "docs/README.md";
@@ -34,13 +34,13 @@ function resolves(url: URL): boolean {
     throw error;
   }
   if (url.hash === "" || !url.pathname.endsWith(".md")) return true;
-  return anchorsOf(Deno.readTextFileSync(url)).has(decodeURIComponent(url.hash.slice(1)));
+  return extractAnchors(Deno.readTextFileSync(url)).has(decodeURIComponent(url.hash.slice(1)));
 }
 
 Deno.test("links: every relative link and anchor in a Markdown file resolves", () => {
   assert(PAGES.includes("README.md") && PAGES.includes(INDEX));
   const broken = PAGES.flatMap((page) =>
-    relativeLinksOf(read(page))
+    extractRelativeLinks(read(page))
       .filter((link) => !resolves(new URL(link, new URL(page, ROOT))))
       .map((link) => `${page}: ${link}`)
   );
@@ -49,14 +49,16 @@ Deno.test("links: every relative link and anchor in a Markdown file resolves", (
 
 Deno.test("links: every manual page and anchor that a file mentions by path exists", () => {
   const mentions = FILES.filter((file) => !file.includes("/testdata/"))
-    .flatMap((file) => pagePathsOf(read(file)).map((path) => ({ file, path })));
+    .flatMap((file) => extractPagePaths(read(file)).map((path) => ({ file, path })));
   assert(mentions.some(({ file }) => file.endsWith(".ts")));
   const broken = mentions.filter(({ path }) => !resolves(new URL(path, ROOT)));
   assertEquals(broken.map(({ file, path }) => `${file}: ${path}`), []);
 });
 
 Deno.test("links: the index lists every page of the manual", () => {
-  const listed = new Set(relativeLinksOf(read(INDEX)).map((link) => `docs/${link.split("#")[0]}`));
+  const listed = new Set(
+    extractRelativeLinks(read(INDEX)).map((link) => `docs/${link.split("#")[0]}`),
+  );
   const manual = PAGES.filter((page) => page.startsWith("docs/") && page !== INDEX);
   assertEquals(manual.filter((page) => !listed.has(page)), []);
 });
@@ -68,7 +70,7 @@ Deno.test("resolves: rejects a missing file, a missing anchor and a path outside
 
 Deno.test("anchorsOf: numbers repeated headings and ignores comments in code blocks", () => {
   const page = "# Title\n## Verify\n   ```sh\n# comment\n   ```\n## Verify\n";
-  assertEquals([...anchorsOf(page)], ["title", "verify", "verify-1"]);
+  assertEquals([...extractAnchors(page)], ["title", "verify", "verify-1"]);
 });
 
 Deno.test("relativeLinksOf: finds all link forms, and skips URLs and code", () => {
@@ -79,9 +81,9 @@ Deno.test("relativeLinksOf: finds all link forms, and skips URLs and code", () =
     "[g](g.md)",
     "```",
   ].join("\n");
-  assertEquals(relativeLinksOf(page), ["a.md#x", "b.png", "c.png", "f.md"]);
+  assertEquals(extractRelativeLinks(page), ["a.md#x", "b.png", "c.png", "f.md"]);
 });
 
 Deno.test("pagePathsOf: finds a path with its anchor in a sentence", () => {
-  assertEquals(pagePathsOf("See docs/README.md#operate."), ["docs/README.md#operate"]);
+  assertEquals(extractPagePaths("See docs/README.md#operate."), ["docs/README.md#operate"]);
 });

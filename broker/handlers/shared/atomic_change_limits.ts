@@ -10,7 +10,7 @@ import type { RequestContext } from "../../dispatch/api_handler.ts";
 export const PARTITIONS_PER_CHANGE_MAX = 50_000;
 
 /** Logs a warning and throws UNKNOWN_SERVER_ERROR if the topics exceed the partition limit. */
-export function requireBounded(
+export function enforcePartitionLimit(
   topics: readonly { readonly partitions: readonly unknown[] }[],
   { services: { logger }, client, clientId }: RequestContext,
 ): void {

@@ -31,7 +31,7 @@ interface MutablePartition {
 class Placement {
   readonly partitions: readonly MutablePartition[];
   private readonly racks: ReadonlyMap<number, string | null>;
-  private readonly held = new Map<number, Set<MutablePartition>>();
+  private readonly partitionsByNode = new Map<number, Set<MutablePartition>>();
   /** Replica counts, keyed by `topic/node`. */
   private readonly topicLoads = new Map<string, number>();
 
@@ -43,14 +43,14 @@ class Placement {
   ) {
     this.racks = new Map([...others, ...nodes].map(({ id, rack }) => [id, rack]));
     this.partitions = partitions.map((each) => ({ ...each, replicas: [...each.replicas] }));
-    for (const { id } of nodes) this.held.set(id, new Set());
+    for (const { id } of nodes) this.partitionsByNode.set(id, new Set());
     for (const partition of this.partitions) {
       for (const id of partition.replicas) this.addReplica(partition, id);
     }
   }
 
   private addReplica(partition: MutablePartition, id: number): void {
-    this.held.get(id)?.add(partition);
+    this.partitionsByNode.get(id)?.add(partition);
     this.addTopicLoad(partition, id, 1);
   }
 
@@ -60,15 +60,15 @@ class Placement {
   }
 
   load(id: number): number {
-    return this.held.get(id)!.size;
+    return this.partitionsByNode.get(id)!.size;
   }
 
   topicLoad({ topic }: MutablePartition, id: number): number {
     return this.topicLoads.get(`${topic}/${id}`) ?? 0;
   }
 
-  heldBy(id: number): ReadonlySet<MutablePartition> {
-    return this.held.get(id)!;
+  assignedPartitions(id: number): ReadonlySet<MutablePartition> {
+    return this.partitionsByNode.get(id)!;
   }
 
   /** Counts the partition's racks, assuming that the replica on `from` moves to `to`. */
@@ -84,7 +84,7 @@ class Placement {
 
   move(partition: MutablePartition, from: number, to: number): void {
     partition.replicas = partition.replicas.map((id) => id === from ? to : id);
-    this.held.get(from)?.delete(partition);
+    this.partitionsByNode.get(from)?.delete(partition);
     this.addTopicLoad(partition, from, -1);
     this.addReplica(partition, to);
   }
@@ -142,7 +142,7 @@ function pickPartitionToMove(
 ): MutablePartition | undefined {
   let best: MutablePartition | undefined;
   let bestGain = -Infinity;
-  for (const partition of placement.heldBy(from)) {
+  for (const partition of placement.assignedPartitions(from)) {
     const gain = placement.topicLoad(partition, from) - placement.topicLoad(partition, to);
     if (gain <= bestGain || !placement.mayMove(partition, from, to)) continue;
     best = partition;

@@ -6,10 +6,10 @@ import { BatchWriter } from "../../producer/batch_writer.ts";
 import { partitionName } from "../../admin/group_offsets.ts";
 import type { ClusterClient } from "../../cluster.ts";
 import { partitionForKey } from "../../producer/partitioner.ts";
-import { sizeOf } from "../../producer/producer.ts";
+import { estimateRecordSize } from "../../producer/producer.ts";
 import { ProducerIdentity } from "../../producer/producer_identity.ts";
 import { fingerprint, ImportLedger, MISSING_RANGES_MAX } from "./ledger.ts";
-import { PREVIEW_RECORDS_MAX, previewOf } from "./preview.ts";
+import { PREVIEW_RECORDS_MAX, previewRecord } from "./preview.ts";
 import { type ImportProblem, ImportReport } from "./report.ts";
 import { type ImportTarget, TopicRules } from "./target.ts";
 import { ResumeError } from "./resume_token.ts";
@@ -241,7 +241,9 @@ export class RecordImport {
         serialized = await this.schemas.serialize(source, warn);
       }
       partition = this.partitionOf(source, serialized, ordinal);
-      if (sizeOf(serialized) > UNCHECKED_BYTES_MAX) await this.checkSize(serialized, partition);
+      if (estimateRecordSize(serialized) > UNCHECKED_BYTES_MAX) {
+        await this.checkSize(serialized, partition);
+      }
     } catch (error) {
       if (!(error instanceof RejectedRecordError)) throw error;
       return this.rejectInvalid({ line, ordinal, message: error.message, options: error.options });
@@ -261,7 +263,7 @@ export class RecordImport {
       fingerprint: fingerprint(source),
       state: "queued" as const,
     };
-    if (this.rules !== null && !await this.passes(this.rules, record)) return;
+    if (this.rules !== null && !await this.checkTopicRules(this.rules, record)) return;
     if (timestamp >= 0 && nowMs - timestamp > this.checkedAgeMs) {
       await this.checkRetention(line, nowMs - timestamp);
     }
@@ -269,7 +271,7 @@ export class RecordImport {
     if (value === null) report.tombstones++;
     if (this.writer !== null) return this.writer.add(record);
     if (report.preview.length < PREVIEW_RECORDS_MAX) {
-      report.preview.push(previewOf(line, partition, source, serialized));
+      report.preview.push(previewRecord(line, partition, source, serialized));
     }
   }
 
@@ -298,7 +300,7 @@ export class RecordImport {
   }
 
   /** Predicts the broker's verdict in a dry run. */
-  private async passes(
+  private async checkTopicRules(
     rules: TopicRules,
     record: QueuedRecord & SerializedRecord,
   ): Promise<boolean> {

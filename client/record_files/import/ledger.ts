@@ -179,7 +179,7 @@ export class ImportLedger {
   }
 
   /** Records the result of a window, which is in file order. Every earlier window must be complete. */
-  settle(window: readonly LedgerEntry[]): void {
+  completeWindow(window: readonly LedgerEntry[]): void {
     for (const { ordinal, state } of window) {
       if (state === "written") this.removeMissing(ordinal);
       else if (state === "rejected") this.addMissing(ordinal);

@@ -31,7 +31,7 @@ export function tableOptions(
 }
 
 /** `name` is a file name or a media type. */
-export function formatHintOf(name: string): ReadOptions["formatHint"] {
+export function inferFormatHint(name: string): ReadOptions["formatHint"] {
   if (/[./](?:csv|tsv)$/i.test(name)) return "csv";
   return /[./+-](?:nd)?jsonl?$/i.test(name) ? "json" : undefined;
 }

@@ -57,7 +57,7 @@ function previewContent(
   return { encoding, data: text ?? shown.toHex(), size, truncated, schemaId: null };
 }
 
-export function previewOf(
+export function previewRecord(
   line: number,
   partition: number,
   source: FileRecord,

@@ -6,7 +6,7 @@ import { NO_TIMESTAMP } from "../../../protocol/records/batch.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records/builder.ts";
 import type { CompressionId } from "../../../protocol/records/compression/compression.ts";
 import { type ClusterClient, requireNoError } from "../../cluster.ts";
-import { sizeOf } from "../../producer/producer.ts";
+import { estimateRecordSize } from "../../producer/producer.ts";
 import { RejectedRecordError, type SchemaValidation } from "./types.ts";
 
 const TOPIC_RESOURCE = 2;
@@ -107,7 +107,7 @@ export class TopicRules {
   checkSize(record: RecordInput, log: string, compression?: CompressionId): void {
     const { headers = [] } = record;
     const overhead = BATCH_OVERHEAD_BYTES_MAX + headers.length * HEADER_OVERHEAD_BYTES_MAX;
-    if (sizeOf(record) + overhead <= this.bytesMax) return;
+    if (estimateRecordSize(record) + overhead <= this.bytesMax) return;
     const { length } = buildBatch([record], { compression });
     if (length <= this.bytesMax) return;
     throw new RejectedRecordError(

@@ -7,7 +7,7 @@ import type { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts"
 import { ErrorCode, type KafkaError } from "../../../protocol/errors.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { BatchWriter } from "../../producer/batch_writer.ts";
-import { sizeOf } from "../../producer/producer.ts";
+import { estimateRecordSize } from "../../producer/producer.ts";
 import type { ImportLedger, LedgerEntry } from "./ledger.ts";
 
 const WINDOW_BYTES = 4 * 1024 * 1024;
@@ -59,7 +59,7 @@ export interface ImportWriterOptions {
 function* splitIntoBatches(records: readonly QueuedRecord[]): Generator<QueuedRecord[]> {
   let [start, bytes] = [0, 0];
   for (let i = 0; i < records.length; i++) {
-    const size = sizeOf(records[i]);
+    const size = estimateRecordSize(records[i]);
     if (i > start && bytes + size > BATCH_BYTES) {
       yield records.slice(start, i);
       [start, bytes] = [i, 0];
@@ -94,7 +94,7 @@ export class ImportWriter {
   private enqueue(record: QueuedRecord): void {
     const { ledger, clock } = this.options;
     this.filling.push(record);
-    this.bytes += sizeOf(record) + (record.headers?.length ?? 0) * HEADER_MEMORY_BYTES;
+    this.bytes += estimateRecordSize(record) + (record.headers?.length ?? 0) * HEADER_MEMORY_BYTES;
     // The records of a resumed import wait as long as possible for the check that the file still matches.
     if (record.ordinal > ledger.resumedThrough) {
       this.linger ??= clock.schedule(LINGER_MS, () => void this.dispatch());
@@ -147,12 +147,12 @@ export class ImportWriter {
     if (stop.signal.aborted) {
       await awaitWithTimeout(clock, STOP_GRACE_MS, workers);
       this.isAbandoned = true;
-      for (const [partition, records] of partitions) this.noteUnconfirmed(partition, records);
+      for (const [partition, records] of partitions) this.markUnconfirmed(partition, records);
     }
-    ledger.settle(window);
+    ledger.completeWindow(window);
   }
 
-  private noteUnconfirmed(partition: number, records: readonly QueuedRecord[]): void {
+  private markUnconfirmed(partition: number, records: readonly QueuedRecord[]): void {
     const sent = records.filter(({ state }) => state === "sent");
     if (sent.length === 0) return;
     const [firstLine, lastLine] = [sent[0].line, sent.at(-1)!.line];

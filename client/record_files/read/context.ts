@@ -28,7 +28,7 @@ export function excerpt(text: string): string {
   return JSON.stringify(isLong ? `${text.slice(0, EXCERPT_CHARACTERS_MAX)}…` : text);
 }
 
-export function listed(names: readonly string[]): string {
+export function formatNames(names: readonly string[]): string {
   const shown = names.slice(0, LISTED_NAMES_MAX).map(excerpt).join(", ");
   return names.length > LISTED_NAMES_MAX ? `${shown}, …` : shown;
 }

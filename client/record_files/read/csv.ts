@@ -3,8 +3,8 @@ import { CsvParser, type CsvRow, CsvSyntaxError } from "../../../lib/text/csv_pa
 import { excerpt, type FormatReader, type ReadContext, RecordProblem } from "./context.ts";
 import {
   checkIsData,
+  detectPadding,
   type Padding,
-  paddingOf,
   warnAboutCells,
   warnAboutRow,
   withoutPadding,
@@ -41,7 +41,7 @@ export class CsvReader implements FormatReader {
 
   constructor(private readonly layout: CsvLayout, private readonly context: ReadContext) {
     this.parser = new CsvParser(layout.separator, context.recordCharactersMax);
-    this.padding = layout.header === null ? null : paddingOf(layout.header);
+    this.padding = layout.header === null ? null : detectPadding(layout.header);
   }
 
   push(text: string): Generator<ReadItem> {

@@ -24,7 +24,7 @@ export interface Padding {
   readonly hasTrailing: boolean;
 }
 
-export function paddingOf({ cells, quoted }: CsvRow): Padding | null {
+export function detectPadding({ cells, quoted }: CsvRow): Padding | null {
   const laterCells = cells.filter((cell, i) => i > 0 && !quoted[i] && cell.trim() !== "");
   const hasLeading = laterCells.length > 0 && laterCells.every((cell) => PADDED.test(cell));
   const hasTrailing = cells.slice(0, -1).some((cell, i) => !quoted[i] && /\S +$/.test(cell));

@@ -3,7 +3,7 @@
  * so only the numbers in the rows below can tell them apart.
  */
 import type { CsvRow } from "../../../lib/text/csv_parser.ts";
-import { excerpt, listed, type ReadContext } from "./context.ts";
+import { excerpt, formatNames, type ReadContext } from "./context.ts";
 import { RecordFileError, type WarningItem } from "../types.ts";
 
 const NUMBER_OR_DATE = /^-?\d[\d.,:/T Z-]*$/;
@@ -93,6 +93,8 @@ export function checkTableHeader(
   if (isNamed || (rows.length > 0 && hasNumber(rows[0]))) return [];
   return warning(
     header.line,
-    `This line is read as the header: ${listed(names)}. Remove it if it is a title. ${addHeader}`,
+    `This line is read as the header: ${
+      formatNames(names)
+    }. Remove it if it is a title. ${addHeader}`,
   );
 }

@@ -6,7 +6,7 @@ import {
   fileRecord,
   parseJson,
 } from "./content.ts";
-import { excerpt, listed, type ReadContext, RecordProblem } from "./context.ts";
+import { excerpt, formatNames, type ReadContext, RecordProblem } from "./context.ts";
 import { compactContent, exportContent, headerSlots } from "./json_content.ts";
 import {
   isScientific,
@@ -62,7 +62,7 @@ export class CsvRecords {
     if (!this.indexes.has("value")) {
       throw new RecordFileError(
         line,
-        `There is no "value" column among ${listed(names.filter((name) => name !== ""))}. ` +
+        `There is no "value" column among ${formatNames(names.filter((name) => name !== ""))}. ` +
           `Use ${table}. If the file has no header row, add one such as "key,value" or use ${
             context.option("columns")
           }.`,
@@ -79,7 +79,7 @@ export class CsvRecords {
       throw new RecordFileError(
         line,
         `The table has a "value" column and also ${
-          listed(unknown)
+          formatNames(unknown)
         }, which a record has no field for. ` +
           `Remove the other columns, or use ${table}.`,
         ["table"],

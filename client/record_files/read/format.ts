@@ -32,7 +32,7 @@ function firstJsonLine(text: string): number {
 
 export class DetectingReader implements FormatReader {
   private reader: FormatReader | null = null;
-  private held = "";
+  private buffered = "";
   private isFirstLineChecked = false;
 
   constructor(private readonly context: ReadContext) {
@@ -41,21 +41,21 @@ export class DetectingReader implements FormatReader {
 
   push(text: string): Iterable<ReadItem> {
     if (this.reader !== null) return this.reader.push(text);
-    this.held += text;
-    if (this.held.length > SAMPLE_CHARACTERS) return this.start(this.detect(false));
+    this.buffered += text;
+    if (this.buffered.length > SAMPLE_CHARACTERS) return this.start(this.detect(false));
     // The length limit keeps repeated checks of a file that starts with whitespace linear.
-    if (this.mayBeJson && JSON_START.test(this.held.slice(0, JSON_START_CHARACTERS))) {
+    if (this.mayBeJson && JSON_START.test(this.buffered.slice(0, JSON_START_CHARACTERS))) {
       return this.start(new JsonReader(this.context));
     }
     if (this.isFirstLineChecked || !/[\r\n]/.test(text)) return [];
     this.isFirstLineChecked = true;
-    const reader = this.detectFromFirstLine(this.held);
+    const reader = this.detectFromFirstLine(this.buffered);
     return reader === null ? [] : this.start(reader);
   }
 
   *end(): Generator<ReadItem> {
     if (this.reader === null) {
-      if (this.held.trim() === "") return;
+      if (this.buffered.trim() === "") return;
       yield* this.start(this.detect(true));
     }
     yield* this.reader!.end();
@@ -73,8 +73,8 @@ export class DetectingReader implements FormatReader {
   }
 
   private start(reader: FormatReader): Iterable<ReadItem> {
-    const { held: buffered } = this;
-    this.held = "";
+    const { buffered } = this;
+    this.buffered = "";
     this.reader = reader;
     return reader.push(buffered);
   }
@@ -96,7 +96,7 @@ export class DetectingReader implements FormatReader {
 
   private detect(isComplete: boolean): FormatReader {
     const { context, context: { options } } = this;
-    const sample: Sample = { text: this.held.slice(0, SAMPLE_CHARACTERS), isComplete };
+    const sample: Sample = { text: this.buffered.slice(0, SAMPLE_CHARACTERS), isComplete };
     if (this.mayBeJson && JSON_START.test(sample.text)) return new JsonReader(context);
     if (options.columns !== undefined) {
       return new CsvReader(headerlessLayout(sample, options.columns.length, context), context);

@@ -46,7 +46,11 @@ export interface HeaderSlot {
   readonly value: Slot;
 }
 
-export function slotOf(subject: string, json: JsonSource | undefined, base64?: JsonSource): Slot {
+export function createSlot(
+  subject: string,
+  json: JsonSource | undefined,
+  base64?: JsonSource,
+): Slot {
   const fields = json?.kind === "object" ? new JsonFields(json, ENVELOPE_FIELDS) : null;
   const envelope = fields?.get("data")?.kind === "string" ? fields : null;
   return { subject, json, base64, envelope };
@@ -170,7 +174,7 @@ function headerObject(json: JsonSource): HeaderSlot {
       `A header has the unknown field ${excerpt(unknown)}. Use "name" and "value".`,
     );
   }
-  const value = slotOf(HEADER_VALUE, header.get("value"), header.get("valueBase64"));
+  const value = createSlot(HEADER_VALUE, header.get("value"), header.get("valueBase64"));
   return { name: headerName(header), value };
 }
 
@@ -183,7 +187,7 @@ function* alternating(array: JsonSource): Generator<HeaderSlot> {
       name = literalBytes(element, "A header name");
     } else {
       if (element.kind === "object" || element.kind === "array") throw invalidHeaders();
-      yield { name, value: slotOf(HEADER_VALUE, element) };
+      yield { name, value: createSlot(HEADER_VALUE, element) };
       name = null;
     }
   }
@@ -195,7 +199,7 @@ function* eachHeader(headers: JsonSource): Generator<HeaderSlot> {
     for (const [text, json] of headers.members()) {
       const name = textBytes(text, "A header name");
       for (const value of json.kind === "array" ? json.elements() : [json]) {
-        yield { name, value: slotOf(HEADER_VALUE, value) };
+        yield { name, value: createSlot(HEADER_VALUE, value) };
       }
     }
     return;

@@ -5,11 +5,11 @@ import { excerpt, type ReadContext, RecordProblem } from "./context.ts";
 import { rejectIfStoredByColumn, warnIfStoredByColumn } from "./json_columns.ts";
 import {
   compactContent,
+  createSlot,
   decodedContent,
   exportContent,
   headerSlots,
   type Slot,
-  slotOf,
 } from "./json_content.ts";
 import { fieldNames, type JsonFields } from "./json_fields.ts";
 import {
@@ -195,12 +195,16 @@ export function jsonRecord(
   context: ReadContext,
 ): FileRecord | SkipReason {
   fields.requireValid("The record");
-  const value = slotOf("The value", either(fields, "value", "payload"), fields.get("valueBase64"));
+  const value = createSlot(
+    "The value",
+    either(fields, "value", "payload"),
+    fields.get("valueBase64"),
+  );
   const hasValue = value.json !== undefined || value.base64 !== undefined;
   const { unknown } = fields;
   if (unknown !== undefined && !hasValue) throw unknownField(unknown, false, context);
   checkIntact(json, fields, context);
-  const key = slotOf("The key", fields.get("key"), fields.get("keyBase64"));
+  const key = createSlot("The key", fields.get("key"), fields.get("keyBase64"));
   const headers = headerSlots(fields.present("headers"));
   const slots = [value, key, ...headers.map((header) => header.value)];
   const dialect = detectDialect(fields, slots, defaultDialect, context);

@@ -1,7 +1,7 @@
 /** Table mode: each CSV row or JSON object becomes the JSON value of one record. */
 import type { JsonSource } from "../../../lib/text/json_source.ts";
 import { parseJson, textBytes } from "./content.ts";
-import { excerpt, listed, type ReadContext, RecordProblem } from "./context.ts";
+import { excerpt, formatNames, type ReadContext, RecordProblem } from "./context.ts";
 import { literalBytes } from "./json_content.ts";
 import {
   type ColumnType,
@@ -91,7 +91,7 @@ export class CsvTable {
     throw new RecordFileError(
       this.line,
       `The table has no column ${excerpt(name)}. Set ${this.context.option(option)} to one of ${
-        listed(named)
+        formatNames(named)
       }.`,
       [option],
     );

@@ -1,6 +1,6 @@
 /** Decodes the bytes of a record file, in chunks of bounded size. */
 import { concatenate } from "../../../lib/bytes.ts";
-import { encodingNamed, StreamDecoder } from "../../../lib/text/text_encoding.ts";
+import { resolveEncoding, StreamDecoder } from "../../../lib/text/text_encoding.ts";
 import { GbkCheck, Utf8Check } from "./encoding_checks.ts";
 import { RawUtf8Decoder } from "./raw_utf8.ts";
 import { type ReadOptions, RecordFileError } from "../types.ts";
@@ -96,7 +96,7 @@ export class TextInput {
     const other = UNSUPPORTED_SIGNATURES.find(([signature]) => start.startsWith(signature));
     if (other !== undefined) throw new RecordFileError(1, other[1]);
     const { encoding, format, defaultDialect, table } = this.options;
-    const mayBeUtf8 = encoding === undefined || encodingNamed(encoding) === "utf-8";
+    const mayBeUtf8 = encoding === undefined || resolveEncoding(encoding) === "utf-8";
     // kcat prints binary data unescaped, and `produce --json` rejects only the line that is not UTF-8.
     const isRaw = KCAT_START.test(start) ||
       (defaultDialect === "compact" && /^\{[ "]/.test(start));

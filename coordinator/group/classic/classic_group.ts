@@ -309,7 +309,7 @@ export class ClassicGroup implements Group {
       : null;
   }
 
-  get knowsSubscription(): boolean {
+  get isSubscriptionKnown(): boolean {
     return this.topics !== null;
   }
 

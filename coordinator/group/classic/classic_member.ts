@@ -1,5 +1,5 @@
 /** A member of a classic group: its JoinGroup settings and its assignment. */
-import { sameBytes } from "../../../lib/bytes.ts";
+import { bytesEqual } from "../../../lib/bytes.ts";
 
 /**
  * A protocol that a member supports (an assignor, for consumers) and the member's metadata for it.
@@ -89,7 +89,7 @@ export class ClassicMember {
   hasSameProtocols(protocols: readonly MemberProtocol[]): boolean {
     return protocols.length === this.protocols.length &&
       protocols.every(({ name, metadata }, i) =>
-        name === this.protocols[i].name && sameBytes(metadata, this.protocols[i].metadata)
+        name === this.protocols[i].name && bytesEqual(metadata, this.protocols[i].metadata)
       );
   }
 }

@@ -19,7 +19,7 @@ export class LiveRecords {
 
   /** Builds the group's record with the given assignments (default: the current ones). */
   of(group: ClassicGroup, assignments?: ReadonlyMap<string, Uint8Array>): GroupMetadataRecord {
-    return this.writtenBy(
+    return this.trackWriter(
       group,
       assignments === undefined ? currentGroupRecord(group) : groupRecord(group, assignments),
     );
@@ -27,10 +27,10 @@ export class LiveRecords {
 
   /** Builds the record of a newly created group. */
   newGroupRecord(group: ClassicGroup): GroupMetadataRecord {
-    return this.writtenBy(group, newGroupRecord(group));
+    return this.trackWriter(group, newGroupRecord(group));
   }
 
-  private writtenBy(group: ClassicGroup, record: GroupMetadataRecord): GroupMetadataRecord {
+  private trackWriter(group: ClassicGroup, record: GroupMetadataRecord): GroupMetadataRecord {
     this.writers.set(record, group);
     return record;
   }

@@ -44,6 +44,7 @@ export function offsetExpiry(group: ClassicGroup): OffsetExpiry | null {
   if (group.isEmpty) {
     return { baseMs: (commitTimeMs) => group.stateSinceMs ?? commitTimeMs, retains };
   }
-  const isKnown = group.usesConsumerProtocol && group.knowsSubscription && group.state === "Stable";
+  const isKnown = group.usesConsumerProtocol && group.isSubscriptionKnown &&
+    group.state === "Stable";
   return isKnown ? { baseMs: sinceCommit, retains } : null;
 }

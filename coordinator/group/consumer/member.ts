@@ -1,5 +1,5 @@
 /** A member of a consumer group (KIP-848): its metadata and its reconciliation state. */
-import { sameBytes } from "../../../lib/bytes.ts";
+import { bytesEqual } from "../../../lib/bytes.ts";
 import type { GroupRecordOf } from "../../../protocol/group_records/mod.ts";
 import {
   type Assignment,
@@ -136,7 +136,7 @@ function sameClassic(a: ClassicMemberMetadata | null, b: ClassicMemberMetadata |
   return a.sessionTimeoutMs === b.sessionTimeoutMs &&
     a.supportedProtocols.length === protocols.length &&
     a.supportedProtocols.every(({ name, metadata }, i) =>
-      name === protocols[i].name && sameBytes(metadata, protocols[i].metadata)
+      name === protocols[i].name && bytesEqual(metadata, protocols[i].metadata)
     );
 }
 
@@ -151,7 +151,7 @@ export function sameMetadata(a: ConsumerMember, b: ConsumerMember): boolean {
 }
 
 /** Whether both have the same epochs, state and current assignment. */
-export function sameProgress(a: ConsumerMember, b: ConsumerMember): boolean {
+export function sameAssignmentState(a: ConsumerMember, b: ConsumerMember): boolean {
   return a.memberEpoch === b.memberEpoch && a.previousMemberEpoch === b.previousMemberEpoch &&
     a.state === b.state && sameAssignment(a.assigned, b.assigned) &&
     sameAssignment(a.pendingRevocation, b.pendingRevocation);

@@ -9,7 +9,7 @@ import type { Target, TopicPartitions } from "./assignment.ts";
 import { findAssignor } from "./assignors/mod.ts";
 import type { ConsumerGroup } from "./consumer_group.ts";
 import type { Fencing } from "./fencing.ts";
-import { type ConsumerMember, isReconciledTo, MemberState, sameProgress } from "./member.ts";
+import { type ConsumerMember, isReconciledTo, MemberState, sameAssignmentState } from "./member.ts";
 import type { MetadataHasher } from "./metadata_hash.ts";
 import { reconcile } from "./reconciliation.ts";
 import { assignmentRecord, epochRecord, partitionMetadataTombstone } from "./records.ts";
@@ -107,7 +107,7 @@ export class Rebalancing {
       subscribedTopicIds: new TopicIds(this.env.context.image(), resolvedPatterns).of(member),
       isOwned: (topicId, partition) => group.isOwned(topicId, partition),
     });
-    if (sameProgress(next, member)) return member;
+    if (sameAssignmentState(next, member)) return member;
     records.push(assignmentRecord(group.groupId, next));
     // Classic members use join and sync timeouts instead.
     if (next.classic !== null) return next;

@@ -58,7 +58,7 @@ export function reconcile(member: ConsumerMember, input: Reconciliation): Consum
 function split(
   assignment: Assignment,
   isRetained: (topicId: string, partition: number) => boolean,
-): { kept: Map<string, Map<number, number>>; dropped: Map<string, Map<number, number>> } {
+): { retained: Map<string, Map<number, number>>; dropped: Map<string, Map<number, number>> } {
   const retained = new Map<string, Map<number, number>>();
   const dropped = new Map<string, Map<number, number>>();
   for (const [topicId, epochs] of assignment) {
@@ -67,7 +67,7 @@ function split(
       add(side, topicId, partition, epoch);
     }
   }
-  return { kept: retained, dropped };
+  return { retained, dropped };
 }
 
 function add(
@@ -83,7 +83,7 @@ function add(
 
 /** Revokes only the partitions of topics that the member no longer subscribes to. */
 function withoutUnsubscribed(member: ConsumerMember, input: Reconciliation): ConsumerMember {
-  const { kept: retained, dropped } = split(
+  const { retained, dropped } = split(
     member.assigned,
     (topicId) => input.subscribedTopicIds.has(topicId),
   );
@@ -110,7 +110,7 @@ function nextAssignment(
 ): ConsumerMember {
   const isInTarget = (topicId: string, partition: number) =>
     input.subscribedTopicIds.has(topicId) && targetOf(input.target, topicId).has(partition);
-  const { kept: retained, dropped } = split(member.assigned, isInTarget);
+  const { retained, dropped } = split(member.assigned, isInTarget);
   const previousMemberEpoch = member.memberEpoch;
   if (dropped.size > 0 && mayOwnAny(input.owned, dropped)) {
     return {

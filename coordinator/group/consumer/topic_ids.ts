@@ -15,22 +15,22 @@ export class TopicIds {
   /** Returns the IDs of a member's topics that exist. An unresolved pattern contributes none. */
   of(member: ConsumerMember): ReadonlySet<string> {
     const { subscribedTopicNames: names, subscribedTopicRegex: pattern } = member;
-    if (pattern === "") return this.named(names);
+    if (pattern === "") return this.resolveNames(names);
     const matched = this.matched(pattern);
     if (names.size === 0) return matched;
-    return new Set([...this.named(names), ...matched]);
+    return new Set([...this.resolveNames(names), ...matched]);
   }
 
   private matched(pattern: string): ReadonlySet<string> {
     let ids = this.idsByPattern.get(pattern);
     if (ids === undefined) {
-      ids = this.named(this.resolved.get(pattern)?.topics ?? []);
+      ids = this.resolveNames(this.resolved.get(pattern)?.topics ?? []);
       this.idsByPattern.set(pattern, ids);
     }
     return ids;
   }
 
-  private named(names: Iterable<string>): ReadonlySet<string> {
+  private resolveNames(names: Iterable<string>): ReadonlySet<string> {
     const ids = new Set<string>();
     for (const name of names) {
       const topic = this.image.topicsByName.get(name);

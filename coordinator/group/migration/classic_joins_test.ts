@@ -2,7 +2,7 @@ import { assert, assertEquals, assertNotEquals } from "../../../lib/testing/asse
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { ClassicClient } from "../../testing/classic_client.ts";
 import { GROUP_ID } from "../../testing/test_consumer_groups.ts";
-import { sameMetadata, sameProgress } from "../consumer/member.ts";
+import { sameAssignmentState, sameMetadata } from "../consumer/member.ts";
 import { acknowledge, assignedTo, errorOf, mixedGroup, testGroups } from "./testing/groups.ts";
 
 /** Creates a group with one consumer that owns the whole topic. */
@@ -254,5 +254,5 @@ Deno.test("classic join: classic members are restored by replay", () => {
   test.restart();
   assertEquals(test.groups.describe(GROUP_ID), before);
   const loaded = test.group().staticMember("i")!;
-  assert(sameMetadata(loaded, member) && sameProgress(loaded, member));
+  assert(sameMetadata(loaded, member) && sameAssignmentState(loaded, member));
 });

@@ -65,13 +65,13 @@ export class RowIndex {
   private insertSlot(row: number): void {
     const { slots } = this;
     const mask = slots.length - 1;
-    let slot = this.homeOf(row);
+    let slot = this.homeSlot(row);
     while (slots[slot] !== 0) slot = (slot + 1) & mask;
     slots[slot] = row + 1;
   }
 
   /** Returns the slot where probing for a row starts. */
-  private homeOf(row: number): number {
+  private homeSlot(row: number): number {
     const key = hash(this.groupOf(row), this.topicOf(row), this.partitionOf(row));
     return key & (this.slots.length - 1);
   }
@@ -80,12 +80,12 @@ export class RowIndex {
   remove(row: number): void {
     const { slots } = this;
     const mask = slots.length - 1;
-    let hole = this.homeOf(row);
+    let hole = this.homeSlot(row);
     while (slots[hole] !== row + 1) hole = (hole + 1) & mask;
     // Backward-shift deletion: move up entries whose probe sequence would otherwise stop at the
     // hole.
     for (let slot = (hole + 1) & mask; slots[slot] !== 0; slot = (slot + 1) & mask) {
-      const fromHome = (slot - this.homeOf(slots[slot] - 1)) & mask;
+      const fromHome = (slot - this.homeSlot(slots[slot] - 1)) & mask;
       if (fromHome < ((slot - hole) & mask)) continue;
       slots[hole] = slots[slot];
       hole = slot;

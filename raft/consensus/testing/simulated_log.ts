@@ -42,7 +42,7 @@ export class SimulatedLog implements QuorumLog {
     return this.records[offset - this.start.endOffset];
   }
 
-  endOf(epoch: number): LogEnd {
+  endOffsetForEpoch(epoch: number): LogEnd {
     const at = this.records.findLastIndex((record) => record.epoch <= epoch);
     if (at < 0) return this.start;
     return { epoch: this.records[at].epoch, endOffset: this.start.endOffset + at + 1 };

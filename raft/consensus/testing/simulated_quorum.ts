@@ -6,7 +6,12 @@
 import type { Random } from "../../../lib/random.ts";
 import { replace } from "../../../lib/testing/patches.ts";
 import type { QuorumEffect, QuorumEvent } from "../effects.ts";
-import { isAmong, type PeerRequest, type PeerResponse, type ReplicaKey } from "../messages.ts";
+import {
+  includesReplica,
+  type PeerRequest,
+  type PeerResponse,
+  type ReplicaKey,
+} from "../messages.ts";
 import { Quorum } from "../quorum.ts";
 import { Member } from "./simulated_member.ts";
 import { SimulatedLog, type SimulatedRecord } from "./simulated_log.ts";
@@ -164,7 +169,7 @@ export class SimulatedQuorum {
   wipe(member: Member): void {
     const [leader] = this.leaders;
     const voters = leader?.disk.log.voters ?? [];
-    const isHealthy = this.members.every(({ disk }) => isAmong(voters, disk.key));
+    const isHealthy = this.members.every(({ disk }) => includesReplica(voters, disk.key));
     if (member.quorum !== null || !isHealthy) return;
     const key = this.options.fault === "a replaced disk keeps its vote"
       ? member.disk.key
@@ -185,8 +190,8 @@ export class SimulatedQuorum {
     const { log } = leader.disk;
     const { voters } = log;
     const keys = this.members.map(({ disk }) => disk.key);
-    const lost = voters.find((voter) => !isAmong(keys, voter));
-    const absent = keys.find((key) => !isAmong(voters, key));
+    const lost = voters.find((voter) => !includesReplica(keys, voter));
+    const absent = keys.find((key) => !includesReplica(voters, key));
     const removed = lost ?? (absent === undefined ? this.pick(voters) : undefined);
     const next = removed === undefined
       ? [...voters, absent!]

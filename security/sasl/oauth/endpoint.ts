@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { BrokerConfig, checkBrokerConfigs } from "../../../config/broker_config.ts";
 import { ListenerConfig } from "../../../config/listener_config.ts";
 import { ConfigError } from "../../../config/parse.ts";
-import { requireHonored } from "../../../config/security_rules.ts";
+import { checkSecuritySettings } from "../../../config/security_rules.ts";
 import type { FileSystem } from "../../../lib/fs/files.ts";
 import { type HttpRequest, httpRequest } from "../../../lib/net/http_client.ts";
 import type { TlsClientSettings } from "../../../lib/tls/tls_client.ts";
@@ -56,7 +56,7 @@ export class Endpoint {
     try {
       this.ssl = ListenerConfig.ofClient(new BrokerConfig(checkBrokerConfigs(entries)));
       const usesTls = url.protocol === "https:";
-      requireHonored(this.ssl, { isClient: true, usesTls, mechanism: null });
+      checkSecuritySettings(this.ssl, { isClient: true, usesTls, mechanism: null });
     } catch (error) {
       this.rejectSslOption(error);
     }

@@ -10,12 +10,12 @@ import type { FileSystem } from "../../../lib/fs/files.ts";
 import type { Claims } from "../../../lib/crypto/jwt.ts";
 import {
   type CheckToken,
+  createSignedTokenCheck,
+  createUnsecuredTokenCheck,
+  readSubject,
   requireAudience,
   requireIssuer,
-  signedTokens,
-  subjectOf,
   TokenError,
-  unsecuredTokens,
 } from "../tokens.ts";
 import { DEFAULT_TIMEOUT_MS, Endpoint, parseEndpointUrl } from "./endpoint.ts";
 import type { JwksRegistry, JwksSettings } from "./jwks_registry.ts";
@@ -96,7 +96,7 @@ function signedValidator(
     );
   }
   return {
-    check: signedTokens(cache, { clockSkewSeconds, userOf }, clock),
+    check: createSignedTokenCheck(cache, { clockSkewSeconds, userOf }, clock),
     warnings,
     async prepare() {
       await (endpoint.isFile ? cache.reload() : endpoint.readTls());
@@ -152,7 +152,7 @@ function kafkaValidator(options: OAuthOptions, sources: ValidatorSources): Token
     if (typeof claims.iat !== "number" || claims.iat < 0) {
       throw new TokenError('the token has no valid "iat" claim');
     }
-    return subjectOf(claims, subjectClaim);
+    return readSubject(claims, subjectClaim);
   };
   return signedValidator(settings, options, userOf, warnings, sources);
 }
@@ -223,7 +223,7 @@ function unsecuredValidator(options: OAuthOptions, clock: Clock): TokenValidator
   };
   const warning = "OAUTHBEARER accepts unsigned tokens, so any client can authenticate as any " +
     `user; set ${JWKS_URL} outside development`;
-  return { check: unsecuredTokens(rules, clock), warnings: [warning] };
+  return { check: createUnsecuredTokenCheck(rules, clock), warnings: [warning] };
 }
 
 /** Throws `ConfigError` for a setting that would have to be ignored. */

@@ -2,7 +2,7 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { userNamed } from "../../../security/principal.ts";
-import { settle } from "../../../broker/testing/test_connection.ts";
+import { flushMicrotasks } from "../../../broker/testing/test_connection.ts";
 import { AuthenticationThrottle } from "./authentication_throttle.ts";
 import { PasswordCache } from "./password_cache.ts";
 
@@ -20,7 +20,7 @@ Deno.test("AuthenticationThrottle: an address gets one guess per delay, and user
   for (let i = 0; i < 100; i++) guess("a", "admin");
   for (const [host, user] of [["a", "alice"], ["a", "bob"], ["b", "admin"]]) guess(host, user);
   for (const expected of [["a admin", "b admin"], ["a alice"], ["a bob"], ["a admin"]]) {
-    await settle();
+    await flushMicrotasks();
     assertEquals(checked.splice(0), expected);
     clock.advance(DELAY_MS);
   }

@@ -20,7 +20,12 @@ import { TooManyAuthenticationsError } from "../../../security/sasl/hash_queue.t
 import type { AuthenticationLog } from "../../../broker/authentication/authentication_log.ts";
 import { Client } from "../../../broker/network/client.ts";
 import type { Caller, Role } from "../../../services/host/caller.ts";
-import { cookiesOf, type Credentials, CredentialsError, credentialsOf } from "./credentials.ts";
+import {
+  type Credentials,
+  CredentialsError,
+  parseCredentials,
+  readAuthCookies,
+} from "./credentials.ts";
 import { HTTP_LISTENER } from "../../../broker/network/https_listeners.ts";
 import { AuthenticationThrottle } from "./authentication_throttle.ts";
 import { PasswordCache } from "./password_cache.ts";
@@ -103,9 +108,9 @@ export class HttpAuthenticator {
   ): Promise<Caller | Response> {
     let identity: Identity | null;
     try {
-      const credentials = credentialsOf(request.headers, this.options.nodeId);
+      const credentials = parseCredentials(request.headers, this.options.nodeId);
       identity = credentials === null ? null : await this.identify(credentials, remote);
-      identity ??= this.byCertificate(remote);
+      identity ??= this.authenticateCertificate(remote);
     } catch (error) {
       return await this.failureResponse(request, remote, error);
     }
@@ -137,7 +142,7 @@ export class HttpAuthenticator {
   }
 
   /** A connection can outlast the certificate that was valid at its handshake. */
-  private byCertificate({ principal }: RemoteClient): Identity | null {
+  private authenticateCertificate({ principal }: RemoteClient): Identity | null {
     if (principal === null) return null;
     const expiresMs = principal.certificateExpiresMs ?? null;
     const revocation = validityCheck(undefined, expiresMs, this.options.clock);
@@ -153,7 +158,7 @@ export class HttpAuthenticator {
     const { verifier } = this.options;
     switch (credentials.kind) {
       case "key":
-        return await this.byKey(credentials.key, credentials.isCookie, remote);
+        return await this.authenticateKey(credentials.key, credentials.isCookie, remote);
       case "session": {
         const session = this.sessions.find(credentials.id);
         return session && { ...session, role: "admin" };
@@ -161,23 +166,31 @@ export class HttpAuthenticator {
       case "password":
         // Some clients always send a password, even if the cluster has no users.
         if (!verifier.acceptsPasswords && this.allowsAnonymous(remote)) return null;
-        return this.asUser(await this.byPassword(credentials, remote), "password", remote);
+        return this.toUserIdentity(
+          await this.authenticatePassword(credentials, remote),
+          "password",
+          remote,
+        );
       case "token":
         if (!verifier.acceptsTokens && this.allowsAnonymous(remote)) return null;
-        return this.asUser(await this.byToken(credentials.token, remote), "token", remote);
+        return this.toUserIdentity(
+          await this.authenticateToken(credentials.token, remote),
+          "token",
+          remote,
+        );
     }
   }
 
   /** Ends the browser session, and the streams that were opened with its cookies. */
   async logOut(request: Request, { host }: RemoteClient): Promise<void> {
-    const { key, sessionId } = cookiesOf(request.headers, this.options.nodeId);
+    const { key, sessionId } = readAuthCookies(request.headers, this.options.nodeId);
     if (sessionId !== null) this.sessions.end(sessionId);
-    const keyIdentity = key === null ? null : await this.cookieKeyHolder(key);
+    const keyIdentity = key === null ? null : await this.verifyCookieKey(key);
     if (keyIdentity !== null) this.sessions.endKeyCookie(host, keyIdentity.name);
   }
 
   /** Throws `ApiKeyError`. */
-  private async keyHolder(key: string): Promise<ApiKeyIdentity> {
+  private async verifyKey(key: string): Promise<ApiKeyIdentity> {
     const { config, clock, storedKeys, isStarting } = this.options;
     const stored = isStarting() ? await storedKeys.get() : null;
     const valueOf = (name: string) =>
@@ -186,21 +199,21 @@ export class HttpAuthenticator {
   }
 
   /** Returns null for an invalid key, because a browser keeps sending a stale cookie. */
-  private async cookieKeyHolder(key: string): Promise<ApiKeyIdentity | null> {
+  private async verifyCookieKey(key: string): Promise<ApiKeyIdentity | null> {
     try {
-      return await this.keyHolder(key);
+      return await this.verifyKey(key);
     } catch (error) {
       if (error instanceof ApiKeyError) return null;
       throw error;
     }
   }
 
-  private async byKey(
+  private async authenticateKey(
     key: string,
     isCookie: boolean,
     remote: RemoteClient,
   ): Promise<Identity | null> {
-    const keyIdentity = await (isCookie ? this.cookieKeyHolder(key) : this.keyHolder(key));
+    const keyIdentity = await (isCookie ? this.verifyCookieKey(key) : this.verifyKey(key));
     if (keyIdentity === null) return null;
     const { name, principal, role, expiresMs } = keyIdentity;
     const logout = isCookie ? this.sessions.keyCookieLogout(remote.host, name) : null;
@@ -209,7 +222,7 @@ export class HttpAuthenticator {
     return { principal, role, revocation: validityCheck(check, expiresMs, this.options.clock) };
   }
 
-  private async byPassword(
+  private async authenticatePassword(
     { user, password }: { readonly user: string; readonly password: string },
     { host }: RemoteClient,
   ): Promise<AuthenticatedIdentity> {
@@ -224,7 +237,7 @@ export class HttpAuthenticator {
     return authenticated;
   }
 
-  private byToken(token: string, { host }: RemoteClient): Promise<AuthenticatedIdentity> {
+  private authenticateToken(token: string, { host }: RemoteClient): Promise<AuthenticatedIdentity> {
     return this.deduplicate([host, token], async () => {
       try {
         return await this.options.verifier.authenticateToken(token);
@@ -250,7 +263,7 @@ export class HttpAuthenticator {
   }
 
   /** Users are limited only by ACLs, not by a role. */
-  private asUser(
+  private toUserIdentity(
     authenticated: AuthenticatedIdentity,
     mechanism: string,
     remote: RemoteClient,

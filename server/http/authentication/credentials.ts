@@ -27,7 +27,7 @@ function readCookie(headers: Headers, name: string): string | null {
 }
 
 /** Both cookies, whichever credential takes precedence. */
-export function cookiesOf(
+export function readAuthCookies(
   headers: Headers,
   nodeId: number,
 ): { readonly key: string | null; readonly sessionId: string | null } {
@@ -61,7 +61,7 @@ function parseBasicAuth(encoded: string): Credentials {
 }
 
 /** Returns null if the request has no credentials. Throws `CredentialsError`. */
-export function credentialsOf(headers: Headers, nodeId: number): Credentials | null {
+export function parseCredentials(headers: Headers, nodeId: number): Credentials | null {
   const authorization = headers.get("authorization");
   if (authorization !== null) {
     const [, scheme, value] = /^\s*(\S+)\s+(\S+)\s*$/.exec(authorization) ?? [];
@@ -78,7 +78,7 @@ export function credentialsOf(headers: Headers, nodeId: number): Credentials | n
   }
   const apiKey = headers.get("x-api-key");
   if (apiKey !== null) return { kind: "key", key: apiKey.trim(), isCookie: false };
-  const { key, sessionId: id } = cookiesOf(headers, nodeId);
+  const { key, sessionId: id } = readAuthCookies(headers, nodeId);
   if (key !== null) return { kind: "key", key, isCookie: true };
   return id === null ? null : { kind: "session", id };
 }

@@ -6,7 +6,7 @@
 import { principalText } from "../../../security/principal.ts";
 import type { Caller } from "../../../services/host/caller.ts";
 import type { HttpAuthenticator, Identity } from "./authenticator.ts";
-import { type Credentials, credentialsOf, KEY_COOKIE, sessionCookie } from "./credentials.ts";
+import { type Credentials, KEY_COOKIE, parseCredentials, sessionCookie } from "./credentials.ts";
 import type { HttpHandler, HttpRoutes } from "../http_server.ts";
 import type { RequestOrigin } from "../request_origin.ts";
 import { errorResponse } from "../responses.ts";
@@ -58,7 +58,7 @@ export function sessionRoutes(authenticator: HttpAuthenticator): HttpRoutes {
     if (!headers.has("authorization") && !headers.has("x-api-key")) {
       return errorResponse(400, "Logging in requires an Authorization header.");
     }
-    const credentials = credentialsOf(headers, nodeId)!;
+    const credentials = parseCredentials(headers, nodeId)!;
     const identity = await authenticator.identify(credentials, origin.remote);
     // If authentication is optional and the cluster has no users, the credentials are ignored.
     if (identity === null) return await describe(request, origin);

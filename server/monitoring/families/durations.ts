@@ -12,12 +12,12 @@ const IS_EXPORTED = BOUNDS_S.map((bound) => /^(?:1|2\.5|5)(?:0*$|e)/.test(bound.
 const QUANTILES = ["0.50", "0.75", "0.95", "0.98", "0.99", "0.999"];
 const QUANTILE_VALUES = QUANTILES.map(Number);
 
-export interface Measured {
+export interface LabeledHistogram {
   readonly labels: Readonly<Record<string, string>>;
   readonly durations: LatencyHistogram;
 }
 
-export function histogramFamily(descriptor: Descriptor, all: readonly Measured[]): Family {
+export function histogramFamily(descriptor: Descriptor, all: readonly LabeledHistogram[]): Family {
   const { name } = descriptor;
   const seriesEach = IS_EXPORTED.filter(Boolean).length + 3;
   return {
@@ -42,7 +42,7 @@ export function histogramFamily(descriptor: Descriptor, all: readonly Measured[]
 }
 
 /** The values are in milliseconds, as in Kafka. */
-export function summaryFamily(descriptor: Descriptor, all: readonly Measured[]): Family {
+export function summaryFamily(descriptor: Descriptor, all: readonly LabeledHistogram[]): Family {
   const { name } = descriptor;
   return {
     ...descriptor,

@@ -8,7 +8,7 @@ export function contextValuesFor(caller: Caller): ContextValues {
   return createContextValues().set(KEY, caller);
 }
 
-export function callerOf({ values }: { readonly values: ContextValues }): Caller {
+export function getCaller({ values }: { readonly values: ContextValues }): Caller {
   const caller = values.get(KEY);
   if (caller === null) throw new Error("the RPC context has no caller");
   return caller;

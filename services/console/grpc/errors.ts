@@ -1,7 +1,7 @@
 /** Maps REST API errors to gRPC errors. */
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
-import { problemOf } from "../http/problem.ts";
+import { toProblem } from "../http/problem.ts";
 
 const CODES: Readonly<Record<number, Code>> = {
   400: Code.InvalidArgument,
@@ -19,7 +19,7 @@ const ERROR_NAME_KEY = "kafka-error";
 
 export function connectError(error: unknown, logger: LogOutput): ConnectError {
   if (error instanceof ConnectError) return error;
-  const problem = problemOf(error);
+  const problem = toProblem(error);
   if (problem !== null) {
     const { status, message, errorName } = problem;
     return new ConnectError(message, CODES[status] ?? Code.Unknown, {

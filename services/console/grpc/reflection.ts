@@ -34,7 +34,7 @@ export class Reflection {
     return [...this.files.values()].find(declaresSymbol);
   }
 
-  private responseTo({ messageRequest: { case: kind, value } }: ServerReflectionRequest) {
+  private buildResponse({ messageRequest: { case: kind, value } }: ServerReflectionRequest) {
     if (kind === "listServices") {
       const service = this.names.map((name) => ({ name }));
       return { case: "listServicesResponse", value: { service } } as const;
@@ -58,7 +58,7 @@ export class Reflection {
     requests: AsyncIterable<ServerReflectionRequest>,
   ): AsyncGenerator<ServerReflectionResponse> {
     for await (const originalRequest of requests) {
-      const messageResponse = this.responseTo(originalRequest);
+      const messageResponse = this.buildResponse(originalRequest);
       const { host: validHost } = originalRequest;
       const response = { validHost, originalRequest, messageResponse };
       yield create(ServerReflectionResponseSchema, response as never);

@@ -3,7 +3,7 @@ import type { DescService } from "@bufbuild/protobuf";
 import type { ConnectRouter, HandlerContext } from "@connectrpc/connect";
 import type { ServiceHost } from "../../host.ts";
 import type { Operation } from "../http/operation.ts";
-import { callerOf } from "./caller_value.ts";
+import { getCaller } from "./caller_value.ts";
 import { connectError } from "./errors.ts";
 import { ServerReflection } from "./generated/grpc/reflection/v1/reflection_pb.ts";
 import { ServerReflection as OlderReflection } from "./generated/grpc/reflection/v1alpha/reflection_pb.ts";
@@ -57,7 +57,7 @@ type Stream<Request> = (
  */
 function streaming<Request extends object>(serviceHost: ServiceHost, stream: Stream<Request>) {
   return async function* (request: Request, context: HandlerContext) {
-    const caller = callerOf(context);
+    const caller = getCaller(context);
     const topic = "topic" in request ? String(request.topic) : null;
     const denied = new AbortController();
     const unwatch = serviceHost.watchAccess(caller, topic, (error) => denied.abort(error));

@@ -9,9 +9,9 @@ import { validate } from "../http/run_operation.ts";
 import type { Receiver } from "../live/outlet.ts";
 import { RecordsChannel } from "../live/records_channel.ts";
 import { openScan } from "../search/open_scan.ts";
-import { searchesOf } from "../search/searches.ts";
+import { getSearches } from "../search/searches.ts";
 import { withFencedBrokers } from "../state/availability.ts";
-import { callerOf } from "./caller_value.ts";
+import { getCaller } from "./caller_value.ts";
 import {
   type RecordFilter as FilterMessage,
   type SearchRequest,
@@ -127,7 +127,7 @@ export async function* tail(
   const channelContext = {
     channel: "",
     serviceHost,
-    caller: callerOf(context),
+    caller: getCaller(context),
     outlet: queue,
   };
   const channel = new RecordsChannel(channelContext, topic, subscribe);
@@ -165,10 +165,10 @@ export async function* search(
     keyAs,
     valueAs,
   });
-  const { worker } = searchesOf(serviceHost);
+  const { worker } = getSearches(serviceHost);
   const options = {
     serviceHost,
-    caller: callerOf(context),
+    caller: getCaller(context),
     worker,
     order: "newest",
   } as const;
@@ -198,7 +198,7 @@ export async function* watch(
   { after = -1n }: WatchRequest,
   context: HandlerContext,
 ): AsyncGenerator<WatchResponse> {
-  const caller = callerOf(context);
+  const caller = getCaller(context);
   for (let lastTime = Number(after); !context.signal.aborted;) {
     const history = await serviceHost.reports.trafficHistory(caller);
     const { intervalMs, samples, missingNodes } = await withFencedBrokers(serviceHost, history);

@@ -14,7 +14,7 @@ import type { ServiceHost } from "../../host.ts";
 import { ApiContext } from "../http/context.ts";
 import type { Operation } from "../http/operation.ts";
 import { runOperation } from "../http/run_operation.ts";
-import { callerOf } from "./caller_value.ts";
+import { getCaller } from "./caller_value.ts";
 import { connectError } from "./errors.ts";
 
 /** Fields that are int64 in Protobuf, and so strings in its JSON, but numbers in REST. */
@@ -95,7 +95,7 @@ function splitRequest(operation: Operation, request: JsonObject) {
 export function unaryHandler(serviceHost: ServiceHost, operation: Operation, method: DescMethod) {
   return async (request: Message, context: HandlerContext): Promise<Message> => {
     try {
-      using api = new ApiContext(serviceHost, callerOf(context));
+      using api = new ApiContext(serviceHost, getCaller(context));
       const json = toJson(method.input as DescMessage, request) as JsonObject;
       const result = await runOperation(operation, splitRequest(operation, json), api);
       // The REST response may have fields that the message lacks.

@@ -12,14 +12,14 @@ import { API_DOCS_DIRECTORY, ASSETS_DIRECTORY } from "../assets.ts";
 import { Assets } from "./assets.ts";
 import type { GrpcHandlers } from "../grpc/handlers.ts";
 import type { Live } from "../live/live.ts";
-import { importsOf } from "../records/imports.ts";
+import { getImports } from "../records/imports.ts";
 import { closeSearches } from "../search/searches.ts";
-import { closeState, stateOf } from "../state/cluster_state.ts";
+import { closeState, getClusterState } from "../state/cluster_state.ts";
 import { ApiContext } from "./context.ts";
 import { consoleDocument } from "./openapi.ts";
 import type { Operation } from "./operation.ts";
 import { errorBody, Problem, problemOrInternalError } from "./problem.ts";
-import { jsonOf, queryOf } from "./request.ts";
+import { parseQuery, readJsonBody } from "./request.ts";
 import { OPERATIONS } from "./routes/mod.ts";
 import { runOperation } from "./run_operation.ts";
 
@@ -79,7 +79,7 @@ class ConsoleApp implements HttpServiceHandler {
     });
     app.get("*", async (c, next) => {
       // Warm the slow cache of consumer groups while the page loads.
-      if (c.req.path === "/") stateOf(serviceHost).consumers.get().catch(() => {});
+      if (c.req.path === "/") getClusterState(serviceHost).consumers.get().catch(() => {});
       return await this.page(c.req.raw, c.env) ?? await next();
     });
     app.notFound((c) => this.errorResponse(c, pathNotFound(c.req.path)));
@@ -90,8 +90,8 @@ class ConsoleApp implements HttpServiceHandler {
     using context = new ApiContext(this.serviceHost, c.env.caller, c.req.raw);
     const input = {
       params: c.req.param(),
-      query: queryOf(c.env.url),
-      body: () => jsonOf(c.req.raw),
+      query: parseQuery(c.env.url),
+      body: () => readJsonBody(c.req.raw),
     };
     const result = await runOperation(operation, input, context);
     if (result instanceof Response) {
@@ -154,7 +154,7 @@ class ConsoleApp implements HttpServiceHandler {
   close(): void {
     this.live?.close();
     this.grpc?.close();
-    importsOf(this.serviceHost).close();
+    getImports(this.serviceHost).close();
     closeSearches(this.serviceHost);
     closeState(this.serviceHost);
   }

@@ -5,11 +5,11 @@ import { Live } from "../live/live.ts";
 import { ApiContext } from "./context.ts";
 import type { Operation } from "./operation.ts";
 import { errorBody, Problem, problemOrInternalError } from "./problem.ts";
-import { operationAt, runOperation } from "./run_operation.ts";
+import { matchOperation, runOperation } from "./run_operation.ts";
 
 export function openLive(serviceHost: ServiceHost, operations: readonly Operation[]): Live {
   const get = async (path: string, query: Subscribe["query"], caller: Caller) => {
-    const { operation, params } = operationAt(operations, "get", path);
+    const { operation, params } = matchOperation(operations, "get", path);
     using context = new ApiContext(serviceHost, caller);
     const input = { params, query: query ?? {}, body: () => Promise.resolve(undefined) };
     return await runOperation(operation, input, context) as { [field: string]: unknown };

@@ -88,7 +88,7 @@ function isRetriableName(name: ErrorName): boolean {
  * Converts an error to the `Problem` that the client receives. Returns null for an unexpected
  * error.
  */
-export function problemOf(error: unknown): Problem | null {
+export function toProblem(error: unknown): Problem | null {
   if (error instanceof Problem) return error;
   if (error instanceof BodyAbortedError) return new Problem(400, "INVALID_REQUEST", error.message);
   if (error instanceof ConditionError) {
@@ -115,7 +115,7 @@ export function problemOrInternalError(
   what: string,
   fields: Readonly<Record<string, string>> = {},
 ): Problem {
-  const problem = problemOf(error);
+  const problem = toProblem(error);
   if (problem !== null) return problem;
   logger.error(`${what} failed unexpectedly`, {
     ...fields,

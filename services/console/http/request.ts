@@ -23,7 +23,7 @@ async function readTextBody(request: Request): Promise<string> {
 }
 
 /** Reads the body as JSON. Throws `Problem` if it is invalid or too large. */
-export async function jsonOf(request: Request): Promise<unknown> {
+export async function readJsonBody(request: Request): Promise<unknown> {
   const type = request.headers.get("content-type") ?? "";
   if (!/^application\/(?:[\w.-]+\+)?json\s*(?:;|$)/i.test(type)) {
     throw new Problem(
@@ -42,7 +42,7 @@ export async function jsonOf(request: Request): Promise<unknown> {
 }
 
 /** Returns the query parameters by name. A repeated parameter becomes an array. */
-export function queryOf({ searchParams }: URL): Record<string, string | string[]> {
+export function parseQuery({ searchParams }: URL): Record<string, string | string[]> {
   const query: Record<string, string | string[]> = {};
   for (const name of new Set(searchParams.keys())) {
     const values = searchParams.getAll(name);

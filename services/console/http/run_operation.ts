@@ -55,7 +55,7 @@ export async function runOperation(
 }
 
 /** Returns the operation and path parameters for a path relative to `/api/v1`. Throws `Problem`. */
-export function operationAt(
+export function matchOperation(
   operations: readonly Operation[],
   method: Operation["method"],
   path: string,

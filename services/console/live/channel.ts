@@ -17,7 +17,7 @@ export interface ChannelContext {
 }
 
 /** Fails a channel as soon as its caller may no longer read `topic`, even if it is idle or has records buffered. */
-export function whileReadable(
+export function withReadAccessCheck(
   channel: Channel,
   { serviceHost, caller }: ChannelContext,
   topic: string,

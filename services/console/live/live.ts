@@ -3,7 +3,7 @@ import type { Caller, ServiceHost } from "../../host.ts";
 import { every, type Timer } from "../../../lib/async/clock.ts";
 import type { KafkaError } from "../../../protocol/errors.ts";
 import { LiveRequest, type Subscribe } from "../api/live.ts";
-import { type Channel, type ChannelContext, whileReadable } from "./channel.ts";
+import { type Channel, type ChannelContext, withReadAccessCheck } from "./channel.ts";
 import { PollingChannel, type ResponseBody } from "./polling_channel.ts";
 import { Outlet } from "./outlet.ts";
 import { RecordsChannel } from "./records_channel.ts";
@@ -164,7 +164,7 @@ class Connection {
   private open(context: ChannelContext, request: Subscribe): Channel {
     const [, kind, name = ""] = /^(\w+)(?::([^]*))?$/.exec(context.channel)!;
     if (kind === "records") {
-      return whileReadable(new RecordsChannel(context, name, request), context, name);
+      return withReadAccessCheck(new RecordsChannel(context, name, request), context, name);
     }
     const [path, nameField] = POLLED_RESOURCES[kind];
     const poll = () =>

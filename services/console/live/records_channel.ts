@@ -8,9 +8,9 @@ import type { RecordView } from "../records/record_view.ts";
 import { partitionsOf, startOffsets } from "../records/start_offsets.ts";
 import { storedBatches } from "../records/stored_records.ts";
 import { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
-import { maskingClientOf, masksOf, viewOf } from "../records/view_of.ts";
+import { createMaskingClient, createRecordView, topicMasks } from "../records/view_of.ts";
 import { Matcher } from "../search/matcher.ts";
-import { stateOf } from "../state/cluster_state.ts";
+import { getClusterState } from "../state/cluster_state.ts";
 import { topicOffsets } from "../state/topics/topic_offsets.ts";
 import type { Channel, ChannelContext } from "./channel.ts";
 
@@ -34,10 +34,13 @@ export class RecordsChannel implements Channel {
   ) {
     const { serviceHost, caller } = context;
     const { filter = {}, keyAs, valueAs } = request;
-    this.matcher = new Matcher(filter, masksOf(serviceHost, caller, topic));
-    this.view = viewOf(serviceHost, caller, topic, { keyFormat: keyAs, valueFormat: valueAs });
+    this.matcher = new Matcher(filter, topicMasks(serviceHost, caller, topic));
+    this.view = createRecordView(serviceHost, caller, topic, {
+      keyFormat: keyAs,
+      valueFormat: valueAs,
+    });
     this.yielder = new EventLoopYielder(serviceHost);
-    this.client = maskingClientOf(serviceHost, caller);
+    this.client = createMaskingClient(serviceHost, caller);
   }
 
   async run(): Promise<void> {
@@ -82,7 +85,9 @@ export class RecordsChannel implements Channel {
     const { serviceHost } = this.context;
     const image = serviceHost.topics.get(this.topic);
     if (image === undefined) return [];
-    const { ends } = (await topicOffsets(stateOf(serviceHost).nodes, [image])).get(this.topic)!;
+    const { ends } = (await topicOffsets(getClusterState(serviceHost).nodes, [image])).get(
+      this.topic,
+    )!;
     return ascending(partitions.filter((partition) => ends[partition] === null));
   }
 
@@ -95,7 +100,7 @@ export class RecordsChannel implements Channel {
   }
 
   private async fetchFrom<T>(leader: number, fetch: () => Promise<T>): Promise<T> {
-    const { nodes } = stateOf(this.context.serviceHost);
+    const { nodes } = getClusterState(this.context.serviceHost);
     const node = (await nodes.client.nodes()).find(({ id }) => id === leader);
     if (node === undefined) throw new ConnectionError(`broker ${leader} is fenced`);
     return await nodes.monitor.read(node, fetch);

@@ -8,7 +8,7 @@ import { MASK, type Masks } from "./masks.ts";
 import type { ContentJson, Encoding, SchemaJson } from "./record_json.ts";
 
 /** Longer values are truncated in lists. The full value is fetched on demand. */
-export const SHOWN_BYTES_MAX = 64 * 1024;
+export const DISPLAY_BYTES_MAX = 64 * 1024;
 
 /**
  * The requested format. `auto` decodes with the schema if there is one, and otherwise picks the
@@ -43,7 +43,7 @@ const encoder = new TextEncoder();
 const CONTROL = /[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]/;
 
 /** Decodes the bytes as text, or returns null if they are binary. */
-export function textOf(bytes: Uint8Array): string | null {
+export function decodeText(bytes: Uint8Array): string | null {
   const text = utf8Text(bytes);
   return text === null || CONTROL.test(text) ? null : text;
 }
@@ -87,7 +87,7 @@ function looksLikeJson(bytes: Uint8Array): boolean {
 
 function detectEncoding(bytes: Uint8Array, bytesMax: number): Encoding {
   const isComplete = bytes.length <= bytesMax;
-  const text = textOf(isComplete ? bytes : utf8Prefix(bytes, bytesMax));
+  const text = decodeText(isComplete ? bytes : utf8Prefix(bytes, bytesMax));
   if (text === null) return "hex";
   const isJson = isComplete ? isJsonContainer(text) : looksLikeJson(bytes);
   return isJson ? "json" : "text";
@@ -139,7 +139,7 @@ function maskedText(
     return decoded.isAmbiguous ? null : masker.maskRendered(decoded.json, decoded.shape ?? null);
   }
   // Binary data can happen to be printable, so data that its schema cannot decode is never taken for text.
-  const text = referencesSchema ? null : textOf(bytes);
+  const text = referencesSchema ? null : decodeText(bytes);
   return text === null ? null : masker.maskText(text);
 }
 

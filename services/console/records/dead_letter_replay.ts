@@ -11,7 +11,7 @@ import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.t
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { ResendRequest, Resent } from "../api/transfers.ts";
-import { Problem, problemOf } from "../http/problem.ts";
+import { Problem, toProblem } from "../http/problem.ts";
 import type { Matcher } from "../search/matcher.ts";
 import { fetchStored } from "../../../client/consumer/transactions.ts";
 import type { Masks } from "./masks.ts";
@@ -105,10 +105,10 @@ export class DeadLetterReplay {
 
   /** Adds what was written to an error, because repeating the request duplicates those records. */
   private async withProgress(error: unknown): Promise<unknown> {
-    const problem = problemOf(error);
+    const problem = toProblem(error);
     if (problem === null || this.options.dryRun || this.records === 0) return error;
     for (const producer of this.producers.values()) {
-      if (producer instanceof Producer) await producer.settle();
+      if (producer instanceof Producer) await producer.waitForInFlight();
     }
     const counts = Array.from(this.delivered, ([topic, count]) => `${count} to ${topic}`);
     const message =

@@ -2,7 +2,7 @@
 import type { ServiceHost } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { RecordImport } from "../../../client/record_files/import/import.ts";
-import { formatHintOf, tableOptions } from "../../../client/record_files/import/options.ts";
+import { inferFormatHint, tableOptions } from "../../../client/record_files/import/options.ts";
 import type { ImportReport as Report } from "../../../client/record_files/import/report.ts";
 import { type ImportTarget, TopicRules } from "../../../client/record_files/import/target.ts";
 import { ResumeError } from "../../../client/record_files/import/resume_token.ts";
@@ -14,7 +14,7 @@ import {
 import { readRecordFile } from "../../../client/record_files/read/read.ts";
 import { type ReadOptions, RecordFileError } from "../../../client/record_files/types.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
-import { charsetOf, encodingNamed, TextEncodingError } from "../../../lib/text/text_encoding.ts";
+import { charsetOf, resolveEncoding, TextEncodingError } from "../../../lib/text/text_encoding.ts";
 import { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
 import { RegistryError } from "../../registry/core/errors.ts";
 import type { FileProblem, ImportQuery, ImportReport } from "../api/transfers.ts";
@@ -58,9 +58,9 @@ function toReadOptions(query: ImportQuery, contentType: string): ReadOptions {
       dialect,
       defaultDialect: "export",
       optionNames: OPTION_NAMES,
-      encoding: encoding === undefined ? undefined : encodingNamed(encoding),
+      encoding: encoding === undefined ? undefined : resolveEncoding(encoding),
       format: format === "jsonl" ? "json" : format,
-      formatHint: formatHintOf(contentType.split(";")[0]),
+      formatHint: inferFormatHint(contentType.split(";")[0]),
       table: tableOptions(query, OPTION_NAMES),
       discardTimestamps: query.keepTimestamps === false,
       discardPartitions: query.keepPartitions !== true,

@@ -162,7 +162,7 @@ export class Imports {
 
 const importsByHost = new WeakMap<ServiceHost, Imports>();
 
-export function importsOf(serviceHost: ServiceHost): Imports {
+export function getImports(serviceHost: ServiceHost): Imports {
   let imports = importsByHost.get(serviceHost);
   if (imports === undefined) importsByHost.set(serviceHost, imports = new Imports(serviceHost));
   return imports;

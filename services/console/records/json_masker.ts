@@ -5,7 +5,7 @@
 import type { Mask } from "../../../config/mask_fields.ts";
 import { isContainer, type JsonPath } from "../../../lib/text/json_path.ts";
 import { type JsonShape, PLAIN_MEMBER } from "../../registry/schemas/json_shape.ts";
-import { countKeys, jsonOf, startsLikeJson } from "./json_text.ts";
+import { countKeys, startsLikeJson, tryParseJson } from "./json_text.ts";
 
 /** The replacement for a masked value. */
 export const MASK = "***";
@@ -86,7 +86,7 @@ export class JsonMasker {
     if (hasMatch(pending)) return ALL_MASKED;
     if (!startsLikeJson(text)) return null;
     if (this.failedParses >= FAILED_PARSES_MAX) return ALL_MASKED;
-    const json = jsonOf(text);
+    const json = tryParseJson(text);
     if (json === undefined) {
       this.failedParses++;
       return null;

@@ -13,7 +13,7 @@ export function startsLikeJson(text: string): boolean {
 /**
  * Parses a JSON object or array, preserving number precision. Returns undefined for any other text.
  */
-export function jsonOf(text: string): unknown {
+export function tryParseJson(text: string): unknown {
   if (!startsLikeJson(text) || text.length > JSON_BYTES_MAX) return undefined;
   try {
     return parseExactJson(text);

@@ -149,7 +149,7 @@ export class RecordTail {
 
   private async deliver(fetched: FetchedPartition): Promise<void> {
     const { partition, offset, batches } = fetched;
-    const end = this.endOf(batches);
+    const end = this.endOffset(batches);
     if (batches.bytes.length === 0) {
       if (offset >= end) this.caughtUp.add(partition);
       return;
@@ -165,7 +165,7 @@ export class RecordTail {
     else if (next >= end) this.caughtUp.add(partition);
   }
 
-  private endOf({ highWatermark, lastStableOffset }: FetchedBatches): number {
+  private endOffset({ highWatermark, lastStableOffset }: FetchedBatches): number {
     return this.options.isolation === "committed" ? lastStableOffset : highWatermark;
   }
 

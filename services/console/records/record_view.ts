@@ -2,14 +2,14 @@
 import { formatOriginal } from "../../../client/record_files/original.ts";
 import { type BatchView, NO_SEQUENCE } from "../../../protocol/records/batch.ts";
 import { compressionName } from "../../../protocol/records/compression/compression.ts";
-import { type Header, type MarkedPayload, markOf } from "../../registry/schemas/payload.ts";
+import { type Header, type MarkedPayload, readSchemaMark } from "../../registry/schemas/payload.ts";
 import {
   contentJson,
   type ContentOptions,
   type Decoded,
+  DISPLAY_BYTES_MAX,
   type Format,
   isLossy,
-  SHOWN_BYTES_MAX,
 } from "./content.ts";
 import { MASK, type Masks } from "./masks.ts";
 import type { BatchJson, ContentJson, RecordJson, TimestampType } from "./record_json.ts";
@@ -64,7 +64,8 @@ function findSchemaMark(
   isKey: boolean,
 ): MarkedPayload | null {
   const bytes = isKey ? key : value;
-  return bytes && markOf(bytes, isKey, headers.length === 0 ? [] : headers.map(decodeHeaderName));
+  return bytes &&
+    readSchemaMark(bytes, isKey, headers.length === 0 ? [] : headers.map(decodeHeaderName));
 }
 
 /** The key or value as the caller may see it. `options.masks` must be those of the record. */
@@ -138,7 +139,7 @@ export class RecordView {
   renderDecoded(partition: number, decoded: DecodedRecord): RecordJson {
     const { record } = decoded;
     const { topic, keyFormat = "auto", valueFormat = "auto" } = this.options;
-    const { bytesMax = SHOWN_BYTES_MAX, withOriginal } = this.options;
+    const { bytesMax = DISPLAY_BYTES_MAX, withOriginal } = this.options;
     const masks = this.options.masks.forRecord(record);
     const { batch, timestamp } = record;
     const type = timestampType(batch, timestamp);

@@ -7,7 +7,7 @@ import { Masks } from "./masks.ts";
 import { type DecodeBySchema, RecordView, type RecordViewOptions } from "./record_view.ts";
 
 /** Returns the masking rules that apply to a caller. */
-export function masksFor(
+export function callerMaskRules(
   { config }: Pick<ServiceHost, "config">,
   { role }: Caller,
 ): readonly Mask[] {
@@ -18,19 +18,19 @@ export function masksFor(
  * The only client of a caller that can fetch masked topics. Its records may leave the node only through a
  * `RecordView`, or into a topic with the same masks.
  */
-export function maskingClientOf(serviceHost: ServiceHost, caller: Caller): ClusterClient {
+export function createMaskingClient(serviceHost: ServiceHost, caller: Caller): ClusterClient {
   return serviceHost.clientOf(caller, { appliesMasks: true });
 }
 
 export type ViewOptions = Omit<RecordViewOptions, "topic" | "masks" | "decode">;
 
 /** Returns the masks that apply to a caller in a topic. */
-export function masksOf(
+export function topicMasks(
   serviceHost: Pick<ServiceHost, "config">,
   caller: Caller,
   topic: string,
 ): Masks {
-  return new Masks(masksFor(serviceHost, caller), topic);
+  return new Masks(callerMaskRules(serviceHost, caller), topic);
 }
 
 /** Decodes records with schemas from the registry, which is loaded on first use. */
@@ -45,12 +45,12 @@ function decoder(serviceHost: ServiceHost): DecodeBySchema {
   };
 }
 
-export function viewOf(
+export function createRecordView(
   serviceHost: ServiceHost,
   caller: Caller,
   topic: string,
   options: ViewOptions = {},
 ): RecordView {
-  const [masks, decode] = [masksOf(serviceHost, caller, topic), decoder(serviceHost)];
+  const [masks, decode] = [topicMasks(serviceHost, caller, topic), decoder(serviceHost)];
   return new RecordView({ ...options, topic, masks, decode });
 }

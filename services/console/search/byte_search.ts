@@ -12,7 +12,7 @@ export class ByteSearch {
     for (let i = 0; i < last; i++) this.shifts[pattern[i]] = last - i;
   }
 
-  isIn(bytes: Uint8Array): boolean {
+  occursIn(bytes: Uint8Array): boolean {
     const { pattern, shifts } = this;
     const last = pattern.length - 1;
     if (last < 0) return true;
@@ -25,6 +25,6 @@ export class ByteSearch {
   }
 
   equals(bytes: Uint8Array): boolean {
-    return bytes.length === this.pattern.length && this.isIn(bytes);
+    return bytes.length === this.pattern.length && this.occursIn(bytes);
   }
 }

@@ -10,7 +10,7 @@ Deno.test("ByteSearch: agrees with string search", () => {
     fc.property(strings(4), strings(12), (pattern, text) => {
       const search = new ByteSearch(encoder.encode(pattern));
       const bytes = encoder.encode(text);
-      assertEquals([search.isIn(bytes), search.equals(bytes)], [
+      assertEquals([search.occursIn(bytes), search.equals(bytes)], [
         text.includes(pattern),
         text === pattern,
       ]);

@@ -8,15 +8,15 @@ import type { Mask } from "../../../config/mask_fields.ts";
 import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../../protocol/records/read.ts";
 import type { RecordFilter } from "../api/searches.ts";
 import type { Unreadable } from "../api/records.ts";
-import { type Format, SHOWN_BYTES_MAX } from "../records/content.ts";
+import { DISPLAY_BYTES_MAX, type Format } from "../records/content.ts";
 import { Masks } from "../records/masks.ts";
 import { RecordView } from "../records/record_view.ts";
 import { type BatchFilter, storedBatches, type StoredRecord } from "../records/stored_records.ts";
 import { Matcher } from "./matcher.ts";
 import {
-  mayBeMarked,
+  mayHaveSchemaId,
   type PortableSchema,
-  type SchemaNeed,
+  type RequiredSchema,
   schemaReader,
 } from "./portable_schemas.ts";
 
@@ -76,7 +76,7 @@ export interface ChunkResult {
   /** Whether compaction has removed some of the offsets that were searched. */
   readonly hasGaps: boolean;
   /** If this is not empty, the chunk must be searched again with these schemas. */
-  readonly needed: readonly SchemaNeed[];
+  readonly needed: readonly RequiredSchema[];
 }
 
 /** Collects the first or last matches, up to the limits. */
@@ -114,7 +114,7 @@ function batchFilterOf({ fromTime, toTime }: SearchSpec, matcher: Matcher): Batc
     batch: (batch) =>
       !batch.isControl && batch.maxTimestamp >= fromTime &&
       !(batch.isLogAppendTime && batch.maxTimestamp >= toTime),
-    data: (data, batch) => matcher.mayBeIn(data) || mayBeMarked(data, batch),
+    data: (data, batch) => matcher.mayMatch(data) || mayHaveSchemaId(data, batch),
   };
 }
 
@@ -135,7 +135,7 @@ export async function searchChunk(chunk: Chunk): Promise<ChunkResult> {
     masks,
     keyFormat: spec.keyFormat,
     valueFormat: spec.valueFormat,
-    bytesMax: isExport ? Infinity : SHOWN_BYTES_MAX,
+    bytesMax: isExport ? Infinity : DISPLAY_BYTES_MAX,
     withOriginal: isExport,
     decode,
   });

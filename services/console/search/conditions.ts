@@ -107,7 +107,7 @@ function matchesValue(value: unknown, { operator, operand }: Condition): boolean
  * Returns whether any value at the condition's path satisfies it. `!=` holds if no value is equal,
  * including if the path does not exist.
  */
-export function holds(condition: Condition, json: unknown): boolean {
+export function matchesCondition(condition: Condition, json: unknown): boolean {
   let found = false;
   visitPath({ json }, "json", condition.path, (value) => {
     found ||= matchesValue(value, condition);

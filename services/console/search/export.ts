@@ -4,7 +4,7 @@ import { KafkaError } from "../../../protocol/errors.ts";
 import { blockedPartitions, type ExportOptions, ExportText } from "./export_text.ts";
 import { openScan } from "./open_scan.ts";
 import type { PlannedSearch } from "./plan_search.ts";
-import { searchesOf } from "./searches.ts";
+import { getSearches } from "./searches.ts";
 
 /** The maximum number of concurrent exports on a node. */
 const EXPORTS_MAX = 4;
@@ -60,7 +60,7 @@ export async function exportRecords(
 ): Promise<StartedExport> {
   requireExport(serviceHost, caller);
   const request = { ...planned, isolation: planned.isolation ?? "committed" };
-  const { worker } = searchesOf(serviceHost);
+  const { worker } = getSearches(serviceHost);
   const slot = new ExportSlot(serviceHost);
   try {
     const exportFormat = options.format;

@@ -1,12 +1,12 @@
 /** Matches records against a filter. Only data that the caller may see can match. */
 import type { RecordFilter } from "../api/searches.ts";
-import { type Decoded, textOf } from "../records/content.ts";
-import { jsonOf } from "../records/json_text.ts";
+import { type Decoded, decodeText } from "../records/content.ts";
+import { tryParseJson } from "../records/json_text.ts";
 import type { Masks } from "../records/masks.ts";
 import type { ContentJson } from "../records/record_json.ts";
 import { type DecodedRecord, headerJson, partJson } from "../records/record_view.ts";
 import { ByteSearch } from "./byte_search.ts";
-import { type Condition, holds, parseCondition } from "./conditions.ts";
+import { type Condition, matchesCondition, parseCondition } from "./conditions.ts";
 
 /** Control records never match a filter. */
 export type Filter = Omit<RecordFilter, "isolation">;
@@ -45,10 +45,10 @@ export class Matcher {
    * Returns whether the raw records in `data` may contain a match, which avoids parsing each one.
    * Not valid for records that were written with a schema.
    */
-  mayBeIn(data: Uint8Array): boolean {
+  mayMatch(data: Uint8Array): boolean {
     if (!this.masks.isEmpty || data.length === 0) return true;
-    if (this.text !== null && !this.filter.ignoreCase && !this.text.isIn(data)) return false;
-    return this.keys === null || this.keys.some((key) => key.isIn(data));
+    if (this.text !== null && !this.filter.ignoreCase && !this.text.occursIn(data)) return false;
+    return this.keys === null || this.keys.some((key) => key.occursIn(data));
   }
 
   matches(decoded: DecodedRecord): boolean {
@@ -82,20 +82,21 @@ export class Matcher {
   private hasFields(bytes: Uint8Array | null, decoded: Decoded | null): boolean {
     if (this.conditions.length === 0) return true;
     if (bytes === null) return false;
-    const text = decoded?.json ?? textOf(bytes);
-    const json = text === null ? undefined : jsonOf(text);
-    return json !== undefined && this.conditions.every((condition) => holds(condition, json));
+    const text = decoded?.json ?? decodeText(bytes);
+    const json = text === null ? undefined : tryParseJson(text);
+    return json !== undefined &&
+      this.conditions.every((condition) => matchesCondition(condition, json));
   }
 
   private hasText({ record, key, value }: DecodedRecord): boolean {
     if (this.text === null) return true;
-    return this.isTextIn(record.key, key) || this.isTextIn(record.value, value) ||
+    return this.containsText(record.key, key) || this.containsText(record.value, value) ||
       record.headers.some(([name, value]) =>
-        this.isTextIn(name, null) || this.isTextIn(value, null)
+        this.containsText(name, null) || this.containsText(value, null)
       );
   }
 
-  private isTextIn(bytes: Uint8Array | null, decoded: Decoded | null): boolean {
+  private containsText(bytes: Uint8Array | null, decoded: Decoded | null): boolean {
     if (bytes === null) return false;
     const { text = "", ignoreCase = false } = this.filter;
     const decodedJson = decoded?.json;
@@ -104,7 +105,7 @@ export class Matcher {
         text.toLowerCase(),
       );
     }
-    return decodedJson === undefined ? this.text!.isIn(bytes) : decodedJson.includes(text);
+    return decodedJson === undefined ? this.text!.occursIn(bytes) : decodedJson.includes(text);
   }
 }
 

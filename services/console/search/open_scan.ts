@@ -3,11 +3,11 @@ import type { Caller, ServiceHost } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { ExportFormat } from "../../../client/record_files/write.ts";
 import { sleep } from "../../../lib/async/clock.ts";
-import { maskingClientOf } from "../records/view_of.ts";
+import { createMaskingClient } from "../records/view_of.ts";
 import type { SearchChunk } from "./partition_scan.ts";
-import { type PlannedSearch, sizesOf, specOf } from "./plan_search.ts";
-import { rangesOf } from "./ranges.ts";
-import type { SearchInWorker } from "./search_in_worker.ts";
+import { buildSearchSpec, fetchPartitionSizes, type PlannedSearch } from "./plan_search.ts";
+import { resolveRanges } from "./ranges.ts";
+import type { SearchWorker } from "./search_in_worker.ts";
 import { type Order, TopicScan } from "./topic_scan.ts";
 import { withSchemas } from "./with_schemas.ts";
 
@@ -32,7 +32,7 @@ function yieldingToProducers(serviceHost: ServiceHost, search: SearchChunk): Sea
   };
 }
 
-function searchInWorker(serviceHost: ServiceHost, worker: SearchInWorker): SearchChunk {
+function searchInWorker(serviceHost: ServiceHost, worker: SearchWorker): SearchChunk {
   const registry = async () => (await import("../../registry/serdes.ts")).sharedSerdes(serviceHost);
   return withSchemas(registry, (chunk) =>
     // The worker takes ownership of the buffer, which other requests may share.
@@ -48,7 +48,7 @@ export interface OpenScan {
 export interface ScanOptions {
   readonly serviceHost: ServiceHost;
   readonly caller: Caller;
-  readonly worker: SearchInWorker;
+  readonly worker: SearchWorker;
   /** The default, if the request specifies no order. */
   readonly order: Order;
   readonly exportFormat?: ExportFormat;
@@ -60,14 +60,14 @@ export async function openScan(
   request: PlannedSearch,
   { serviceHost, caller, worker, order, exportFormat: format }: ScanOptions,
 ): Promise<OpenScan> {
-  let spec = specOf(serviceHost, caller, topic, request);
-  const client = maskingClientOf(serviceHost, caller);
+  let spec = buildSearchSpec(serviceHost, caller, topic, request);
+  const client = createMaskingClient(serviceHost, caller);
   try {
     if (format !== undefined) {
       spec = { ...spec, export: { format, topicId: (await client.topic(topic)).topicId } };
     }
-    const sizeOf = format === undefined ? await sizesOf(serviceHost, topic) : null;
-    const ranges = await rangesOf(client, topic, request, sizeOf);
+    const sizeOf = format === undefined ? await fetchPartitionSizes(serviceHost, topic) : null;
+    const ranges = await resolveRanges(client, topic, request, sizeOf);
     // Planning needs only DESCRIBE. A missing READ must fail here, before a response has started.
     serviceHost.requireAccess(caller, topic);
     const search = yieldingToProducers(serviceHost, searchInWorker(serviceHost, worker));

@@ -1,9 +1,9 @@
 /** Plans a search from its request, and from the masks and partition sizes that this node knows. */
 import type { Caller, ServiceHost } from "../../host.ts";
 import type { SearchRequest } from "../api/searches.ts";
-import { masksFor } from "../records/view_of.ts";
+import { callerMaskRules } from "../records/view_of.ts";
 import { sizeOf } from "../state/topics/log_sizes.ts";
-import { stateOf } from "../state/cluster_state.ts";
+import { getClusterState } from "../state/cluster_state.ts";
 import { parseCondition } from "./conditions.ts";
 import type { SearchSpec } from "./chunk.ts";
 import type { PartitionSize } from "./ranges.ts";
@@ -11,7 +11,7 @@ import type { PartitionSize } from "./ranges.ts";
 export type PlannedSearch = Omit<SearchRequest, "limit">;
 
 /** Throws `ConditionError`. */
-export function specOf(
+export function buildSearchSpec(
   serviceHost: Pick<ServiceHost, "config">,
   caller: Caller,
   topic: string,
@@ -24,7 +24,7 @@ export function specOf(
     filter,
     fromTime: from,
     toTime: to,
-    masks: masksFor(serviceHost, caller),
+    masks: callerMaskRules(serviceHost, caller),
     keyFormat: keyAs ?? "auto",
     valueFormat: valueAs ?? "auto",
   };
@@ -34,11 +34,11 @@ export function specOf(
  * Returns a function that gives a partition's size in bytes on its leader, or null if it is
  * unknown.
  */
-export async function sizesOf(
+export async function fetchPartitionSizes(
   serviceHost: ServiceHost,
   topic: string,
 ): Promise<PartitionSize> {
-  const sizes = await stateOf(serviceHost).sizes.get();
+  const sizes = await getClusterState(serviceHost).sizes.get();
   const partitions = serviceHost.topics.get(topic)?.partitions ?? [];
   return (partition) => {
     const leader = partitions[partition]?.leader;

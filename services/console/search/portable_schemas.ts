@@ -20,13 +20,13 @@ import {
 import type { DecodeBySchema } from "../records/record_view.ts";
 import { ByteSearch } from "./byte_search.ts";
 
-export interface SchemaNeed {
+export interface RequiredSchema {
   readonly mark: SchemaMark;
   readonly isKey: boolean;
 }
 
 /** A requested schema and the registry's result, which is null if it was not found. */
-export interface PortableSchema extends SchemaNeed {
+export interface PortableSchema extends RequiredSchema {
   readonly schema: {
     readonly id: number;
     readonly type: SchemaType;
@@ -42,7 +42,7 @@ export interface PortableSchema extends SchemaNeed {
  */
 export const NEEDS_MAX = 200;
 
-function keyOf({ mark, isKey }: SchemaNeed): string {
+function keyOf({ mark, isKey }: RequiredSchema): string {
   return `${isKey} ${"id" in mark ? mark.id : mark.guid}`;
 }
 
@@ -64,7 +64,7 @@ function getParsedSchema({ id, subject, type, source }: NonNullable<PortableSche
 export interface SchemaReader {
   readonly decode: DecodeBySchema;
   /** Schemas that were needed but not provided. */
-  readonly needed: ReadonlyMap<string, SchemaNeed>;
+  readonly needed: ReadonlyMap<string, RequiredSchema>;
 }
 
 export async function schemaReader(schemas: readonly PortableSchema[]): Promise<SchemaReader> {
@@ -74,7 +74,7 @@ export async function schemaReader(schemas: readonly PortableSchema[]): Promise<
       return [keyOf(each), schema && { ...schema, parsed: getParsedSchema(schema) }];
     }))
   );
-  const needed = new Map<string, SchemaNeed>();
+  const needed = new Map<string, RequiredSchema>();
   const decode: DecodeBySchema = ({ mark, data }, _, isKey) => {
     const need = { mark, isKey };
     const schema = schemasByKey.get(keyOf(need));
@@ -98,7 +98,7 @@ const cursor = new RecordCursor();
  * Returns whether any record may have been written with a schema, in which case its text differs
  * from its bytes.
  */
-export function mayBeMarked(data: Uint8Array, batch: BatchView): boolean {
+export function mayHaveSchemaId(data: Uint8Array, batch: BatchView): boolean {
   cursor.reset(data, 0, data.length, batch.recordCount);
   let hasHeaders = false;
   while (cursor.next()) {
@@ -106,5 +106,5 @@ export function mayBeMarked(data: Uint8Array, batch: BatchView): boolean {
     if (cursor.keyLength >= PREFIX_BYTES && data[cursor.keyStart] === 0) return true;
     hasHeaders ||= cursor.headerCount > 0;
   }
-  return hasHeaders && GUID_HEADERS.some((header) => header.isIn(data));
+  return hasHeaders && GUID_HEADERS.some((header) => header.occursIn(data));
 }

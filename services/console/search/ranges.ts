@@ -18,7 +18,7 @@ export type RangeRequest = Pick<SearchRequest, "partitions" | "from" | "to" | "i
 export type PartitionSize = (partition: number) => number | null;
 
 /** Without `sizeOf`, ranges extend to the end, so that no late record is missed. Throws `KafkaError`. */
-export async function rangesOf(
+export async function resolveRanges(
   client: ClusterClient,
   topic: string,
   { partitions: requested, from, to, isolation }: RangeRequest,

@@ -9,7 +9,7 @@ import type { Chunk, ChunkResult } from "./chunk.ts";
 
 const IDLE_MS = 30_000;
 
-export class SearchInWorker {
+export class SearchWorker {
   private readonly jobs = new WorkerJobRunner<Chunk, never, ChunkResult>(
     new URL("./worker.ts", import.meta.url),
     "search",

@@ -5,7 +5,7 @@ import { KafkaError } from "../../../protocol/errors.ts";
 import { MATCHES_LIMIT, type SearchRequest } from "../api/searches.ts";
 import { problemOrInternalError } from "../http/problem.ts";
 import { openScan } from "./open_scan.ts";
-import { SearchInWorker } from "./search_in_worker.ts";
+import { SearchWorker } from "./search_in_worker.ts";
 import { SearchJob } from "./search_job.ts";
 
 const RUNNING_MAX = 2;
@@ -24,14 +24,14 @@ interface SearchEntry {
 }
 
 export class Searches {
-  readonly worker: SearchInWorker;
+  readonly worker: SearchWorker;
   private readonly searches = new Map<string, SearchEntry>();
   private readonly waiting: SearchJob[] = [];
   private running = 0;
   private sweep: Timer | null = null;
 
   constructor(private readonly serviceHost: ServiceHost) {
-    this.worker = new SearchInWorker(serviceHost.clock);
+    this.worker = new SearchWorker(serviceHost.clock);
   }
 
   /** Starts a search. Throws `KafkaError` and `ConditionError`. */
@@ -131,7 +131,7 @@ export class Searches {
 
 const searchesByHost = new WeakMap<ServiceHost, Searches>();
 
-export function searchesOf(serviceHost: ServiceHost): Searches {
+export function getSearches(serviceHost: ServiceHost): Searches {
   let searches = searchesByHost.get(serviceHost);
   if (searches === undefined) searchesByHost.set(serviceHost, searches = new Searches(serviceHost));
   return searches;

@@ -2,7 +2,7 @@
 import type { Serdes } from "../../registry/serdes.ts";
 import type { SearchChunk } from "./partition_scan.ts";
 import type { Chunk, ChunkResult } from "./chunk.ts";
-import type { PortableSchema, SchemaNeed } from "./portable_schemas.ts";
+import type { PortableSchema, RequiredSchema } from "./portable_schemas.ts";
 
 /** Returns the registry that decodes keys or values, or null to leave them undecoded. */
 export type RegistryFor = (isKey: boolean) => Promise<Serdes | null>;
@@ -28,7 +28,7 @@ export function withSchemas(
 async function find(
   registryFor: RegistryFor,
   topic: string,
-  need: SchemaNeed,
+  need: RequiredSchema,
 ): Promise<PortableSchema> {
   const registry = await registryFor(need.isKey);
   const found = registry && await registry.schemaOf(need.mark, topic, need.isKey);

@@ -6,14 +6,15 @@ import type { Steps } from "../../../lib/async/pacer.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
 import type { Availability } from "../api/cluster.ts";
-import { stateOf } from "./cluster_state.ts";
+import { getClusterState } from "./cluster_state.ts";
 
 /** The registered brokers that are fenced. Metadata omits them. */
 async function fencedBrokers(serviceHost: ServiceHost): Promise<number[]> {
-  const { errorCode, errorMessage, brokers } = await stateOf(serviceHost).nodes.client.request(
-    DescribeCluster,
-    { includeFencedBrokers: true },
-  );
+  const { errorCode, errorMessage, brokers } = await getClusterState(serviceHost).nodes.client
+    .request(
+      DescribeCluster,
+      { includeFencedBrokers: true },
+    );
   requireNoError(errorCode, errorMessage);
   return brokers.filter(({ isFenced }) => isFenced).map(({ brokerId }) => brokerId);
 }
@@ -46,11 +47,11 @@ function* countUnavailable(
   return count;
 }
 
-export async function availabilityOf(
+export async function getAvailability(
   serviceHost: ServiceHost,
   caller: Caller,
 ): Promise<Availability> {
-  const { nodes } = stateOf(serviceHost);
+  const { nodes } = getClusterState(serviceHost);
   const [unfenced, fenced, problems, responded] = await Promise.all([
     nodes.client.nodes(),
     fencedBrokers(serviceHost),

@@ -3,7 +3,7 @@ import { requireNoError } from "../../../client/cluster.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { sleep } from "../../../lib/async/clock.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
-import { availabilityOf } from "./availability.ts";
+import { getAvailability } from "./availability.ts";
 
 const ADMIN = {
   principal: { type: "User", name: "admin" },
@@ -34,12 +34,12 @@ Deno.test("availability: a follower that outlives the quorum reports no controll
   const eventually = async (expected: unknown) => {
     const matches = async () =>
       serviceHost.topics.has("orders") &&
-      JSON.stringify(await availabilityOf(serviceHost, ADMIN)) === JSON.stringify(expected);
+      JSON.stringify(await getAvailability(serviceHost, ADMIN)) === JSON.stringify(expected);
     for (let poll = 0; poll < POLLS_MAX; poll++) {
       if (await matches()) return;
       await sleep(serviceHost.clock, POLL_MS);
     }
-    assertEquals<unknown>(await availabilityOf(serviceHost, ADMIN), expected);
+    assertEquals<unknown>(await getAvailability(serviceHost, ADMIN), expected);
   };
   await eventually({ hasController: true, unavailableBrokers: [], unavailablePartitionCount: 0 });
 

@@ -99,7 +99,7 @@ export class ClusterState {
 
 const states = new WeakMap<ServiceHost, ClusterState>();
 
-export function stateOf(serviceHost: ServiceHost): ClusterState {
+export function getClusterState(serviceHost: ServiceHost): ClusterState {
   let state = states.get(serviceHost);
   if (state === undefined) states.set(serviceHost, state = new ClusterState(serviceHost));
   return state;

@@ -148,7 +148,7 @@ function toConfig(described: Described, entity: Entity, broker: BrokerConfig): C
 }
 
 /** Returns all configs of an entity, sorted by name. Throws `KafkaError`. */
-export async function configsOf(
+export async function describeConfigs(
   client: ClusterClient,
   entity: Entity,
   broker: BrokerConfig,
@@ -296,7 +296,11 @@ export async function changeConfigs(
   values: Values,
   { dryRun, broker }: { readonly dryRun: boolean; readonly broker: BrokerConfig },
 ): Promise<ConfigChange[]> {
-  const changes = diffConfigs(await configsOf(client, entity, broker), values, sourceOf(entity));
+  const changes = diffConfigs(
+    await describeConfigs(client, entity, broker),
+    values,
+    sourceOf(entity),
+  );
   if (Object.keys(values).length > 0) await alterConfigs(client, entity, values, dryRun);
   return changes;
 }

@@ -1,6 +1,6 @@
 /** Filters, sorts and paginates an in-memory list. */
 import type { ServiceHost } from "../../host.ts";
-import { type Entry, type Page, pageOf, type PageOptions, type SortValue } from "./page.ts";
+import { type Entry, type Page, type PageOptions, paginate, type SortValue } from "./page.ts";
 
 export interface ListOptions<T> extends PageOptions {
   /** Only items whose text contains this string are included (case-insensitive). */
@@ -24,5 +24,5 @@ export async function listPage<T>(
       yield { item, name: nameOf(item), value: valueOf(item) };
     }
   }
-  return await pacer.run(pageOf(entries(), options));
+  return await pacer.run(paginate(entries(), options));
 }

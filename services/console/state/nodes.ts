@@ -56,7 +56,7 @@ export class Nodes {
    * Retries while the response contains retriable error codes, such as after a leader election or
    * while a coordinator is loading. Resolves to the last response, which may still contain them.
    */
-  async retrying<T>(
+  async withRetries<T>(
     query: () => Promise<T>,
     codesOf: (response: T) => readonly number[],
   ): Promise<T> {

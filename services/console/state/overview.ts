@@ -9,7 +9,7 @@ import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts
 import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
 import { ErrorCode, errorMessage } from "../../../protocol/errors.ts";
 import type { Cluster, Disk, Node } from "../api/cluster.ts";
-import { stateOf } from "./cluster_state.ts";
+import { getClusterState } from "./cluster_state.ts";
 import type { LogDirectory } from "./topics/log_sizes.ts";
 import { lowerBound } from "./partial.ts";
 
@@ -131,7 +131,7 @@ export async function clusterOverview(
   caller: Caller,
   cluster: ClusterClient,
 ): Promise<Cluster> {
-  const state = stateOf(serviceHost);
+  const state = getClusterState(serviceHost);
   const [described, quorum, sizes, groups, problems, totals] = await Promise.all([
     cluster.request(DescribeCluster, {
       includeClusterAuthorizedOperations: false,

@@ -60,7 +60,7 @@ function parseCursor(cursor: string): SortKey {
   throw new Problem(404, "RESOURCE_NOT_FOUND", message, "after");
 }
 
-export function* pageOf<T>(
+export function* paginate<T>(
   entries: Iterable<Entry<T>>,
   { order, limit, after }: PageOptions,
 ): Steps<Page<T>> {

@@ -60,7 +60,7 @@ export class RefreshingCache<T> {
   }
 
   /** Like `get`, but resolves to null if no value is available within `ms`. */
-  within(ms: number): Promise<T | null> {
+  getWithTimeout(ms: number): Promise<T | null> {
     return awaitWithTimeout(this.clock, ms, this.get());
   }
 

@@ -6,12 +6,12 @@ Deno.test("RefreshingCache: getWithTimeout() returns null until the value has lo
   const clock = new ManualClock();
   const load = Promise.withResolvers<string>();
   const cache = new RefreshingCache(clock, () => load.promise, () => 1);
-  const early = cache.within(100);
+  const early = cache.getWithTimeout(100);
   clock.advance(100);
   assertEquals(await early, null);
   load.resolve("found");
   assertEquals(await cache.get(), "found");
-  assertEquals(await cache.within(100), "found");
+  assertEquals(await cache.getWithTimeout(100), "found");
   cache.close();
 });
 

@@ -109,7 +109,7 @@ export function constraint<T>(
 }
 
 /** Formats a value for an error message. */
-export function shown(value: unknown): string {
+export function formatValue(value: unknown): string {
   const text = JSON.stringify(value) ?? "nothing";
   return text.length > QUOTED_CHARS_MAX ? `${text.slice(0, QUOTED_CHARS_MAX)}…` : text;
 }
@@ -140,7 +140,7 @@ function toHttpError(issue: z.core.$ZodIssue, input: unknown, base: Path): HttpE
     path.push(key);
   }
   const mustBe = (expected: string): HttpError =>
-    badBody(`${fieldName(path)} must be ${expected}, not ${shown(value)}`);
+    badBody(`${fieldName(path)} must be ${expected}, not ${formatValue(value)}`);
   // `parseExactJson` represents some numbers as objects, so zod has looked for fields in them.
   if (path.length < base.length + issue.path.length) return mustBe(OBJECT);
   if (issue.code === "unrecognized_keys") {

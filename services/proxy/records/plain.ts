@@ -1,6 +1,6 @@
 /** Converts keys and values that need no schema from JSON to bytes. */
 import { badRequest } from "../http/errors.ts";
-import { shown } from "../http/validation.ts";
+import { formatValue } from "../http/validation.ts";
 import type { TextBytes } from "./text_bytes.ts";
 
 export const PLAIN_FORMATS = ["BINARY", "JSON", "STRING"] as const;
@@ -14,11 +14,13 @@ export function fromBase64(text: string): Uint8Array {
 }
 
 function fromBinary(data: unknown): Uint8Array {
-  if (typeof data !== "string") throw badRequest(`data=${shown(data)} is not a base64 string.`);
+  if (typeof data !== "string") {
+    throw badRequest(`data=${formatValue(data)} is not a base64 string.`);
+  }
   try {
     return fromBase64(data);
   } catch {
-    throw badRequest(`data=${shown(data)} is not a valid base64 string.`);
+    throw badRequest(`data=${formatValue(data)} is not a valid base64 string.`);
   }
 }
 
@@ -34,9 +36,11 @@ export function plainBytes(
   if (data === null || data === undefined) return null;
   if (format === "BINARY") return fromBinary(data);
   if (format === "JSON") return encoder.of(JSON.stringify(data));
-  if (typeof data !== "string") throw badRequest(`data=${shown(data)} is not a string.`);
+  if (typeof data !== "string") throw badRequest(`data=${formatValue(data)} is not a string.`);
   if (!data.isWellFormed()) {
-    throw badRequest(`data=${shown(data)} has an unpaired surrogate, which UTF-8 cannot encode.`);
+    throw badRequest(
+      `data=${formatValue(data)} has an unpaired surrogate, which UTF-8 cannot encode.`,
+    );
   }
   return encoder.of(data);
 }

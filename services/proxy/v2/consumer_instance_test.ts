@@ -2,7 +2,7 @@ import type { Caller } from "../../host.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 import { ConsumerInstance } from "./consumer_instance.ts";
-import { settingsFrom } from "./consumer_settings.ts";
+import { parseSettings } from "./consumer_settings.ts";
 
 const CALLER: Caller = {
   principal: { type: "User", name: "ANONYMOUS" },
@@ -25,7 +25,7 @@ async function start() {
   });
   assertEquals(status, 200);
   // Without fetch.min.bytes, a read waits for more records until it times out.
-  const { settings } = settingsFrom({
+  const { settings } = parseSettings({
     "auto.offset.reset": "earliest",
     "consumer.request.timeout.ms": 600_000,
   });

@@ -4,7 +4,7 @@ import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { HttpError } from "../http/errors.ts";
 import { ConsumerInstances } from "./consumer_instances.ts";
-import { settingsFrom } from "./consumer_settings.ts";
+import { parseSettings } from "./consumer_settings.ts";
 
 const CALLER: Caller = {
   principal: { type: "User", name: "ANONYMOUS" },
@@ -19,7 +19,7 @@ Deno.test("ConsumerInstances: an instance expires after five idle minutes and fr
   const clock = new ManualClock();
   const serviceHost = Object.create(node.broker.serviceHost, { clock: { value: clock } });
   await using instances = new ConsumerInstances(serviceHost);
-  const { settings } = settingsFrom({});
+  const { settings } = parseSettings({});
   const create = (name: string) => instances.create(CALLER, "g", name, settings);
   const find = (name: string) => instances.find(CALLER, "g", name);
 

@@ -53,7 +53,7 @@ function parseBytesMin(bytes: number | undefined): number | undefined {
 }
 
 /** Throws an `HttpError` for an invalid setting. */
-export function settingsFrom(body: unknown): { name: string; settings: InstanceSettings } {
+export function parseSettings(body: unknown): { name: string; settings: InstanceSettings } {
   const fields = validate(NEW_CONSUMER, body ?? {});
   const requested = (fields.format ?? "binary").toLowerCase();
   const format = FORMATS.find((each) => each === requested);

@@ -19,7 +19,7 @@ import { Links } from "../http/links.ts";
 import { validate } from "../http/validation.ts";
 import type { Services } from "../services.ts";
 import type { ConsumerInstance } from "./consumer_instance.ts";
-import { settingsFrom } from "./consumer_settings.ts";
+import { parseSettings } from "./consumer_settings.ts";
 import { converterFor } from "./consumer_records.ts";
 import { RECORD_TYPES, V2_TYPE } from "./media_types.ts";
 import {
@@ -153,7 +153,7 @@ function parseLimit(call: Call, name: string): number | undefined {
 }
 
 function createInstance({ instances }: Services, call: Call, body: unknown) {
-  const { name, settings } = settingsFrom(body);
+  const { name, settings } = parseSettings(body);
   const group = call.param("group");
   instances.create(call.httpContext.caller, group, name, settings);
   const root = call.serviceHost.config.text("takhin.proxy.url");

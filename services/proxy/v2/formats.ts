@@ -53,7 +53,7 @@ async function schemaOf(
 }
 
 /** Throws an `HttpError` if a requested schema cannot be resolved. */
-export async function serializerOf(
+export async function createSerializer(
   call: Call,
   format: Format,
   topic: string,

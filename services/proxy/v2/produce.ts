@@ -11,7 +11,7 @@ import { parseLongBody } from "../http/long_body.ts";
 import { validate } from "../http/validation.ts";
 import { TopicWriter } from "../records/topic_writer.ts";
 import type { Services } from "../services.ts";
-import { type BodySchemas, serializerOf } from "./formats.ts";
+import { type BodySchemas, createSerializer } from "./formats.ts";
 import { formatOf, RECORD_TYPES, V2_TYPE } from "./media_types.ts";
 import { RECORD, RECORDS, RECORDS_ENVELOPE } from "./requests.ts";
 import { PRODUCE_RESPONSE } from "./schemas.ts";
@@ -64,7 +64,7 @@ async function produce(services: Services, call: Call, partition?: number): Prom
   const bytes = await bodyBytes(call.request);
   const { records, schemas } = await call.serviceHost.pacer.run(parseRecords(bytes));
   const topic = call.param("topic");
-  const serializer = await serializerOf(call, formatOf(call.bodyType), topic, schemas);
+  const serializer = await createSerializer(call, formatOf(call.bodyType), topic, schemas);
   const timestamp = Date.now();
   const inputs: { record: RecordInput; partition: number | undefined }[] = [];
   for (const record of records) {

@@ -14,7 +14,7 @@ import { validate } from "../http/validation.ts";
 import type { Services } from "../services.ts";
 import { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
 import { OrderedLines } from "./ordered_lines.ts";
-import { type RecordFields, recordFrom } from "./record_fields.ts";
+import { parseRecord, type RecordFields } from "./record_fields.ts";
 import { RecordProducer } from "./record_producer.ts";
 import { BATCH, BATCH_ENVELOPE, invalidBatch, KEY_AND_VALUE, RECORD } from "./requests.ts";
 import { CLUSTER, WITH_BODY } from "./resources.ts";
@@ -43,7 +43,7 @@ function requireBlank(between: Uint8Array): void {
 }
 
 /** Splits a stream into JSON values, and yields each as soon as it is complete. */
-export async function* valuesOf(
+export async function* splitJsonValues(
   body: AsyncIterable<Uint8Array>,
   bytesMax = BODY_BYTES_MAX,
 ): AsyncGenerator<Uint8Array[]> {
@@ -86,7 +86,7 @@ export async function* valuesOf(
 }
 
 function parse(bytes: Uint8Array): RecordFields {
-  return recordFrom(validate(RECORD, parseBody(decodeBody(bytes))));
+  return parseRecord(validate(RECORD, parseBody(decodeBody(bytes))));
 }
 
 /** Produces records until the body ends, and adds a response line for each to `lines`. */
@@ -99,7 +99,7 @@ async function produceAll(
   const finish = (line: ReturnType<OrderedLines["reserve"]>, result: object) =>
     lines.finish(line, JSON.stringify(result) + LINE_END);
   try {
-    for await (const values of valuesOf(body)) {
+    for await (const values of splitJsonValues(body)) {
       for (const bytes of values) {
         const yielded = yielder.yieldIfDue();
         if (yielded !== undefined) await yielded;
@@ -208,7 +208,7 @@ async function produceBatch(services: Services, call: Call) {
   const { entries = [] } = validate(BATCH_ENVELOPE, body);
   const records = entries.map(({ id, key, value, ...fields }) => ({
     id,
-    record: recordFrom({ ...fields, ...validate(KEY_AND_VALUE, { key, value }) }),
+    record: parseRecord({ ...fields, ...validate(KEY_AND_VALUE, { key, value }) }),
   }));
   if (new Set(records.map(({ id }) => id)).size < records.length) {
     throw invalidBatch("Batch entry IDs are not distinct.");

@@ -91,7 +91,7 @@ function parseHeader(fields: z.output<typeof HEADER>): readonly [Uint8Array, Uin
 }
 
 /** Throws an `HttpError` if the record is invalid. */
-export function recordFrom(fields: z.output<typeof RECORD>): RecordFields {
+export function parseRecord(fields: z.output<typeof RECORD>): RecordFields {
   return {
     partition: fields.partition_id,
     headers: fields.headers?.map(parseHeader) ?? [],

@@ -112,10 +112,10 @@ export class RecordProducer implements AsyncDisposable {
   ): void | Promise<void> {
     if (record.partition !== undefined && record.partition < 0) throw partitionNotFound();
     const key = this.serialize(record, true);
-    if (key instanceof Promise) return this.produceLater(record, key, null, callback);
+    if (key instanceof Promise) return this.produceAsync(record, key, null, callback);
     const value = this.serialize(record, false);
     if (value instanceof Promise || !this.writer.isOpen) {
-      return this.produceLater(record, key, value, callback);
+      return this.produceAsync(record, key, value, callback);
     }
     this.write(record, key, value, callback);
   }
@@ -124,7 +124,7 @@ export class RecordProducer implements AsyncDisposable {
    * `value` is null if it must be serialized after the key, so that a failed value cannot leave the
    * key's rejection unhandled.
    */
-  private async produceLater(
+  private async produceAsync(
     record: RecordFields,
     key: Serialized | Promise<Serialized>,
     value: Serialized | Promise<Serialized> | null,

@@ -23,7 +23,7 @@ export interface Identity {
 /** Distinguishes an empty value from an absent one. */
 const PRESENT = Uint8Array.of(1);
 
-export function guidOf({ text, references, metadata, ruleSet }: Identity): string {
+export function computeGuid({ text, references, metadata, ruleSet }: Identity): string {
   const hash = createHash("md5").update(text);
   for (const { name, subject, version } of references) {
     const bytes = new Uint8Array(4);

@@ -11,7 +11,7 @@ import {
   type SchemaType,
 } from "../schemas/parsed_schema.ts";
 import { invalidSchema } from "./errors.ts";
-import { guidOf, type Identity, type Reference } from "./guid.ts";
+import { computeGuid, type Identity, type Reference } from "./guid.ts";
 import type { RegisteredSchema, RegistryState, StoredSchema } from "./state.ts";
 import { contextOf, qualifySubject } from "./subjects.ts";
 
@@ -78,7 +78,7 @@ export class SchemaParser {
     // The normalized schema is a different schema, so it needs its own canonical text.
     if (options.normalize) parsed = parse(parsed.normalized());
     const schema = { ...candidate, type, text: parsed.canonical, references };
-    return { ...schema, parsed, guid: guidOf(schema), earlierTexts };
+    return { ...schema, parsed, guid: computeGuid(schema), earlierTexts };
   }
 
   /** Throws `RegistryError`. */

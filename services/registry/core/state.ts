@@ -1,5 +1,5 @@
 /** The in-memory registry state, built by replaying the `_schemas` records in order. */
-import { guidOf } from "./guid.ts";
+import { computeGuid } from "./guid.ts";
 import type { Change, SchemaVersion } from "./records.ts";
 import { type Config, DEFAULT_CONFIG, DEFAULT_MODE, type Mode, withInherited } from "./settings.ts";
 import {
@@ -58,7 +58,7 @@ export class RegistryState {
       case "SCHEMA": {
         const { subject, version, value } = change;
         this.remove(subject, version);
-        if (value !== null) this.add({ ...value, guid: guidOf(value), timestampMs });
+        if (value !== null) this.add({ ...value, guid: computeGuid(value), timestampMs });
         return;
       }
       case "CONFIG":

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { guidOf } from "./guid.ts";
+import { computeGuid } from "./guid.ts";
 import { type Change, decodeChange, encodeChange, type SchemaVersion } from "./records.ts";
 import { RegistryState } from "./state.ts";
 
@@ -71,6 +71,6 @@ Deno.test("RegistryState: an ID stays readable after a soft delete until its las
 
 Deno.test("computeGuid() hashes the text, and distinguishes empty metadata from none", () => {
   const plain = { text: '"int"', references: [], metadata: null, ruleSet: null };
-  assertEquals(guidOf(plain), "ef524ea1-b91e-7317-3d93-8ade36c1db32");
-  assertEquals(guidOf({ ...plain, metadata: {} }) === guidOf(plain), false);
+  assertEquals(computeGuid(plain), "ef524ea1-b91e-7317-3d93-8ade36c1db32");
+  assertEquals(computeGuid({ ...plain, metadata: {} }) === computeGuid(plain), false);
 });

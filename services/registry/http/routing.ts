@@ -42,7 +42,7 @@ export function integerParam(c: RegistryContext, name: string, defaultValue: num
  * Applies the `offset` and `limit` query parameters. A missing or non-positive limit means no
  * limit.
  */
-export function paged<T>(c: RegistryContext, list: readonly T[]): readonly T[] {
+export function paginate<T>(c: RegistryContext, list: readonly T[]): readonly T[] {
   const offset = Math.max(0, integerParam(c, "offset", 0));
   const limit = integerParam(c, "limit", -1);
   return list.slice(offset, limit > 0 ? offset + limit : undefined);

@@ -19,7 +19,7 @@ import { withContextPrefix } from "./context_path.ts";
 import {
   authorize,
   isSet,
-  paged,
+  paginate,
   readHandler,
   type RegistryContext,
   type RegistryOperation,
@@ -28,7 +28,7 @@ import {
   versionParam,
 } from "./routing.ts";
 import {
-  formatted,
+  formatSchema,
   requestedTags,
   shouldNormalize,
   withQualifiedReferences,
@@ -107,7 +107,7 @@ export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
         byAlias: isSet(c, "aliases"),
       });
       const aliases = isSet(c, "aliases") ? aliasesOf(state) : null;
-      return paged(c, schemas).map((schema) =>
+      return paginate(c, schemas).map((schema) =>
         schemaResponse(schema, { aliases: aliases?.get(schema.subject) })
       );
     }),
@@ -124,7 +124,7 @@ export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
     run: readHandler((view, c) => {
       const schema = requireById(c, view.state);
       const { id: _, ...found } = schemaResponse(withQualifiedReferences(c, schema), {
-        text: formatted(view, schema, c.req.query("format")),
+        text: formatSchema(view, schema, c.req.query("format")),
         tags: requestedTags(c, view, schema),
         maxId: isSet(c, "fetchMaxId") ? view.state.highestId(contextOf(schema.subject)) : undefined,
       });
@@ -138,7 +138,7 @@ export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
     async run(c, service) {
       await authorize(service, c, "Read");
       const text = await service.registry.read((view) =>
-        formatted(view, requireById(c, view.state), c.req.query("format"))
+        formatSchema(view, requireById(c, view.state), c.req.query("format"))
       );
       return c.body(text, 200, { "content-type": c.env.type });
     },
@@ -148,7 +148,7 @@ export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
     path: "/schemas/ids/{id}/subjects",
     pathPatterns: NUMERIC_ID,
     run: readHandler(({ state }, c) =>
-      paged(c, versionsWithId(c, state).map(({ subject }) => subject))
+      paginate(c, versionsWithId(c, state).map(({ subject }) => subject))
     ),
   },
   {
@@ -156,7 +156,7 @@ export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
     path: "/schemas/ids/{id}/versions",
     pathPatterns: NUMERIC_ID,
     run: readHandler(({ state }, c) =>
-      paged(c, versionsWithId(c, state).map(({ subject, version }) => ({ subject, version })))
+      paginate(c, versionsWithId(c, state).map(({ subject, version }) => ({ subject, version })))
     ),
   },
   {
@@ -165,7 +165,7 @@ export const SCHEMA_OPERATIONS: readonly RegistryOperation[] = [
     run: readHandler((view, c) => {
       const schema = requireByGuid(c, view);
       const { subject: _, version: _v, id: _i, ...found } = schemaResponse(schema, {
-        text: formatted(view, schema, c.req.query("format")),
+        text: formatSchema(view, schema, c.req.query("format")),
       });
       return found;
     }),

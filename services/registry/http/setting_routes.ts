@@ -16,7 +16,7 @@ import {
   applyChange,
   authorize,
   isSet,
-  paged,
+  paginate,
   readHandler,
   type RegistryContext,
   type RegistryOperation,
@@ -101,7 +101,7 @@ export const SETTING_OPERATIONS: readonly RegistryOperation[] = [
     run: readHandler(({ state }, c) => {
       const prefix = c.req.query("contextPrefix") ?? "";
       const contexts = [DEFAULT_CONTEXT, ...state.namedContexts];
-      return paged(c, contexts.filter((context) => context.startsWith(prefix)));
+      return paginate(c, contexts.filter((context) => context.startsWith(prefix)));
     }),
   },
   {

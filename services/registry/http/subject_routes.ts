@@ -32,7 +32,7 @@ import {
   applyChange,
   authorize,
   isSet,
-  paged,
+  paginate,
   readHandler,
   type RegistryContext,
   type RegistryOperation,
@@ -50,7 +50,7 @@ function deletedFilterParam(c: RegistryContext) {
  * Returns the schema text in the requested format, or the stored text if the schema type does not
  * support it.
  */
-export function formatted(
+export function formatSchema(
   { parser }: RegistryView,
   schema: RegisteredSchema,
   format: string | undefined,
@@ -143,7 +143,7 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
       const qualifiedPrefix = prefix === undefined && !c.env.hasContext
         ? ALL_CONTEXTS
         : withContextPrefix(prefix ?? "", c.env.prefix);
-      return paged(c, listSubjects(state, qualifiedPrefix, deletedFilterParam(c)));
+      return paginate(c, listSubjects(state, qualifiedPrefix, deletedFilterParam(c)));
     }),
   },
   {
@@ -154,7 +154,7 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
       const request = await readSchema(c.req.raw);
       const found = await service.registry.read((view) => {
         const schema = lookUp(c, view, request);
-        return schemaResponse(schema, { text: formatted(view, schema, c.req.query("format")) });
+        return schemaResponse(schema, { text: formatSchema(view, schema, c.req.query("format")) });
       });
       return respond(c, found);
     },
@@ -185,7 +185,7 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
       const withDeleted = isSet(c, "deleted");
       const schema = findByProperties(view.state, subject, properties, withDeleted);
       if (schema !== null) {
-        return schemaResponse(schema, { text: formatted(view, schema, c.req.query("format")) });
+        return schemaResponse(schema, { text: formatSchema(view, schema, c.req.query("format")) });
       }
       throw view.state.has(subject, withDeleted) ? schemaNotFound() : subjectNotFound(subject);
     }),
@@ -198,7 +198,7 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
       const filter = deletedFilterParam(c);
       if (!state.has(subject, filter !== "without")) throw subjectNotFound(subject);
       if (isSet(c, "deletedAsNegative")) {
-        return paged(
+        return paginate(
           c,
           state.sortedVersions(subject).map(({ version, isDeleted }) =>
             isDeleted ? -version : version
@@ -208,7 +208,7 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
       const versions = state.sortedVersions(subject).filter(({ isDeleted }) =>
         matchesDeletedFilter(isDeleted, filter)
       );
-      return paged(c, versions.map(({ version }) => version));
+      return paginate(c, versions.map(({ version }) => version));
     }),
   },
   {
@@ -225,7 +225,7 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
         return new Registration(state, parser).register(subject, request, options);
       });
       const format = c.req.query("format") ?? formatOf(request);
-      const text = await service.registry.read((view) => formatted(view, schema, format));
+      const text = await service.registry.read((view) => formatSchema(view, schema, format));
       return respond(c, registrationResponse(schema, text));
     },
   },
@@ -235,7 +235,7 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
     run: readHandler((view, c) => {
       const schema = requireVersion(c, view);
       return schemaResponse(withQualifiedReferences(c, schema), {
-        text: formatted(view, schema, c.req.query("format")),
+        text: formatSchema(view, schema, c.req.query("format")),
         tags: requestedTags(c, view, schema),
       });
     }),
@@ -246,7 +246,7 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
     async run(c, service) {
       await authorize(service, c, "Read");
       const text = await service.registry.read((view) =>
-        formatted(view, requireVersion(c, view), c.req.query("format"))
+        formatSchema(view, requireVersion(c, view), c.req.query("format"))
       );
       return c.body(text, 200, { "content-type": c.env.type });
     },
@@ -275,7 +275,7 @@ export const SUBJECT_OPERATIONS: readonly RegistryOperation[] = [
         throw state.has(subject, true) ? versionNotFound(version) : subjectNotFound(subject);
       }
       const referrers = state.referrersOf(schema.subject, schema.version, isSet(c, "deleted"));
-      return paged(c, referrers.map(({ id }) => id));
+      return paginate(c, referrers.map(({ id }) => id));
     }),
   },
   {

@@ -33,7 +33,7 @@ export interface MarkedPayload {
  * Splits a payload into its schema ID or GUID and its data, or returns null if it has neither.
  * Arbitrary binary data can match by chance.
  */
-export function markOf(
+export function readSchemaMark(
   payload: Uint8Array,
   isKey: boolean,
   headers: readonly Header[],

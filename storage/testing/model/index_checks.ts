@@ -3,7 +3,7 @@ import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { getInt64 } from "../../../protocol/records/batch.ts";
 import { batchesOf } from "../../../protocol/records/read.ts";
 import type { Segment } from "../../segment/segment.ts";
-import type { CheckedLog } from "./log_checks.ts";
+import type { LogUnderTest } from "./log_checks.ts";
 
 interface StoredBatch {
   readonly position: number;
@@ -11,11 +11,11 @@ interface StoredBatch {
   readonly maxTimestamp: number;
 }
 
-export function checkSegmentFiles(checked: CheckedLog): void {
+export function checkSegmentFiles(checked: LogUnderTest): void {
   for (const segment of checked.log.segments.closed) checkSegment(segment, checked);
 }
 
-function checkSegment(segment: Segment, { files }: CheckedLog): void {
+function checkSegment(segment: Segment, { files }: LogUnderTest): void {
   const [logPath, indexPath, timeIndexPath] = segment.paths;
   const bytes = files.readFile(logPath);
   const batches = [...batchesOf(bytes)].map((

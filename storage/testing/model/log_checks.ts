@@ -13,7 +13,7 @@ import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 /** Each check looks up every Nth record, starting from a different one. */
 const LOOKUP_STRIDE = 5;
 
-export interface CheckedLog {
+export interface LogUnderTest {
   readonly log: PartitionLog;
   readonly model: ModelLog;
   readonly view: LogView;
@@ -30,7 +30,7 @@ export interface CheckedLog {
 const decoder = new TextDecoder();
 
 /** Checks all invariants of a log against its model. */
-export function checkLog(checked: CheckedLog): void {
+export function checkLog(checked: LogUnderTest): void {
   checkOffsets(checked);
   checkRecords(checked);
   checkLastValues(checked);
@@ -41,7 +41,7 @@ export function checkLog(checked: CheckedLog): void {
   checkLookups(checked);
 }
 
-function checkOffsets({ log, model, view }: CheckedLog): void {
+function checkOffsets({ log, model, view }: LogUnderTest): void {
   assertEquals(log.logEndOffset, model.endOffset, "log end offset");
   assertEquals(log.logStartOffset, model.startOffset, "log start offset");
   assertEquals(log.highWatermark, model.highWatermark, "high watermark");
@@ -62,7 +62,7 @@ function textOf(bytes: Uint8Array | null): string | null {
 }
 
 /** Every record in the log matches the model, and only compactable records are missing. */
-function checkRecords({ model, view, nowMs }: CheckedLog): void {
+function checkRecords({ model, view, nowMs }: LogUnderTest): void {
   const present = new Set<number>();
   for (const { offset, key, value, timestamp } of view.records) {
     const record = model.records[offset];
@@ -90,7 +90,7 @@ function checkRecords({ model, view, nowMs }: CheckedLog): void {
 }
 
 /** Reading from the start yields each key's last value. A key may be absent after a tombstone. */
-function checkLastValues({ log, model, view }: CheckedLog): void {
+function checkLastValues({ log, model, view }: LogUnderTest): void {
   if (log.logStartOffset < model.startMax) return; // A crash has restored deleted records.
   const last = new Map<string, ModelRecord>();
   for (const record of model.records.slice(model.startOffset)) {
@@ -111,14 +111,14 @@ function checkLastValues({ log, model, view }: CheckedLog): void {
 }
 
 /** Below the cleaner checkpoint, each key appears only once. */
-function checkCleaned({ log, model, view, cleanedOffset }: CheckedLog): void {
+function checkCleaned({ log, model, view, cleanedOffset }: LogUnderTest): void {
   if (log.logStartOffset < model.startMax || !log.config.compact) return;
   const keys = view.records.filter(({ offset }) => offset < cleanedOffset)
     .map(({ offset }) => model.records[offset]!.key);
   assertEquals(keys.length, new Set(keys).size, `keys are unique below offset ${cleanedOffset}`);
 }
 
-function checkEpochs({ log, model, view, announcedEpoch }: CheckedLog): void {
+function checkEpochs({ log, model, view, announcedEpoch }: LogUnderTest): void {
   const entries = log.leaderEpochs.all;
   entries.forEach(({ epoch, startOffset }, i) => {
     const before = entries[i - 1];
@@ -138,13 +138,15 @@ function checkEpochs({ log, model, view, announcedEpoch }: CheckedLog): void {
 }
 
 /** Sampled records can be found by offset and by timestamp. */
-function checkLookups({ log, view, round }: CheckedLog): void {
+function checkLookups({ log, view, round }: LogUnderTest): void {
   const { records } = view;
   for (let i = round % LOOKUP_STRIDE; i < records.length; i += LOOKUP_STRIDE) {
     const { offset, timestamp } = records[i];
     const [batch] = batchesOf(bytesOf(log.read(offset, 1, Infinity, true)));
     assert(batch !== undefined, `reading from ${offset} returns a batch`);
-    const found = readRecords(TEST_CIPHER.opened(batch)).find((record) => record.offset >= offset);
+    const found = readRecords(TEST_CIPHER.decrypted(batch)).find((record) =>
+      record.offset >= offset
+    );
     assertEquals(found?.offset, offset, `reading from ${offset}`);
     checkFindByTime(log, records, timestamp);
   }

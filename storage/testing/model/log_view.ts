@@ -72,7 +72,7 @@ function viewBatch(bytes: Uint8Array): ViewedBatch {
   const batch = new BatchView(bytes.slice());
   const { baseOffset, lastOffset, leaderEpoch, maxTimestamp } = batch;
   assert(batch.isValid, `the batch at ${baseOffset} has a valid CRC`);
-  const records = readRecords(TEST_CIPHER.opened(batch));
+  const records = readRecords(TEST_CIPHER.decrypted(batch));
   return { baseOffset, lastOffset, leaderEpoch, maxTimestamp, bytes: batch.bytes, records };
 }
 

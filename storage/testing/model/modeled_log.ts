@@ -74,17 +74,17 @@ export class ModeledLog {
   }
 
   /** Records an acknowledged end offset, unless the node is dead. */
-  noteFlushed(endOffset: number): void {
+  recordFlushed(endOffset: number): void {
     if (this.environment.isDead) return;
     const { log, model } = this;
     if (endOffset > log.logEndOffset) {
       this.violations.push(`acknowledged offset ${endOffset} is beyond the log end offset`);
     }
     model.flushedEnd = Math.max(model.flushedEnd, endOffset);
-    if (log.config.flushMessages === 1) this.noteSynced(endOffset);
+    if (log.config.flushMessages === 1) this.recordSynced(endOffset);
   }
 
-  noteSynced(endOffset: number): void {
+  recordSynced(endOffset: number): void {
     if (this.environment.isDead) return;
     const { model } = this;
     model.flushedEnd = Math.max(model.flushedEnd, endOffset);
@@ -92,16 +92,16 @@ export class ModeledLog {
   }
 
   /** Records an fsync once `done` resolves, unless the log was truncated in the meantime. */
-  noteSyncedWhen(done: Promise<unknown>, endOffset: number): Promise<void> {
+  recordSyncedAfter(done: Promise<unknown>, endOffset: number): Promise<void> {
     const { generation } = this;
     return done.then(() => {
-      if (generation === this.generation) this.noteSynced(endOffset);
+      if (generation === this.generation) this.recordSynced(endOffset);
     });
   }
 
   async sync(): Promise<void> {
     this.environment.endIteration();
-    const done = this.noteSyncedWhen(this.log.sync(), this.model.endOffset);
+    const done = this.recordSyncedAfter(this.log.sync(), this.model.endOffset);
     if (!this.environment.isSlow) await done;
     else done.catch(() => {}); // The node may be killed before the fsync completes.
   }
@@ -189,7 +189,7 @@ export class ModeledLog {
   private endRestart(offset: number): void {
     this.model.restartAt(offset);
     this.model.checkpointedStart = offset;
-    this.noteSynced(offset);
+    this.recordSynced(offset);
     this.isTruncating = false;
     this.restartingAt = null;
   }
@@ -233,11 +233,11 @@ export class ModeledLog {
         !isPartlyHidden && (batches.length > 0 || (size === 0 && this.view.segments.length === 1))
       );
     if (isExact) assertEquals(log.logStartOffset, expected, "log start offset after retention");
-    this.noteRetention();
+    this.applyRetention();
   }
 
   /** Updates the model after retention has advanced the log start offset. */
-  private noteRetention(): void {
+  private applyRetention(): void {
     const { log, model } = this;
     if (log.logStartOffset <= model.startOffset) return;
     const allowed = this.retainedFromAtMost;
@@ -250,7 +250,7 @@ export class ModeledLog {
   }
 
   /** Records which offsets become eligible for compaction and retention in the next `ms` ms. */
-  noteCleanable(ms: number): void {
+  recordCleanable(ms: number): void {
     const { log, model, config, environment } = this;
     this.mayBeShortened = true;
     if (!config.compact) return;
@@ -293,14 +293,14 @@ export class ModeledLog {
   }
 
   /** A clean shutdown fsyncs all records and checkpoints. */
-  noteStopped(): void {
+  onCleanShutdown(): void {
     const { model } = this;
-    this.noteSynced(model.endOffset);
+    this.recordSynced(model.endOffset);
     model.checkpointedStart = model.startOffset;
   }
 
   /** Checks the recovered log after a restart and updates the model to match. */
-  noteRestarted(shutdown: ShutdownKind): void {
+  onRestarted(shutdown: ShutdownKind): void {
     const { log, model } = this;
     const { logStartOffset: start, logEndOffset: end } = log;
     const at = this.restartingAt;
@@ -337,7 +337,7 @@ export class ModeledLog {
 
   /** Checks the log against the model. */
   check(): void {
-    this.noteRetention();
+    this.applyRetention();
     this.mayBeShortened = false;
     assertEquals(this.violations, []);
     const { log, model, environment } = this;

@@ -121,7 +121,7 @@ export class ModeledNode implements Environment {
 
   private resumeDisk(): void {
     // Compaction may have been waiting for an fsync.
-    if (this.isSlow) { for (const log of this.logs) log.noteCleanable(0); }
+    if (this.isSlow) { for (const log of this.logs) log.recordCleanable(0); }
     this.files.diskDelay = null;
     this.speedUp?.();
     this.speedUp = null;
@@ -219,7 +219,7 @@ export class ModeledNode implements Environment {
   /** Advances the clock, which runs the node's periodic tasks. */
   private async passTime(ms: number): Promise<void> {
     this.endIteration();
-    for (const log of this.logs) log.noteCleanable(ms);
+    for (const log of this.logs) log.recordCleanable(ms);
     const before = this.logs.map(({ model }) => ({
       start: model.startOffset,
       end: model.flushedEnd,
@@ -230,7 +230,7 @@ export class ModeledNode implements Environment {
     this.logs.forEach((log, i) => {
       const { start, end } = before[i];
       if (!this.isSlow && ms > START_CHECKPOINT_MS) log.model.checkpointedStart = start;
-      if (!this.isSlow && ms >= log.config.flushMs + FLUSH_CHECK_MS) log.noteSynced(end);
+      if (!this.isSlow && ms >= log.config.flushMs + FLUSH_CHECK_MS) log.recordSynced(end);
     });
   }
 
@@ -247,7 +247,7 @@ export class ModeledNode implements Environment {
   /** Delivers the delayed compaction result. The cleaner may immediately start on another log. */
   private endCleaning(): void {
     this.endIteration();
-    for (const log of this.logs) log.noteCleanable(0);
+    for (const log of this.logs) log.recordCleanable(0);
     this.cleaning.end();
   }
 
@@ -275,8 +275,8 @@ export class ModeledNode implements Environment {
     this.resumeDisk();
     await this.manager.close(1);
     if (this.isDead) return;
-    for (const log of this.logs) log.noteStopped();
-    this.noteCompacted();
+    for (const log of this.logs) log.onCleanShutdown();
+    this.recordCompacted();
     await this.begin(this.files, "clean");
   }
 
@@ -287,11 +287,11 @@ export class ModeledNode implements Environment {
     this.manager.abandon();
     this.files.diskDelay = null;
     this.speedUp = null;
-    this.noteCompacted();
+    this.recordCompacted();
     await this.begin(files, shutdown);
   }
 
-  private noteCompacted(): void {
+  private recordCompacted(): void {
     for (const { message } of this.node.lines) if (message === "log compacted") this.count(message);
   }
 
@@ -312,7 +312,7 @@ export class ModeledNode implements Environment {
     this.activeManager = manager;
     manager.onFlushed((flushed, endOffset) => {
       if (this.activeManager !== manager) return;
-      this.logs.find(({ log }) => log === flushed)?.noteFlushed(endOffset);
+      this.logs.find(({ log }) => log === flushed)?.recordFlushed(endOffset);
     });
     this.setCleaner();
     manager.reconfigureCleaner();
@@ -334,7 +334,7 @@ export class ModeledNode implements Environment {
     for (const log of this.logs) log.attach(log.open());
     await manager.start();
     if (this.isDead) return;
-    for (const log of this.logs) log.noteRestarted(shutdown);
+    for (const log of this.logs) log.onRestarted(shutdown);
   }
 
   /** Runs a step and crashes the node in the middle of it. */
@@ -368,7 +368,7 @@ export class ModeledNode implements Environment {
   /** Ends the run with a clean restart, after which all records must be present. */
   async finish(): Promise<void> {
     await this.run({ do: "restart" });
-    this.noteCompacted();
+    this.recordCompacted();
     assert(!this.isDead);
   }
 }

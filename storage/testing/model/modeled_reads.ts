@@ -27,7 +27,7 @@ export function readFrom({ log, view }: ModeledLog, step: LogStep & { do: "read"
   const isTooLarge = !minOneBatch && bytesMax < first.bytes.length;
   if (length === 0 || isTooLarge) return assertEquals(slice, null);
   assertEquals(bytesOf(slice), bytes.subarray(0, length), `${length} bytes from ${from}`);
-  assertEquals(slice?.continues, upper > segment.endOffset, "whether the slice continues");
+  assertEquals(slice?.hasMore, upper > segment.endOffset, "whether the slice continues");
 }
 
 export function findByTime({ log, view }: ModeledLog, at: number, deltaMs: number): void {

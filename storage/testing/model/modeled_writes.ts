@@ -116,7 +116,7 @@ export class ModeledWrites {
     const isStoredAsSent = config.compressionType === "producer";
     const storedBytes = sentBytes + (config.encrypted ? ENCRYPTION_BYTES : 0);
     const isFull = isStoredAsSent && active.size > config.segmentBytes - storedBytes;
-    const isEncryptionChanged = new BatchView(first.bytes).isSealed !== config.encrypted;
+    const isEncryptionChanged = new BatchView(first.bytes).isEncrypted !== config.encrypted;
     if (isOld || isFull || isEncryptionChanged) {
       assertEquals(isRolled, true, "the segment rolls when required");
     } else if (isStoredAsSent && active.batches.length < FEW_BATCHES) {

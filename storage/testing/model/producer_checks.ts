@@ -1,10 +1,10 @@
 /** Checks that a log's producer state matches the batches in the model. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import type { ProducerEntry } from "../../producer/producer_entry.ts";
-import type { CheckedLog } from "./log_checks.ts";
+import type { LogUnderTest } from "./log_checks.ts";
 import { type ModelBatch, PRODUCER_EXPIRATION_MS } from "./model_log.ts";
 
-export function checkProducers({ log, model, nowMs }: CheckedLog): void {
+export function checkProducers({ log, model, nowMs }: LogUnderTest): void {
   const entries = log.producerState.entries;
   const ids = new Set([
     ...entries.keys(),

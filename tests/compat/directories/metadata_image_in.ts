@@ -11,7 +11,7 @@ export const METADATA_LOG_NAME = "__cluster_metadata-0";
  * Replays the snapshot and log in a directory. Throws if a record is not a valid Kafka metadata
  * record.
  */
-export function metadataImageIn(directory: string): MetadataImage {
+export function loadMetadataImage(directory: string): MetadataImage {
   const loader = new MetadataLoader();
   const snapshot = listSnapshots(systemFiles, directory).at(-1);
   if (snapshot !== undefined) {

@@ -1,5 +1,5 @@
 /** Invariants of a stopped node's log directories, regardless of which broker wrote them. */
-import { METADATA_LOG_NAME, metadataImageIn } from "./metadata_image_in.ts";
+import { loadMetadataImage, METADATA_LOG_NAME } from "./metadata_image_in.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { readPartitionMetadata } from "../../../storage/text_formats.ts";
 import { readMetaProperties } from "../../../storage/manager/meta_properties.ts";
@@ -63,7 +63,7 @@ export function requireOnlyKafkaFiles(logDirs: readonly string[], end: "stop" | 
  * and each `partition.metadata` has the topic ID. Returns a summary with the partition count.
  */
 export function requireDirectories(logDirs: readonly string[]): string {
-  const image = metadataImageIn(joinPath(logDirs[0], METADATA_LOG_NAME));
+  const image = loadMetadataImage(joinPath(logDirs[0], METADATA_LOG_NAME));
   const expected: string[] = [];
   for (const { name, id, partitions } of image.topicsByName.values()) {
     partitions.forEach(({ replicas, directories }, i) => {

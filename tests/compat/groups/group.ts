@@ -93,7 +93,7 @@ export class Group implements AsyncDisposable {
    * Waits until the partitions are evenly assigned and every member has consumed and committed both
    * since the last assignment change and since `since` (Unix time in microseconds).
    */
-  async settle(since: number): Promise<void> {
+  async waitUntilBalanced(since: number): Promise<void> {
     await this.until("the partitions are evenly assigned and all members consume", () => {
       const members = [...this.members];
       const { partitions, kind: { autoCommits } } = this.options;

@@ -2,7 +2,7 @@ import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.
 import { parseEvent } from "./events.ts";
 import type { GroupEvent, History, Phase } from "./history.ts";
 import { checkHistory, type Violations } from "./history_checker.ts";
-import { movesOf } from "./moves.ts";
+import { findPartitionMoves } from "./moves.ts";
 
 /**
  * Member 1 consumes both partitions, releases one to member 2, and is killed, so member 2 gets the
@@ -180,7 +180,7 @@ Deno.test("checkHistory: an evicted member may consume fetched records but must 
 });
 
 Deno.test("movesOf: a partition that returns to the same owner does not count as moved", () => {
-  const moves = movesOf(historyOf(VALID_HISTORY));
+  const moves = findPartitionMoves(historyOf(VALID_HISTORY));
   assertEquals(moves.map(({ moved }) => moved), [0, 1, 1, 0]);
   assertEquals(moves.map(({ returned }) => returned), [
     [],
@@ -195,6 +195,6 @@ Deno.test("movesOf: a partition that returns to the same owner does not count as
 
 Deno.test("movesOf: counts records of retained partitions between the first and last assignment change", () => {
   const eager = ["1 205 record 0 1 3", "1 215 record 0 1 3", "1 225 record 0 1 3"];
-  const [, second] = movesOf(historyOf([...VALID_HISTORY, ...eager]));
+  const [, second] = findPartitionMoves(historyOf([...VALID_HISTORY, ...eager]));
   assertEquals(second.consumedMeanwhile, 1);
 });

@@ -23,7 +23,7 @@ type Owners = readonly number[];
 const NO_OWNER = -1;
 
 /** Returns the moves of each phase, in order. */
-export function movesOf({ events, phases, partitions }: History): PhaseMoves[] {
+export function findPartitionMoves({ events, phases, partitions }: History): PhaseMoves[] {
   const all = sortedByTime(events);
   let owners: Owners = new Array(partitions).fill(NO_OWNER);
   return phases.map((phase) => {

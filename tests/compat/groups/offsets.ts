@@ -3,11 +3,14 @@ import { ClusterClient } from "../../../client/cluster.ts";
 import { committedOffsets } from "../../../client/admin/group_offsets.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { CheckError, requireTrue } from "../report.ts";
-import type { Subject } from "../subject.ts";
+import type { BrokerUnderTest } from "../subject.ts";
 import type { Offsets } from "./events.ts";
 
 /** Returns the committed offsets, omitting partitions without one. Throws `KafkaError`. */
-export async function fetchCommitted({ bootstrap }: Subject, groupId: string): Promise<Offsets> {
+export async function fetchCommitted(
+  { bootstrap }: BrokerUnderTest,
+  groupId: string,
+): Promise<Offsets> {
   using client = new ClusterClient({ bootstrapServers: bootstrap, clientId: "compat" });
   const committed = await committedOffsets(client, groupId);
   return new Map(Array.from(committed.values(), ({ partition, offset }) => [partition, offset]));
@@ -15,7 +18,7 @@ export async function fetchCommitted({ bootstrap }: Subject, groupId: string): P
 
 /** Returns a topic's log end offsets, using kafka-get-offsets. */
 export async function endOffsets(
-  { bootstrap }: Subject,
+  { bootstrap }: BrokerUnderTest,
   tools: KafkaTools,
   topic: string,
 ): Promise<Offsets> {
@@ -34,7 +37,7 @@ export async function endOffsets(
  * that does.
  */
 export async function requireAllCommitted(
-  { bootstrap }: Subject,
+  { bootstrap }: BrokerUnderTest,
   tools: KafkaTools,
   group: string,
   ends: Offsets,

@@ -6,7 +6,7 @@
 import type { KafkaTools } from "../kafka_tools.ts";
 import { messageOf } from "../processes.ts";
 import { CheckError, requireTrue } from "../report.ts";
-import { Subject } from "../subject.ts";
+import { BrokerUnderTest } from "../subject.ts";
 import type { Offsets } from "./events.ts";
 import { Feed } from "./feed.ts";
 import { Group } from "./group.ts";
@@ -59,7 +59,7 @@ export async function runScenario(
   { kind, nodes, directory, tools }: ScenarioOptions,
 ): Promise<Outcome> {
   await using started = new AsyncDisposableStack();
-  const broker = started.use(await Subject.start(directory, CONFIG, nodes));
+  const broker = started.use(await BrokerUnderTest.start(directory, CONFIG, nodes));
   const { bootstrap } = broker;
   const groupId = `group-of-${kind.name.replaceAll(" ", "-")}`;
   await createTopic(broker, tools);
@@ -87,7 +87,7 @@ export async function runScenario(
 
 interface Participants {
   readonly kind: ClientKind;
-  readonly broker: Subject;
+  readonly broker: BrokerUnderTest;
   readonly group: Group;
   readonly groupId: string;
   readonly feed: Feed;
@@ -108,7 +108,7 @@ async function runPhases(
   const joins = (number: number) =>
     runPhase(phases, `${number} joins`, "none", async (from) => {
       members[number] = group.join();
-      await group.settle(from);
+      await group.waitUntilBalanced(from);
     });
   for (const number of [1, 2, 3]) await joins(number);
   await runPhase(phases, "1 leaves", "none", async (from) => {
@@ -118,7 +118,7 @@ async function runPhases(
     }
     await group.leave(members[1]);
     feed.pause(false);
-    await group.settle(from);
+    await group.waitUntilBalanced(from);
   });
   await joins(4);
   await runPhase(phases, "2 is killed, 5 joins", "member", async (from) => {
@@ -128,13 +128,13 @@ async function runPhases(
     await group.kill(victim);
     await fetch();
     members[5] = group.join();
-    await group.settle(from);
+    await group.waitUntilBalanced(from);
   });
   const restarts = (name: string, restart: () => Promise<void>) =>
     runPhase(phases, name, "broker", async () => {
       await fetch();
       await restart();
-      await group.settle(justAfter());
+      await group.waitUntilBalanced(justAfter());
       if (kind.autoCommits) {
         await waitForCommittedOffsets(broker, groupId, new Map(group.consumed));
       }
@@ -174,7 +174,7 @@ async function runPhase(
   await sleepUntilAfter(to);
 }
 
-async function createTopic({ bootstrap }: Subject, tools: KafkaTools): Promise<void> {
+async function createTopic({ bootstrap }: BrokerUnderTest, tools: KafkaTools): Promise<void> {
   const topicArgs = ["--topic", TOPIC, "--partitions", String(PARTITIONS)];
   await tools.mustRun("kafka-topics", ["--bootstrap-server", bootstrap, "--create", ...topicArgs]);
 }
@@ -199,7 +199,7 @@ async function drain(group: Group, fetchEndOffsets: () => Promise<Offsets>): Pro
 
 /** Polls the broker for committed offsets, for members that do not report their commits. */
 async function waitForCommittedOffsets(
-  broker: Subject,
+  broker: BrokerUnderTest,
   group: string,
   ends: Offsets,
 ): Promise<void> {

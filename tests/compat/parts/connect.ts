@@ -13,7 +13,7 @@ import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { ProgramError } from "../processes.ts";
 import { type Check, type Report, requireSame, requireTrue } from "../report.ts";
 import { RunningProgram } from "../running_program.ts";
-import { Subject } from "../subject.ts";
+import { BrokerUnderTest } from "../subject.ts";
 
 /** Lines per append to the source file. */
 const CHUNK_LINES = 20_000;
@@ -49,7 +49,7 @@ const WORKER_SETTINGS = {
 
 export async function connect(report: Report, tools: KafkaTools): Promise<void> {
   const directory = await emptyDirectory(dataDirectory("connect"));
-  await using broker = await Subject.start(directory);
+  await using broker = await BrokerUnderTest.start(directory);
   const describe = (topic: string) => {
     const args = ["--bootstrap-server", broker.bootstrap, "--describe", "--topic", topic];
     return tools.mustRun("kafka-topics", args);
@@ -60,7 +60,7 @@ export async function connect(report: Report, tools: KafkaTools): Promise<void> 
     ...["--create", "--topic", TOPIC, "--partitions", "1"],
   ]);
   const files = new Files(directory);
-  await using worker = await Worker.in(directory, broker);
+  await using worker = await Worker.create(directory, broker);
   const topicIds = new Map<string, string>();
 
   await report.checkInOrder({
@@ -88,7 +88,7 @@ export async function connect(report: Report, tools: KafkaTools): Promise<void> 
         topics: TOPIC,
       });
       await worker.waitUntilRunning();
-      return await files.requireArrived();
+      return await files.requireDelivered();
     },
     ...restartChecks(broker, worker, files),
     "Connect's offsets match the files": async () => {
@@ -107,7 +107,11 @@ export async function connect(report: Report, tools: KafkaTools): Promise<void> 
   });
 }
 
-function restartChecks(broker: Subject, worker: Worker, files: Files): Record<string, Check> {
+function restartChecks(
+  broker: BrokerUnderTest,
+  worker: Worker,
+  files: Files,
+): Record<string, Check> {
   return {
     "a worker restart loses and duplicates no lines": async () => {
       const detail = await files.writeAndAwaitProgress();
@@ -115,12 +119,12 @@ function restartChecks(broker: Subject, worker: Worker, files: Files): Record<st
       await files.write();
       await worker.start();
       await worker.waitUntilRunning();
-      return `${await files.requireArrived()}, stopped ${detail}`;
+      return `${await files.requireDelivered()}, stopped ${detail}`;
     },
     "a broker restart loses no lines": async () => {
       const detail = await files.writeAndAwaitProgress();
       await broker.restart(() => files.write());
-      const arrived = await files.requireArrived(true);
+      const arrived = await files.requireDelivered(true);
       await worker.waitUntilRunning();
       return `${arrived}, stopped ${detail}`;
     },
@@ -130,7 +134,7 @@ function restartChecks(broker: Subject, worker: Worker, files: Files): Record<st
       await files.write();
       await worker.start();
       await worker.waitUntilRunning();
-      return await files.requireArrived();
+      return await files.requireDelivered();
     },
   };
 }
@@ -170,20 +174,20 @@ class Files {
   async writeAndAwaitProgress(): Promise<string> {
     const before = this.lines;
     await this.write();
-    const { lines } = await this.arrival(before + 1);
+    const { lines } = await this.waitForLines(before + 1);
     return `when ${lines - before} of ${this.lines - before} lines had arrived`;
   }
 
   /** Waits for all source lines. New duplicates are an error unless `mayRepeat` is set. */
-  async requireArrived(mayRepeat = false): Promise<string> {
-    const { repeated } = await this.arrival(this.lines);
+  async requireDelivered(mayRepeat = false): Promise<string> {
+    const { repeated } = await this.waitForLines(this.lines);
     const more = repeated - this.repeated;
     requireTrue(mayRepeat || more === 0, `${more} lines arrived twice`);
     this.repeated = repeated;
     return `${this.lines} lines${more > 0 ? `, ${more} of them twice` : ""}`;
   }
 
-  private arrival(count: number): Promise<SinkSummary> {
+  private waitForLines(count: number): Promise<SinkSummary> {
     return eventually(`${count} lines arrive`, async (observe) => {
       // Connect may not have created it yet.
       const text = await Deno.readTextFile(this.sink).catch(() => "");
@@ -211,7 +215,7 @@ class Worker implements AsyncDisposable {
 
   private constructor(private readonly config: string, private readonly url: string) {}
 
-  static async in(directory: string, { bootstrap }: Subject): Promise<Worker> {
+  static async create(directory: string, { bootstrap }: BrokerUnderTest): Promise<Worker> {
     const config = joinPath(directory, "worker.properties");
     const url = `http://${HOST}:${freePort()}`;
     const settings = { "bootstrap.servers": bootstrap, listeners: url, ...WORKER_SETTINGS };

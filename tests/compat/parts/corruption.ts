@@ -19,7 +19,7 @@ import { startKafka, startTakhin } from "../nodes.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { messageOf } from "../processes.ts";
 import { type Report, requireSame } from "../report.ts";
-import { isKafka, startSubject, subjectName } from "../subject.ts";
+import { brokerName, isKafka, startBrokerUnderTest } from "../subject.ts";
 
 const CONFIG = { "log.initial.task.delay.ms": "1000" };
 
@@ -221,8 +221,12 @@ export async function corruption(report: Report): Promise<void> {
   for (const name of names) {
     const { change, kafka, takhin = kafka } = DIRECTORIES[name];
     const expected = isKafka ? kafka : takhin;
-    await report.check(`${name}: ${subjectName} ${expected}`, async () => {
-      const outcome = await open(startSubject, ({ logDirs }) => change(logDirs[1]), probeOutcome)
+    await report.check(`${name}: ${brokerName} ${expected}`, async () => {
+      const outcome = await open(
+        startBrokerUnderTest,
+        ({ logDirs }) => change(logDirs[1]),
+        probeOutcome,
+      )
         .catch((error) => {
           if (messageOf(error).includes("exited with")) return "fails to start";
           throw error;

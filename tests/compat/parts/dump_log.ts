@@ -8,7 +8,7 @@
  */
 import { ConfigResourceType, configsOf } from "../../../cluster/image/metadata_image.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
-import { METADATA_LOG_NAME, metadataImageIn } from "../directories/metadata_image_in.ts";
+import { loadMetadataImage, METADATA_LOG_NAME } from "../directories/metadata_image_in.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../../storage/topic_partition.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { takhinCommand } from "../nodes.ts";
@@ -167,7 +167,7 @@ class DirectoryDump {
     const at = (path: string) => path.indexOf(METADATA_LOG) + METADATA_LOG.length;
     const logs = this.files.filter((path) => path.includes(METADATA_LOG))
       .map((path) => path.slice(0, at(path) - 1));
-    const images = [...new Set(logs)].map(metadataImageIn);
+    const images = [...new Set(logs)].map(loadMetadataImage);
     return new Set(
       images.flatMap((image) =>
         [...image.topicsByName.keys()].filter((topic) =>

@@ -8,7 +8,7 @@ import { copyDirectory, dataDirectory, emptyDirectory } from "../paths.ts";
 import { generateRecords } from "../records/generator.ts";
 import { byPartition, lineOf, requireRecords } from "../records/lines.ts";
 import { type Report, requireSame } from "../report.ts";
-import { startSubject } from "../subject.ts";
+import { startBrokerUnderTest } from "../subject.ts";
 
 const INPUT = { seed: 4, count: 5000, partitions: 2 };
 
@@ -100,7 +100,7 @@ export interface Starter {
   readonly start: (site: NodeSite) => Promise<RunningNode>;
 }
 
-export const takhin: Starter = { name: "Takhin", start: startSubject };
+export const takhin: Starter = { name: "Takhin", start: startBrokerUnderTest };
 export const kafka: Starter = { name: "Apache Kafka", start: startKafka };
 
 /**

@@ -45,7 +45,7 @@ export async function groupTools(
       await both.compareAll([...GROUP_COMMANDS, ...MEMBER_CONFIGS]);
     },
     "members join on both brokers, hold their partitions, and leave": async () => {
-      await using members = await Members.on(pair);
+      await using members = await Members.start(pair);
       await both.compareAll(MEMBER_COMMANDS);
       await members.leave();
       await both.compareAll(EMPTIED_COMMANDS);
@@ -62,7 +62,7 @@ class Members implements AsyncDisposable {
     private readonly held: readonly HeldGroups[],
   ) {}
 
-  static async on({ kafka, takhin }: Pair): Promise<Members> {
+  static async start({ kafka, takhin }: Pair): Promise<Members> {
     const bootstraps = [kafka.bootstrap, takhin.bootstrap];
     const java = await RunningProgram.start(
       "HoldingMembers",
@@ -78,7 +78,7 @@ class Members implements AsyncDisposable {
     );
     try {
       const held: HeldGroups[] = [];
-      for (const bootstrap of bootstraps) held.push(await HeldGroups.on(bootstrap));
+      for (const bootstrap of bootstraps) held.push(await HeldGroups.create(bootstrap));
       return new Members(java, held);
     } catch (error) {
       await java.kill();

@@ -8,7 +8,7 @@
 import { joinPath } from "../../../lib/fs/files.ts";
 import { checkHistory } from "../groups/history_checker.ts";
 import { CLIENT_KINDS, type ClientKind } from "../groups/kinds.ts";
-import { movesOf, type PhaseMoves } from "../groups/moves.ts";
+import { findPartitionMoves, type PhaseMoves } from "../groups/moves.ts";
 import { type Outcome, runScenario } from "../groups/scenario.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
@@ -60,7 +60,7 @@ export async function checkClient(
   if (outcome === undefined) return;
   const { history, committed } = outcome;
   const { missed, duplicates, owners, commits, redeliveries } = checkHistory(history);
-  const moves = movesOf(history);
+  const moves = findPartitionMoves(history);
   const check = (what: string, violations: readonly string[], detail: string) =>
     report.check(`${name}: ${what}`, () => requireNone(violations, detail));
   await check("no record is missed", missed, `${history.records} records`);

@@ -47,12 +47,12 @@ const CONSUMER: Protocol = { type: "consumer", name: "range", metadata: SUBSCRIP
 const CONNECT: Protocol = { type: "connect", name: "compatible", metadata: new Uint8Array([1]) };
 
 export class HeldGroups {
-  private readonly leaving: (() => Promise<unknown>)[] = [];
+  private readonly leaveCallbacks: (() => Promise<unknown>)[] = [];
 
   private constructor(private readonly bootstrapServers: string) {}
 
   /** Puts the groups into their states. Throws `KafkaError` if the broker rejects a request. */
-  static async on(bootstrapServers: string): Promise<HeldGroups> {
+  static async create(bootstrapServers: string): Promise<HeldGroups> {
     const groups = new HeldGroups(bootstrapServers);
     const first = await groups.join("rebalancing", CONSUMER);
     await first.sync(ASSIGNMENT);
@@ -68,7 +68,7 @@ export class HeldGroups {
 
   /** Makes all members leave, in reverse order. */
   async leave(): Promise<void> {
-    for (const leave of this.leaving.reverse()) await leave();
+    for (const leave of this.leaveCallbacks.reverse()) await leave();
   }
 
   private client(clientId: string): ClusterClient {
@@ -95,7 +95,7 @@ export class HeldGroups {
       );
     const { errorCode, memberId } = await sendJoin("");
     if (errorCode !== ErrorCode.MEMBER_ID_REQUIRED) requireNoError(errorCode);
-    this.leaving.push(async () => {
+    this.leaveCallbacks.push(async () => {
       const other = this.client("held");
       await other.sendToCoordinator(groupId, LeaveGroup, { groupId, members: [{ memberId }] });
       other.close();
@@ -146,7 +146,7 @@ export class HeldGroups {
       requireNoError(errorCode, errorMessage);
     };
     await client.withRetries(() => send(JOIN_EPOCH));
-    this.leaving.push(async () => {
+    this.leaveCallbacks.push(async () => {
       await send(LEAVE_EPOCH);
       client.close();
     });

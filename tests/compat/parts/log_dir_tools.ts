@@ -7,7 +7,7 @@ import { eventually } from "../eventually.ts";
 import { type NodeSite, type RunningNode, startKafka } from "../nodes.ts";
 import { withPair } from "../pair.ts";
 import { type Report, requireTrue } from "../report.ts";
-import { startSubject } from "../subject.ts";
+import { startBrokerUnderTest } from "../subject.ts";
 import { brokerCommandFile, type ToolCommand, ToolPair } from "./tool_pair.ts";
 
 const TOPIC = "moved";
@@ -61,7 +61,7 @@ const COMMANDS: readonly ToolCommand[] = [
   {
     line: `${reassign} BROKER/to-0.json --verify`,
     expected: /completed successfully/,
-    settles: true,
+    retryUntilMatch: true,
   },
   { line: logDirs, expected: /moved-0/, normalize: normalizeLogDirs },
   { line: `${reassign} BROKER/to-0.json --execute`, expected: /Successfully started moving/ },
@@ -101,7 +101,7 @@ const COMMANDS: readonly ToolCommand[] = [
   {
     line: `${reassign} BROKER/to-2.json --verify`,
     expected: /completed successfully\.[\s\S]*Clearing broker-level throttles/,
-    settles: true,
+    retryUntilMatch: true,
   },
   { line: brokerConfigs, expected: /^Dynamic configs for broker 1 are:\n$/ },
   { line: logDirs, expected: /moved-0/, normalize: normalizeLogDirs },
@@ -207,6 +207,6 @@ export async function logDirTools(report: Report, tools: KafkaTools): Promise<vo
   );
   await report.check(
     "the broker under test completes a move that Apache Kafka started",
-    () => exchangeMoves(kafka.site, startSubject, tools),
+    () => exchangeMoves(kafka.site, startBrokerUnderTest, tools),
   );
 }

@@ -48,7 +48,7 @@ function describeCommands(group: string, state: string): ToolCommand[] {
     {
       line: `${describe} ${group} --state`,
       expected: new RegExp(`^${group} .* ${state} `, "m"),
-      settles: true,
+      retryUntilMatch: true,
     },
     { line: `${describe} ${group} --state --verbose`, expected: row },
     ...variants.map((options) => ({
@@ -232,7 +232,7 @@ export const EMPTIED_COMMANDS: readonly ToolCommand[] = [
   {
     line: `${groups} --describe --group measured-all`,
     expected: /^(?![^]*quotes)[^]*measured-all/,
-    settles: true,
+    retryUntilMatch: true,
   },
   { line: `${groups} --describe --all-groups`, expected: /^uniform +trades/m, normalize: sorted },
   {

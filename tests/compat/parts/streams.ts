@@ -9,7 +9,7 @@ import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { type Report, requireTrue } from "../report.ts";
-import { Subject } from "../subject.ts";
+import { BrokerUnderTest } from "../subject.ts";
 import { streamsExactlyOnce } from "./streams_exactly_once.ts";
 import { Input, Instance } from "./word_count.ts";
 
@@ -40,7 +40,7 @@ export async function streams(report: Report, tools: KafkaTools): Promise<void> 
 
 async function streamsAtLeastOnce(report: Report, tools: KafkaTools): Promise<void> {
   const directory = await emptyDirectory(dataDirectory("streams"));
-  await using broker = await Subject.start(directory);
+  await using broker = await BrokerUnderTest.start(directory);
   for (const topic of ["lines", "counts"]) {
     const topicArgs = ["--topic", topic, "--partitions", String(PARTITIONS)];
     const address = ["--bootstrap-server", broker.bootstrap];
@@ -102,7 +102,7 @@ async function streamsAtLeastOnce(report: Report, tools: KafkaTools): Promise<vo
 }
 
 /** Checks the partition count and cleanup policy of the application's internal topics. */
-async function requireTopics({ bootstrap }: Subject, tools: KafkaTools): Promise<string> {
+async function requireTopics({ bootstrap }: BrokerUnderTest, tools: KafkaTools): Promise<string> {
   const policies = { [REPARTITION]: "delete", [CHANGELOG]: "compact" };
   for (const [topic, policy] of Object.entries(policies)) {
     const args = ["--bootstrap-server", bootstrap, "--describe", "--topic", topic];
@@ -116,7 +116,7 @@ async function requireTopics({ bootstrap }: Subject, tools: KafkaTools): Promise
 }
 
 /** Checks that Streams has purged records from every partition of the repartition topic. */
-async function requirePurged({ bootstrap }: Subject): Promise<string> {
+async function requirePurged({ bootstrap }: BrokerUnderTest): Promise<string> {
   let deleted = 0;
   for (let partition = 0; partition < PARTITIONS; partition++) {
     const query = ["-t", `${REPARTITION}:${partition}:-2`];

@@ -9,7 +9,7 @@ import { joinPath } from "../../../lib/fs/files.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import type { Report } from "../report.ts";
-import { Subject } from "../subject.ts";
+import { BrokerUnderTest } from "../subject.ts";
 import { Input, Instance } from "./word_count.ts";
 
 const PARTITIONS = 4;
@@ -32,7 +32,7 @@ const SOME_TASKS = new RegExp(`^RUNNING with tasks( [01]_\\d){1,${2 * PARTITIONS
 
 export async function streamsExactlyOnce(report: Report, tools: KafkaTools): Promise<void> {
   const directory = await emptyDirectory(dataDirectory("streams-exactly-once"));
-  await using broker = await Subject.start(directory, CONFIG);
+  await using broker = await BrokerUnderTest.start(directory, CONFIG);
   for (const topic of ["lines", "counts"]) {
     const topicArgs = ["--topic", topic, "--partitions", String(PARTITIONS)];
     const address = ["--bootstrap-server", broker.bootstrap];

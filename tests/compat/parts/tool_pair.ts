@@ -17,7 +17,7 @@ export interface ToolCommand {
   /** Both outputs must match this, so that the check cannot pass because both commands failed. */
   readonly expected: RegExp;
   /** Repeats the command until its output matches. */
-  readonly settles?: true;
+  readonly retryUntilMatch?: true;
   /** Sends the command to the controller listener. */
   readonly toController?: true;
   /** Selects the output to compare. Runs before IDs are masked. */
@@ -92,13 +92,13 @@ export class ToolPair {
 
   private runOnBoth(command: ToolCommand): Promise<[theirs: ToolResult, ours: ToolResult]> {
     return Promise.all([
-      this.runUntilSettled(command, this.pair.kafka),
-      this.runUntilSettled(command, this.pair.takhin),
+      this.runWithRetries(command, this.pair.kafka),
+      this.runWithRetries(command, this.pair.takhin),
     ]);
   }
 
-  private runUntilSettled(command: ToolCommand, node: RunningNode): Promise<ToolResult> {
-    if (!command.settles) return this.runOn(command, node);
+  private runWithRetries(command: ToolCommand, node: RunningNode): Promise<ToolResult> {
+    if (!command.retryUntilMatch) return this.runOn(command, node);
     return eventually(
       `the output for ${node.name} matches ${command.expected}`,
       async (observe) => {

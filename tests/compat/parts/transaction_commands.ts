@@ -121,7 +121,7 @@ const TERMINATIONS: readonly ToolCommand[] = [
   {
     line: `${tool} describe --transactional-id stuck`,
     expected: /CompleteAbort|Empty/,
-    settles: true,
+    retryUntilMatch: true,
   },
   { line: `${terminate} --transactionalId missing`, expected: /^$/ },
   { line: `${tool} describe --transactional-id missing`, expected: /Empty/ },
@@ -156,7 +156,7 @@ const FEATURES: readonly ToolCommand[] = [
   {
     line: `${features} describe`,
     expected: /transaction\.version .*Level: 1 /,
-    settles: true,
+    retryUntilMatch: true,
   },
   { line: `${features} upgrade --feature transaction.version=3`, expected: /Could not upgrade/ },
   { line: `${features} upgrade --feature transaction.version=2`, expected: /was upgraded to 2/ },
@@ -185,7 +185,7 @@ const FEATURES: readonly ToolCommand[] = [
   {
     line: `${features} describe`,
     expected: /transaction\.version .*Level: 2 /,
-    settles: true,
+    retryUntilMatch: true,
   },
   { line: `${features} version-mapping`, expected: /metadata\.version=30 \(4\.3-IV0\)/ },
   {

@@ -17,8 +17,8 @@ import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireTrue } from "../report.ts";
-import { Subject } from "../subject.ts";
-import { Chain, PARTITIONS } from "../transactions/chain.ts";
+import { BrokerUnderTest } from "../subject.ts";
+import { PARTITIONS, Pipeline } from "../transactions/chain.ts";
 import { PROCESSOR_KINDS } from "../transactions/kinds.ts";
 
 const SELECTED_KINDS = Deno.env.get("COMPAT_TRANSACTIONS_KINDS")?.split(",");
@@ -67,7 +67,7 @@ export async function moveRecords(
   tools: KafkaTools,
 ): Promise<void> {
   const directory = await emptyDirectory(dataDirectory(part));
-  await using broker = await Subject.start(directory, CONFIG, nodes);
+  await using broker = await BrokerUnderTest.start(directory, CONFIG, nodes);
   const versions = report.sample(VERSIONS, 1, (version) => `transaction.version ${version}`);
   for (const version of versions) await phase(version, directory, broker, report, tools);
   await report.check("the broker shuts down gracefully", () => broker.stop());
@@ -76,7 +76,7 @@ export async function moveRecords(
 async function phase(
   version: number,
   directory: string,
-  broker: Subject,
+  broker: BrokerUnderTest,
   report: Report,
   tools: KafkaTools,
 ): Promise<void> {
@@ -85,7 +85,7 @@ async function phase(
   );
   const records = Math.ceil((report.isSmall ? RECORDS_SMALL : RECORDS) / kinds.length);
   const pipelines = kinds.map((kind) =>
-    new Chain(kind, version, records, () => broker.bootstrap, directory)
+    new Pipeline(kind, version, records, () => broker.bootstrap, directory)
   );
   const at = `at transaction.version ${version}`;
   try {
@@ -116,14 +116,15 @@ async function phase(
     for (const pipeline of pipelines) {
       await report.check(`${pipeline.name} moves every record exactly once ${at}`, async () => {
         const { aborted, failedTransactions, stalls, failures } = pipeline.counts;
-        return `${await pipeline.requireMoved()}; movers: ${failures} failed, ${stalls} stalled; ` +
+        return `${await pipeline
+          .checkExactlyOnce()}; movers: ${failures} failed, ${stalls} stalled; ` +
           `transactions: ${aborted} aborted, ${failedTransactions} failed`;
       });
     }
     await report.check(`no transaction stays open ${at}`, () => requireAllEnded(broker.bootstrap));
     await report.check(`the output is unchanged after another kill ${at}`, async () => {
       await broker.killAndStart();
-      for (const pipeline of pipelines) await pipeline.requireMoved();
+      for (const pipeline of pipelines) await pipeline.checkExactlyOnce();
     });
   } finally {
     for (const pipeline of pipelines) await pipeline[Symbol.asyncDispose]();
@@ -134,7 +135,7 @@ async function phase(
  * The faults for a processor: kill it, fence it with a duplicate, or stall it past its transaction
  * timeout.
  */
-const PROCESSOR_FAULTS: readonly ((pipeline: Chain, slot: number) => Promise<void> | void)[] = [
+const PROCESSOR_FAULTS: readonly ((pipeline: Pipeline, slot: number) => Promise<void> | void)[] = [
   (pipeline, slot) => pipeline.killOne(slot),
   (pipeline, slot) => pipeline.startDuplicate(slot),
   (pipeline, slot) => pipeline.stall(slot),
@@ -144,11 +145,11 @@ const PROCESSOR_FAULTS: readonly ((pipeline: Chain, slot: number) => Promise<voi
  * Injects all faults as processing advances. Processor faults follow their pipeline's progress.
  */
 async function injectFaults(
-  pipelines: readonly Chain[],
-  broker: Subject,
+  pipelines: readonly Pipeline[],
+  broker: BrokerUnderTest,
   stateCounts: StateCounts,
 ): Promise<void> {
-  const injectProcessorFaults = async (pipeline: Chain) => {
+  const injectProcessorFaults = async (pipeline: Pipeline) => {
     const count = Math.max(KILLS, PROCESSOR_FAULTS.length);
     for (let i = 0; i < count; i++) {
       await waitForProgress([pipeline], (i + 0.5) / (count + 1));
@@ -166,7 +167,7 @@ async function injectFaults(
 }
 
 /** Waits until the pipelines have moved the given fraction of their records. */
-async function waitForProgress(pipelines: readonly Chain[], fraction: number): Promise<void> {
+async function waitForProgress(pipelines: readonly Pipeline[], fraction: number): Promise<void> {
   const total = pipelines.reduce((sum, pipeline) => sum + pipeline.total, 0);
   const due = Math.floor(total * fraction);
   const names = pipelines.map(({ name }) => name).join(", ");

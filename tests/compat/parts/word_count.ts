@@ -9,7 +9,7 @@ import { removeDirectory } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { CheckError, requireTrue } from "../report.ts";
 import { RunningProgram } from "../running_program.ts";
-import type { Subject } from "../subject.ts";
+import type { BrokerUnderTest } from "../subject.ts";
 
 /** The input that is produced at a time, between two scenario steps. */
 const CHUNK = { lines: 10_000, wordsPerLine: 8 };
@@ -34,7 +34,7 @@ export class Instance implements AsyncDisposable {
   constructor(
     private readonly name: string,
     private readonly directory: string,
-    private readonly broker: Subject,
+    private readonly broker: BrokerUnderTest,
     private readonly settings: Readonly<Record<string, string>>,
   ) {}
 
@@ -89,7 +89,7 @@ export class Input {
   private words = 0;
 
   constructor(
-    private readonly broker: Subject,
+    private readonly broker: BrokerUnderTest,
     private readonly path: string,
     private readonly changelog: string,
   ) {}
@@ -154,7 +154,7 @@ export class Input {
  * increase, which indicates a lost or duplicate update.
  */
 async function readCounts(
-  { bootstrap }: Subject,
+  { bootstrap }: BrokerUnderTest,
   topic: string,
   format: string,
 ): Promise<Map<string, number>> {

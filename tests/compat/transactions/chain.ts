@@ -27,7 +27,7 @@ const FAILED_STARTS_MAX = 12;
 
 const HEAP_MIB = 256;
 
-export class Chain implements AsyncDisposable {
+export class Pipeline implements AsyncDisposable {
   readonly input: string;
   readonly output: string;
   readonly group: string;
@@ -81,10 +81,10 @@ export class Chain implements AsyncDisposable {
   }
 
   start(): void {
-    for (const slot of this.processors.keys()) this.startIn(slot);
+    for (const slot of this.processors.keys()) this.startProcessor(slot);
   }
 
-  private startIn(slot: number): void {
+  private startProcessor(slot: number): void {
     const { kind, group, input, output } = this;
     const id = `${group}-${slot}`;
     const instance = kind.hasStatic && slot === 0 ? id : "-";
@@ -116,7 +116,7 @@ export class Chain implements AsyncDisposable {
       if (this.failedStarts[slot] > FAILED_STARTS_MAX) {
         throw new CheckError(`the movers of ${this.group} fail repeatedly; see ${this.directory}`);
       }
-      this.startIn(slot);
+      this.startProcessor(slot);
     } catch (error) {
       this.failure ??= error as Error;
     }
@@ -138,7 +138,7 @@ export class Chain implements AsyncDisposable {
 
   /** Starts a second processor with the same transactional ID, which fences the first. */
   startDuplicate(slot: number): void {
-    this.startIn(slot % this.processors.length);
+    this.startProcessor(slot % this.processors.length);
   }
 
   /** Makes a processor leave its transaction open until the coordinator aborts it. */
@@ -175,7 +175,7 @@ export class Chain implements AsyncDisposable {
   }
 
   /** Checks with each reader that the committed output equals the input. Returns a summary. */
-  async requireMoved(): Promise<string> {
+  async checkExactlyOnce(): Promise<string> {
     const path = joinPath(this.directory, `${this.output}.txt`);
     const reader = [...javaCommand(HEAP_MIB, "error"), "CommittedReader"];
     await mustRun([...reader, this.bootstrap(), this.output, String(PARTITIONS), path]);

@@ -5,7 +5,7 @@ import { TopicLogConfigs } from "../../../cluster/replicas/topic_log_configs.ts"
 import { BrokerConfig, checkBrokerConfigs } from "../../../config/broker_config.ts";
 import type { LogConfig } from "../../../storage/log/log_config.ts";
 import { applyStoredConfigs } from "../../../server/dynamic_configs.ts";
-import { batchesIn, describeBatch, internalsOf, isSameBytes } from "../core/internals.ts";
+import { describeBatch, internalsOf, isSameBytes, readBatches } from "../core/internals.ts";
 import type { Simulation } from "../core/simulation.ts";
 import type { Machine } from "../core/machine.ts";
 
@@ -66,7 +66,7 @@ export class Invariants {
       );
     }
     progress.highWatermark = highWatermark;
-    this.compare(id, name, batchesIn(log, checkedOffset, highWatermark));
+    this.compare(id, name, readBatches(log, checkedOffset, highWatermark));
   }
 
   /** A replica never uses the log of another topic. */
@@ -141,7 +141,7 @@ export class Invariants {
 
   private checkComplete(id: number, partition: Partition): void {
     const name = nameOf(partition);
-    const actual = new Map(batchesIn(partition.log));
+    const actual = new Map(readBatches(partition.log));
     this.compare(id, name, actual);
     for (const [offset, batch] of this.committed.get(name)!) {
       if (offset < partition.log.logStartOffset || actual.has(offset)) continue;

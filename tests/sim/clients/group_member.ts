@@ -140,7 +140,7 @@ export class GroupMember implements Owner {
   /** Resumes from the offset that the previous owner committed. */
   private async createConsumer(partition: number): Promise<Consumer | null> {
     const { client, ownership, topic, epoch: memberEpoch } = this;
-    const floor = ownership.floorOf(partition);
+    const floor = ownership.committedOffset(partition);
     const [response] = await client.send(await this.coordinator(), OffsetFetch, 9, [{
       groups: [{
         groupId: GROUP_ID,
@@ -170,7 +170,7 @@ export class GroupMember implements Owner {
       topics: [{ name, partitions: [{ partitionIndex: partition, committedOffset }] }],
     }]);
     const code = response?.topics[0].partitions[0].errorCode;
-    if (this.checkResult("OffsetCommit", code)) ownership.noteCommitted(partition, committedOffset);
-    else if (code === undefined) ownership.noteIndeterminate(partition, committedOffset);
+    if (this.checkResult("OffsetCommit", code)) ownership.recordCommit(partition, committedOffset);
+    else if (code === undefined) ownership.recordIndeterminateCommit(partition, committedOffset);
   }
 }

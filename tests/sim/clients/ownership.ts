@@ -41,15 +41,15 @@ export class Ownership {
   }
 
   /** Returns the largest acknowledged commit, or -1. */
-  floorOf(partition: number): number {
+  committedOffset(partition: number): number {
     return this.committed.get(partition) ?? -1;
   }
 
-  noteCommitted(partition: number, offset: number): void {
-    this.committed.set(partition, Math.max(offset, this.floorOf(partition)));
+  recordCommit(partition: number, offset: number): void {
+    this.committed.set(partition, Math.max(offset, this.committedOffset(partition)));
   }
 
-  noteIndeterminate(partition: number, offset: number): void {
+  recordIndeterminateCommit(partition: number, offset: number): void {
     this.indeterminate.add(`${partition} ${offset}`);
   }
 

@@ -8,7 +8,7 @@ import { CreatePartitions } from "../../../protocol/messages/37_create_partition
 import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
 import type { Broker } from "../../../server/broker.ts";
 import { batchOf, valuesIn } from "../../support/wire_records.ts";
-import { batchesIn, internalsOf } from "../core/internals.ts";
+import { internalsOf, readBatches } from "../core/internals.ts";
 import { NODE_IDS } from "../core/machine.ts";
 import { ADMIN_TIMEOUT_MS, type AdminClient } from "./admin_client.ts";
 
@@ -170,7 +170,7 @@ export class TopicChurn {
       const { topic: other, topicId, index, log } of internalsOf(broker).replicas.openPartitions
     ) {
       if (other !== name) continue;
-      const values = [...batchesIn(log)].flatMap(([, batch]) => valuesIn(batch));
+      const values = [...readBatches(log)].flatMap(([, batch]) => valuesIn(batch));
       const foreign = values.find((value) => !value.startsWith(topicId));
       if (foreign !== undefined) this.fail(`${node} has "${foreign}" in topic ${topicId}`);
       for (const { partition, value } of current?.records ?? []) {

@@ -16,7 +16,7 @@ export function internalsOf(broker: Broker) {
 }
 
 /** Yields the bytes of the batches in a range of offsets, with their base offsets. */
-export function* batchesIn(
+export function* readBatches(
   log: PartitionLog,
   from: number = log.logStartOffset,
   to: number = log.logEndOffset,

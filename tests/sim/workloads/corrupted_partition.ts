@@ -3,7 +3,7 @@ import { ErrorCode } from "../../../protocol/errors.ts";
 import { ElectLeaders } from "../../../protocol/messages/43_elect_leaders.ts";
 import type { TopicPartition } from "../../../storage/topic_partition.ts";
 import { valuesIn } from "../../support/wire_records.ts";
-import { batchesIn, describeBatch, internalsOf, isSameBytes } from "../core/internals.ts";
+import { describeBatch, internalsOf, isSameBytes, readBatches } from "../core/internals.ts";
 import { InvariantViolationError, type Simulation } from "../core/simulation.ts";
 import { ADMIN_TIMEOUT_MS, type AdminClient } from "../clients/admin_client.ts";
 import { type Corruption, ReplicaFiles } from "../faults/corruption.ts";
@@ -160,7 +160,7 @@ export class CorruptedPartition {
   /** Ends a round. The cluster must be healthy and idle. */
   check(): void {
     const { machines } = this.cluster;
-    const logs = machines.map((machine) => new Map(batchesIn(this.replicaOn(machine)!.log)));
+    const logs = machines.map((machine) => new Map(readBatches(this.replicaOn(machine)!.log)));
     const offsets = new Set(logs.flatMap((log) => [...log.keys()]));
     for (const offset of offsets) {
       const batches = logs.map((log) => log.get(offset));

@@ -177,7 +177,7 @@ export class ReplicaCluster {
   }
 
   /** Runs all work that can finish without advancing the clock. */
-  async settle(): Promise<void> {
+  async runUntilIdle(): Promise<void> {
     for (let quiet = 0, iterations = 0; quiet < 2; iterations++) {
       if (iterations === ITERATIONS_MAX) throw new Error("the nodes never became idle");
       const before = this.progress;
@@ -199,10 +199,10 @@ export class ReplicaCluster {
 
   /** Advances the clock by `ms` in steps, and settles after each step. */
   async run(ms: number, stepMs = 10): Promise<void> {
-    await this.settle();
+    await this.runUntilIdle();
     for (let passed = 0; passed < ms; passed += stepMs) {
       this.clock.advance(stepMs);
-      await this.settle();
+      await this.runUntilIdle();
     }
   }
 }

@@ -63,7 +63,7 @@ export class ReplicaNode {
   private readonly termination = Promise.withResolvers<never>();
   private readonly services: Services;
   private readonly clients = new Map<number, { client: Client; last: Promise<unknown> }>();
-  private later: (() => void)[] = [];
+  private deferred: (() => void)[] = [];
   private isStarted = false;
   private isKilled = false;
 
@@ -76,7 +76,7 @@ export class ReplicaNode {
     this.logs = new TestManager(files, ["/data"], 1000, { clock });
     const config = new BrokerConfig(new Map(Object.entries(configs)));
     const { manager: logs } = this.logs;
-    const defer = (run: () => void) => void this.later.push(run);
+    const defer = (run: () => void) => void this.deferred.push(run);
     const pacer = new Pacer(clock, defer);
     this.replicas = new ReplicaManager({
       nodeId: id,
@@ -86,7 +86,7 @@ export class ReplicaNode {
       clock,
       logger,
       pacer,
-      later: defer,
+      defer,
       assign: () => Promise.resolve(),
       brokers: { request: links.request },
       isInSession: links.isInSession,
@@ -139,8 +139,8 @@ export class ReplicaNode {
   /** Runs the work that was deferred to the end of the event loop iteration. */
   endIteration(): void {
     this.logs.endIteration();
-    const { later: deferred } = this;
-    this.later = [];
+    const { deferred } = this;
+    this.deferred = [];
     for (const run of deferred) run();
     this.logs.endIteration();
   }

@@ -234,7 +234,7 @@ Deno.test("hostile connections are closed with a logged reason and use bounded m
   for (const each of open) each.close();
   expectedClosed += STALLED_CONSUMERS + HALF_OPEN_CONNECTIONS;
   let count = 0;
-  await node.loggedWhere(({ message }) =>
+  await node.waitForLogMatching(({ message }) =>
     message === "connection closed" && ++count === expectedClosed
   );
   await good.assertServed();
@@ -260,7 +260,7 @@ Deno.test("a connection that is idle for connections.max.idle.ms is closed with 
   using half = await WireClient.connect(node.port);
   await half.sendBytes(halfRequest(half, 1));
   for (const each of [idle, stalled, half]) {
-    const line = await node.loggedWhere(({ message, client }) =>
+    const line = await node.waitForLogMatching(({ message, client }) =>
       message === "connection closed" && client === `${node.host}:${each.localPort}`
     );
     assertMatch(line.reason as string, /^idle for \d+ ms \(connections\.max\.idle\.ms\)$/);

@@ -167,7 +167,7 @@ Deno.test({
     await using directory = await TemporaryDirectory.create();
     await using node = await NodeProcess.start({
       dataDirectory: directory.path,
-      through: ["sh", "-c", `ulimit -n ${DESCRIPTORS} && exec "$0" "$@"`],
+      wrapper: ["sh", "-c", `ulimit -n ${DESCRIPTORS} && exec "$0" "$@"`],
     });
     using first = await WireClient.connect(node.port);
     await first.request(ApiVersions, 0, {});

@@ -29,7 +29,7 @@ Deno.test({
     const closed = ["http", "registry", "proxy"].map((name) => `takhin.${name}.address=`);
     const args = [...configs, ...closed].flatMap((each) => ["--set", each]);
     const wrapper = JOURNAL_WRAPPER;
-    const process = await startProgram(["start", ...args], { through: wrapper }, "null");
+    const process = await startProgram(["start", ...args], { wrapper }, "null");
     let text = "";
     for await (const part of process.stdout.pipeThrough(new TextDecoderStream())) {
       if (!text.includes("takhin is ready") && part.includes("takhin is ready")) process.kill();

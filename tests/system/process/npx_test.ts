@@ -13,7 +13,7 @@ Deno.test({
     await using node = await NodeProcess.start({
       dataDirectory: directory.path,
       // npm gives its process this name.
-      through: ["bash", "-c", `exec -a "npm exec deno" bash -c "$0" bash "$@"`, SHELL],
+      wrapper: ["bash", "-c", `exec -a "npm exec deno" bash -c "$0" bash "$@"`, SHELL],
     });
     node.killLauncher();
     assertEquals((await node.logged("stopping")).signal, "npx exited");

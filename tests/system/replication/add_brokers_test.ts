@@ -49,7 +49,7 @@ async function grow(machines: GuideMachines, single: NodeProcess): Promise<NodeP
   const first = await machines.start(1, properties);
   const others = await Promise.all([2, 3].map((id) => machines.start(id, properties)));
   for (const node of [first, ...others]) {
-    await node.loggedWhere(({ level, configured, effective }) =>
+    await node.waitForLogMatching(({ level, configured, effective }) =>
       level === "warn" && configured === 2 && effective === 1
     );
   }

@@ -49,7 +49,7 @@ Deno.test("local cluster: a killed node is restarted, and the next start uses th
     Deno.kill(killed, "SIGKILL");
     const { cause } = await cluster.logged("node exited; restarting it", { node: 2 });
     assertEquals(cause, "killed by SIGKILL");
-    await cluster.loggedWhere(({ message, node, pid }) =>
+    await cluster.waitForLogMatching(({ message, node, pid }) =>
       message === "takhin is ready" && node === 2 && pid !== killed
     );
     assertEquals(await cluster.stop(), 0, await cluster.stderr);

@@ -40,7 +40,7 @@ const STREAMS: Readonly<Record<string, readonly [Open, string | null]>> = {
   "produce stream": [streams.produceStream, "401"],
   "import": [streams.upload, null],
   "long poll": [streams.longPoll, null],
-  "response of a careless route": [streams.careless, ABORTED],
+  "response of a careless route": [streams.revocationUnaware, ABORTED],
   "WebSocket of a careless route": [streams.webSocket("/careless/"), ABORTED],
 };
 

@@ -207,6 +207,6 @@ export const longPoll: Open = async (fixture, headers) => {
   return { ended };
 };
 
-export const careless: Open = async (fixture, headers) => ({
+export const revocationUnaware: Open = async (fixture, headers) => ({
   ended: textOf(await fixture.fetch(headers, "GET", "/careless/")),
 });

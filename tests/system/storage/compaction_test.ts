@@ -101,7 +101,7 @@ Deno.test("compaction: the latest value of each key is retained", async () => {
     });
     // Wait until the last closed segment has been compacted.
     const compacted = () => node.log.filter(({ message }) => message === "log compacted");
-    await node.loggedWhere(({ message, to }) =>
+    await node.waitForLogMatching(({ message, to }) =>
       message === "log compacted" && Number(to) > RECORDS * 0.7
     );
     const count = await node.withClient((client) => state.check(client));

@@ -71,7 +71,7 @@ async function testFullDisk(root: TemporaryDirectory, disk: SmallDisk): Promise<
   let acknowledged = 0;
   let lost: number[] = [];
   {
-    await using node = await NodeProcess.start({ ...options, through: disk.through });
+    await using node = await NodeProcess.start({ ...options, wrapper: disk.wrapper });
     using client = await WireClient.connect(node.port);
     await createTopic(client);
     for (let i = 0; i < PARTITIONS; i++) assertEquals(await produce(client, i, 0), "NONE");
@@ -156,8 +156,8 @@ Deno.test({
   ignore: Deno.build.os === "windows",
   async fn() {
     await using root = await TemporaryDirectory.create();
-    const { through } = LIMITED_FILES;
-    await using node = await NodeProcess.start({ dataDirectory: root.path, through });
+    const { wrapper } = LIMITED_FILES;
+    await using node = await NodeProcess.start({ dataDirectory: root.path, wrapper });
     using client = await WireClient.connect(node.port);
     await createTopic(client);
     // The node may exit before it responds.

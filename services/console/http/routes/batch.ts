@@ -3,9 +3,9 @@ import type { ServiceHost } from "../../../host.ts";
 import { BatchRequest, BatchResponse } from "../../api/batch.ts";
 import { ApiContext } from "../context.ts";
 import { type Operation, operation } from "../operation.ts";
-import { errorBody, Problem, problemOf } from "../problem.ts";
-import { queryOf } from "../request.ts";
-import { operationAt, runOperation } from "../run_operation.ts";
+import { errorBody, Problem, toProblem } from "../problem.ts";
+import { parseQuery } from "../request.ts";
+import { matchOperation, runOperation } from "../run_operation.ts";
 
 type Step = BatchRequest["operations"][number];
 
@@ -16,8 +16,8 @@ async function runStep(
 ): Promise<{ status: number; body: unknown }> {
   const url = new URL(`http://localhost${path}`);
   const name = method.toLowerCase() as Operation["method"];
-  const { operation, params } = operationAt(operations, name, url.pathname);
-  const input = { params, query: queryOf(url), body: () => Promise.resolve(body) };
+  const { operation, params } = matchOperation(operations, name, url.pathname);
+  const input = { params, query: parseQuery(url), body: () => Promise.resolve(body) };
   const result = await runOperation(operation, input, context);
   const { status = 200 } = operation;
   if (!(result instanceof Response)) return { status, body: result };
@@ -32,7 +32,7 @@ async function runStep(
 }
 
 function toFailure(error: unknown, { logger }: ServiceHost): { status: number; body: unknown } {
-  const problem = problemOf(error);
+  const problem = toProblem(error);
   if (problem !== null) return { status: problem.status, body: errorBody(problem) };
   logger.error("batch operation failed unexpectedly", { error: String(error) });
   const message = "Internal error. See the node's log for details.";
@@ -40,7 +40,7 @@ function toFailure(error: unknown, { logger }: ServiceHost): { status: number; b
 }
 
 /** `operations` are those that a batch may contain. Batches cannot be nested. */
-export function batchOf(operations: readonly Operation[]): Operation {
+export function createBatchOperation(operations: readonly Operation[]): Operation {
   return operation({
     method: "post",
     path: "/batch",

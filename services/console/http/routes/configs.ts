@@ -12,8 +12,8 @@ import {
   type FoundConfig,
   FoundConfigs,
 } from "../../api/configs.ts";
-import { allConfigs, changeConfigs, configsOf } from "../../state/configs.ts";
-import { pageOf } from "../../state/page.ts";
+import { allConfigs, changeConfigs, describeConfigs } from "../../state/configs.ts";
+import { paginate } from "../../state/page.ts";
 import { operation } from "../operation.ts";
 
 const tag = "Configuration";
@@ -48,7 +48,7 @@ const search = operation({
       name: `${item.kind}/${item.entity}`,
     }));
     const after = query.after || undefined;
-    return await serviceHost.pacer.run(pageOf(entries, { order, limit, after }));
+    return await serviceHost.pacer.run(paginate(entries, { order, limit, after }));
   },
 });
 
@@ -62,7 +62,7 @@ const read = operation({
   response: ConfigEntity,
   run: async ({ params }, { cluster, serviceHost }) => ({
     ...params,
-    configs: await configsOf(cluster, params, serviceHost.config),
+    configs: await describeConfigs(cluster, params, serviceHost.config),
   }),
 });
 

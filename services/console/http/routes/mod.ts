@@ -1,7 +1,7 @@
 /** All REST API operations, in documentation order. */
 import type { Operation } from "../operation.ts";
 import { ACL_OPERATIONS } from "./acls.ts";
-import { batchOf } from "./batch.ts";
+import { createBatchOperation } from "./batch.ts";
 import { CLUSTER_OPERATIONS } from "./cluster.ts";
 import { CONFIG_OPERATIONS } from "./configs.ts";
 import { GROUP_OPERATIONS } from "./groups.ts";
@@ -31,4 +31,4 @@ const SINGLE: readonly Operation[] = [
   ...QUOTA_OPERATIONS,
 ];
 
-export const OPERATIONS: readonly Operation[] = [...SINGLE, batchOf(SINGLE)];
+export const OPERATIONS: readonly Operation[] = [...SINGLE, createBatchOperation(SINGLE)];

@@ -3,7 +3,7 @@ import type { ClientReport } from "../../../host.ts";
 import { type Client, Clients, ClientsQuery } from "../../api/activity.ts";
 import { Availability, Cluster, History } from "../../api/cluster.ts";
 import { PAGE_LIMIT } from "../../api/common.ts";
-import { availabilityOf, withFencedBrokers } from "../../state/availability.ts";
+import { getAvailability, withFencedBrokers } from "../../state/availability.ts";
 import { listPage } from "../../state/list_page.ts";
 import { clusterOverview } from "../../state/overview.ts";
 import { operation } from "../operation.ts";
@@ -25,7 +25,7 @@ const availability = operation({
   summary: "Report unavailable brokers and partitions",
   role: "view",
   response: Availability,
-  run: (_, { serviceHost, caller }) => availabilityOf(serviceHost, caller),
+  run: (_, { serviceHost, caller }) => getAvailability(serviceHost, caller),
 });
 
 const history = operation({

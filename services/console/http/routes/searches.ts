@@ -10,7 +10,7 @@ import {
   SearchRequest,
 } from "../../api/searches.ts";
 import { exportRecords } from "../../search/export.ts";
-import { searchesOf } from "../../search/searches.ts";
+import { getSearches } from "../../search/searches.ts";
 import type { ApiContext } from "../context.ts";
 import { operation } from "../operation.ts";
 
@@ -38,7 +38,7 @@ const start = operation({
   status: 201,
   response: Search,
   async run({ params: { topic }, body }, context) {
-    const job = await searchesOf(context.serviceHost).start(context.caller, topic, body);
+    const job = await getSearches(context.serviceHost).start(context.caller, topic, body);
     return jsonResponse(job.poll(0), 201);
   },
 });
@@ -54,7 +54,7 @@ const read = operation({
   query: SearchQuery,
   response: Search,
   run({ params: { id }, query: { after = 0 } }, context) {
-    const { job } = searchesOf(context.serviceHost).find(id, context.caller);
+    const { job } = getSearches(context.serviceHost).find(id, context.caller);
     return jsonResponse(job.poll(after));
   },
 });
@@ -69,7 +69,7 @@ const resume = operation({
   query: SearchQuery,
   response: Search,
   run({ params: { id }, query: { after = 0 } }, context) {
-    const searches = searchesOf(context.serviceHost);
+    const searches = getSearches(context.serviceHost);
     const { job } = searches.find(id, context.caller);
     searches.resume(job);
     return jsonResponse(job.poll(after));
@@ -85,7 +85,7 @@ const cancel = operation({
   params,
   response: Search,
   run({ params: { id } }, context) {
-    const searches = searchesOf(context.serviceHost);
+    const searches = getSearches(context.serviceHost);
     const { job } = searches.find(id, context.caller);
     searches.remove(job);
     return jsonResponse(job.poll(Infinity));
@@ -127,7 +127,7 @@ const exportMatches = operation({
   contentTypes: ["application/jsonl", "text/csv"],
   response: z.string(),
   async run({ params: { id }, query }, context) {
-    const { job, request } = searchesOf(context.serviceHost).find(id, context.caller);
+    const { job, request } = getSearches(context.serviceHost).find(id, context.caller);
     const { limit: _, ...planned } = request;
     return await exportResponse(context, job.topic, planned, query);
   },

@@ -17,8 +17,8 @@ import {
   Topics,
   TopicsQuery,
 } from "../../api/topics.ts";
-import { pageOf } from "../../state/page.ts";
-import { producersOf } from "../../state/topics/producers.ts";
+import { paginate } from "../../state/page.ts";
+import { describeProducers } from "../../state/topics/producers.ts";
 import {
   changeTopic,
   createTopic,
@@ -128,13 +128,13 @@ const producers = operation({
   async run({ params, query: { limit = PAGE_LIMIT, order = "asc", q = "", after } }, context) {
     const topic = requireTopic(context, params.topic);
     const text = q.toLowerCase();
-    const { producers, unavailable } = await producersOf(context, topic);
+    const { producers, unavailable } = await describeProducers(context, topic);
     const entries = producers
       .filter(({ producerId, transactionalId }) =>
         producerId.includes(text) || transactionalId?.toLowerCase().includes(text) === true
       )
       .map((item) => ({ item, value: item.partition, name: item.producerId }));
-    const page = await context.serviceHost.pacer.run(pageOf(entries, { limit, order, after }));
+    const page = await context.serviceHost.pacer.run(paginate(entries, { limit, order, after }));
     return { ...page, unavailablePartitions: [...unavailable] };
   },
 });

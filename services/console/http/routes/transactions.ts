@@ -18,7 +18,7 @@ import {
   TransactionsQuery,
 } from "../../api/activity.ts";
 import { PAGE_LIMIT } from "../../api/common.ts";
-import { stateOf } from "../../state/cluster_state.ts";
+import { getClusterState } from "../../state/cluster_state.ts";
 import { listPage } from "../../state/list_page.ts";
 import { operation } from "../operation.ts";
 
@@ -39,11 +39,11 @@ async function listTransactions(
   cluster: ClusterClient,
   onlyId?: string,
 ): Promise<Listing> {
-  const { nodes } = stateOf(serviceHost);
+  const { nodes } = getClusterState(serviceHost);
   const partitions = serviceHost.topics.get(TRANSACTION_STATE_TOPIC)?.partitions ?? [];
   const responded = new Set<number>();
   const transactions = await nodes.queryAll(async (node) => {
-    const { errorCode, transactionStates } = await nodes.retrying(
+    const { errorCode, transactionStates } = await nodes.withRetries(
       () => cluster.sendToNode(node, ListTransactions, { stateFilters: [], producerIdFilters: [] }),
       ({ errorCode }) => [errorCode],
     );

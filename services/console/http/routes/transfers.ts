@@ -14,10 +14,10 @@ import {
 import { findTarget, requireWriteAccess } from "../../../../client/record_files/import/target.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import { createImport } from "../../records/import_records.ts";
-import { importsOf } from "../../records/imports.ts";
+import { getImports } from "../../records/imports.ts";
 import { DeadLetterReplay } from "../../records/dead_letter_replay.ts";
 import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
-import { maskingClientOf, masksOf, viewOf } from "../../records/view_of.ts";
+import { createMaskingClient, createRecordView, topicMasks } from "../../records/view_of.ts";
 import { Matcher } from "../../search/matcher.ts";
 import { operation } from "../operation.ts";
 import { Problem } from "../problem.ts";
@@ -72,7 +72,7 @@ const importAll = operation({
     const contentType = headers.get("content-type") ?? "";
     const job = await createImport(serviceHost, { cluster, topic, target, query, contentType });
     const { id, dryRun = false, prefix: isPrefix = false } = query;
-    const { status, problem } = await importsOf(serviceHost)
+    const { status, problem } = await getImports(serviceHost)
       .run(
         { id, caller, topic, dryRun, isPrefix, job },
         request?.body ?? new Blob().stream(),
@@ -92,7 +92,7 @@ const listImports = operation({
   role: "write",
   response: z.object({ items: z.array(ImportStatus) }),
   run: (_, { serviceHost, caller }) => ({
-    items: importsOf(serviceHost).list(caller),
+    items: getImports(serviceHost).list(caller),
   }),
 });
 
@@ -104,7 +104,7 @@ const showImport = operation({
   role: "write",
   params: z.strictObject({ id: ImportId }),
   response: ImportStatus,
-  run: ({ params: { id } }, { serviceHost, caller }) => importsOf(serviceHost).find(id, caller),
+  run: ({ params: { id } }, { serviceHost, caller }) => getImports(serviceHost).find(id, caller),
 });
 
 const resend = operation({
@@ -124,10 +124,10 @@ const resend = operation({
     { params: { topic }, query: { dryRun = false }, body },
     { serviceHost, caller },
   ) {
-    using cluster = maskingClientOf(serviceHost, caller);
-    const masks = masksOf(serviceHost, caller, topic);
+    using cluster = createMaskingClient(serviceHost, caller);
+    const masks = topicMasks(serviceHost, caller, topic);
     const matcher = new Matcher(body.filter ?? {}, masks);
-    const view = viewOf(serviceHost, caller, topic);
+    const view = createRecordView(serviceHost, caller, topic);
     const yielder = new EventLoopYielder(serviceHost);
     const options = {
       client: cluster,

@@ -12,7 +12,7 @@ import { offsetsAt } from "../../records/start_offsets.ts";
 import { storedBatches, type StoredRecord } from "../../records/stored_records.ts";
 import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
 import type { CallerContext } from "../caller_context.ts";
-import { stateOf } from "../cluster_state.ts";
+import { getClusterState } from "../cluster_state.ts";
 
 /** The maximum number of records to scan. The partition also holds the records of other groups. */
 const RECORDS_MAX = 200_000;
@@ -66,7 +66,7 @@ export async function commitsSince(
   const byPartition = new Map<string, Commit[]>();
   const count = serviceHost.topics.get(GROUP_METADATA_TOPIC)?.partitions.length ?? 0;
   if (count === 0) return { since: sinceMs, byPartition };
-  const { client } = stateOf(serviceHost).nodes;
+  const { client } = getClusterState(serviceHost).nodes;
   const partition = hashOf(groupId) % count;
   const first = (await offsetsAt(client, GROUP_METADATA_TOPIC, [partition], sinceMs)).get(
     partition,

@@ -19,7 +19,7 @@ import { OffsetDelete } from "../../../../protocol/messages/47_offset_delete.ts"
 import type { Notice } from "../../api/common.ts";
 import type { GroupDeleted, OffsetsSet, OffsetTarget } from "../../api/groups.ts";
 import type { CallerContext } from "../caller_context.ts";
-import { stateOf } from "../cluster_state.ts";
+import { getClusterState } from "../cluster_state.ts";
 import { fromCoordinator } from "./group_reads.ts";
 import { requireTopic } from "../topics/topic_changes.ts";
 import { NO_RECORD, requireAvailable, topicOffsets } from "../topics/topic_offsets.ts";
@@ -96,7 +96,7 @@ async function planResets(
   committed: Committed,
   warnings: Notice[],
 ): Promise<OffsetReset[]> {
-  const { nodes } = stateOf(context.serviceHost);
+  const { nodes } = getClusterState(context.serviceHost);
   const selected = selectPartitions(context, target, committed);
   const topics = [...selected.keys()].map((name) => requireTopic(context, name));
   // This throws if a leader is unavailable, which must not be mistaken for a partition with no

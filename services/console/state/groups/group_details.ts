@@ -16,12 +16,12 @@ import type { TopicPartition } from "../../../../client/consumer/fetch.ts";
 import type { Notice } from "../../api/common.ts";
 import type { GroupDetails, GroupPartition } from "../../api/groups.ts";
 import type { CallerContext } from "../caller_context.ts";
-import { type ClusterState, stateOf } from "../cluster_state.ts";
+import { type ClusterState, getClusterState } from "../cluster_state.ts";
 import type { CommittedTopic } from "./group_offsets.ts";
 import { fromCoordinator } from "./group_reads.ts";
-import { rowsFrom } from "./group_rows.ts";
+import { buildGroupRows } from "./group_rows.ts";
 import { firstUnconsumed, lagAt, secondsSince } from "./lag.ts";
-import { producersOf } from "../topics/producers.ts";
+import { describeProducers } from "../topics/producers.ts";
 import {
   type Offsets,
   offsetsAt,
@@ -60,7 +60,7 @@ async function openTransaction(
   topic: TopicImage,
   partition: number,
 ): Promise<Notice[]> {
-  const open = (await producersOf(context, topic)).producers
+  const open = (await describeProducers(context, topic)).producers
     .filter((each) => each.partition === partition && each.transactionStart !== null)
     .sort((a, b) => Number(a.transactionStart) - Number(b.transactionStart))[0];
   if (open === undefined) return [];
@@ -180,7 +180,7 @@ async function partitionRow(
   { topic: name, partition }: TopicPartition,
 ): Promise<GroupPartition> {
   const { serviceHost } = context;
-  const state = stateOf(serviceHost);
+  const state = getClusterState(serviceHost);
   const key = partitionName(name, partition);
   const committedOffset = committed.get(key) ?? null;
   const topic = serviceHost.topics.get(name);
@@ -216,7 +216,7 @@ async function partitionRow(
 
 export async function groupDetails(context: CallerContext, groupId: string): Promise<GroupDetails> {
   const { serviceHost, cluster } = context;
-  const state = stateOf(serviceHost);
+  const state = getClusterState(serviceHost);
   const [group, committed] = await fromCoordinator(context, groupId, () =>
     Promise.all([
       describeGroup(cluster, groupId),
@@ -232,7 +232,7 @@ export async function groupDetails(context: CallerContext, groupId: string): Pro
   ]);
   const { type, protocolType, coordinator: { id: coordinator } } = group;
   const listed = { groupId, type, protocolType, state: group.state, coordinator };
-  const [row] = await rowsFrom(serviceHost, [listed], {
+  const [row] = await buildGroupRows(serviceHost, [listed], {
     committed: new Map([[groupId, byTopic(groupId, [...committed.values()])]]),
     members: new Map([[groupId, group.members.length]]),
     offsets,

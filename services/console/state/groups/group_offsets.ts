@@ -45,7 +45,7 @@ export async function listedGroups(
 ): Promise<GroupListing> {
   const responded = new Set<number>();
   const groups = await nodes.queryAll(async (node) => {
-    const response = await nodes.retrying(
+    const response = await nodes.withRetries(
       () => nodes.client.sendToNode(node, ListGroups, {}),
       ({ errorCode }) => [errorCode],
     );
@@ -78,7 +78,7 @@ export async function fetchCommittedOffsets(
   await nodes.query(byNode, GROUPS_PER_REQUEST, async (node, chunk) => {
     if (remaining <= 0) return [];
     const request = { groups: chunk.map(({ groupId }) => ({ groupId, topics: null })) };
-    const response = await nodes.retrying(
+    const response = await nodes.withRetries(
       () => nodes.client.sendToNode(node, OffsetFetch, request, TOPIC_NAMES_VERSION_MAX),
       ({ groups }) => groups.map(({ errorCode }) => errorCode),
     );

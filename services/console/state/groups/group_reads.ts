@@ -4,7 +4,7 @@ import { partitionName } from "../../../../client/admin/group_offsets.ts";
 import { GROUP_METADATA_TOPIC } from "../../../../config/internal_topics.ts";
 import { hashOf } from "../../../../lib/crypto/java_hash.ts";
 import type { CallerContext } from "../caller_context.ts";
-import { stateOf } from "../cluster_state.ts";
+import { getClusterState } from "../cluster_state.ts";
 
 /** Throws COORDINATOR_NOT_AVAILABLE. `read` must have no side effects. */
 export async function fromCoordinator<T>(
@@ -20,5 +20,9 @@ export async function fromCoordinator<T>(
       `${partitionName(GROUP_METADATA_TOPIC, index)} has no leader`,
     );
   }
-  return await readGroup({ cluster, monitor: stateOf(serviceHost).nodes.monitor }, groupId, read);
+  return await readGroup(
+    { cluster, monitor: getClusterState(serviceHost).nodes.monitor },
+    groupId,
+    read,
+  );
 }

@@ -6,11 +6,11 @@ import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
 import type { SortOrder } from "../../api/common.ts";
 import type { Group, GROUP_SORTS, Groups } from "../../api/groups.ts";
-import { type ClusterState, stateOf } from "../cluster_state.ts";
+import { type ClusterState, getClusterState } from "../cluster_state.ts";
 import { type CommittedTopic, fetchCommittedOffsets, type ListedGroup } from "./group_offsets.ts";
 import { lagOf } from "./group_lags.ts";
 import { secondsSince } from "./lag.ts";
-import { type Entry, pageOf, type SortValue } from "../page.ts";
+import { type Entry, paginate, type SortValue } from "../page.ts";
 import { lowerBound } from "../partial.ts";
 import { type TopicOffsets, topicOffsets } from "../topics/topic_offsets.ts";
 
@@ -55,12 +55,12 @@ export interface GroupRowData {
   readonly offsets: ReadonlyMap<string, TopicOffsets>;
 }
 
-export async function rowsFrom(
+export async function buildGroupRows(
   serviceHost: ServiceHost,
   groups: readonly ListedGroup[],
   { committed, members, offsets }: GroupRowData,
 ): Promise<Group[]> {
-  const state = stateOf(serviceHost);
+  const state = getClusterState(serviceHost);
   const { topics } = serviceHost;
   const lags = groups.map(({ groupId }) => lagOf(committed.get(groupId) ?? [], topics, offsets));
   await state.times.load(lags.flatMap(({ unconsumed }) => unconsumed));
@@ -84,7 +84,7 @@ async function groupRows(
   serviceHost: ServiceHost,
   groups: readonly ListedGroup[],
 ): Promise<Group[]> {
-  const state = stateOf(serviceHost);
+  const state = getClusterState(serviceHost);
   const [committed, members] = await Promise.all([
     fetchCommittedOffsets(state.nodes, groups),
     memberCounts(state, groups),
@@ -92,7 +92,7 @@ async function groupRows(
   const names = new Set([...committed.values()].flat().map(({ topic }) => topic));
   const consumed = [...names].flatMap((name) => serviceHost.topics.get(name) ?? []);
   const offsets = await topicOffsets(state.nodes, consumed);
-  return await rowsFrom(serviceHost, groups, { committed, members, offsets });
+  return await buildGroupRows(serviceHost, groups, { committed, members, offsets });
 }
 
 type Sort = typeof GROUP_SORTS[number];
@@ -102,7 +102,7 @@ async function sortValues(
   sort: Sort,
   groups: readonly ListedGroup[],
 ): Promise<(group: ListedGroup) => SortValue> {
-  const state = stateOf(serviceHost);
+  const state = getClusterState(serviceHost);
   switch (sort) {
     case "groupId":
       return ({ groupId }) => groupId;
@@ -155,7 +155,7 @@ export async function groupsPage(
 ): Promise<Groups> {
   const { sort = "groupId", topic, limit, after } = options;
   const { pacer } = serviceHost;
-  const state = stateOf(serviceHost);
+  const state = getClusterState(serviceHost);
   const listing = await state.groups.get();
   const groupsById = listing.byId;
   const unavailable = [...listing.unavailableCoordinators];
@@ -175,7 +175,7 @@ export async function groupsPage(
     }
   };
   const order = options.order ?? (sort === "groupId" || sort === "state" ? "asc" : "desc");
-  const { items, total, next } = await pacer.run(pageOf(entries(), { order, limit, after }));
+  const { items, total, next } = await pacer.run(paginate(entries(), { order, limit, after }));
   return {
     items: await groupRows(serviceHost, items),
     total,

@@ -8,7 +8,7 @@ import { describeGroup } from "../../../../client/admin/groups.ts";
 import { LATEST } from "../../../../client/consumer/reader.ts";
 import type { GroupHistory } from "../../api/groups.ts";
 import type { CallerContext } from "../caller_context.ts";
-import { stateOf } from "../cluster_state.ts";
+import { getClusterState } from "../cluster_state.ts";
 import { type Commit, type Commits, commitsSince } from "./commit_history.ts";
 import { fromCoordinator } from "./group_reads.ts";
 import { NO_RECORD, type Offsets, offsetsAt } from "../topics/topic_offsets.ts";
@@ -59,7 +59,7 @@ export function lagAtTime(
 
 export async function groupHistory(context: CallerContext, groupId: string): Promise<GroupHistory> {
   const { serviceHost, cluster } = context;
-  const { nodes } = stateOf(serviceHost);
+  const { nodes } = getClusterState(serviceHost);
   // The coordinator authorizes the caller here. A nonexistent group has no offsets, so describing
   // it then throws.
   const committed = await fromCoordinator(

@@ -19,7 +19,7 @@ function positionText(position: CursorPosition): string {
 }
 
 /** Such as `newest~0.120~1.end` or `oldest~0.120~1.t1767225600000`. */
-export function cursorText({ isForward, positions }: Cursor): string {
+export function formatCursor({ isForward, positions }: Cursor): string {
   const parts = Array.from(
     positions,
     ([partition, at]) => `${partition}.${positionText(at)}`,
@@ -28,7 +28,7 @@ export function cursorText({ isForward, positions }: Cursor): string {
 }
 
 /** Throws `Problem`. */
-export function cursorOf(text: string, { partitions }: TopicImage): Cursor {
+export function parseCursor(text: string, { partitions }: TopicImage): Cursor {
   const [direction, ...parts] = text.split("~");
   const matches = parts.map((part) => /^(\d{1,9})\.(?:end|(t?)(\d{1,16}))$/.exec(part));
   const isKnown = (match: RegExpExecArray | null) => partitions[Number(match?.[1])] !== undefined;

@@ -2,7 +2,7 @@
 import { ReadDeniedError } from "../../../host.ts";
 import type { RecordPart } from "../../api/records.ts";
 import { Problem } from "../../http/problem.ts";
-import { viewOf } from "../../records/view_of.ts";
+import { createRecordView } from "../../records/view_of.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { type RecordPosition, storedRecord } from "./stored_record.ts";
 
@@ -30,7 +30,7 @@ export async function downloadPart(
   }
   // The view decides what the caller may see: it returns base64 only if all bytes may be shown.
   const format = isDecoded ? "auto" : "base64";
-  const view = viewOf(serviceHost, caller, topic, {
+  const view = createRecordView(serviceHost, caller, topic, {
     keyFormat: format,
     valueFormat: format,
     bytesMax: isDecoded ? Infinity : 1,

@@ -3,14 +3,14 @@ import type { NewContent, NewHeader, NewRecord, RecordPart } from "../../api/rec
 import { Problem } from "../../http/problem.ts";
 import { contentBytes, ContentError, requireWellFormed } from "../../records/content_bytes.ts";
 import type { Masks } from "../../records/masks.ts";
-import { masksOf } from "../../records/view_of.ts";
+import { topicMasks } from "../../records/view_of.ts";
 import { rejectIncomplete, rejectLossy, rejectMasks } from "../../records/write_back.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { type Encoded, encodeWithSchema } from "./record_schemas.ts";
 import {
   hasSameSchemaHeader,
   isSchemaHeader,
-  keepsOrigins,
+  preservesOrigins,
   type RawHeader,
   readSource,
   type Source,
@@ -39,7 +39,7 @@ class RecordEncoder {
     private readonly source: Source | null,
     private readonly field: string,
   ) {
-    this.masks = masksOf(context.serviceHost, context.caller, topic);
+    this.masks = topicMasks(context.serviceHost, context.caller, topic);
   }
 
   async encode(): Promise<EncodedRecord> {
@@ -56,10 +56,12 @@ class RecordEncoder {
     for (const part of PARTS) {
       const content = input[part];
       if (content === undefined) continue;
-      const encoded = content && await this.within(part, () => this.part(content, part));
+      const encoded = content && await this.withFieldPath(part, () => this.part(content, part));
       bytes[part] = encoded?.payload ?? null;
       // Edited bytes keep their schema header. After any other edit, it would describe the old data.
-      if (content === null || !isBinary(content)) headers = this.withoutStale(headers, part);
+      if (content === null || !isBinary(content)) {
+        headers = this.dropStaleSchemaHeaders(headers, part);
+      }
       if (encoded?.header) {
         headers = [...headers, [encoder.encode(encoded.header[0]), encoded.header[1]]];
       }
@@ -74,7 +76,7 @@ class RecordEncoder {
   }
 
   /** Attributes a `ContentError` to a field of the request. */
-  private async within<T>(path: string, run: () => T | Promise<T>): Promise<T> {
+  private async withFieldPath<T>(path: string, run: () => T | Promise<T>): Promise<T> {
     try {
       return await run();
     } catch (error) {
@@ -119,16 +121,18 @@ class RecordEncoder {
     }
     if (name === undefined && value === undefined) return original!;
     const rendered = original && (await this.source!.view()).rendered.headers[sourceIndex!].value;
-    const nameBytes = name === undefined ? original![0] : await this.within(`${path}.name`, () => {
-      requireWellFormed(name);
-      if (original) rejectLossy(name, original[0]);
-      if (value === undefined && rendered?.masked) {
-        throw new ContentError("A header with a masked value cannot be renamed");
-      }
-      return encoder.encode(name);
-    });
+    const nameBytes = name === undefined
+      ? original![0]
+      : await this.withFieldPath(`${path}.name`, () => {
+        requireWellFormed(name);
+        if (original) rejectLossy(name, original[0]);
+        if (value === undefined && rendered?.masked) {
+          throw new ContentError("A header with a masked value cannot be renamed");
+        }
+        return encoder.encode(name);
+      });
     if (value === undefined) return [nameBytes, original![1]];
-    const valueBytes = value && await this.within(`${path}.value`, async () => {
+    const valueBytes = value && await this.withFieldPath(`${path}.value`, async () => {
       if (!isBinary(value)) {
         if (rendered) rejectIncomplete(value.data, rendered);
         if (rendered && !rendered.masked) rejectLossy(value.data, original![1]!);
@@ -143,7 +147,10 @@ class RecordEncoder {
   }
 
   /** Drops schema headers copied from the source. One that the caller wrote is never dropped silently. */
-  private withoutStale(headers: readonly RawHeader[], part: RecordPart): readonly RawHeader[] {
+  private dropStaleSchemaHeaders(
+    headers: readonly RawHeader[],
+    part: RecordPart,
+  ): readonly RawHeader[] {
     const copied = new Set(this.source?.record.headers);
     const remaining = headers.filter((header) =>
       !(copied.has(header) && isSchemaHeader(header, part))
@@ -165,7 +172,7 @@ class RecordEncoder {
     const copiesHeader = input.headers?.some(({ value }) => value === undefined) ?? true;
     const isSame =
       copied.every((part) => hasSameSchemaHeader(source.record.headers, headers, part)) &&
-      ((copied.length === 0 && !copiesHeader) || keepsOrigins(source, headers));
+      ((copied.length === 0 && !copiesHeader) || preservesOrigins(source, headers));
     if (isSame) return;
     throw this.invalid(
       "headers",

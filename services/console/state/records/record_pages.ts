@@ -6,7 +6,7 @@ import type { Steps } from "../../../../lib/async/pacer.ts";
 import type { Unreadable } from "../../api/records.ts";
 import { fetchStored } from "../../../../client/consumer/transactions.ts";
 import { storedBatches, type StoredRecord } from "../../records/stored_records.ts";
-import { stateOf } from "../cluster_state.ts";
+import { getClusterState } from "../cluster_state.ts";
 
 /**
  * The fetch size. It starts small, because a page of small records needs no more, and doubles with
@@ -111,7 +111,7 @@ class PartitionReader {
         })
       );
     const { leader } = partitions[this.partition];
-    const fetched = await stateOf(this.serviceHost).nodes.readFrom(leader, fetch);
+    const fetched = await getClusterState(this.serviceHost).nodes.readFrom(leader, fetch);
     if (fetched === null) throw partitionsUnavailableError(name, [this.partition]);
     this.chunkBytes = Math.min(CHUNK_BYTES_MAX, this.chunkBytes * 2);
     const found = fetched.get(this.partition)!;

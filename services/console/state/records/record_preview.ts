@@ -5,7 +5,7 @@ import { buildBatch } from "../../../../protocol/records/builder.ts";
 import { compressionId } from "../../../../protocol/records/compression/compression.ts";
 import { partitionName } from "../../../../client/admin/group_offsets.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
-import { markOf } from "../../../registry/schemas/payload.ts";
+import { readSchemaMark } from "../../../registry/schemas/payload.ts";
 import type {
   ContentPreview,
   NewRecord,
@@ -17,7 +17,7 @@ import type {
 import { Problem } from "../../http/problem.ts";
 import { ContentError } from "../../records/content_bytes.ts";
 import type { StoredRecord } from "../../records/stored_records.ts";
-import { viewOf } from "../../records/view_of.ts";
+import { createRecordView } from "../../records/view_of.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { produceConfigs } from "./produce_configs.ts";
 import { encodeWithSchema, withRegistry } from "./record_schemas.ts";
@@ -57,7 +57,7 @@ async function dropsData(
   const { json: data, id: schemaId, subject, message } = decoded;
   const headers = record.headers.map(([name, value]) => [names.decode(name), value] as const);
   const sizeOf = (payload: Uint8Array, recordHeaders: typeof headers) =>
-    markOf(payload, part === "key", recordHeaders)!.data.length;
+    readSchemaMark(payload, part === "key", recordHeaders)!.data.length;
   try {
     const content = { data, schemaId, subject: subject ?? undefined, message };
     const { payload } = await encodeWithSchema(serviceHost, content, part);
@@ -78,7 +78,7 @@ async function previewOf(
   // Decoding reads only the key, the value and the headers of a record.
   const stored = { ...record, control: null } as unknown as StoredRecord;
   const decoded = await withRegistry(() =>
-    viewOf(context.serviceHost, context.caller, topic).decode(stored)
+    createRecordView(context.serviceHost, context.caller, topic).decode(stored)
   );
   const partOf = async (part: RecordPart): Promise<ContentPreview | null> => {
     if (record[part] === null) return null;

@@ -16,17 +16,17 @@ import {
   RECORDS_LIMIT,
   type RecordsQuery,
 } from "../../api/records.ts";
-import { SHOWN_BYTES_MAX } from "../../records/content.ts";
+import { DISPLAY_BYTES_MAX } from "../../records/content.ts";
 import type { StoredRecord } from "../../records/stored_records.ts";
-import { maskingClientOf, viewOf } from "../../records/view_of.ts";
+import { createMaskingClient, createRecordView } from "../../records/view_of.ts";
 import type { CallerContext } from "../caller_context.ts";
-import { type ClusterState, stateOf } from "../cluster_state.ts";
+import { type ClusterState, getClusterState } from "../cluster_state.ts";
 import {
   type Cursor,
-  cursorOf,
   type CursorPosition,
-  cursorText,
+  formatCursor,
   LOG_END,
+  parseCursor,
 } from "./record_cursor.ts";
 import { type PageRequest, readPage } from "./record_pages.ts";
 import { storedRecord } from "./stored_record.ts";
@@ -97,19 +97,20 @@ export async function recordsPage(
   query: z.output<typeof RecordsQuery>,
 ): Promise<Records> {
   const { serviceHost, caller } = context;
-  using cluster = maskingClientOf(serviceHost, caller);
+  using cluster = createMaskingClient(serviceHost, caller);
   const { limit = RECORDS_LIMIT, isolation } = query;
   const topic = requireTopic(context, name);
-  const state = stateOf(serviceHost);
+  const state = getClusterState(serviceHost);
   const cursor = query.after === undefined
     ? firstCursor(topic, query)
-    : cursorOf(query.after, topic);
+    : parseCursor(query.after, topic);
   const { isForward } = cursor;
   const monitored = { cluster, monitor: state.nodes.monitor };
   const { positions: resolved, beginnings, ends } = await resolve(monitored, state, topic, cursor);
   const isCommitted = ({ control, transaction }: StoredRecord) =>
     control === null && (transaction === null || transaction === "committed");
-  const displayBytes = (bytes: Uint8Array | null) => Math.min(bytes?.length ?? 0, SHOWN_BYTES_MAX);
+  const displayBytes = (bytes: Uint8Array | null) =>
+    Math.min(bytes?.length ?? 0, DISPLAY_BYTES_MAX);
   const page = await readPage(
     cluster,
     serviceHost,
@@ -125,7 +126,7 @@ export async function recordsPage(
     ({ key, value }) => displayBytes(key) + displayBytes(value),
     RECORDS_BYTES_MAX,
   );
-  const view = viewOf(serviceHost, caller, name, {
+  const view = createRecordView(serviceHost, caller, name, {
     keyFormat: query.keyAs,
     valueFormat: query.valueAs,
   });
@@ -143,7 +144,7 @@ export async function recordsPage(
   const positions = new Map([...cursor.positions, ...page.positions]);
   return {
     items,
-    next: isAtEnd && !isForward ? null : cursorText({ isForward, positions }),
+    next: isAtEnd && !isForward ? null : formatCursor({ isForward, positions }),
     isAtEnd,
     unavailablePartitions,
     unreadable: [...page.unreadable],
@@ -162,7 +163,7 @@ export async function fullRecord(
   query: z.output<typeof RecordQuery>,
 ): Promise<Record> {
   const record = await storedRecord(context, name, { partition, offset });
-  const view = viewOf(context.serviceHost, context.caller, name, {
+  const view = createRecordView(context.serviceHost, context.caller, name, {
     keyFormat: query.keyAs,
     valueFormat: query.valueAs,
     bytesMax: Infinity,

@@ -1,12 +1,12 @@
 /** The stored record from which a new record copies the fields that were not edited. */
 import { originTopics } from "../../../../client/dead_letters.ts";
-import { sameBytes } from "../../../../lib/bytes.ts";
+import { bytesEqual } from "../../../../lib/bytes.ts";
 import { schemaIdHeaderName } from "../../../registry/schemas/payload.ts";
 import type { Record, RecordPart } from "../../api/records.ts";
 import { Problem } from "../../http/problem.ts";
 import type { DecodedRecord } from "../../records/record_view.ts";
 import type { StoredRecord } from "../../records/stored_records.ts";
-import { masksOf, viewOf } from "../../records/view_of.ts";
+import { createRecordView, topicMasks } from "../../records/view_of.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { withRegistry } from "./record_schemas.ts";
 import { type RecordPosition, storedRecord } from "./stored_record.ts";
@@ -33,11 +33,11 @@ export async function readSource(
     const message = `${field}: A transaction marker cannot be produced again.`;
     throw new Problem(409, "INVALID_RECORD", message, field);
   }
-  const view = viewOf(context.serviceHost, context.caller, topic);
+  const view = createRecordView(context.serviceHost, context.caller, topic);
   let viewed: ReturnType<Source["view"]> | undefined;
   return {
     record,
-    hasMasks: !masksOf(context.serviceHost, context.caller, topic).forRecord(record).isEmpty,
+    hasMasks: !topicMasks(context.serviceHost, context.caller, topic).forRecord(record).isEmpty,
     view: () =>
       viewed ??= withRegistry(async () => {
         const decoded = await view.decode(record);
@@ -61,11 +61,11 @@ export function hasSameSchemaHeader(
   const [x, y] = [a, b].map((headers) =>
     headers.findLast((header) => isSchemaHeader(header, part))?.[1] ?? null
   );
-  return x === null || y === null ? x === y : sameBytes(x, y);
+  return x === null || y === null ? x === y : bytesEqual(x, y);
 }
 
 /** Whether a copy with these headers stays subject to the masking rules of a dead letter's origin. */
-export function keepsOrigins({ record }: Source, headers: readonly RawHeader[]): boolean {
+export function preservesOrigins({ record }: Source, headers: readonly RawHeader[]): boolean {
   const origins = new Set(originTopics(headers));
   return originTopics(record.headers).every((topic) => origins.has(topic));
 }

@@ -8,7 +8,7 @@ import { compressionId } from "../../../../protocol/records/compression/compress
 import type { NewRecord, Produced, ProduceRequest } from "../../api/records.ts";
 import { Problem } from "../../http/problem.ts";
 import type { CallerContext } from "../caller_context.ts";
-import { stateOf } from "../cluster_state.ts";
+import { getClusterState } from "../cluster_state.ts";
 import { rejectMaskedCompression } from "./masked_compression.ts";
 import { type EncodedRecord, encodeRecord } from "./record_encoding.ts";
 import { requireTopic } from "../topics/topic_changes.ts";
@@ -78,7 +78,7 @@ export async function produceRecords(
   const keyless = Math.floor(Math.random() * requireTopic(context, topic).partitions.length);
   const byPartition = Map.groupBy(inputs, ({ partition }) => partition ?? keyless);
   const positions = new Map<RecordInput, { readonly partition: number; readonly offset: string }>();
-  const { identities } = stateOf(serviceHost);
+  const { identities } = getClusterState(serviceHost);
   const identity = await identities.acquire();
   const writer = new BatchWriter({
     cluster,

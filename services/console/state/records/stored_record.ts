@@ -4,9 +4,9 @@ import { ErrorCode, KafkaError } from "../../../../protocol/errors.ts";
 import { Problem } from "../../http/problem.ts";
 import { fetchStored } from "../../../../client/consumer/transactions.ts";
 import { storedBatches, type StoredRecord } from "../../records/stored_records.ts";
-import { maskingClientOf } from "../../records/view_of.ts";
+import { createMaskingClient } from "../../records/view_of.ts";
 import type { CallerContext } from "../caller_context.ts";
-import { stateOf } from "../cluster_state.ts";
+import { getClusterState } from "../cluster_state.ts";
 import { requireTopic } from "../topics/topic_changes.ts";
 
 export interface RecordPosition {
@@ -28,9 +28,9 @@ export async function storedRecord(
       `Topic ${topic} has no partition ${partition}`,
     );
   }
-  using cluster = maskingClientOf(context.serviceHost, context.caller);
+  using cluster = createMaskingClient(context.serviceHost, context.caller);
   try {
-    const fetched = await stateOf(context.serviceHost).nodes.readFrom(
+    const fetched = await getClusterState(context.serviceHost).nodes.readFrom(
       leader,
       () =>
         fetchStored(cluster, topic, new Map([[partition, offset]]), { maxWaitMs: 0, bytesMax: 1 }),

@@ -6,7 +6,7 @@ import { DescribeProducers } from "../../../../protocol/messages/61_describe_pro
 import { ListTransactions } from "../../../../protocol/messages/66_list_transactions.ts";
 import type { TopicProducer } from "../../api/topics.ts";
 import type { CallerContext } from "../caller_context.ts";
-import { stateOf } from "../cluster_state.ts";
+import { getClusterState } from "../cluster_state.ts";
 
 /**
  * Returns transactional IDs by producer ID, omitting those that the caller may not describe or
@@ -15,7 +15,7 @@ import { stateOf } from "../cluster_state.ts";
 async function transactionalIds(
   { serviceHost, cluster }: CallerContext,
 ): Promise<Map<number, string>> {
-  const states = await stateOf(serviceHost).nodes.queryAll(async (node) =>
+  const states = await getClusterState(serviceHost).nodes.queryAll(async (node) =>
     (await cluster.sendToNode(node, ListTransactions, { producerIdFilters: [] })).transactionStates
   );
   return new Map(states.map(({ producerId, transactionalId }) => [producerId, transactionalId]));
@@ -27,17 +27,17 @@ export interface Producers {
   readonly unavailable: readonly number[];
 }
 
-export async function producersOf(
+export async function describeProducers(
   context: CallerContext,
   { name, partitions }: TopicImage,
 ): Promise<Producers> {
   const byLeader = Map.groupBy(partitions.keys(), (partition) => partitions[partition].leader);
-  const { nodes } = stateOf(context.serviceHost);
+  const { nodes } = getClusterState(context.serviceHost);
   const responses = await nodes.query(
     byLeader,
     partitions.length,
     async (node, partitionIndexes) => {
-      const { topics } = await nodes.retrying(
+      const { topics } = await nodes.withRetries(
         () =>
           context.cluster.sendToNode(node, DescribeProducers, {
             topics: [{ name, partitionIndexes }],

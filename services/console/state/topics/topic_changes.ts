@@ -19,11 +19,11 @@ import type {
   TopicUsage,
 } from "../../api/topics.ts";
 import type { CallerContext } from "../caller_context.ts";
-import { stateOf } from "../cluster_state.ts";
-import { alterConfigs, changeConfigs, configsOf } from "../configs.ts";
+import { getClusterState } from "../cluster_state.ts";
+import { alterConfigs, changeConfigs, describeConfigs } from "../configs.ts";
 import { reportedLag, topicLag } from "../groups/lag.ts";
 import { lowerBound } from "../partial.ts";
-import { type Producers, producersOf } from "./producers.ts";
+import { describeProducers, type Producers } from "./producers.ts";
 import { requireAvailable, topicOffsets } from "./topic_offsets.ts";
 import { topicRows } from "./topic_rows.ts";
 
@@ -168,12 +168,12 @@ function hasMembers({ state }: { readonly state: string }): boolean {
 /** Returns the groups and producers that use a topic. */
 async function getTopicUsage(context: CallerContext, topic: TopicImage): Promise<TopicUsage> {
   const { serviceHost, caller } = context;
-  const state = stateOf(serviceHost);
+  const state = getClusterState(serviceHost);
   const [consumers, groups, offsets, { producers, unavailable }] = await Promise.all([
     state.consumers.get(),
     state.groups.get(),
     topicOffsets(state.nodes, [topic]),
-    producersOf(context, topic).catch(emptyIfDenied),
+    describeProducers(context, topic).catch(emptyIfDenied),
   ]);
   const canDescribe = serviceHost.describeFilter(caller, "GROUP");
   const matching = (consumers.byTopic.get(topic.name) ?? []).filter(({ groupId }) =>
@@ -287,7 +287,7 @@ export async function purgeTopic(
 ): Promise<TopicEmptied> {
   const { serviceHost, cluster } = context;
   const topic = requireTopic(context, name);
-  const policy = (await configsOf(cluster, { kind: "topic", name }, serviceHost.config))
+  const policy = (await describeConfigs(cluster, { kind: "topic", name }, serviceHost.config))
     .find((config) => config.name === "cleanup.policy")?.value ?? "delete";
   if (!policy.includes("delete")) {
     throw new KafkaError(
@@ -296,7 +296,7 @@ export async function purgeTopic(
         "tombstones, or set cleanup.policy to compact,delete",
     );
   }
-  const offsets = (await topicOffsets(stateOf(serviceHost).nodes, [topic])).get(name)!;
+  const offsets = (await topicOffsets(getClusterState(serviceHost).nodes, [topic])).get(name)!;
   const partitions = selected ?? [...topic.partitions.keys()];
   requireAvailable(name, offsets, partitions);
   const moves = partitions.map((partition) => {

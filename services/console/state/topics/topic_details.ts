@@ -2,8 +2,8 @@
 import { LATEST } from "../../../../client/consumer/reader.ts";
 import type { TopicDetails } from "../../api/topics.ts";
 import type { CallerContext } from "../caller_context.ts";
-import { stateOf } from "../cluster_state.ts";
-import { configsOf } from "../configs.ts";
+import { getClusterState } from "../cluster_state.ts";
+import { describeConfigs } from "../configs.ts";
 import { sizeOf } from "./log_sizes.ts";
 import { requireTopic } from "./topic_changes.ts";
 import { offsetsAt, topicOffsets } from "./topic_offsets.ts";
@@ -19,14 +19,14 @@ export async function topicDetails(
 ): Promise<TopicDetails> {
   const { serviceHost, caller, cluster } = context;
   const topic = requireTopic(context, name);
-  const { nodes, sizes } = stateOf(serviceHost);
+  const { nodes, sizes } = getClusterState(serviceHost);
   const found = topicOffsets(nodes, [topic]);
   const [[row], offsets, stable, size, configs, metadata] = await Promise.all([
     topicRows(serviceHost, caller, [topic], { found }),
     found,
     offsetsAt(nodes, [topic], LATEST, READ_COMMITTED),
     sizes.get(),
-    configsOf(cluster, { kind: "topic", name }, serviceHost.config),
+    describeConfigs(cluster, { kind: "topic", name }, serviceHost.config),
     cluster.metadata([name]),
   ]);
   const offline = new Map(

@@ -81,7 +81,7 @@ export async function offsetsAt(
           partitions: group.map(({ partition: partitionIndex }) => ({ partitionIndex, timestamp })),
         })),
       };
-      const { topics } = await nodes.retrying(
+      const { topics } = await nodes.withRetries(
         () => nodes.client.sendToNode(node, ListOffsets, request),
         ({ topics }) =>
           topics.flatMap(({ partitions }) => partitions.map((each) => each.errorCode)),
@@ -126,7 +126,7 @@ export function requireAvailable(
 }
 
 /** The number of offsets in the topic, as a `lowerBound`. */
-export function recordsIn({ beginnings, ends, unavailable }: TopicOffsets): number | null {
+export function countRecords({ beginnings, ends, unavailable }: TopicOffsets): number | null {
   const known = ends.reduce<number>(
     (sum, end, i) => end === null ? sum : sum + Math.max(0, end - beginnings[i]!),
     0,
@@ -135,6 +135,6 @@ export function recordsIn({ beginnings, ends, unavailable }: TopicOffsets): numb
 }
 
 /** The sum of the end offsets, or null: a partial sum would look like a burst when a partition returns. */
-export function producedTo({ ends, unavailable }: TopicOffsets): number | null {
+export function sumEndOffsets({ ends, unavailable }: TopicOffsets): number | null {
   return unavailable.length > 0 ? null : ends.reduce<number>((sum, end) => sum + end!, 0);
 }

@@ -3,17 +3,17 @@ import { type Caller, isInternalTopic, type ServiceHost, type TopicImage } from 
 import { mapInSteps, type Steps } from "../../../../lib/async/pacer.ts";
 import type { SortOrder } from "../../api/common.ts";
 import type { Topic, TOPIC_SORTS, Topics } from "../../api/topics.ts";
-import { type ClusterState, stateOf } from "../cluster_state.ts";
+import { type ClusterState, getClusterState } from "../cluster_state.ts";
 import type { CommittedTopic, TopicConsumers } from "../groups/group_offsets.ts";
 import { firstUnconsumed, reportedLag, secondsSince, topicLag } from "../groups/lag.ts";
 import { type LogSizes, sizeOf } from "./log_sizes.ts";
-import { type Entry, pageOf, type SortValue } from "../page.ts";
+import { type Entry, paginate, type SortValue } from "../page.ts";
 import { lowerBound } from "../partial.ts";
 import type { Position } from "../groups/record_times.ts";
 import type { RefreshingCache } from "../refreshing_cache.ts";
 import {
-  producedTo,
-  recordsIn,
+  countRecords,
+  sumEndOffsets,
   type TopicOffsets,
   topicOffsets,
   unknownOffsets,
@@ -105,8 +105,9 @@ export async function topicRows(
   topics: readonly TopicImage[],
   { found, quick = false }: RowsOptions = {},
 ): Promise<Topic[]> {
-  const state = stateOf(serviceHost);
-  const wait = <T>(cache: RefreshingCache<T>) => quick ? cache.within(QUICK_MS) : cache.get();
+  const state = getClusterState(serviceHost);
+  const wait = <T>(cache: RefreshingCache<T>) =>
+    quick ? cache.getWithTimeout(QUICK_MS) : cache.get();
   const [offsets, sizes, consumers] = await Promise.all([
     found ?? topicOffsets(state.nodes, topics),
     wait(state.sizes),
@@ -144,9 +145,9 @@ export async function topicRows(
         ).length,
         unavailablePartitions: [...logOffsets.unavailable],
         unavailableCoordinators: [...unavailableCoordinators],
-        records: recordsIn(logOffsets),
+        records: countRecords(logOffsets),
         bytes: sizes === null ? null : bytesOf(topic, sizes),
-        recordsPerSecond: state.rates.observe(id, producedTo(logOffsets)),
+        recordsPerSecond: state.rates.observe(id, sumEndOffsets(logOffsets)),
         groups: consumers === null
           ? null
           : lowerBound(reading.length, unavailableCoordinators.length === 0),
@@ -165,7 +166,7 @@ async function sortValues(
   sort: Sort,
   topics: readonly TopicImage[],
 ): Promise<(topic: TopicImage) => SortValue> {
-  const state = stateOf(serviceHost);
+  const state = getClusterState(serviceHost);
   switch (sort) {
     case "name":
       return ({ name }) => name;
@@ -184,13 +185,13 @@ async function sortValues(
   }
   const offsets = await state.offsets.get();
   const offsetsOf = (topic: TopicImage) => offsets.get(topic.name) ?? unknownOffsets(topic);
-  if (sort === "records") return (topic) => recordsIn(offsetsOf(topic));
+  if (sort === "records") return (topic) => countRecords(offsetsOf(topic));
   if (sort === "recordsPerSecond") {
     // Use the time when the offsets were loaded. With the current time, cached offsets would yield
     // a rate of zero.
     const { loadedMs } = state.offsets;
     return (topic) =>
-      state.rates.observe(`all/${topic.id}`, producedTo(offsetsOf(topic)), loadedMs);
+      state.rates.observe(`all/${topic.id}`, sumEndOffsets(offsetsOf(topic)), loadedMs);
   }
   const consumersOf = visibleConsumers(
     await state.consumers.get(),
@@ -261,6 +262,6 @@ export async function topicsPage(
     for (const topic of topics) yield { item: topic, name: topic.name, value: valueOf(topic) };
   };
   const order = options.order ?? (sort === "name" ? "asc" : "desc");
-  const { items, total, next } = await pacer.run(pageOf(entries(), { order, limit, after }));
+  const { items, total, next } = await pacer.run(paginate(entries(), { order, limit, after }));
   return { items: await topicRows(serviceHost, caller, items, { quick }), total, next };
 }

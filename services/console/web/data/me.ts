@@ -15,7 +15,7 @@ export function useNeedsLogin(): boolean {
 }
 
 /** Whether the user has at least this role. False until the user is known. */
-export function useCan(role: Me["role"]): boolean {
+export function useHasRole(role: Me["role"]): boolean {
   const me = useMe();
   return me !== undefined && ROLES.indexOf(me.role) >= ROLES.indexOf(role);
 }

@@ -9,7 +9,7 @@ import {
   SCALARS,
 } from "./syntax/elements.ts";
 import { findMember, isDelimited, type Member, typeOf, withoutCleared } from "./option_members.ts";
-import { valuesIn } from "./syntax/parse_options.ts";
+import { toValueList } from "./syntax/parse_options.ts";
 import { parseInteger } from "./syntax/reader.ts";
 import {
   BinaryWriter,
@@ -118,7 +118,7 @@ class OptionEncoder {
     );
     for (const same of Map.groupBy(sorted, ({ member }) => member.field).values()) {
       const [{ member }] = same;
-      const values = same.flatMap(({ value }) => valuesIn(value));
+      const values = same.flatMap(({ value }) => toValueList(value));
       const isChecked = isStrict && member.extension === undefined;
       if (this.field(writer, member, type, values, isChecked) || !isChecked) continue;
       throw new InvalidSchemaError(`invalid value for option "${member.field.name}"`);

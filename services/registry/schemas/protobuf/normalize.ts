@@ -18,7 +18,7 @@ import {
   type TypeElement,
 } from "./syntax/elements.ts";
 import { findMember, type Member, memberOf, messageOf, withoutCleared } from "./option_members.ts";
-import { valuesIn } from "./syntax/parse_options.ts";
+import { toValueList } from "./syntax/parse_options.ts";
 import { parseInteger } from "./syntax/reader.ts";
 import { join, type TypeInfo, type Types } from "./types.ts";
 
@@ -176,7 +176,7 @@ export class Normalizer {
       const earlier = entries.get(key);
       if (earlier === undefined) entries.set(key, value);
       else if (member === undefined || member.isRepeated) {
-        const values = [earlier, value].flatMap(valuesIn);
+        const values = [earlier, value].flatMap(toValueList);
         entries.set(key, { kind: "list", values: this.isLegacy ? distinct(values) : values });
       } else entries.set(key, this.#merge(messageOf(member, this.types), earlier, value, scope));
     }
@@ -195,7 +195,7 @@ export class Normalizer {
     const sorted = this.#entries(value, type, scope).sort(([a], [b]) => order(a, b));
     // Two spellings of an extension's name may have become one.
     for (const [name, same] of Map.groupBy(sorted, ([name]) => name)) {
-      const values = same.flatMap(([, each]) => valuesIn(each));
+      const values = same.flatMap(([, each]) => toValueList(each));
       if (values.length === 0) continue;
       const [[, , member]] = same;
       // A list with one element is equivalent to the element.

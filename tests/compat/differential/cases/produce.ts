@@ -52,7 +52,12 @@ class RequestSender {
     return this.target.send(label, Produce, version, body);
   }
 
-  async into(label: string, versions: readonly number[], name: string, records: Part["records"]) {
+  async sendToTopic(
+    label: string,
+    versions: readonly number[],
+    name: string,
+    records: Part["records"],
+  ) {
     for (const version of versions) {
       await this.send(`${label} into ${name}`, version, [
         this.topic(version, name, [{ index: 0, records }]),
@@ -163,20 +168,20 @@ export async function testProduce(target: Target): Promise<void> {
   for (const [label, records] of Object.entries(RECORD_SETS)) {
     if (records === null) {
       // Kafka never responds, so each of these cases runs until the timeout.
-      await sender.into(label, NULL_VERSIONS, "produce-plain", records);
+      await sender.sendToTopic(label, NULL_VERSIONS, "produce-plain", records);
       continue;
     }
-    await sender.into(label, VERSIONS, "produce-plain", records);
-    for (const [name] of topics.slice(1)) await sender.into(label, [9], name, records);
+    await sender.sendToTopic(label, VERSIONS, "produce-plain", records);
+    for (const [name] of topics.slice(1)) await sender.sendToTopic(label, [9], name, records);
   }
   for (const [label, records] of Object.entries(COMPRESSED_SETS)) {
-    await sender.into(label, [7, 9], "produce-plain", records);
-    await sender.into(label, [9], "produce-gzip", records);
+    await sender.sendToTopic(label, [7, 9], "produce-plain", records);
+    await sender.sendToTopic(label, [9], "produce-gzip", records);
   }
   for (const time of TIMES) {
     for (const [name] of topics) {
-      await sender.into(`time ${time}`, [9], name, batchAt(time, Compression.NONE));
-      await sender.into(`gzip, time ${time}`, [9], name, batchAt(time, Compression.GZIP));
+      await sender.sendToTopic(`time ${time}`, [9], name, batchAt(time, Compression.NONE));
+      await sender.sendToTopic(`gzip, time ${time}`, [9], name, batchAt(time, Compression.GZIP));
     }
   }
   // Only one batch may have the max timestamp: if two shared a millisecond, the lookup would return
@@ -262,7 +267,7 @@ async function testSizes(sender: RequestSender): Promise<void> {
     await send("compressed below the limit", "produce-small", someBatch(20, { compression: 4 }));
   }
   const large = someBatch(20_000);
-  await sender.into("larger than a segment", [9], "produce-segment", large);
+  await sender.sendToTopic("larger than a segment", [9], "produce-segment", large);
   for (const name of ["produce-small", "produce-segment"]) await testLog(sender, name);
   await deleteTopics(sender.target, ["produce-small", "produce-segment"]);
 }

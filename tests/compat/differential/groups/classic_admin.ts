@@ -9,9 +9,9 @@ import { DeleteGroups } from "../../../../protocol/messages/42_delete_groups.ts"
 import type { Scenario, ScenarioClient } from "../scenario.ts";
 import {
   ClassicMember,
+  joinAndSyncAlone,
   joinRequest,
   protocols,
-  settleAlone,
   untilState,
 } from "./classic_member.ts";
 import { LATEST } from "./levels.ts";
@@ -34,15 +34,15 @@ async function groupsInAllStates(
     groupId: ids.simple,
     topics: commitTopics(9, new Map(), { [TOPIC_A]: [{ partition: 0 }, { partition: 1 }] }),
   }, { version: 9 });
-  const leaver = await settleAlone(client, "leaver", ids.empty);
+  const leaver = await joinAndSyncAlone(client, "leaver", ids.empty);
   await leaver.leave("leave");
   await new ClassicMember(client, "completer", ids.completing).join("join");
-  await settleAlone(client, "worker", ids.connect, {
+  await joinAndSyncAlone(client, "worker", ids.connect, {
     protocolType: "connect",
     protocols: protocols(["sessioned"]),
   });
   for (const id of [ids.stable, ids.preparing]) {
-    const member = await settleAlone(client, `member`, id, { groupInstanceId: "i" });
+    const member = await joinAndSyncAlone(client, `member`, id, { groupInstanceId: "i" });
     await client.sendUnsaved(OffsetCommit, {
       groupId: id,
       memberId: member.memberId,

@@ -8,11 +8,11 @@ import { ListGroups } from "../../../../protocol/messages/16_list_groups.ts";
 import type { Scenario, ScenarioClient } from "../scenario.ts";
 import {
   ClassicMember,
+  joinAndSyncAlone,
   joinRequest,
   leaveRequest,
   protocols,
   rebalance,
-  settleAlone,
   someAssignments,
 } from "./classic_member.ts";
 import { ALL_LEVELS, MEMBER_ID_LEVELS } from "./levels.ts";
@@ -110,7 +110,7 @@ async function rejectedJoins(client: ScenarioClient): Promise<void> {
 /** Joins that are incompatible with an existing group. */
 async function incompatible(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
-  const one = await settleAlone(client, "one", groupId, {
+  const one = await joinAndSyncAlone(client, "one", groupId, {
     protocols: protocols(["range", "sticky"]),
   });
   const send = (label: string, rest: Parameters<typeof joinRequest>[1]) =>
@@ -171,7 +171,7 @@ async function pendingMembers(client: ScenarioClient): Promise<void> {
 /** Fills a group to its maximum size, then tries to add one more member. */
 async function fullGroup(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
-  const one = await settleAlone(client, "one", groupId);
+  const one = await joinAndSyncAlone(client, "one", groupId);
   const others = Array.from(
     { length: GROUP_SIZE_MAX - 1 },
     (_, i) => new ClassicMember(client, `other ${i}`, groupId),

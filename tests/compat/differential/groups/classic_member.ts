@@ -152,7 +152,7 @@ export async function untilState(
 }
 
 /** Joins and syncs a single member, which leaves its group stable. */
-export async function settleAlone(
+export async function joinAndSyncAlone(
   client: ScenarioClient,
   name: string,
   groupId: string,

@@ -10,23 +10,23 @@ import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups
 import type { Scenario, ScenarioClient } from "../scenario.ts";
 import {
   ClassicMember,
+  joinAndSyncAlone,
   joinRequest,
   leaveRequest,
   protocols,
   rebalance,
-  settleAlone,
   someAssignments,
   untilState,
 } from "./classic_member.ts";
 import { ALL_LEVELS, SOME_LEVELS } from "./levels.ts";
-import { around, subscription } from "./requests.ts";
+import { boundaryCases, subscription } from "./requests.ts";
 
 const OTHER_METADATA = subscription(["another-topic"], { version: 0 });
 
 async function twoMembers(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
   const describe = (label: string) => client.send(label, DescribeGroups, { groups: [groupId] });
-  const one = await settleAlone(client, "one", groupId);
+  const one = await joinAndSyncAlone(client, "one", groupId);
   const two = new ClassicMember(client, "two", groupId);
   const second = two.join("two joins");
   await untilState(client, groupId, "PreparingRebalance", 2);
@@ -76,7 +76,7 @@ async function twoMembers(client: ScenarioClient): Promise<void> {
 
 async function rejectedSyncs(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
-  const one = await settleAlone(client, "one", groupId);
+  const one = await joinAndSyncAlone(client, "one", groupId);
   const protocol = client.level < 5 ? {} : { protocolType: "consumer", protocolName: "range" };
   const send = (label: string, rest: object) =>
     client.send(label, SyncGroup, {
@@ -91,7 +91,7 @@ async function rejectedSyncs(client: ScenarioClient): Promise<void> {
     await send(`${state}: unknown group`, { groupId: client.unique("none") });
     await send(`${state}: empty member id`, { memberId: "" });
     await send(`${state}: unknown member`, { memberId: "nobody" });
-    for (const [name, generationId] of around(one.generationId, -1, 99).slice(1)) {
+    for (const [name, generationId] of boundaryCases(one.generationId, -1, 99).slice(1)) {
       await send(`${state}: generation ${name}`, { generationId });
       await send(`${state}: unknown member, generation ${name}`, {
         memberId: "nobody",
@@ -125,7 +125,7 @@ async function rejectedSyncs(client: ScenarioClient): Promise<void> {
 
 async function rejectedHeartbeats(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
-  const one = await settleAlone(client, "one", groupId);
+  const one = await joinAndSyncAlone(client, "one", groupId);
   const cases: [string, object][] = [
     ["empty group id", { groupId: "" }],
     ["unknown group", { groupId: client.unique("none") }],
@@ -144,7 +144,7 @@ async function rejectedHeartbeats(client: ScenarioClient): Promise<void> {
 
 async function rejectedLeaves(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
-  const one = await settleAlone(client, "one", groupId);
+  const one = await joinAndSyncAlone(client, "one", groupId);
   const version = client.version(LeaveGroup);
   const send = (label: string, group: string, memberId: string) =>
     client.send(label, LeaveGroup, leaveRequest(version, group, memberId));
@@ -173,7 +173,7 @@ async function rejectedLeaves(client: ScenarioClient): Promise<void> {
  */
 async function leaveDuringRebalance(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
-  const one = await settleAlone(client, "one", groupId);
+  const one = await joinAndSyncAlone(client, "one", groupId);
   const two = new ClassicMember(client, "two", groupId);
   const three = new ClassicMember(client, "three", groupId);
   await rebalance("three members", one, { newMembers: [two, three] });
@@ -245,7 +245,7 @@ async function votes(client: ScenarioClient): Promise<void> {
   for (const [label, [first, ...others]] of Object.entries(ballots)) {
     const groupId = client.unique(label);
     const defaults = (names: readonly string[]) => ({ protocols: protocols(names) });
-    const one = await settleAlone(client, `${label} one`, groupId, defaults(first));
+    const one = await joinAndSyncAlone(client, `${label} one`, groupId, defaults(first));
     const newMembers = others.map((names, i) =>
       new ClassicMember(client, `${label} other ${i}`, groupId, defaults(names))
     );
@@ -274,7 +274,7 @@ async function cooperative(client: ScenarioClient): Promise<void> {
       }),
     ),
   });
-  const one = await settleAlone(client, "one", groupId, owning([]));
+  const one = await joinAndSyncAlone(client, "one", groupId, owning([]));
   const two = new ClassicMember(client, "two", groupId, owning([]));
   const second = two.join("two joins");
   await untilState(client, groupId, "PreparingRebalance", 2);

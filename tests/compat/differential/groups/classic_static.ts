@@ -8,10 +8,10 @@ import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups
 import type { Scenario, ScenarioClient } from "../scenario.ts";
 import {
   ClassicMember,
+  joinAndSyncAlone,
   joinRequest,
   protocols,
   rebalance,
-  settleAlone,
   someAssignments,
   untilState,
 } from "./classic_member.ts";
@@ -57,7 +57,7 @@ async function testFenced(
 async function replaced(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
   const describe = (label: string) => client.send(label, DescribeGroups, { groups: [groupId] });
-  const leader = await settleAlone(client, "leader", groupId, { groupInstanceId: "a" });
+  const leader = await joinAndSyncAlone(client, "leader", groupId, { groupInstanceId: "a" });
   const follower = new ClassicMember(client, "follower", groupId, { groupInstanceId: "b" });
   await rebalance("two static members", leader, { newMembers: [follower] });
   await describe("describe two static members");
@@ -92,7 +92,7 @@ async function replaced(client: ScenarioClient): Promise<void> {
 /** A static member restarts with different metadata or protocols. */
 async function replacedWithChanges(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
-  const one = await settleAlone(client, "one", groupId, {
+  const one = await joinAndSyncAlone(client, "one", groupId, {
     groupInstanceId: "a",
     protocols: protocols(["range", "sticky"]),
   });
@@ -124,7 +124,7 @@ async function replacedWithChanges(client: ScenarioClient): Promise<void> {
 /** A static member is replaced during a rebalance. */
 async function replacedDuringRebalance(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
-  const one = await settleAlone(client, "one", groupId, { groupInstanceId: "a" });
+  const one = await joinAndSyncAlone(client, "one", groupId, { groupInstanceId: "a" });
   const two = new ClassicMember(client, "two", groupId, { groupInstanceId: "b" });
   const waiting = two.join("two joins");
   await untilState(client, groupId, "PreparingRebalance", 2);
@@ -168,7 +168,7 @@ async function batchLeave(client: ScenarioClient): Promise<void> {
   for (const version of [3, 4, 5]) {
     const groupId = client.unique(`group ${version}`);
     const name = (role: string) => `${role}${version}`;
-    const one = await settleAlone(client, name("one"), groupId, { groupInstanceId: "a" });
+    const one = await joinAndSyncAlone(client, name("one"), groupId, { groupInstanceId: "a" });
     const two = new ClassicMember(client, name("two"), groupId, { groupInstanceId: "b" });
     const three = new ClassicMember(client, name("three"), groupId);
     const four = new ClassicMember(client, name("four"), groupId);

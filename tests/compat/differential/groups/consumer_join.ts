@@ -5,11 +5,11 @@ import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consume
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
 import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { UNKNOWN_ID } from "../target.ts";
-import { settleAlone } from "./classic_member.ts";
+import { joinAndSyncAlone } from "./classic_member.ts";
 import { ConsumerMember, describe, firstHeartbeat } from "./consumer_member.ts";
 import { CONSUMER_LEVELS } from "./levels.ts";
 import { GROUP_SIZE_MAX } from "./node_configs.ts";
-import { around } from "./requests.ts";
+import { boundaryCases } from "./requests.ts";
 import { TOPIC_A, TOPIC_B, topicIds } from "./setup.ts";
 
 /** The newest version of ListGroups. */
@@ -128,7 +128,7 @@ async function epochs(client: ScenarioClient): Promise<void> {
   await one.join("join with another subscription", { subscribedTopicNames: [TOPIC_A, TOPIC_B] });
   await one.full("full heartbeat");
   const { memberEpoch: current, assigned } = one;
-  for (const [name, memberEpoch] of around(current, 99, 2_147_483_647).slice(1)) {
+  for (const [name, memberEpoch] of boundaryCases(current, 99, 2_147_483_647).slice(1)) {
     await one.heartbeat(`epoch ${name}`, { memberEpoch });
     await one.heartbeat(`epoch ${name}, owning its assignment`, {
       memberEpoch,
@@ -178,7 +178,7 @@ async function described(client: ScenarioClient): Promise<void> {
   const none = client.unique("none");
   const classic = client.unique("classic");
   const consumer = client.unique("consumer");
-  await settleAlone(client, "classic", classic);
+  await joinAndSyncAlone(client, "classic", classic);
   await new ConsumerMember(client, "one", consumer).join("join");
   const send = (label: string, groupIds: string[], includeAuthorizedOperations = false) =>
     client.send(label, ConsumerGroupDescribe, { groupIds, includeAuthorizedOperations });

@@ -114,7 +114,7 @@ export class ConsumerMember {
 }
 
 /** Sends rounds of heartbeats until no member's epoch or assignment changes. */
-export async function settle(members: readonly ConsumerMember[]): Promise<void> {
+export async function heartbeatUntilStable(members: readonly ConsumerMember[]): Promise<void> {
   for (let round = 0; round < ROUNDS_MAX; round++) {
     let changed = false;
     for (const member of members) changed = await member.poll() || changed;

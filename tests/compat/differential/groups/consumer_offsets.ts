@@ -4,9 +4,9 @@ import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { DeleteGroups } from "../../../../protocol/messages/42_delete_groups.ts";
 import { OffsetDelete } from "../../../../protocol/messages/47_offset_delete.ts";
 import type { Scenario, ScenarioClient } from "../scenario.ts";
-import { ConsumerMember, describe, settle } from "./consumer_member.ts";
+import { ConsumerMember, describe, heartbeatUntilStable } from "./consumer_member.ts";
 import { COMMIT_LEVELS, FETCH_LEVELS, LATEST } from "./levels.ts";
-import { around, commitTopics, type FetchDraft, offsetFetchRequest } from "./requests.ts";
+import { boundaryCases, commitTopics, type FetchDraft, offsetFetchRequest } from "./requests.ts";
 import { TOPIC_A, TOPIC_B, topicIds } from "./setup.ts";
 
 /** Heartbeats use the latest version, whichever version of the offset APIs is under test. */
@@ -30,7 +30,7 @@ async function commits(client: ScenarioClient): Promise<void> {
   await commit("current epoch", {});
   await commit("unassigned topic", {}, TOPIC_B, 1);
   await commit("an unknown topic", {}, "groups-none");
-  for (const [name, epoch] of around(memberEpoch, -2, -1, 0, 99)) {
+  for (const [name, epoch] of boundaryCases(memberEpoch, -2, -1, 0, 99)) {
     const generationIdOrMemberEpoch = epoch;
     await commit(`epoch ${name}`, { generationIdOrMemberEpoch });
     await commit(`unknown member, epoch ${name}`, {
@@ -95,7 +95,7 @@ async function fetches(client: ScenarioClient): Promise<void> {
   if (version >= 7) await fetch("require stable", {}, true);
   if (version >= 9) {
     const { memberId } = one;
-    for (const [name, memberEpoch] of around(one.memberEpoch, -1, 0)) {
+    for (const [name, memberEpoch] of boundaryCases(one.memberEpoch, -1, 0)) {
       await fetch(`member, epoch ${name}`, { memberId, memberEpoch });
       await fetch(`member, epoch ${name}, all`, { memberId, memberEpoch, topics: null });
       await fetch(`unknown member, epoch ${name}`, { memberId: "nobody", memberEpoch });
@@ -144,7 +144,7 @@ async function deletions(client: ScenarioClient): Promise<void> {
   await client.send("delete a stable group", DeleteGroups, { groupsNames: [groupId] });
   await two.join("two joins");
   await client.send("delete a reconciling group", DeleteGroups, { groupsNames: [groupId] });
-  await settle([one, two]);
+  await heartbeatUntilStable([one, two]);
   await one.leave("one leaves");
   await two.leave("two leaves");
   await remove("when empty", TOPIC_A);

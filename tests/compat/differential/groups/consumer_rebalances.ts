@@ -5,9 +5,9 @@ import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consume
 import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { UNKNOWN_ID } from "../target.ts";
 import { deleteTopics } from "../topics_setup.ts";
-import { ConsumerMember, describe, settle } from "./consumer_member.ts";
+import { ConsumerMember, describe, heartbeatUntilStable } from "./consumer_member.ts";
 import { CONSUMER_LEVELS } from "./levels.ts";
-import { TOPIC_A, TOPIC_B, untilCoordinatorsKnow } from "./setup.ts";
+import { TOPIC_A, TOPIC_B, waitForCoordinatorMetadata } from "./setup.ts";
 
 async function twoConsumers(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
@@ -47,22 +47,22 @@ async function threeConsumers(client: ScenarioClient): Promise<void> {
   for (const serverAssignor of ["range", "uniform"]) {
     const groupId = client.unique(serverAssignor);
     const topic = await client.topic(`six-${serverAssignor}`, 6);
-    await untilCoordinatorsKnow(client.target, { [topic]: 6 });
+    await waitForCoordinatorMetadata(client.target, { [topic]: 6 });
     const defaults = { serverAssignor, subscribedTopicNames: [topic] };
     const names = ["a", "b", "c"].map((name) => `${name} ${serverAssignor}`);
     const members = names.map((name) => new ConsumerMember(client, name, groupId, defaults));
     for (const member of members) {
       await member.join(`${member.name} joins`);
-      await settle(members.slice(0, members.indexOf(member) + 1));
+      await heartbeatUntilStable(members.slice(0, members.indexOf(member) + 1));
       await member.full(`${member.name} is settled`);
     }
     await describe(client, `${serverAssignor}, three`, groupId);
     await members[1].leave(`${members[1].name} leaves`);
-    await settle([members[0], members[2]]);
+    await heartbeatUntilStable([members[0], members[2]]);
     const countsOnly = { countsOnly: serverAssignor === "uniform" };
     await describe(client, `${serverAssignor}, two are left`, groupId, countsOnly);
     await members[1].join(`${members[1].name} rejoins`);
-    await settle(members);
+    await heartbeatUntilStable(members);
     await describe(client, `${serverAssignor}, three again`, groupId, countsOnly);
   }
 }
@@ -78,27 +78,27 @@ async function subscriptions(client: ScenarioClient): Promise<void> {
   });
   await one.join("one joins for A");
   await two.join("two joins for B");
-  await settle([one, two]);
+  await heartbeatUntilStable([one, two]);
   await describe(client, "each has its own topic", groupId);
   await one.heartbeat("one subscribes to B as well", { subscribedTopicNames: [TOPIC_A, TOPIC_B] });
-  await settle([one, two]);
+  await heartbeatUntilStable([one, two]);
   await describe(client, "one has A and shares B", groupId);
   await one.heartbeat("one subscribes in another order", {
     subscribedTopicNames: [TOPIC_B, TOPIC_A],
   });
   await one.heartbeat("one unsubscribes from A", { subscribedTopicNames: [TOPIC_B] });
   await describe(client, "A is not revoked yet", groupId);
-  await settle([one, two]);
+  await heartbeatUntilStable([one, two]);
   await describe(client, "both share B", groupId);
   await one.heartbeat("one subscribes to nothing", { subscribedTopicNames: [] });
-  await settle([one, two]);
+  await heartbeatUntilStable([one, two]);
   await describe(client, "one has nothing", groupId);
   await one.heartbeat("one subscribes to an unknown topic", {
     subscribedTopicNames: ["groups-none"],
   });
-  await settle([one, two]);
+  await heartbeatUntilStable([one, two]);
   await one.full("one sends a full heartbeat", { subscribedTopicNames: [TOPIC_A] });
-  await settle([one, two]);
+  await heartbeatUntilStable([one, two]);
   await describe(client, "one is back at A", groupId);
 }
 
@@ -116,11 +116,11 @@ async function assignors(client: ScenarioClient): Promise<void> {
     const member = new ConsumerMember(client, name, groupId, { serverAssignor });
     await member.join(`${name} joins`, { countsOnly: true });
     members.push(member);
-    await settle(members);
+    await heartbeatUntilStable(members);
     if (name !== "two") await describe(client, `with ${name}`, groupId, { countsOnly: true });
   }
   await members[0].heartbeat("one changes its assignor", { serverAssignor: "uniform" });
-  await settle(members);
+  await heartbeatUntilStable(members);
   await describe(client, "after the assignor change", groupId, { countsOnly: true });
   await members[0].heartbeat("unknown assignor", { serverAssignor: "sticky" });
 }
@@ -161,13 +161,13 @@ async function changingTopics(client: ScenarioClient): Promise<void> {
   await one.join("join before the topic exists");
   await one.acknowledge("topic not assigned yet");
   await client.topic("late", 2);
-  await untilCoordinatorsKnow(client.target, { [late]: 2 });
-  await settle([one]);
+  await waitForCoordinatorMetadata(client.target, { [late]: 2 });
+  await heartbeatUntilStable([one]);
   await one.full("topic created");
   await describe(client, "described with the topic", groupId);
   await deleteTopics(client.target, [late]);
-  await untilCoordinatorsKnow(client.target, { [late]: 0 });
-  await settle([one]);
+  await waitForCoordinatorMetadata(client.target, { [late]: 0 });
+  await heartbeatUntilStable([one]);
   await one.full("topic deleted");
   await describe(client, "described without the topic", groupId);
 }

@@ -5,11 +5,11 @@ import {
   ConsumerMember,
   describe,
   firstHeartbeat,
-  settle,
+  heartbeatUntilStable,
   untilAssigned,
 } from "./consumer_member.ts";
 import { LATEST } from "./levels.ts";
-import { TOPIC_A, TOPIC_B, untilCoordinatorsKnow } from "./setup.ts";
+import { TOPIC_A, TOPIC_B, waitForCoordinatorMetadata } from "./setup.ts";
 
 /** Creates a member that subscribes to a regular expression. */
 function matching(
@@ -91,13 +91,13 @@ async function changes(client: ScenarioClient): Promise<void> {
   await untilAssigned(one, 4);
   await one.full("resolved");
   await one.heartbeat("names as well", { subscribedTopicNames: [TOPIC_B] });
-  await settle([one]);
+  await heartbeatUntilStable([one]);
   await describe(client, "names as well: described", groupId);
   await one.heartbeat("no expression", { subscribedTopicRegex: "" });
-  await settle([one]);
+  await heartbeatUntilStable([one]);
   await describe(client, "no expression: described", groupId);
   await one.heartbeat("neither", { subscribedTopicNames: [] });
-  await settle([one]);
+  await heartbeatUntilStable([one]);
   await describe(client, "neither: described", groupId);
   await one.leave("leave");
 
@@ -122,18 +122,18 @@ async function shared(client: ScenarioClient): Promise<void> {
   await untilAssigned(one, 4);
   const two = matching(client, "two", groupId, "groups-a");
   await two.join("two joins with the same expression");
-  await settle([one, two]);
+  await heartbeatUntilStable([one, two]);
   await describe(client, "two share", groupId);
   const three = new ConsumerMember(client, "three", groupId, {
     subscribedTopicNames: [TOPIC_A],
     serverAssignor: "range",
   });
   await three.join("three joins by name");
-  await settle([one, two, three]);
+  await heartbeatUntilStable([one, two, three]);
   await describe(client, "three share", groupId);
   await two.leave("two leaves");
   await one.leave("one leaves");
-  await settle([three]);
+  await heartbeatUntilStable([three]);
   await describe(client, "one is left", groupId);
 }
 
@@ -143,7 +143,7 @@ async function newTopics(client: ScenarioClient): Promise<void> {
   const prefix = client.unique("some-");
   const one = matching(client, "one", groupId, `${prefix}.*`);
   const topic = await client.topic("some-x", 2);
-  await untilCoordinatorsKnow(client.target, { [topic]: 2 });
+  await waitForCoordinatorMetadata(client.target, { [topic]: 2 });
   await one.join("join");
   await untilAssigned(one, 2);
   await describe(client, "described", groupId);

@@ -5,7 +5,12 @@
 import { LeaveGroup } from "../../../../protocol/messages/13_leave_group.ts";
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import type { Scenario, ScenarioClient } from "../scenario.ts";
-import { ConsumerMember, describe, firstHeartbeat, settle } from "./consumer_member.ts";
+import {
+  ConsumerMember,
+  describe,
+  firstHeartbeat,
+  heartbeatUntilStable,
+} from "./consumer_member.ts";
 import { CONSUMER_LEVELS, LATEST } from "./levels.ts";
 import { TOPIC_A, TOPIC_B } from "./setup.ts";
 
@@ -16,7 +21,7 @@ async function restart(client: ScenarioClient): Promise<void> {
   const two = new ConsumerMember(client, "two", groupId, { instanceId: "b" });
   await one.join("one joins");
   await two.join("two joins");
-  await settle([one, two]);
+  await heartbeatUntilStable([one, two]);
   await describeGroup("two static members");
   await one.join("one joins again");
   await one.acknowledge("one is still a member");
@@ -55,7 +60,7 @@ async function restartWithChanges(client: ScenarioClient): Promise<void> {
   const other = new ConsumerMember(client, "other", groupId, { serverAssignor: "range" });
   await one.join("one joins");
   await other.join("another joins");
-  await settle([one, other]);
+  await heartbeatUntilStable([one, other]);
   await one.leave("one leaves temporarily", -2);
   const successor = new ConsumerMember(client, "heir", groupId, {
     ...defaults,
@@ -63,12 +68,12 @@ async function restartWithChanges(client: ScenarioClient): Promise<void> {
     rackId: "r",
   });
   await successor.join("it restarts with another topic");
-  await settle([successor, other]);
+  await heartbeatUntilStable([successor, other]);
   await describe(client, "with another topic", groupId);
   await successor.leave("the replacement leaves temporarily", -2);
   const same = new ConsumerMember(client, "heir", groupId, defaults);
   await same.join("it restarts with the same id");
-  await settle([same, other]);
+  await heartbeatUntilStable([same, other]);
   await describe(client, "with the same id", groupId);
   await other.leave("the dynamic member leaves temporarily", -2);
   await same.leave("the static member leaves temporarily", -2);

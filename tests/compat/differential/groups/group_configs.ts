@@ -5,7 +5,7 @@ import { IncrementalAlterConfigs } from "../../../../protocol/messages/44_increm
 import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import { ListConfigResources } from "../../../../protocol/messages/74_list_config_resources.ts";
 import type { Scenario, ScenarioClient } from "../scenario.ts";
-import { settleAlone } from "./classic_member.ts";
+import { joinAndSyncAlone } from "./classic_member.ts";
 import { ConsumerMember, describe } from "./consumer_member.ts";
 import { LATEST } from "./levels.ts";
 
@@ -104,7 +104,7 @@ async function effects(client: ScenarioClient): Promise<void> {
   });
   await untilInterval(one, INTERVAL_MS);
   await described("final state");
-  const classic = await settleAlone(client, "classic", client.unique("classic"));
+  const classic = await joinAndSyncAlone(client, "classic", client.unique("classic"));
   await configure(client, "configs of a classic group", classic.groupId, interval);
   await classic.heartbeat("classic member heartbeat");
 }
@@ -128,7 +128,7 @@ async function assigning(client: ScenarioClient): Promise<void> {
   await new ConsumerMember(client, "three", other).join("three joins");
   await new ConsumerMember(client, "four", other).join("four joins");
   await new ConsumerMember(client, "five", client.unique("stable")).join("five joins");
-  await settleAlone(client, "classic", client.unique("classic"));
+  await joinAndSyncAlone(client, "classic", client.unique("classic"));
   await client.sendAllVersions("all", ListGroups, {});
   for (const statesFilter of [["Assigning"], ["reconciling"], ["Stable"], ["Assigning", "Empty"]]) {
     await client.sendAllVersions(`states ${statesFilter}`, ListGroups, { statesFilter }, {

@@ -8,14 +8,25 @@ import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consume
 import type { Scenario, ScenarioClient } from "../scenario.ts";
 import {
   ClassicMember,
+  joinAndSyncAlone,
   joinRequest,
   protocols,
-  settleAlone,
   someAssignments,
 } from "./classic_member.ts";
-import { ConsumerMember, describe, firstHeartbeat, settle } from "./consumer_member.ts";
+import {
+  ConsumerMember,
+  describe,
+  firstHeartbeat,
+  heartbeatUntilStable,
+} from "./consumer_member.ts";
 import { ALL_LEVELS, INSTANCE_LEVELS, LATEST } from "./levels.ts";
-import { around, assignment, commitTopics, offsetFetchRequest, subscription } from "./requests.ts";
+import {
+  assignment,
+  boundaryCases,
+  commitTopics,
+  offsetFetchRequest,
+  subscription,
+} from "./requests.ts";
 import { TOPIC_A, TOPIC_B, topicIds } from "./setup.ts";
 
 /** Returns classic JoinGroup fields with a valid subscription, which an upgrade requires. */
@@ -116,7 +127,7 @@ async function classicJoiners(client: ScenarioClient): Promise<void> {
   });
   await other.join("a protocol that the classic member does not support");
   await classic.leave("the classic member leaves");
-  await settle([consumer]);
+  await heartbeatUntilStable([consumer]);
   await describeGroup(client, "the consumer is left", groupId);
   await consumer.heartbeat("the consumer leaves", { memberEpoch: -1, ...LATEST_HEARTBEAT });
   const successor = new ClassicMember(client, "heir", groupId, consumerFields());
@@ -199,7 +210,7 @@ async function incompatible(client: ScenarioClient): Promise<void> {
     }]),
   );
   const empty = client.unique("empty");
-  const leaver = await settleAlone(client, "leaver", empty);
+  const leaver = await joinAndSyncAlone(client, "leaver", empty);
   await leaver.leave("leave");
   await new ConsumerMember(client, "heir", empty).join("empty: join");
   await describeGroup(client, "empty", empty);
@@ -219,11 +230,11 @@ async function upgradeDuringRebalance(client: ScenarioClient): Promise<void> {
   await classic.heartbeat("it must rejoin");
   await classic.join("it joins again");
   await classic.sync("it syncs");
-  await settle([consumer]);
+  await heartbeatUntilStable([consumer]);
   await classic.heartbeat("it is still a member");
   await describeGroup(client, "both", groupId);
   await classic.leave("the classic member leaves");
-  await settle([consumer]);
+  await heartbeatUntilStable([consumer]);
   await describeGroup(client, "the consumer is left", groupId);
 }
 
@@ -259,7 +270,7 @@ async function offsets(client: ScenarioClient): Promise<void> {
   const classic = new ClassicMember(client, "classic", groupId, consumerFields());
   await classic.join("a classic member joins");
   for (const version of [2, 6, 9, 10]) {
-    for (const [name, epoch] of around(classic.generationId, -1, 0, 99)) {
+    for (const [name, epoch] of boundaryCases(classic.generationId, -1, 0, 99)) {
       await client.send(`epoch ${name}`, OffsetCommit, {
         groupId,
         memberId: classic.memberId,
@@ -268,7 +279,7 @@ async function offsets(client: ScenarioClient): Promise<void> {
       }, { version });
     }
   }
-  for (const [name, memberEpoch] of around(classic.generationId, -1)) {
+  for (const [name, memberEpoch] of boundaryCases(classic.generationId, -1)) {
     const draft = { groupId, memberId: classic.memberId, memberEpoch, topics: { [TOPIC_A]: [0] } };
     await client.send(`epoch ${name}`, OffsetFetch, offsetFetchRequest(10, ids, [draft]));
   }

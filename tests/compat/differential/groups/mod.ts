@@ -17,7 +17,12 @@ import { OFFSET_COMMITS } from "./offset_commits.ts";
 import { OFFSET_FETCHES } from "./offset_fetches.ts";
 import { GROUP_RANDOM } from "./random.ts";
 import { TIMEOUTS } from "./timeouts.ts";
-import { createSharedTopics, TOPICS, untilCoordinating, untilCoordinatorsKnow } from "./setup.ts";
+import {
+  createSharedTopics,
+  TOPICS,
+  untilCoordinating,
+  waitForCoordinatorMetadata,
+} from "./setup.ts";
 
 async function runWithTopics(
   target: Target,
@@ -62,16 +67,16 @@ export function testConsumerGroups(target: Target): Promise<void> {
       ...MIGRATIONS,
       ...GROUP_CONFIGS,
     ],
-    () => untilCoordinatorsKnow(target, TOPICS),
+    () => waitForCoordinatorMetadata(target, TOPICS),
   );
 }
 
 /** Member timeouts in both protocols. The scenarios wait concurrently. */
 export function testGroupTimeouts(target: Target): Promise<void> {
-  return runWithTopics(target, TIMEOUTS, () => untilCoordinatorsKnow(target, TOPICS));
+  return runWithTopics(target, TIMEOUTS, () => waitForCoordinatorMetadata(target, TOPICS));
 }
 
 /** Random group requests. */
 export function testRandomGroups(target: Target): Promise<void> {
-  return runWithTopics(target, GROUP_RANDOM, () => untilCoordinatorsKnow(target, TOPICS));
+  return runWithTopics(target, GROUP_RANDOM, () => waitForCoordinatorMetadata(target, TOPICS));
 }

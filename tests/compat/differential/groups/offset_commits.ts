@@ -4,9 +4,9 @@ import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
 import { DeleteGroups } from "../../../../protocol/messages/42_delete_groups.ts";
 import type { Scenario, ScenarioClient } from "../scenario.ts";
-import { ClassicMember, settleAlone, untilState } from "./classic_member.ts";
+import { ClassicMember, joinAndSyncAlone, untilState } from "./classic_member.ts";
 import { COMMIT_LEVELS, LATEST } from "./levels.ts";
-import { around, commitTopics, type OffsetDraft, offsetFetchRequest } from "./requests.ts";
+import { boundaryCases, commitTopics, type OffsetDraft, offsetFetchRequest } from "./requests.ts";
 import { TOPIC_A, TOPIC_B, topicIds } from "./setup.ts";
 
 /** `offset.metadata.max.bytes` on both brokers, which is Kafka's default. */
@@ -107,10 +107,10 @@ async function nonMembers(client: ScenarioClient): Promise<void> {
   const simple = client.unique("simple");
   await commit("create a simple group", simple, one);
   const empty = client.unique("empty");
-  const leaver = await settleAlone(client, "leaver", empty);
+  const leaver = await joinAndSyncAlone(client, "leaver", empty);
   await leaver.leave("leave");
   const full = client.unique("full");
-  await settleAlone(client, "member", full);
+  await joinAndSyncAlone(client, "member", full);
   for (const [label, claim] of Object.entries(claims)) {
     await commit(`${label}, new group`, client.unique(`new ${label}`), one, claim);
     await commit(`${label}, simple group`, simple, one, claim);
@@ -146,7 +146,7 @@ async function members(client: ScenarioClient): Promise<void> {
   await commit("without a member while completing", groupId, offset(3));
   await one.sync("sync");
   await commitAs("when stable", 4);
-  for (const [name, generation] of around(one.generationId, -2, -1)) {
+  for (const [name, generation] of boundaryCases(one.generationId, -2, -1)) {
     await commitAs(`generation ${name}`, 5, { generationIdOrMemberEpoch: generation });
   }
   await commitAs("unknown member", 6, { memberId: "nobody" });

@@ -8,9 +8,9 @@ import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { deleteTopics } from "../topics_setup.ts";
 import {
   ClassicMember,
+  joinAndSyncAlone,
   joinRequest,
   protocols,
-  settleAlone,
   someAssignments,
   untilState,
 } from "./classic_member.ts";
@@ -217,7 +217,7 @@ async function deletions(client: ScenarioClient): Promise<void> {
   }
   const odd = client.unique("odd");
   await commitOffsets(client, odd, SOME_OFFSETS);
-  const member = await settleAlone(client, "odd", odd, {
+  const member = await joinAndSyncAlone(client, "odd", odd, {
     protocols: protocols(["range"], new Uint8Array([0])),
   });
   await send("invalid subscription metadata", odd, { [TOPIC_A]: [0], [TOPIC_B]: [1] });

@@ -20,7 +20,7 @@ import type { Api } from "../../../../protocol/schema/schema.ts";
 import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { type ApiValues, RequestGenerator } from "../cases/random.ts";
 import { versionsOf } from "../target.ts";
-import { settleAlone, SOME_METADATA } from "./classic_member.ts";
+import { joinAndSyncAlone, SOME_METADATA } from "./classic_member.ts";
 import { ConsumerMember } from "./consumer_member.ts";
 import { LATEST } from "./levels.ts";
 import { SESSION_MS_MIN } from "./node_configs.ts";
@@ -139,7 +139,7 @@ async function round(
     simple: unique("simple"),
     none: unique("none"),
   };
-  const member = await settleAlone(client, `classic ${number}`, groups.classic);
+  const member = await joinAndSyncAlone(client, `classic ${number}`, groups.classic);
   for (const name of ["one", "two"]) {
     await new ConsumerMember(client, name, groups.consumer, { serverAssignor: "range" })
       .join(`${name} joins, ${number}`);

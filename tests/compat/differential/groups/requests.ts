@@ -46,7 +46,10 @@ export function assignment(
  * Returns the current epoch or generation, its neighbors and `others`, each with a name. The names
  * are relative because labels must not depend on responses.
  */
-export function around(current: number, ...others: readonly number[]): [name: string, n: number][] {
+export function boundaryCases(
+  current: number,
+  ...others: readonly number[]
+): [name: string, n: number][] {
   return [
     ["current", current],
     ["current - 1", current - 1],

@@ -75,7 +75,7 @@ export async function untilCoordinating(target: Target): Promise<void> {
  * Waits until every coordinator has the topics' current metadata, which arrives shortly after the
  * broker becomes leader. Pass zero partitions for a deleted topic.
  */
-export async function untilCoordinatorsKnow(
+export async function waitForCoordinatorMetadata(
   target: Target,
   partitions: Readonly<Record<string, number>>,
 ): Promise<void> {

@@ -5,14 +5,14 @@ import { ConsumerGroupHeartbeat } from "../../../../protocol/messages/68_consume
 import type { Scenario, ScenarioClient } from "../scenario.ts";
 import {
   ClassicMember,
+  joinAndSyncAlone,
   joinRequest,
   protocols,
   rebalance,
-  settleAlone,
   someAssignments,
   untilState,
 } from "./classic_member.ts";
-import { ConsumerMember, describe, settle } from "./consumer_member.ts";
+import { ConsumerMember, describe, heartbeatUntilStable } from "./consumer_member.ts";
 import { configure, untilInterval } from "./group_configs.ts";
 import { CONSUMER_LEVELS, LATEST, SOME_LEVELS } from "./levels.ts";
 import { SESSION_MS_MIN } from "./node_configs.ts";
@@ -24,7 +24,7 @@ const SHORT_REBALANCE = { rebalanceTimeoutMs: SESSION_MS_MIN };
 
 async function singleMemberSession(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
-  const one = await settleAlone(client, "one", groupId, SHORT_SESSION);
+  const one = await joinAndSyncAlone(client, "one", groupId, SHORT_SESSION);
   await untilState(client, groupId, "Empty", 0);
   await one.heartbeat("too late");
   await one.join("join with the old id");
@@ -32,7 +32,7 @@ async function singleMemberSession(client: ScenarioClient): Promise<void> {
 
 async function sessions(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
-  const one = await settleAlone(client, "one", groupId);
+  const one = await joinAndSyncAlone(client, "one", groupId);
   const two = new ClassicMember(client, "two", groupId, SHORT_SESSION);
   await rebalance("two members", one, { newMembers: [two] });
   await untilState(client, groupId, "PreparingRebalance", 1);
@@ -44,7 +44,7 @@ async function sessions(client: ScenarioClient): Promise<void> {
 /** A rebalance waits for a pending member only until its session times out. */
 async function pending(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
-  const one = await settleAlone(client, "one", groupId);
+  const one = await joinAndSyncAlone(client, "one", groupId);
   const body = joinRequest(groupId, SHORT_SESSION);
   const { memberId } = await client.send("a pending member gets an id", JoinGroup, body);
   await one.join("one joins again and waits for it");
@@ -53,7 +53,7 @@ async function pending(client: ScenarioClient): Promise<void> {
 
 async function missedRebalance(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
-  const one = await settleAlone(client, "one", groupId, SHORT_REBALANCE);
+  const one = await joinAndSyncAlone(client, "one", groupId, SHORT_REBALANCE);
   const two = new ClassicMember(client, "two", groupId, SHORT_REBALANCE);
   await two.join("two joins, one does not");
   await one.heartbeat("one is removed");
@@ -64,7 +64,7 @@ async function missedRebalance(client: ScenarioClient): Promise<void> {
 /** Static members that do not rejoin stay in the group until their session times out. */
 async function staticMissedRebalance(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
-  const one = await settleAlone(client, "one", groupId, {
+  const one = await joinAndSyncAlone(client, "one", groupId, {
     ...SHORT_REBALANCE,
     groupInstanceId: "a",
   });
@@ -82,7 +82,7 @@ async function staticMissedRebalance(client: ScenarioClient): Promise<void> {
 /** The leader never sends assignments. */
 async function noAssignments(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
-  const one = await settleAlone(client, "one", groupId, SHORT_REBALANCE);
+  const one = await joinAndSyncAlone(client, "one", groupId, SHORT_REBALANCE);
   const two = new ClassicMember(client, "two", groupId, SHORT_REBALANCE);
   const second = two.join("two joins");
   await untilState(client, groupId, "PreparingRebalance", 2);
@@ -149,7 +149,7 @@ async function unrevoked(client: ScenarioClient): Promise<void> {
     ({ errorCode }) => errorCode !== 0,
     { as: "one" },
   );
-  await settle([two]);
+  await heartbeatUntilStable([two]);
   await describe(client, "two has all", groupId);
 }
 
@@ -166,7 +166,7 @@ async function classicInConsumerGroup(client: ScenarioClient): Promise<void> {
   await classic.join("a classic member joins");
   await untilMembers(client, groupId, 1);
   await classic.heartbeat("the classic member is too late");
-  await settle([consumer]);
+  await heartbeatUntilStable([consumer]);
   await describe(client, "the consumer is left", groupId);
 }
 

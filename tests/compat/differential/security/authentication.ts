@@ -19,7 +19,14 @@ import {
 } from "./sasl_steps.ts";
 import { legacyAuthentication } from "./legacy_authentication.ts";
 import { sessionCases } from "./sessions.ts";
-import { bearerMessages, bytesOf, GOOD, PLAIN, PROOFS, SCRAM } from "./sasl_messages.ts";
+import {
+  bearerMessages,
+  bytesOf,
+  PLAIN,
+  PROOFS,
+  SCRAM,
+  VALID_PLAIN_MESSAGE,
+} from "./sasl_messages.ts";
 import { asUser, passwordOf } from "./setup.ts";
 
 /** Sends a valid client-first message, then the given client-final message. */
@@ -57,7 +64,7 @@ function* authenticationCases(): Generator<[title: string, ...steps: Step[]]> {
     yield [
       `PLAIN, version ${version}`,
       handshake("PLAIN"),
-      authenticate(GOOD, version),
+      authenticate(VALID_PLAIN_MESSAGE, version),
       getTopicCount,
     ];
   }
@@ -65,28 +72,38 @@ function* authenticationCases(): Generator<[title: string, ...steps: Step[]]> {
     "versions first",
     getApiVersions,
     handshake("PLAIN"),
-    authenticate(GOOD),
+    authenticate(VALID_PLAIN_MESSAGE),
     getApiVersions,
     getTopicCount,
   ];
   yield ["versions twice", getApiVersions, getApiVersions];
-  yield ["versions after the handshake", handshake("PLAIN"), getApiVersions, authenticate(GOOD)];
+  yield [
+    "versions after the handshake",
+    handshake("PLAIN"),
+    getApiVersions,
+    authenticate(VALID_PLAIN_MESSAGE),
+  ];
   yield ["request without authentication", getTopicCount];
-  yield ["request after the handshake", handshake("PLAIN"), getTopicCount, authenticate(GOOD)];
-  yield ["no handshake", authenticate(GOOD)];
+  yield [
+    "request after the handshake",
+    handshake("PLAIN"),
+    getTopicCount,
+    authenticate(VALID_PLAIN_MESSAGE),
+  ];
+  yield ["no handshake", authenticate(VALID_PLAIN_MESSAGE)];
   yield ["two handshakes", handshake("PLAIN"), handshake("PLAIN")];
   yield [
     "handshake after authentication",
     handshake("PLAIN"),
-    authenticate(GOOD),
+    authenticate(VALID_PLAIN_MESSAGE),
     handshake("PLAIN"),
     getTopicCount,
   ];
   yield [
     "authenticate twice",
     handshake("PLAIN"),
-    authenticate(GOOD),
-    authenticate(GOOD),
+    authenticate(VALID_PLAIN_MESSAGE),
+    authenticate(VALID_PLAIN_MESSAGE),
     getTopicCount,
   ];
 }

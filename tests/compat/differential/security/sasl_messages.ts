@@ -3,25 +3,25 @@ import { passwordOf } from "./setup.ts";
 
 export const bytesOf = (text: string) => new TextEncoder().encode(text);
 
-export const GOOD = `\0alice\0${passwordOf("alice")}`;
+export const VALID_PLAIN_MESSAGE = `\0alice\0${passwordOf("alice")}`;
 
 export const PLAIN: Readonly<Record<string, string>> = {
-  "good": GOOD,
-  "own authorization id": `alice${GOOD}`,
-  "different authorization id": `bob${GOOD}`,
+  "good": VALID_PLAIN_MESSAGE,
+  "own authorization id": `alice${VALID_PLAIN_MESSAGE}`,
+  "different authorization id": `bob${VALID_PLAIN_MESSAGE}`,
   "wrong password": "\0alice\0x",
   "unknown user": "\0zoe\0x",
   "no user": "\0\0x",
   "no password": "\0alice\0",
   "two parts": "alice\0x",
-  "four parts": `${GOOD}\0z`,
+  "four parts": `${VALID_PLAIN_MESSAGE}\0z`,
   "nothing": "",
   "one part": "alice",
   "only separators": "\0\0",
   "three separators": "\0\0\0",
   "uppercase name": `\0ALICE\0${passwordOf("alice")}`,
   "a space after the name": `\0alice \0${passwordOf("alice")}`,
-  "a space after the password": `${GOOD} `,
+  "a space after the password": `${VALID_PLAIN_MESSAGE} `,
   "another user's password": `\0alice\0${passwordOf("bob")}`,
   "different authorization id, wrong password": "bob\0alice\0x",
   "different authorization id, no password": "bob\0alice\0",

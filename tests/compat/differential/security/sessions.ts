@@ -9,7 +9,7 @@ import {
   sleepStep,
   type Step,
 } from "./sasl_steps.ts";
-import { bearerToken, GOOD } from "./sasl_messages.ts";
+import { bearerToken, VALID_PLAIN_MESSAGE } from "./sasl_messages.ts";
 import { passwordOf } from "./setup.ts";
 
 /** Lifetime of a session that the test lets expire, in seconds. */
@@ -76,7 +76,7 @@ export function* sessionCases(): Generator<[title: string, ...steps: Step[]]> {
     getApiVersions,
     getTopicCount,
   ];
-  yield ["a message without a handshake", alice, authenticate(GOOD), getTopicCount];
+  yield ["a message without a handshake", alice, authenticate(VALID_PLAIN_MESSAGE), getTopicCount];
   const short = byToken("alice", SHORT_S);
   yield [
     "request after expiration",

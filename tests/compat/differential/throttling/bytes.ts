@@ -7,7 +7,7 @@ import { buildBatch } from "../../../../protocol/records/builder.ts";
 import { fill } from "../topics_setup.ts";
 import { versionsOf } from "../target.ts";
 import {
-  about,
+  maskWithinTolerance,
   type QuotaEntity,
   type ThrottledClients,
   throttleMs,
@@ -160,7 +160,7 @@ async function testPrecedence(clients: ThrottledClients, topic: Topic): Promise<
   await send(c5, 5);
   await drop(5);
   // Level 6 shares the per-user sensor with level 3, so that batch still counts.
-  await send(c6, 6, (ms) => about(throttleMs(2 * BATCH_BYTES, rates[5][1]), ms));
+  await send(c6, 6, (ms) => maskWithinTolerance(throttleMs(2 * BATCH_BYTES, rates[5][1]), ms));
   await drop(6);
   await send(c7, 7);
   await send(c8, 8);

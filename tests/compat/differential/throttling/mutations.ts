@@ -8,7 +8,7 @@ import { DeleteTopics } from "../../../../protocol/messages/20_delete_topics.ts"
 import { CreatePartitions } from "../../../../protocol/messages/37_create_partitions.ts";
 import { ZERO_UUID } from "../../../../protocol/codec/uuid.ts";
 import { createTopic, deleteTopics } from "../topics_setup.ts";
-import { about, type ThrottledClients } from "./throttled_clients.ts";
+import { maskWithinTolerance, type ThrottledClients } from "./throttled_clients.ts";
 
 /** Mutations per second. The token bucket holds eleven windows' worth. */
 const RATE = 1;
@@ -37,7 +37,7 @@ const summarizeMutation = (errorCode: number, throttleTimeMs: number) => ({
   errorCode,
   throttleTimeMs: throttleTimeMs === 0
     ? 0
-    : about(throttleTimeMs < 2 * ONE_MS ? ONE_MS : OVERDRAWN_MS, throttleTimeMs),
+    : maskWithinTolerance(throttleTimeMs < 2 * ONE_MS ? ONE_MS : OVERDRAWN_MS, throttleTimeMs),
 });
 
 async function testCreateTopics(clients: ThrottledClients, version: number): Promise<string[]> {

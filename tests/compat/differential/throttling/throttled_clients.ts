@@ -121,6 +121,6 @@ export function throttleMs(amount: number, perSecond: number): number {
 }
 
 /** Returns a placeholder if `ms` is within the tolerance of `expectedMs`, and `ms` otherwise. */
-export function about(expectedMs: number, ms: number): Json {
+export function maskWithinTolerance(expectedMs: number, ms: number): Json {
   return Math.abs(ms - expectedMs) <= TOLERANCE_MS ? `(about ${expectedMs} ms)` : ms;
 }

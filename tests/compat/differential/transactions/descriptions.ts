@@ -121,11 +121,11 @@ async function timeouts(client: ScenarioClient): Promise<void> {
   await one.add("late adds", { [topic]: [0] });
   await one.end("late commit", true);
   await one.end("late abort", false);
-  await one.settle("described");
+  await one.waitForStableState("described");
   if (client.level >= 3) {
     const { producerId, producerEpoch } = one;
     await one.init("init as itself", { producerId, producerEpoch });
-    await one.settle("as itself");
+    await one.waitForStableState("as itself");
   }
   await one.init("init again");
   await one.write("continues", { [topic]: [0] });

@@ -2,7 +2,7 @@
 import { AddPartitionsToTxn } from "../../../../protocol/messages/24_add_partitions_to_txn.ts";
 import { InitProducerId } from "../../../../protocol/messages/22_init_producer_id.ts";
 import type { Scenario, ScenarioClient } from "../scenario.ts";
-import { around } from "../groups/requests.ts";
+import { boundaryCases } from "../groups/requests.ts";
 import { TOPIC_A, TOPIC_B } from "./setup.ts";
 import { addPartitionsRequest, LEVELS, TransactionalProducer } from "./transactional_producer.ts";
 
@@ -31,13 +31,13 @@ async function inits(client: ScenarioClient): Promise<void> {
   await one.init("first");
   await one.init("second");
   await one.init("longest timeout", { transactionTimeoutMs: MAX_TIMEOUT_MS });
-  await one.settle("described");
+  await one.waitForStableState("described");
   if (client.level >= EXPECTED_LEVEL) await testExpectedIdentity(client, one);
   await one.init("before a transaction");
   await one.add("partitions", { [TOPIC_A]: [0, 2] });
   await one.init("while it is open");
   await one.initWithRetries("once it is aborted");
-  await one.settle("described after the abort");
+  await one.waitForStableState("described after the abort");
   const { producerId, producerEpoch } = one;
   await one.add("partitions again", { [TOPIC_A]: [0] });
   const duplicate = new TransactionalProducer(client, "twin", one.transactionalId);
@@ -86,7 +86,7 @@ async function testExpectedIdentity(
     ({ errorCode }) => errorCode !== 51,
   );
   if (response.errorCode === 0) one.producerEpoch = response.producerEpoch;
-  await one.settle("then");
+  await one.waitForStableState("then");
 }
 
 async function additions(client: ScenarioClient): Promise<void> {
@@ -95,10 +95,10 @@ async function additions(client: ScenarioClient): Promise<void> {
   await one.add("unknown id", fresh, one.as({ producerId: 7, producerEpoch: 0 }));
   await one.add("no id", fresh, one.as({ transactionalId: "" }));
   await one.init("init");
-  for (const [name, producerEpoch] of around(one.producerEpoch, -1, 32767)) {
+  for (const [name, producerEpoch] of boundaryCases(one.producerEpoch, -1, 32767)) {
     await one.add(`epoch ${name}`, fresh, one.as({ producerEpoch }));
   }
-  await one.settle("opened");
+  await one.waitForStableState("opened");
   for (const producerId of [-1, 0, one.producerId + 1_000_000]) {
     await one.add(
       `producer ${producerId < 1 ? producerId : "another"}`,
@@ -119,7 +119,7 @@ async function additions(client: ScenarioClient): Promise<void> {
   await one.add("partition twice", { [TOPIC_A]: [3, 3] });
   await one.add("several", { [TOPIC_A]: [1, 2], [TOPIC_B]: [0, 1] });
   await one.add("the same again", { [TOPIC_B]: [1], [TOPIC_A]: [2] });
-  await one.settle("described");
+  await one.waitForStableState("described");
   await batches(client, one);
   await one.finish("commit", true);
   await one.add("previous epoch", fresh, one.as({ producerEpoch: one.producerEpoch - 1 }));
@@ -151,7 +151,7 @@ async function batches(client: ScenarioClient, one: TransactionalProducer): Prom
     verifyOnly: true,
     partitions: { "transactions-none": [0] },
   });
-  for (const [name, producerEpoch] of around(one.producerEpoch)) {
+  for (const [name, producerEpoch] of boundaryCases(one.producerEpoch)) {
     await send(`verify, epoch ${name}`, {
       ...one.as({ producerEpoch }),
       verifyOnly: true,
@@ -188,15 +188,15 @@ async function ends(client: ScenarioClient): Promise<void> {
   await one.end("no id", true, one.as({ transactionalId: "" }));
   await one.init("init");
   await one.end("empty commit", true);
-  await one.settle("empty commit: described");
+  await one.waitForStableState("empty commit: described");
   await one.end("empty abort", false);
-  await one.settle("empty abort: described");
+  await one.waitForStableState("empty abort: described");
   await one.end("empty abort, again", false);
-  await one.settle("empty abort, again: described");
+  await one.waitForStableState("empty abort, again: described");
   for (const committed of [true, false]) {
     const outcome = committed ? "commit" : "abort";
     await one.add(`${outcome}: add`, { [TOPIC_A]: [0, 1] });
-    for (const [name, producerEpoch] of around(one.producerEpoch, -1)) {
+    for (const [name, producerEpoch] of boundaryCases(one.producerEpoch, -1)) {
       if (name === "current") continue;
       await one.end(`${outcome}: epoch ${name}`, committed, one.as({ producerEpoch }));
     }
@@ -206,11 +206,11 @@ async function ends(client: ScenarioClient): Promise<void> {
     await one.finish(outcome, committed);
     await one.end(`${outcome}: retry with the old epoch`, committed, before);
     await one.end(`${outcome}: opposite result with the old epoch`, !committed, before);
-    await one.settle(`${outcome}: after the retries`);
+    await one.waitForStableState(`${outcome}: after the retries`);
     await one.end(`${outcome}: again`, committed);
-    await one.settle(`${outcome}: again, described`);
+    await one.waitForStableState(`${outcome}: again, described`);
     await one.end(`${outcome}: opposite result`, !committed);
-    await one.settle(`${outcome}: opposite result, described`);
+    await one.waitForStableState(`${outcome}: opposite result, described`);
     await one.initWithRetries(`${outcome}: init`);
   }
 }

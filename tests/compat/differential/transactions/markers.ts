@@ -3,7 +3,7 @@ import { WriteTxnMarkers } from "../../../../protocol/messages/27_write_txn_mark
 import { Fetch } from "../../../../protocol/messages/01_fetch.ts";
 import { DescribeProducers } from "../../../../protocol/messages/61_describe_producers.ts";
 import type { Scenario, ScenarioClient } from "../scenario.ts";
-import { around } from "../groups/requests.ts";
+import { boundaryCases } from "../groups/requests.ts";
 import { BUMP_LEVEL, type Partitions, TransactionalProducer } from "./transactional_producer.ts";
 
 const MARKER_LEVELS = [1, 2];
@@ -110,7 +110,7 @@ async function transactionVersions(client: ScenarioClient, topic: string): Promi
     const one = new TransactionalProducer(others, name, client.unique(name));
     await one.init("init");
     await one.write("opens", { [topic]: [2] });
-    for (const [which, producerEpoch] of around(one.producerEpoch, -1)) {
+    for (const [which, producerEpoch] of boundaryCases(one.producerEpoch, -1)) {
       await write(`${name}: epoch ${which}`, {
         ...one.identity,
         producerEpoch,
@@ -120,7 +120,7 @@ async function transactionVersions(client: ScenarioClient, topic: string): Promi
     }
     await producers(name);
     await one.end("commits anyway", true);
-    await one.settle("settled");
+    await one.waitForStableState("settled");
     await producers(`${name}, ended`);
   }
 }

@@ -7,8 +7,8 @@ import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { OffsetDelete } from "../../../../protocol/messages/47_offset_delete.ts";
 import { DeleteGroups } from "../../../../protocol/messages/42_delete_groups.ts";
 import { TxnOffsetCommit } from "../../../../protocol/messages/28_txn_offset_commit.ts";
-import { settleAlone } from "../groups/classic_member.ts";
-import { around, commitTopics, offsetFetchRequest } from "../groups/requests.ts";
+import { joinAndSyncAlone } from "../groups/classic_member.ts";
+import { boundaryCases, commitTopics, offsetFetchRequest } from "../groups/requests.ts";
 import type { Scenario, ScenarioClient } from "../scenario.ts";
 import { versionsOf } from "../target.ts";
 import { TOPIC_A, TOPIC_B } from "./setup.ts";
@@ -56,14 +56,14 @@ async function commits(client: ScenarioClient): Promise<void> {
   });
   await one.init("init");
   await one.commitOffset("not added", group, [TOPIC_A, 0, 1]);
-  await one.settle("not added: described");
+  await one.waitForStableState("not added: described");
   if (client.level >= BUMP_LEVEL) await one.finish("not added: aborts", false);
-  for (const [name, producerEpoch] of around(one.producerEpoch, -1)) {
+  for (const [name, producerEpoch] of boundaryCases(one.producerEpoch, -1)) {
     await one.addOffsets(`epoch ${name}`, group, one.as({ producerEpoch }));
   }
   await one.addOffsets("another", group, one.as({ producerId: one.producerId + 1_000_000 }));
   await one.addOffsets("no group", "");
-  await one.settle("added: described");
+  await one.waitForStableState("added: described");
   await one.commitOffset("first", group, [TOPIC_A, 0, 5]);
   await one.commitOffset("second", group, [TOPIC_A, 1, 6]);
   await offsetsOf("open", client, group, ids);
@@ -78,14 +78,14 @@ async function commits(client: ScenarioClient): Promise<void> {
   await one.commitOffset("empty id", group, [TOPIC_A, 0, 7], {
     as: one.as({ transactionalId: "" }),
   });
-  for (const [name, producerEpoch] of around(one.producerEpoch, -1)) {
+  for (const [name, producerEpoch] of boundaryCases(one.producerEpoch, -1)) {
     if (name === "current") continue;
     await one.commitOffset(`epoch ${name}`, group, [TOPIC_A, 2, 7], {
       as: one.as({ producerEpoch }),
     });
   }
   await several(client, one, group);
-  await one.settle("described");
+  await one.waitForStableState("described");
   await client.send("offsets of open transactions are not deleted", OffsetDelete, {
     groupId: group,
     topics: [{ name: TOPIC_A, partitions: [{ partitionIndex: 0 }] }],
@@ -156,7 +156,7 @@ async function several(
 /** Transactional commits from members and non-members of a group. */
 async function members(client: ScenarioClient): Promise<void> {
   const group = client.unique("group");
-  const member = await settleAlone(client, "member", group);
+  const member = await joinAndSyncAlone(client, "member", group);
   const one = new TransactionalProducer(client, "one", client.unique("one"));
   await one.init("init");
   if (client.level < BUMP_LEVEL) await one.addOffsets("add", group);
@@ -164,7 +164,7 @@ async function members(client: ScenarioClient): Promise<void> {
   const at = [TOPIC_A, 0, 1] as const;
   await one.commitOffset("without member fields", group, at);
   if (client.level >= MEMBER_LEVEL) {
-    for (const [name, generation] of around(generationId, -1)) {
+    for (const [name, generation] of boundaryCases(generationId, -1)) {
       await one.commitOffset(`generation ${name}`, group, at, {
         memberId,
         generationId: generation,

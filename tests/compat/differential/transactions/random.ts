@@ -90,8 +90,8 @@ async function round(
         }
         await client.send(`random ${number}`, api, body, { version });
         // Otherwise a commit or abort might still be in progress when the next request arrives.
-        await open.settle("settled");
-        await idle.settle("settled");
+        await open.waitForStableState("settled");
+        await idle.waitForStableState("settled");
       }
     }
   }

@@ -195,7 +195,7 @@ export class TransactionalProducer {
   }
 
   /** Waits until no commit or abort is in progress, and saves the transaction's state. */
-  async settle(label: string): Promise<void> {
+  async waitForStableState(label: string): Promise<void> {
     await this.client.until(
       this.label(label),
       DescribeTransactions,
@@ -217,7 +217,7 @@ export class TransactionalProducer {
   /** Ends the transaction and waits until it is complete. */
   async finish(label: string, committed: boolean): Promise<void> {
     await this.end(label, committed);
-    await this.settle(`${label}, settled`);
+    await this.waitForStableState(`${label}, settled`);
   }
 }
 

@@ -7,7 +7,7 @@ import { DescribeProducers } from "../../../../protocol/messages/61_describe_pro
 import type { BatchOptions } from "../../../../protocol/records/builder.ts";
 import { BASE_TIME, join, someBatch } from "../batches.ts";
 import type { Scenario, ScenarioClient } from "../scenario.ts";
-import { around } from "../groups/requests.ts";
+import { boundaryCases } from "../groups/requests.ts";
 import { UNKNOWN_ID, versionsOf } from "../target.ts";
 import { BUMP_LEVEL, LEVELS, TransactionalProducer } from "./transactional_producer.ts";
 
@@ -86,7 +86,7 @@ async function produces(client: ScenarioClient): Promise<void> {
   await into("unknown id", writer.batch(0));
   await producer.init("init");
   await into("not added", writer.batch(0), 3);
-  await producer.settle("not added: described");
+  await producer.waitForStableState("not added: described");
   await writer.add("add", topic, 0, 1);
   await into("another transactional id", writer.batch(0), 0, client.unique("another"));
   await into("without id", writer.batch(0), 0, null);
@@ -101,10 +101,10 @@ async function produces(client: ScenarioClient): Promise<void> {
   await into("gap", writer.batch(9));
   await into("second partition, not from 0", writer.batch(5), 1);
   await into("second partition", writer.batch(0), 1);
-  for (const [name, producerEpoch] of around(producer.producerEpoch, -1)) {
+  for (const [name, producerEpoch] of boundaryCases(producer.producerEpoch, -1)) {
     if (name !== "current") await into(`epoch ${name}`, writer.batch(4, { producerEpoch }));
   }
-  for (const [name, producerEpoch] of around(producer.producerEpoch)) {
+  for (const [name, producerEpoch] of boundaryCases(producer.producerEpoch)) {
     await into(`epoch ${name}, from 0`, writer.batch(0, { producerEpoch }), 2);
   }
   await writer.send("two partitions", [
@@ -123,7 +123,7 @@ async function produces(client: ScenarioClient): Promise<void> {
   await writer.send("of two producers", [[topic, 0, writer.batch(10)], [topic, 1, other]]);
   await writer.send("two batches", [[topic, 0, join(writer.batch(10), writer.batch(12))]]);
   await writer.send("acks 1", [[topic, 0, writer.batch(10)]], producer.transactionalId, 1);
-  await producer.settle("written: described");
+  await producer.waitForStableState("written: described");
   await state("written", client, topic, 4);
   const before = { producerEpoch: producer.producerEpoch };
   await producer.finish("commit", true);
@@ -131,7 +131,7 @@ async function produces(client: ScenarioClient): Promise<void> {
   await into("late", writer.batch(12, before));
   await into("not added again", writer.batch(12));
   await into("not added again, from 0", writer.batch(0));
-  await producer.settle("not added again: described");
+  await producer.waitForStableState("not added again: described");
   await writer.add("second: add", topic, 0);
   await into("second: first", writer.batch(client.level < ADDING_PRODUCE ? 12 : 2));
   await producer.finish("abort", false);

@@ -1,7 +1,7 @@
 import { useState } from "react";
 import type { Acl, Acls as AclList, AclsChanged } from "../../../api/access.ts";
 import { type Change, usePlan } from "../../data/change.ts";
-import { useCan } from "../../data/me.ts";
+import { useHasRole } from "../../data/me.ts";
 import { useResource } from "../../data/resource.ts";
 import { pluralize, texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
@@ -268,7 +268,7 @@ function columnsOf(text: ReturnType<typeof useText>): Column<Acl>[] {
 export function Acls() {
   const text = useText();
   const { data } = useResource<AclList>("acls?limit=1");
-  const canChange = useCan("admin") && data?.isEnforced === true;
+  const canChange = useHasRole("admin") && data?.isEnforced === true;
   const [aclToDelete, setAclToDelete] = useState<Acl | null | undefined>(undefined);
   const columns: Column<Acl>[] = [
     ...columnsOf(text),

@@ -1,7 +1,7 @@
 import { useState } from "react";
 import type { Quota, QuotaChanged, QuotaEntity } from "../../../api/access.ts";
 import { type Change, usePlan } from "../../data/change.ts";
-import { useCan } from "../../data/me.ts";
+import { useHasRole } from "../../data/me.ts";
 import { bytes, count } from "../../format.ts";
 import { pluralize, texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
@@ -166,7 +166,7 @@ function QuotaDialog({ quota, onClose, onDone }: QuotaDialogProps) {
 
 export function Quotas() {
   const text = useText();
-  const canChange = useCan("admin");
+  const canChange = useHasRole("admin");
   const [edited, setEdited] = useState<Quota | null | undefined>(undefined);
   const entityText = (entity: QuotaEntity) =>
     ENTITY_TYPES.filter((part) => entity[part] !== undefined)

@@ -1,7 +1,7 @@
 import { useState } from "react";
 import type { User, UserChanged } from "../../../api/access.ts";
 import { type Change, usePlan } from "../../data/change.ts";
-import { useCan } from "../../data/me.ts";
+import { useHasRole } from "../../data/me.ts";
 import { path } from "../../data/request.ts";
 import { pluralize, texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
@@ -115,7 +115,7 @@ function UserDialog({ name: initialName, isDeleting, onClose, onDone }: UserDial
 
 export function Users() {
   const text = useText();
-  const canChange = useCan("admin");
+  const canChange = useHasRole("admin");
   const [edited, setEdited] = useState<EditTarget | null>(null);
   const columns: Column<User>[] = [
     { id: "name", title: text.name, width: "minmax(120px, 1fr)", cell: ({ name }) => name },

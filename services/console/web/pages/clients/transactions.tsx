@@ -1,7 +1,7 @@
 import { useState } from "react";
 import type { Transaction, TransactionAborted } from "../../../api/activity.ts";
 import { type Change, usePlan } from "../../data/change.ts";
-import { useCan } from "../../data/me.ts";
+import { useHasRole } from "../../data/me.ts";
 import { path } from "../../data/request.ts";
 import { duration } from "../../format.ts";
 import { pluralize, texts } from "../../text.ts";
@@ -87,7 +87,7 @@ function useColumns(onAbort: (id: string) => void): Column<Transaction>[] {
   const text = useText();
   const formatTime = useTime();
   const stateName = useStateName();
-  const canAbort = useCan("admin");
+  const canAbort = useHasRole("admin");
   return [
     {
       id: "transactionalId",

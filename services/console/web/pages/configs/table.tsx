@@ -1,7 +1,7 @@
 /** The configs of a topic, broker or group, with overrides first. */
 import { useState } from "react";
 import type { Config, ConfigKind } from "../../../api/configs.ts";
-import { useCan } from "../../data/me.ts";
+import { useHasRole } from "../../data/me.ts";
 import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { Checkbox, Filter } from "../../ui/field.tsx";
@@ -65,7 +65,7 @@ function ConfigValue({ config }: { readonly config: Config }) {
 
 export function ConfigTable({ kind, entity, configs, onChanged }: ConfigTableProps) {
   const text = useText();
-  const canChange = useCan("admin");
+  const canChange = useHasRole("admin");
   const [filter, setFilter] = useState("");
   const [isOnlySet, setOnlySet] = useState(false);
   const [edited, setEdited] = useState<Config | null>(null);

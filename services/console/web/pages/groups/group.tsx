@@ -2,7 +2,7 @@
 import { useState } from "react";
 import type { Notice } from "../../../api/common.ts";
 import type { GroupDetails, GroupMember, GroupPartition } from "../../../api/groups.ts";
-import { useCan } from "../../data/me.ts";
+import { useHasRole } from "../../data/me.ts";
 import { path } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
 import { count, duration } from "../../format.ts";
@@ -206,8 +206,8 @@ function GroupProblems({ group }: { readonly group: GroupDetails }) {
 
 function GroupActions({ onOpen }: { readonly onOpen: (dialog: "offsets" | "delete") => void }) {
   const text = useText();
-  const canWrite = useCan("write");
-  const canDelete = useCan("admin");
+  const canWrite = useHasRole("write");
+  const canDelete = useHasRole("admin");
   return (
     <>
       {canWrite && <Button onClick={() => onOpen("offsets")}>{text.resetOffsets}</Button>}

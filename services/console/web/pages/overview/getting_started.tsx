@@ -2,7 +2,7 @@
 import { useState } from "react";
 import type { Cluster } from "../../../api/cluster.ts";
 import { path, request, RequestError } from "../../data/request.ts";
-import { useCan } from "../../data/me.ts";
+import { useHasRole } from "../../data/me.ts";
 import { refresh, useResource } from "../../data/resource.ts";
 import { linkTo, navigate } from "../../router.ts";
 import { texts } from "../../text.ts";
@@ -29,7 +29,7 @@ const useText = texts({
 
 export function GettingStarted() {
   const text = useText();
-  const canCreate = useCan("admin");
+  const canCreate = useHasRole("admin");
   const { data: cluster } = useResource<Cluster>("cluster");
   const [error, setError] = useState<RequestError | null>(null);
   const node = cluster?.nodes.find(({ id }) => id === cluster.nodeId);

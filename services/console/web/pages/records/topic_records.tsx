@@ -3,7 +3,7 @@ import { useCallback, useEffect, useMemo, useState } from "react";
 import type { Record } from "../../../api/records.ts";
 import type { SearchRequest } from "../../../api/searches.ts";
 import type { TopicDetails } from "../../../api/topics.ts";
-import { useCan } from "../../data/me.ts";
+import { useHasRole } from "../../data/me.ts";
 import { type RecordPages, type RecordsFilter, useRecords } from "../../data/records.ts";
 import { path } from "../../data/request.ts";
 import { refresh } from "../../data/resource.ts";
@@ -251,7 +251,7 @@ function RecordGrid({ topic, list, onProduce }: ListProps & { readonly topic: st
 
 export function TopicRecords({ topic, details }: TopicRecordsProps) {
   const text = useRecordsText();
-  const canWrite = useCan("write");
+  const canWrite = useHasRole("write");
   const [draft, setDraft] = useState<Draft | null>(null);
   const list = useRecordList({ topic, details });
   const { input, find, isLive, isSearch, isLoaded, isUnreadable, records, items } = list;

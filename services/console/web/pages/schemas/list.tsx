@@ -1,5 +1,5 @@
 import { useState } from "react";
-import { useCan } from "../../data/me.ts";
+import { useHasRole } from "../../data/me.ts";
 import { useResource } from "../../data/resource.ts";
 import { SUBJECTS } from "../../data/schemas.ts";
 import { changeQuery, linkTo, navigate, useRoute } from "../../router.ts";
@@ -38,7 +38,7 @@ const POLL_INTERVAL_MS = 10_000;
 export function SubjectList() {
   const text = useText();
   const { query } = useRoute();
-  const canWrite = useCan("write");
+  const canWrite = useHasRole("write");
   const [isAdding, setAdding] = useState(false);
   const { data, error, reload } = useResource<readonly string[]>(SUBJECTS, {
     pollMs: POLL_INTERVAL_MS,

@@ -1,6 +1,6 @@
 /** A subject's page, with its versions. */
 import { useState } from "react";
-import { useCan } from "../../data/me.ts";
+import { useHasRole } from "../../data/me.ts";
 import { path, REGISTRY, request, RequestError } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
 import { type Compatibility, type Schema, subjectPath, SUBJECTS } from "../../data/schemas.ts";
@@ -88,7 +88,7 @@ export function SubjectPage(
   { name, version }: { readonly name: string; readonly version?: string },
 ) {
   const text = useText();
-  const canWrite = useCan("write");
+  const canWrite = useHasRole("write");
   const [isAdding, setAdding] = useState(false);
   const versions = useResource<readonly number[]>(subjectPath(name, "versions"));
   const selectedSchema = useResource<Schema>(subjectPath(name, "versions", version ?? "latest"), {

@@ -2,7 +2,7 @@ import { useState } from "react";
 import type { Topic } from "../../../api/topics.ts";
 import type { SortOrder } from "../../../api/common.ts";
 import { useList } from "../../data/list.ts";
-import { useCan } from "../../data/me.ts";
+import { useHasRole } from "../../data/me.ts";
 import { refresh } from "../../data/resource.ts";
 import { bytes, count, duration, rate } from "../../format.ts";
 import { changeQuery, linkTo, navigate, useRoute } from "../../router.ts";
@@ -175,7 +175,7 @@ function useTopics() {
 export function TopicList() {
   const text = useTopicsText();
   const total = useTotal();
-  const canChange = useCan("admin");
+  const canChange = useHasRole("admin");
   const [openDialog, setOpenDialog] = useState<DialogName>(null);
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
   const { list, q, sort, internal } = useTopics();

@@ -2,7 +2,7 @@
 import { useState } from "react";
 import type { TopicDetails } from "../../../api/topics.ts";
 import { exportTopic } from "../../data/export.ts";
-import { useCan } from "../../data/me.ts";
+import { useHasRole } from "../../data/me.ts";
 import { path } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
 import { bytes, rate } from "../../format.ts";
@@ -92,8 +92,8 @@ interface TopicMenuProps {
 
 function TopicMenu({ exportItems, onOpen }: TopicMenuProps) {
   const text = useText();
-  const canWrite = useCan("write");
-  const canChange = useCan("admin");
+  const canWrite = useHasRole("write");
+  const canChange = useHasRole("admin");
   const writerItems: MenuItem[] = [
     { icon: "upload", label: text.import, onClick: () => onOpen("import") },
     { icon: "back", label: text.replay, onClick: () => onOpen("replay") },
@@ -159,7 +159,7 @@ function TopicDialogs({ name, topic, openDialog, onClose: close }: TopicDialogsP
 
 export function TopicPage({ name, tab }: { readonly name: string; readonly tab?: string }) {
   const text = useText();
-  const canRead = useCan("read");
+  const canRead = useHasRole("read");
   const exports = useExportMenu((choice) => exportTopic(name, choice));
   const [openDialog, setOpenDialog] = useState<DialogName>(null);
   const resource = path("topics", name);

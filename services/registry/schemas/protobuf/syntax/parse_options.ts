@@ -83,7 +83,7 @@ function readMap(reader: ProtoReader, depth: number): OptionValue {
   // A field that occurs several times is a list.
   const entries = [...Map.groupBy(fields, ([name]) => name)].map(([name, same]) => {
     const values = same.map(([, value]) => value);
-    const list = { kind: "list", values: values.flatMap(valuesIn) } as const;
+    const list = { kind: "list", values: values.flatMap(toValueList) } as const;
     return [name, values.length === 1 ? values[0] : list] as const;
   });
   return { kind: "map", entries: new Map(entries) };
@@ -97,6 +97,6 @@ function readExtensionName(reader: ProtoReader): string {
   return `[${name}]`;
 }
 
-export function valuesIn(value: OptionValue): readonly OptionValue[] {
+export function toValueList(value: OptionValue): readonly OptionValue[] {
   return value.kind === "list" ? value.values : [value];
 }
