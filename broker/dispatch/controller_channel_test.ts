@@ -2,7 +2,7 @@ import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { inNextIteration } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { PeerUnreachableError } from "../../peers/peer_unreachable_error.ts";
-import { withDefaults } from "../../protocol/codec/complete.ts";
+import { withDefaults } from "../../protocol/codec/defaults.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { AllocateProducerIds } from "../../protocol/messages/67_allocate_producer_ids.ts";

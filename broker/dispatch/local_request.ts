@@ -1,5 +1,5 @@
 /** Requests that a node sends to its own controller, without a connection. */
-import { withDefaults } from "../../protocol/codec/complete.ts";
+import { withDefaults } from "../../protocol/codec/defaults.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { nodeClientId } from "../lifecycle/node_client_id.ts";

@@ -2,7 +2,7 @@
 import { Deadline } from "../../lib/testing/wait.ts";
 import { inNextIteration } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
-import { withDefaults } from "../../protocol/codec/complete.ts";
+import { withDefaults } from "../../protocol/codec/defaults.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import {

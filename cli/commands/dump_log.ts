@@ -20,7 +20,7 @@ import { readRecords, type Record } from "../../protocol/records/read.ts";
 import { BatchCipher, KEYLESS } from "../../storage/encryption/batch_cipher.ts";
 import { parseEncryptionKeys } from "../../storage/encryption/encryption_keys.ts";
 import { MissingKeyError } from "../../storage/encryption/missing_key.ts";
-import { hasEncryptedRecords, keyIdOf } from "../../storage/encryption/sealed_batch.ts";
+import { hasEncryptedRecords, keyIdOf } from "../../storage/encryption/encrypted_batch.ts";
 import { OFFSET_ENTRY_BYTES } from "../../storage/segment/offset_index.ts";
 import {
   type ProducerSnapshotEntry,

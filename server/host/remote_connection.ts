@@ -4,7 +4,7 @@
  */
 import { ConnectionError } from "../../peers/connection.ts";
 import type { PeerConnection } from "../../peers/peer_connections.ts";
-import { withDefaults } from "../../protocol/codec/complete.ts";
+import { withDefaults } from "../../protocol/codec/defaults.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts
 import { systemFiles } from "../../lib/fs/files.ts";
 import { JobAbortedError, JobFailedError } from "../../lib/async/jobs.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
-import { keyIdOf } from "../encryption/sealed_batch.ts";
+import { keyIdOf } from "../encryption/encrypted_batch.ts";
 import { TEST_CIPHER } from "../testing/test_cipher.ts";
 import { CompactedLog, textsIn } from "../testing/cleaning.ts";
 import { TestLog } from "../testing/test_log.ts";

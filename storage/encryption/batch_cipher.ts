@@ -26,7 +26,7 @@ import {
   hasEncryptedRecords,
   parseEnvelope,
   SALT_BYTES,
-} from "./sealed_batch.ts";
+} from "./encrypted_batch.ts";
 
 /** The maximum number of batches per salt, which is the range of the 32-bit counter. */
 const RUN_BATCHES_MAX = 2 ** 32;

@@ -13,7 +13,7 @@ import { BatchCipher } from "./batch_cipher.ts";
 import { type EncryptionKeys, parseEncryptionKeys } from "./encryption_keys.ts";
 import { MissingKeyError } from "./missing_key.ts";
 import { DecryptedSlice } from "./decrypted_slice.ts";
-import { keyIdOf } from "./sealed_batch.ts";
+import { keyIdOf } from "./encrypted_batch.ts";
 
 const SECRET = "the-text-that-nobody-may-find";
 

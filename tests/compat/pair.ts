@@ -2,7 +2,7 @@
 import { joinPath } from "../../lib/fs/files.ts";
 import { createSite, type RunningNode, startKafka } from "./nodes.ts";
 import { dataDirectory, emptyDirectory } from "./paths.ts";
-import { startBrokerUnderTest } from "./subject.ts";
+import { startBrokerUnderTest } from "./broker_under_test.ts";
 
 export interface Pair {
   readonly kafka: RunningNode;

@@ -10,7 +10,7 @@ import {
   type TopicConfigName,
 } from "../../config/topic/topic_configs.ts";
 import { READ_AT_START } from "../../server/dynamic_security.ts";
-import { CATEGORIES, findCategory } from "./config_subjects.ts";
+import { CATEGORIES, findCategory } from "./config_categories.ts";
 import { code, escapeText, type Section, sectionsWithContents, table } from "./markdown.ts";
 
 type Entry = readonly [name: string, key: ConfigKey];

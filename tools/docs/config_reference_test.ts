@@ -5,7 +5,7 @@ import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts"
 import { nodeSettings } from "../../config/node_settings.ts";
 import { TOPIC_CONFIGS } from "../../config/topic/topic_configs.ts";
 import { configReference } from "./config_reference.ts";
-import { findCategory } from "./config_subjects.ts";
+import { findCategory } from "./config_categories.ts";
 import { ignoredKeysList } from "./ignored_keys.ts";
 
 const GUIDE = Deno.readTextFileSync(new URL("../../docs/operate/configure.md", import.meta.url));

@@ -7,7 +7,7 @@ import { createMaskingClient } from "../records/view_of.ts";
 import type { SearchChunk } from "./partition_scan.ts";
 import { buildSearchSpec, fetchPartitionSizes, type PlannedSearch } from "./plan_search.ts";
 import { resolveRanges } from "./ranges.ts";
-import type { SearchWorker } from "./search_in_worker.ts";
+import type { SearchWorker } from "./search_worker.ts";
 import { type Order, TopicScan } from "./topic_scan.ts";
 import { withSchemas } from "./with_schemas.ts";
 

@@ -5,7 +5,7 @@ import { KafkaError } from "../../../protocol/errors.ts";
 import { MATCHES_LIMIT, type SearchRequest } from "../api/searches.ts";
 import { problemOrInternalError } from "../http/problem.ts";
 import { openScan } from "./open_scan.ts";
-import { SearchWorker } from "./search_in_worker.ts";
+import { SearchWorker } from "./search_worker.ts";
 import { SearchJob } from "./search_job.ts";
 
 const RUNNING_MAX = 2;

@@ -1,5 +1,5 @@
 /** Invariants of a stopped node's log directories, regardless of which broker wrote them. */
-import { loadMetadataImage, METADATA_LOG_NAME } from "./metadata_image_in.ts";
+import { loadMetadataImage, METADATA_LOG_NAME } from "./load_metadata_image.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { readPartitionMetadata } from "../../../storage/text_formats.ts";
 import { readMetaProperties } from "../../../storage/manager/meta_properties.ts";

@@ -6,7 +6,7 @@
 import type { KafkaTools } from "../kafka_tools.ts";
 import { messageOf } from "../processes.ts";
 import { CheckError, requireTrue } from "../report.ts";
-import { BrokerUnderTest } from "../subject.ts";
+import { BrokerUnderTest } from "../broker_under_test.ts";
 import type { Offsets } from "./events.ts";
 import { Feed } from "./feed.ts";
 import { Group } from "./group.ts";

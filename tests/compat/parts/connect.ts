@@ -13,7 +13,7 @@ import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { ProgramError } from "../processes.ts";
 import { type Check, type Report, requireSame, requireTrue } from "../report.ts";
 import { RunningProgram } from "../running_program.ts";
-import { BrokerUnderTest } from "../subject.ts";
+import { BrokerUnderTest } from "../broker_under_test.ts";
 
 /** Lines per append to the source file. */
 const CHUNK_LINES = 20_000;

@@ -19,7 +19,7 @@ import { startKafka, startTakhin } from "../nodes.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { messageOf } from "../processes.ts";
 import { type Report, requireSame } from "../report.ts";
-import { brokerName, isKafka, startBrokerUnderTest } from "../subject.ts";
+import { brokerName, isKafka, startBrokerUnderTest } from "../broker_under_test.ts";
 
 const CONFIG = { "log.initial.task.delay.ms": "1000" };
 

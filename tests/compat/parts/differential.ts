@@ -14,7 +14,7 @@ import { SECURITY_CONFIGS } from "../differential/security/setup.ts";
 import { TRANSACTION_CONFIGS } from "../differential/transactions/setup.ts";
 import { type Pair, withPair } from "../pair.ts";
 import type { Report } from "../report.ts";
-import { isKafka } from "../subject.ts";
+import { isKafka } from "../broker_under_test.ts";
 
 /** Suites that run on a dedicated pair of brokers, concurrently with the other suites. */
 const DEDICATED_PAIRS: Readonly<Record<string, readonly string[]>> = {

@@ -8,7 +8,7 @@
  */
 import { ConfigResourceType, configsOf } from "../../../cluster/image/metadata_image.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
-import { loadMetadataImage, METADATA_LOG_NAME } from "../directories/metadata_image_in.ts";
+import { loadMetadataImage, METADATA_LOG_NAME } from "../directories/load_metadata_image.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../../storage/topic_partition.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { takhinCommand } from "../nodes.ts";

@@ -7,7 +7,7 @@ import { eventually } from "../eventually.ts";
 import { type NodeSite, type RunningNode, startKafka } from "../nodes.ts";
 import { withPair } from "../pair.ts";
 import { type Report, requireTrue } from "../report.ts";
-import { startBrokerUnderTest } from "../subject.ts";
+import { startBrokerUnderTest } from "../broker_under_test.ts";
 import { brokerCommandFile, type ToolCommand, ToolPair } from "./tool_pair.ts";
 
 const TOPIC = "moved";

@@ -9,7 +9,7 @@ import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { type Report, requireTrue } from "../report.ts";
-import { BrokerUnderTest } from "../subject.ts";
+import { BrokerUnderTest } from "../broker_under_test.ts";
 import { streamsExactlyOnce } from "./streams_exactly_once.ts";
 import { Input, Instance } from "./word_count.ts";
 

@@ -17,8 +17,8 @@ import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireTrue } from "../report.ts";
-import { BrokerUnderTest } from "../subject.ts";
-import { PARTITIONS, Pipeline } from "../transactions/chain.ts";
+import { BrokerUnderTest } from "../broker_under_test.ts";
+import { PARTITIONS, Pipeline } from "../transactions/pipeline.ts";
 import { PROCESSOR_KINDS } from "../transactions/kinds.ts";
 
 const SELECTED_KINDS = Deno.env.get("COMPAT_TRANSACTIONS_KINDS")?.split(",");

@@ -9,7 +9,7 @@ import { removeDirectory } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { CheckError, requireTrue } from "../report.ts";
 import { RunningProgram } from "../running_program.ts";
-import type { BrokerUnderTest } from "../subject.ts";
+import type { BrokerUnderTest } from "../broker_under_test.ts";
 
 /** The input that is produced at a time, between two scenario steps. */
 const CHUNK = { lines: 10_000, wordsPerLine: 8 };

@@ -4,7 +4,7 @@ import { ConfigError } from "../../../config/parse.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
 import { batchesOf } from "../../../protocol/records/read.ts";
-import { keyIdOf } from "../../../storage/encryption/sealed_batch.ts";
+import { keyIdOf } from "../../../storage/encryption/encrypted_batch.ts";
 import {
   batchOf,
   fetchPartitions,

@@ -4,7 +4,7 @@ import { AlterPartitionRequest } from "../messages/56_alter_partition.ts";
 import { BrokerHeartbeatRequest } from "../messages/63_broker_heartbeat.ts";
 import type { Draft, Fields, Message } from "../schema/schema.ts";
 import { decodeBytes, encodeBytes } from "./codec.ts";
-import { withDefaults } from "./complete.ts";
+import { withDefaults } from "./defaults.ts";
 
 function check<F extends Fields>(message: Message<F>, version: number, draft: Draft<Message<F>>) {
   const roundTripped = decodeBytes(message, version, encodeBytes(message, version, draft));
