@@ -5,7 +5,6 @@ import { LeaderChangeMessage } from "../../protocol/control_records/leader_chang
 import { BatchView } from "../../protocol/records/batch.ts";
 import { batchesOf, readRecords } from "../../protocol/records/read.ts";
 import { leaderChangeBatch, snapshotFooterBatch, snapshotHeaderBatch } from "./control_batch.ts";
-import { DIRECTORY_ID } from "../testing/test_voter.ts";
 
 const ARCHIVE = await readTestArchive("kafka_4_3_1/logs.tar.gz");
 

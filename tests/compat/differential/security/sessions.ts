@@ -35,8 +35,17 @@ const wrongPassword = authenticateWith({
   password: "x",
 });
 
-export function* sessionCases(): Generator<[title: string, ...steps: Step[]]> {
-  const alice = byToken("alice");
+type SessionCases = Generator<[title: string, ...steps: Step[]]>;
+
+const alice = byToken("alice");
+
+export function* sessionCases(): SessionCases {
+  yield* reauthenticationCases();
+  yield* expirationCases();
+  yield* passwordCases();
+}
+
+function* reauthenticationCases(): SessionCases {
   yield ["a session by token", alice, getPrincipal];
   yield ["a session by PLAIN", byPassword("alice"), getPrincipal];
   yield ["a session by SCRAM", byPassword("alice", "SCRAM-SHA-256"), getPrincipal];
@@ -77,6 +86,9 @@ export function* sessionCases(): Generator<[title: string, ...steps: Step[]]> {
     getTopicCount,
   ];
   yield ["a message without a handshake", alice, authenticate(VALID_PLAIN_MESSAGE), getTopicCount];
+}
+
+function* expirationCases(): SessionCases {
   const short = byToken("alice", SHORT_S);
   yield [
     "request after expiration",
@@ -100,6 +112,9 @@ export function* sessionCases(): Generator<[title: string, ...steps: Step[]]> {
     sleepStep(EXPIRATION_WAIT_MS),
     getPrincipal,
   ];
+}
+
+function* passwordCases(): SessionCases {
   yield [
     "PLAIN again, without expiration",
     byPassword("alice"),
