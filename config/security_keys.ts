@@ -27,8 +27,8 @@ const UNRELATED_KEY = new RegExp(
     "confluent\\.(?:metrics|telemetry|license|balancer|tier|support|monitoring)\\.",
     "confluent\\.(?:schema\\.registry|basic\\.auth|bearer\\.auth|ssl)\\.",
     "delegation\\.token\\.master\\.key$",
-    // The Confluent and Apache images copy all KAFKA_ variables to the file, including the inputs of
-    // their own scripts and the variables that Kubernetes sets for services.
+    // The Confluent and Apache Docker images copy all KAFKA_ environment variables to the file,
+    // including the inputs of their own scripts and Kubernetes service variables.
     "ssl\\.(?:key|keystore|truststore)\\.(?:filename|credentials)$",
     "(?:.*\\.)?(?:service\\.(?:host|port)|port\\.\\d+\\.tcp)(?:\\.|$)",
   ].join("|") + ")",

@@ -1,5 +1,5 @@
 /**
- * Reads the TLS and SASL settings for outgoing connections of nodes and commands. The keys are the
+ * Reads the TLS and SASL settings for outgoing connections of nodes and the CLI. The keys are the
  * same as for a listener.
  */
 import type { ListenerConfig } from "../config/listener_config.ts";

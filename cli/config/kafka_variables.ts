@@ -1,6 +1,6 @@
 /**
- * Checks the variables of the Apache, Confluent and Bitnami Kafka images. Takhin does not read them
- * (ADR 16), so a node must not start if they would have secured it.
+ * Checks the environment variables of the Apache, Confluent and Bitnami Docker images for Kafka.
+ * Takhin does not read them (ADR 16), so a node must not start if they would have secured it.
  */
 import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
 import { type BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";

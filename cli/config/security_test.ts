@@ -211,7 +211,7 @@ Deno.test("an unknown key in a properties file is an error only if it concerns s
     "inter.broker.protocol.version=3.0",
     "control.plane.listener.name=A",
     "num.partition=1",
-    // The Confluent and Apache images copy every KAFKA_ variable to the file.
+    // The Confluent and Apache Docker images copy every KAFKA_ variable to the file.
     "ssl.keystore.filename=kafka.keystore.jks",
     "ssl.keystore.credentials=keystore_creds",
     "ssl.key.credentials=key_creds",
@@ -254,7 +254,7 @@ Deno.test("a repeated key is an error only if the later line is less secure", as
   }
 });
 
-Deno.test("a variable sets the key of a listener whose name has an underscore", async () => {
+Deno.test("an environment variable sets the key of a listener whose name has an underscore", async () => {
   const { out } = await runWithFile("config show --given", properties(SASL_SSL), {
     TAKHIN_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH: "required",
   });
@@ -266,7 +266,7 @@ Deno.test("a variable sets the key of a listener whose name has an underscore", 
   assert(err.includes("TAKHIN_LISTENER_NAME_EXTERNAL_SSL_CLIENT_AUTH: "), err);
 });
 
-Deno.test("the security variables of Kafka's images fail startup and config check", async () => {
+Deno.test("the security environment variables of Kafka's Docker images fail startup and config check", async () => {
   const variables = {
     KAFKA_AUTHORIZER_CLASS_NAME: AUTHORIZER,
     KAFKA_CFG_AUTHORIZER_CLASS_NAME: AUTHORIZER,
@@ -288,7 +288,7 @@ Deno.test("the security variables of Kafka's images fail startup and config chec
   }
 });
 
-Deno.test("variables of Kafka clients and of Kubernetes do not fail startup", async () => {
+Deno.test("environment variables of Kafka clients and of Kubernetes do not fail startup", async () => {
   const jaas = await Deno.makeTempFile({ prefix: "takhin_" });
   try {
     await Deno.writeTextFile(jaas, "KafkaClient { a.B required; };");

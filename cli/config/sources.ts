@@ -55,7 +55,7 @@ export function collectConfig(sources: ConfigSources): RawConfig {
   const flags = sources.settings.map(([key, value]): RawConfigEntry => {
     return { key, value, origin: { source: "flag", name: "--set" } };
   });
-  // The variables of listeners can only be resolved once all sources have named the listeners.
+  // Per-listener environment variables can only be resolved once all listener names are known.
   const variables = Object.entries(environment)
     .filter(([name]) => name.startsWith(ENVIRONMENT_PREFIX));
   const general = fromEnvironment(variables.filter(([name]) => !isListenerVariable(name)), []);
@@ -128,7 +128,7 @@ function listenerValues(
     .map((entry) => resolvedValue(entry, resolve));
 }
 
-/** Variables have no order, so two that set one key must agree. */
+/** Environment variables have no order, so two that set one key must agree. */
 function fromEnvironment(
   variables: readonly (readonly [name: string, value: string])[],
   listeners: readonly string[],

@@ -115,7 +115,7 @@ Deno.test("config sources: unknown keys in the environment and --set are rejecte
   assert(set.includes("--set: unknown key log.dirz; did you mean log.dir"), set);
 });
 
-Deno.test("config sources: variables without the TAKHIN_ prefix are ignored", () => {
+Deno.test("config sources: environment variables without the TAKHIN_ prefix are ignored", () => {
   const environment = { PATH: "/bin", KAFKA_LOG_DIRS: "/a", takhin_log_dirs: "/b" };
   assertEquals(collect({ environment }).values, {});
 });
@@ -213,7 +213,7 @@ Deno.test("config sources: ~ is rejected if HOME is unset, and a lone ~ in YAML 
   assert(empty.startsWith("PATH:1: ") && empty.includes("must not be empty"), empty);
 });
 
-Deno.test("config sources: providers resolve values from files, directories and variables", () => {
+Deno.test("config sources: providers resolve values from files, directories and environment variables", () => {
   const directory = Deno.makeTempDirSync({ prefix: "takhin_" });
   Deno.writeTextFileSync(`${directory}/secrets.properties`, "password=a:b\n");
   const classes = "org.apache.kafka.common.config.provider";

@@ -6,14 +6,14 @@ import { brokerConfigKey } from "../../config/broker_config.ts";
 import type { Configs } from "../../server/local_cluster/node_configs.ts";
 
 export interface SplitConfigs {
-  /** What may be written to a file: each secret is replaced by references to its variables. */
+  /** Safe to write to a file: each secret is replaced by references to environment variables. */
   readonly configs: Configs;
   readonly environment: Readonly<Record<string, string>>;
 }
 
 const PROVIDER = "secret";
 
-/** Linux limits a variable to 128 KiB, and a character takes up to four bytes. */
+/** Linux limits an environment variable to 128 KiB, and a character takes up to four bytes. */
 const CHUNK = /[^]{1,30000}/gu;
 
 export function splitSecrets(all: Configs): SplitConfigs {

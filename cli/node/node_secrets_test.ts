@@ -35,7 +35,7 @@ Deno.test("node secrets: a node does not start from its file without them", () =
   assertThrows(() => readByNode({ configs, environment: {} }), ConfigError);
 });
 
-Deno.test("node secrets: a large value fits Linux's limit of 128 KiB per variable", () => {
+Deno.test("node secrets: a large value fits Linux's limit of 128 KiB per environment variable", () => {
   const large = { "ssl.truststore.certificates": "a\u{1F511}".repeat(100_000) };
   const split = splitSecrets(large);
   for (const value of Object.values(split.environment)) {

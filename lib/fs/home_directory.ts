@@ -1,5 +1,6 @@
 /**
- * Expands `~` in paths that no shell has expanded: in files, in variables, or after an equals sign.
+ * Expands `~` in paths that no shell has expanded: in files, in environment variables, or after an
+ * equals sign.
  */
 
 /**

@@ -51,7 +51,7 @@ export interface RegistrySchemasOptions {
   readonly topic: string;
   readonly key: PartOptions;
   readonly value: PartOptions;
-  /** Identifies a schema that the user chose in a header instead of a prefix. */
+  /** Identifies the user's chosen schema in a header instead of a schema ID prefix. */
   readonly idInHeader?: boolean;
 }
 

@@ -26,7 +26,7 @@ export function startNode(configs: Configs, wrapper?: readonly string[]): Promis
   return start(configs, wrapper);
 }
 
-/** The variable that names a directory for the nodes' debug logs. */
+/** The environment variable that names a directory for the nodes' debug logs. */
 const LOGS_VARIABLE = "CLUSTER_LOGS";
 
 function logSettings(nodeId: string): Configs {

@@ -14,7 +14,7 @@ export interface HistoryRequest {
 
 export interface HistoryResult {
   readonly counts: EventCounts;
-  /** The failure with its event log, or null if the history passed. */
+  /** The failure with its event log, or null if the simulation passed. */
   readonly failure: string | null;
 }
 

@@ -53,7 +53,7 @@ export class OAuthOptions {
     readonly values: ReadonlyMap<string, string>,
   ) {}
 
-  /** As in Strimzi, a variable such as `OAUTH_CHECK_AUDIENCE` overrides the option of that name. */
+  /** As in Strimzi, an environment variable such as `OAUTH_CHECK_AUDIENCE` overrides its option. */
   withEnvironment(names: readonly string[], environment: Environment): OAuthOptions {
     const values = new Map(this.values);
     for (const name of names) {

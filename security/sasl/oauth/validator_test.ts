@@ -120,7 +120,7 @@ Deno.test("JWT validator: Kafka and Strimzi differ in iat, typ, clock skew and t
   await assertUsers(anyType, [[{ typ: undefined }, "alice"]]);
 });
 
-Deno.test("JWT validator: Strimzi's user name claims, prefixes and variables apply", async () => {
+Deno.test("JWT validator: Strimzi's user name claims, prefixes and environment variables apply", async () => {
   await using provider = new IdentityProvider(jwksOf(KEY));
   const { strimzi } = setUp({ OAUTH_USERNAME_PREFIX: "user-" });
   const check = strimzi(provider.url, {

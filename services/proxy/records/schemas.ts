@@ -236,7 +236,7 @@ export class RecordSchemas {
     return this.encoding(data, (serdes, json) => serdes.encode(schema, json, ENCODE_OPTIONS));
   }
 
-  /** Like `encode`, with the schema's GUID in a header instead of the prefix. */
+  /** Like `encode`, with the schema's GUID in a header instead of the schema ID prefix. */
   encodeWithHeader(
     schema: RegisteredSchema,
     data: unknown,

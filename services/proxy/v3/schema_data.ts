@@ -33,7 +33,7 @@ async function findAndWrite(
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Deserializers prefer this header to a prefix, so a record that has it must not have a prefix too. */
+/** Deserializers prefer this header to the schema ID prefix, so a record must not have both. */
 async function writeWithHeader(
   schemas: RecordSchemas,
   request: SchemaRequest,

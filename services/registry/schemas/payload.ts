@@ -57,7 +57,7 @@ function readSchemaPrefix(bytes: Uint8Array): MarkedPayload | null {
   return { mark: { guid: hyphenatedUuid(bytes.subarray(1, end)) }, data: bytes.subarray(end) };
 }
 
-/** A key or value without a prefix, and the record header that identifies its schema. */
+/** A key or value without a schema ID prefix, and the record header that identifies its schema. */
 export interface PayloadWithHeader {
   readonly payload: Uint8Array;
   readonly header: readonly [name: string, value: Uint8Array];

@@ -3,7 +3,8 @@
  * hits a different node, with the partitions, groups and transactions that it leads at the time.
  * Each restart is a rolling restart.
  *
- * `COMPAT_FAILOVER_KINDS` selects the group clients. The variables of `transactions` also apply.
+ * `COMPAT_FAILOVER_KINDS` selects the group clients. The environment variables of `transactions`
+ * also apply.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { CLIENT_KINDS } from "../groups/kinds.ts";

@@ -75,7 +75,7 @@ export function mayBeLost(
   return false;
 }
 
-/** Lists the distinct states, for the message of a failed history. */
+/** Lists the distinct states, for the message of a failed simulation. */
 export function describeStates(states: readonly PartitionState[]): string {
   return states
     .map(({ partition: { leader, leaderEpoch, isr, elr, lastKnownElr }, active }) =>

@@ -75,7 +75,7 @@ export class GroupMember implements Owner {
     return this.client.coordinatorOf(0, GROUP_ID);
   }
 
-  /** Returns whether the request succeeded. A non-retriable error fails the history. */
+  /** Returns whether the request succeeded. A non-retriable error fails the simulation. */
   private checkResult(api: string, code: number | undefined): boolean {
     const { client, client: { sim } } = this;
     if (code === ErrorCode.NONE) return true;

@@ -72,7 +72,7 @@ export class OffsetCommitter {
     return true;
   }
 
-  /** Returns whether the request failed. A non-retriable error also fails the history. */
+  /** Returns whether the request failed. A non-retriable error also fails the simulation. */
   private hasFailed(code: number | undefined): boolean {
     if (code === ErrorCode.NONE) return false;
     if (code !== undefined && !isRetriable(code)) {

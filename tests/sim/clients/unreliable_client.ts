@@ -5,7 +5,7 @@ import type { SimulatedClient } from "./simulated_client.ts";
 
 export const RETRY_MS = 10;
 
-/** A request that has not succeeded after this many attempts fails the history. */
+/** A request that has not succeeded after this many attempts fails the simulation. */
 export const ATTEMPTS_MAX = 300;
 
 /** The maximum delay before a request is sent, and before a failing connection closes. */

@@ -69,7 +69,7 @@ export class Deployment {
     return new SimulatedClient(this.sim, this.network, this.nextClientAddress(), ids);
   }
 
-  /** Polls until `problems` returns none. Fails the history with the remaining ones on timeout. */
+  /** Polls until `problems` returns none. Fails the simulation with the remaining ones on timeout. */
   async until(expectation: string, problems: () => readonly string[]): Promise<void> {
     const { sim } = this;
     const deadlineMs = sim.nowMs + CONVERGENCE_MS_MAX;
@@ -82,7 +82,7 @@ export class Deployment {
     }
   }
 
-  /** Lets a node exit with a matching error. Any other exit still fails the history. */
+  /** Lets a node exit with a matching error. Any other exit still fails the simulation. */
   allowExit(machine: Machine, reason: RegExp): void {
     machine.mayExit = true;
     this.allowedExits.set(machine, reason);
@@ -98,7 +98,7 @@ export class Deployment {
     }
   }
 
-  /** Fails the history unless `work` completes in time. */
+  /** Fails the simulation unless `work` completes in time. */
   async within(expectation: string, work: Promise<unknown>): Promise<void> {
     let isDone = false;
     this.sim.watch(work.then(() => void (isDone = true)));

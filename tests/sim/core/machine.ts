@@ -110,7 +110,7 @@ export class Machine {
   roles: NonNullable<MachineOptions["roles"]>;
   /** Overrides for the next start. A null value removes the key. */
   config: Record<string, string | null>;
-  /** If true, the node may log errors, fail to start, or exit. Otherwise that fails the history. */
+  /** If true, the node may log errors, fail to start, or exit. Otherwise that fails the simulation. */
   mayExit = false;
   /** The error with which the last process exited or failed to start. Each start resets it. */
   exitError: Error | null = null;
@@ -120,7 +120,7 @@ export class Machine {
   loadingMsMax = 0;
   /** Called before each start, while no process uses the disk. */
   beforeStart: () => void = () => {};
-  /** Selects logged errors that do not fail the history. */
+  /** Selects logged errors that do not fail the simulation. */
   isExpectedError: (line: string) => boolean = () => false;
 
   constructor(
@@ -391,7 +391,7 @@ export class Machine {
   }
 }
 
-/** Copies a node's log to the event log. An unexpected error line fails the history. */
+/** Copies a node's log to the event log. An unexpected error line fails the simulation. */
 class NodeLogger extends LogRecorder {
   constructor(
     sim: Simulation,

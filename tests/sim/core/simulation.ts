@@ -25,7 +25,7 @@ export class Simulation {
   private readonly startMs: number;
   private readonly random: SeededRandom;
   private readonly events: string[] = [];
-  /** The first failure, which ends the history. */
+  /** The first failure, which ends the simulation. */
   failure: Error | null = null;
 
   constructor(
@@ -70,7 +70,7 @@ export class Simulation {
     this.counts.set(event, (this.counts.get(event) ?? 0) + occurrences);
   }
 
-  /** Appends to the event log, which is printed if the history fails. */
+  /** Appends to the event log, which is printed if the simulation fails. */
   log(event: string): void {
     if (this.events.length === EVENTS_MAX) this.events.shift();
     this.events.push(`${this.nowMs} ${event}`);
@@ -80,12 +80,12 @@ export class Simulation {
     return this.events.join("\n");
   }
 
-  /** Reports a violation. The history ends at the next tick. */
+  /** Reports a violation. The simulation ends at the next tick. */
   fail(message: string): void {
     this.failure ??= new InvariantViolationError(message);
   }
 
-  /** Fails the history if `work` rejects, even if nothing awaits it. Returns `work`. */
+  /** Fails the simulation if `work` rejects, even if nothing awaits it. Returns `work`. */
   watch<T>(work: Promise<T>): Promise<T> {
     work.catch((error) => this.failure ??= error);
     return work;

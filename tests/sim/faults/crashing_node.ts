@@ -103,7 +103,7 @@ export class CrashingNode {
 
   private async run(work: () => Promise<void>, plan: KillPlan | null): Promise<void> {
     const { sim, machine, machine: { disk } } = this;
-    // A failed history kills the node, which must then stay down.
+    // A failed simulation kills the node, which must then stay down.
     if (sim.failure !== null) throw sim.failure;
     // The machine switches to a copy of the disk when the process ends.
     const isAlive = () => machine.disk === disk;

@@ -14,7 +14,7 @@ import type { FaultKind } from "../faults/fault_injector.ts";
 /** The maximum number of faults in a short history. */
 const FAULTS_MAX = 6;
 
-/** A history fails if it takes longer than a base time plus a time per fault, in milliseconds. */
+/** A simulation fails if it takes longer than a base time plus a time per fault, in milliseconds. */
 const BASE_TIMEOUT_MS = 100_000;
 const TIMEOUT_MS_PER_FAULT = 10_000;
 

@@ -32,7 +32,7 @@ function strayCopyOf(deployment: Deployment, original: Machine): Machine {
   return stray;
 }
 
-/** Fails the history if `original` loses its vote or its broker registration before `isDone`. */
+/** Fails the simulation if `original` loses its vote or its broker registration before `isDone`. */
 async function watchOriginal(deployment: Deployment, original: Machine, isDone: () => boolean) {
   const { sim, machines } = deployment;
   for (; !isDone(); await sim.sleep(POLL_MS)) {
