@@ -18,7 +18,8 @@ import {
 import { chunks } from "../chunks.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
-import { pluralize, printLine } from "../format/output.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
+import { printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
 
 const RESOURCES = {

@@ -6,7 +6,8 @@ import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts"
 import { environmentName } from "../config/keys.ts";
 import { CONFIG_OPTIONS, loadRawConfig, runStartupChecks } from "../config/options.ts";
 import { configValues, type Origin, originText, type RawConfig } from "../config/sources.ts";
-import { pluralize, printError, printLine } from "../format/output.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
+import { printError, printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
 
 export const configCheck: Command = {

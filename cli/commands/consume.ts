@@ -8,7 +8,8 @@ import {
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { type Command, ExitCode, onlyArgument, PROGRAM, timestamp } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
-import { BufferedOutput, pluralize, printError, Progress } from "../format/output.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
+import { BufferedOutput, printError, Progress } from "../format/output.ts";
 import type { Serdes } from "../../services/registry/serdes.ts";
 import {
   ISOLATION_OPTION,

@@ -14,7 +14,8 @@ import { CONFIG_OPTIONS, loadRawConfig } from "../config/options.ts";
 import { configValues } from "../config/sources.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { HTTP_AUTH_OPTIONS, httpCredentials, httpUrl } from "../connection/http_credentials.ts";
-import { pluralize, printError, printLine } from "../format/output.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
+import { printError, printLine } from "../format/output.ts";
 
 const MIB = 1024 * 1024;
 

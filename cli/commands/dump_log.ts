@@ -30,7 +30,8 @@ import { type BatchBytes, scanBatches } from "../../storage/segment/segment_scan
 import { TIME_ENTRY_BYTES } from "../../storage/segment/time_index.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { type Command, ExitCode } from "../command.ts";
-import { BufferedOutput, pluralize, printError } from "../format/output.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
+import { BufferedOutput, printError } from "../format/output.ts";
 import { displayText } from "../format/record_text.ts";
 
 /** Opens a segment for reading in chunks. */

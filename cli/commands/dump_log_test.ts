@@ -4,7 +4,7 @@ import { BatchView } from "../../protocol/records/batch.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
 import { TEST_CIPHER } from "../../storage/testing/test_cipher.ts";
-import { pluralize } from "../format/output.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
 import { lines, run } from "../testing/run.ts";
 
 const TIME_MS = 1_700_000_000_000;

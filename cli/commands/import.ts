@@ -19,7 +19,8 @@ import {
   WRITE_OPTIONS,
 } from "../records/import_run.ts";
 import { InputFile } from "../format/input_file.ts";
-import { pluralize, printError, printLine } from "../format/output.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
+import { printError, printLine } from "../format/output.ts";
 import { choice } from "../records/read_options.ts";
 
 const OPTION_NAMES = {

@@ -14,7 +14,8 @@ import {
 import { finishSwaps, repairLog } from "../../storage/recovery/repair_log.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { type Command, ExitCode, InputError, onlyArgument } from "../command.ts";
-import { pluralize, printLine } from "../format/output.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
+import { printLine } from "../format/output.ts";
 
 const NO_LOCK: FileLock = { release() {} };
 

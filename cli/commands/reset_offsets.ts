@@ -27,7 +27,8 @@ import {
 } from "../command.ts";
 import { CONNECT_OPTIONS, withMonitoredCluster } from "../connection/connect.ts";
 import { formatOffset, parseOffsets } from "../format/offset_file.ts";
-import { pluralize, printError, printLine } from "../format/output.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
+import { printError, printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
 
 /** The position to reset to. */

@@ -13,7 +13,8 @@ import type { RegistryState, StoredSchema } from "../../services/registry/core/s
 import { ALL_CONTEXTS } from "../../services/registry/core/subjects.ts";
 import { type Command, ExitCode, JSON_OPTION, keyValue, onlyArgument } from "../command.ts";
 import { CONNECT_OPTIONS } from "../connection/connect.ts";
-import { pluralize, print, printLine } from "../format/output.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
+import { print, printLine } from "../format/output.ts";
 import { readSchemaFile, SCHEMA_FILE_OPTIONS } from "../format/schema_file.ts";
 import { withRegistry } from "../connection/schema_registry.ts";
 import { table } from "../format/table.ts";

@@ -21,7 +21,8 @@ import { verifySnapshot } from "../../storage/backup/verify.ts";
 import { type Command, ExitCode, onlyArgument, PROGRAM } from "../command.ts";
 import { CONFIG_OPTIONS, configFrom } from "../config/options.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
-import { pluralize, printError, printLine, Progress } from "../format/output.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
+import { printError, printLine, Progress } from "../format/output.ts";
 import { BrokerSource } from "../connection/snapshot_source.ts";
 import { VERSION } from "../../lib/version.ts";
 

@@ -17,7 +17,8 @@ import {
   PROGRAM,
 } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
-import { pluralize, printError, printLine } from "../format/output.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
+import { printError, printLine } from "../format/output.ts";
 
 const TIMEOUT_MS = 30_000;
 

@@ -31,11 +31,6 @@ export function printError(text: string): void {
   writeAll(Deno.stderr, encoder.encode(`${printableLines(text)}\n`));
 }
 
-/** Formats a count with its noun: `1 record`, `2 records`. */
-export function pluralize(count: number, noun: string, plural = `${noun}s`): string {
-  return `${count} ${count === 1 ? noun : plural}`;
-}
-
 /** Buffers small writes to standard output. */
 export class BufferedOutput {
   private readonly buffer = new Uint8Array(64 * 1024);

@@ -15,7 +15,8 @@ import {
 } from "../../protocol/records/compression/compression.ts";
 import { ExitCode, InputError, PROGRAM } from "../command.ts";
 import { withCluster } from "../connection/connect.ts";
-import { OutputClosedError, pluralize, printError, Progress } from "../format/output.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
+import { OutputClosedError, printError, Progress } from "../format/output.ts";
 import { choice } from "./read_options.ts";
 import { onInterrupt } from "../node/signals.ts";
 

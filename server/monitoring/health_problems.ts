@@ -1,4 +1,5 @@
 /** Derives a node's problems and their remedies from its health facts. */
+import { pluralize } from "../../lib/text/pluralize.ts";
 import { NO_LEADER } from "../../cluster/image/metadata_image.ts";
 import type { HealthFacts } from "./health_facts.ts";
 import type { Problem } from "../../services/host.ts";
@@ -70,10 +71,6 @@ function* controllerProblems({ controller, state }: HealthFacts): Iterable<Probl
       remedy: "Check that a majority of the controllers are running and can connect to each other.",
     };
   }
-}
-
-function pluralize(count: number, singular: string, plural: string): string {
-  return `${count} ${count === 1 ? singular : plural}`;
 }
 
 function* partitionProblems({ partitions, state }: HealthFacts): Iterable<Problem> {

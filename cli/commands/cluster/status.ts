@@ -2,7 +2,8 @@
 import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../../command.ts";
 import { CONNECT_OPTIONS, withMonitoredCluster } from "../../connection/connect.ts";
-import { pluralize, printError, printLine } from "../../format/output.ts";
+import { pluralize } from "../../../lib/text/pluralize.ts";
+import { printError, printLine } from "../../format/output.ts";
 import { table } from "../../format/table.ts";
 import { printMinIsrOneTopics, readMinIsrOneTopics } from "./min_isr.ts";
 import {
