@@ -10,7 +10,7 @@ import type { Decoded } from "../../protocol/schema/schema.ts";
 import { batchOf, produceBatch } from "../../tests/support/wire_records.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
-import { Deadline, waitFor, waitUntil } from "../../lib/testing/wait.ts";
+import { LoopDeadline, waitFor, waitUntil } from "../../lib/testing/wait.ts";
 
 Deno.test("DescribeLogDirs: returns each directory's disk space and each replica's size", async () => {
   await using node = await TestBroker.start();
@@ -154,7 +154,7 @@ Deno.test("AlterReplicaLogDirs: the group coordinator stays available while its 
   for (const [to, path] of paths.entries()) {
     await moveTo(client, path, [{ name: offsets, partitions }]);
     let layout = await partitionsByDirectory(client, offsets);
-    const deadline = new Deadline("the offsets topic to move");
+    const deadline = new LoopDeadline("the offsets topic to move");
     while (layout[to].split(",").length < 50 || layout[1 - to] !== "") {
       deadline.check();
       assertEquals(await commit(to + 2), ErrorCode.NONE);

@@ -12,7 +12,7 @@ import {
   request,
   TestServer,
 } from "../testing/test_server.ts";
-import { Deadline } from "../../lib/testing/wait.ts";
+import { LoopDeadline } from "../../lib/testing/wait.ts";
 
 Deno.test("server: each connection receives its own responses", async () => {
   await using served = new TestServer().start();
@@ -139,7 +139,7 @@ Deno.test("server: closes a stalled request if another is waiting for its memory
   const sending = waiting.send(partialRequest(4_000_000, 4 + 4_000_000));
   using small = await served.connect();
   assertEquals(await small.request(3), 3, "small requests have a separate budget");
-  const deadline = new Deadline("a log line");
+  const deadline = new LoopDeadline("a log line");
   while (served.logger.lines.length === 0) {
     deadline.check();
     clock.advance(5_000);

@@ -1,5 +1,5 @@
 /** A broker's lifecycle with a fake controller, on a manual clock. */
-import { Deadline } from "../../lib/testing/wait.ts";
+import { LoopDeadline } from "../../lib/testing/wait.ts";
 import { inNextIteration } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { withDefaults } from "../../protocol/codec/defaults.ts";
@@ -99,7 +99,7 @@ export class LifecycleFixture {
     let isDone = false;
     const end = () => void (isDone = true);
     work.then(end, end);
-    const deadline = new Deadline("the lifecycle operation to end");
+    const deadline = new LoopDeadline("the lifecycle operation to end");
     for (await nextIteration(); !isDone; await nextIteration()) {
       deadline.check();
       this.clock.advance(stepMs);

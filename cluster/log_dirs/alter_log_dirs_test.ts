@@ -18,7 +18,7 @@ import {
   partitionInDirectory,
 } from "../testing/test_moves.ts";
 import { partition, removal, topic } from "../testing/test_replicas.ts";
-import { Deadline } from "../../lib/testing/wait.ts";
+import { LoopDeadline } from "../../lib/testing/wait.ts";
 
 Deno.test("moves: copy a bounded number of bytes per event loop iteration", async () => {
   const node = nodeWith();
@@ -217,7 +217,7 @@ Deno.test("moves: compaction is paused during a move and resumes afterward", asy
   move(node, "/b");
   await runCleaner();
   assertEquals([compacted(), isMoved(node, "/b")()], [0, false]);
-  const deadline = new Deadline("the replica to move");
+  const deadline = new LoopDeadline("the replica to move");
   while (!isMoved(node, "/b")()) {
     deadline.check();
     await runCleaner();

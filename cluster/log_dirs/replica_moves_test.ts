@@ -21,7 +21,7 @@ import {
   topicConfig,
 } from "../testing/test_moves.ts";
 import { TestReplicas, topic } from "../testing/test_replicas.ts";
-import { Deadline } from "../../lib/testing/wait.ts";
+import { LoopDeadline } from "../../lib/testing/wait.ts";
 
 Deno.test("moves: a log moves to another directory with all of its records", async () => {
   const node = nodeWith();
@@ -75,7 +75,7 @@ Deno.test("moves: concurrent appends are copied and acknowledged", async () => {
   move(node, "/b");
   const values = ["0"];
   const waiting: number[] = [];
-  const deadline = new Deadline("the replica to move");
+  const deadline = new LoopDeadline("the replica to move");
   while (!isMoved(node, "/b")()) {
     deadline.check();
     const partition = node.replicas.require("t", 0);

@@ -67,7 +67,7 @@ export async function waitUntil(
 }
 
 /** Bounds a loop that drives the system itself and must not wait for timers between its steps. */
-export class Deadline {
+export class LoopDeadline {
   private readonly endMs: number;
 
   constructor(private readonly what: string, private readonly timeoutMs = TIMEOUT_MS) {

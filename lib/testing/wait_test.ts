@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "./assert.ts";
-import { Deadline, waitFor, WaitTimeoutError, waitUntil } from "./wait.ts";
+import { LoopDeadline, waitFor, WaitTimeoutError, waitUntil } from "./wait.ts";
 
 const SHORT = { timeoutMs: 5 };
 
@@ -33,7 +33,7 @@ Deno.test("waitUntil() quotes a condition that never holds, and stops polling", 
   assertEquals(polls, pollsAtTimeout);
 });
 
-Deno.test("Deadline throws only once it has passed", () => {
-  new Deadline("the move").check();
-  assertThrows(() => new Deadline("the move", 0).check(), WaitTimeoutError, "the move");
+Deno.test("LoopDeadline throws only once it has passed", () => {
+  new LoopDeadline("the move").check();
+  assertThrows(() => new LoopDeadline("the move", 0).check(), WaitTimeoutError, "the move");
 });

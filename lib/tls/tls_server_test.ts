@@ -9,7 +9,7 @@ import { OpensslTls, opensslTls } from "./openssl_tls.ts";
 import { RuntimeTls } from "./runtime_tls.ts";
 import { TlsServer } from "./tls_server.ts";
 import { type SecuredSocket, type TlsEngine, TlsError, type TlsSettings } from "./tls_settings.ts";
-import { Deadline } from "../testing/wait.ts";
+import { LoopDeadline } from "../testing/wait.ts";
 
 const pem = await readTestText("tls/server.pem");
 const authority = await readTestText("tls/ca.crt");
@@ -332,7 +332,7 @@ Deno.test("tls server: stalled handshakes do not delay others, and time out", as
 
 Deno.test("tls server: handshake messages that arrive together do not block the event loop", async () => {
   const clients = new StallingClients(50);
-  const deadline = new Deadline("the handshake messages");
+  const deadline = new LoopDeadline("the handshake messages");
   for (; clients.messages < 50; deadline.check()) await clients.iterate();
   clients.messageMs = 5;
   clients.secondMessages.resolve(1);

@@ -2,7 +2,7 @@ import type { Caller } from "../host.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { RestProxy } from "./proxy.ts";
-import { Deadline } from "../../lib/testing/wait.ts";
+import { LoopDeadline } from "../../lib/testing/wait.ts";
 
 const V2 = "application/vnd.kafka.v2+json";
 const JSON_V2 = "application/vnd.kafka.json.v2+json";
@@ -59,7 +59,7 @@ Deno.test("proxy: every node produces to all partitions, and consumers on differ
   const assignmentSizes = async () =>
     (await Promise.all(consumers.map((send) => send("GET", `${consumer}/assignments`))))
       .map((text) => JSON.parse(text).partitions.length);
-  const deadline = new Deadline("all records and a balanced assignment");
+  const deadline = new LoopDeadline("all records and a balanced assignment");
   while (values.length < 18 || (await assignmentSizes()).join() !== "3,3") {
     deadline.check();
     for (const send of consumers) {

@@ -9,7 +9,7 @@ import type { PartitionLog } from "../log/log.ts";
 import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
 import { TEST_TOPIC_ID } from "../testing/test_log.ts";
 import { START_CHECKPOINT_MS, TestManager } from "../testing/test_manager.ts";
-import { Deadline } from "../../lib/testing/wait.ts";
+import { LoopDeadline } from "../../lib/testing/wait.ts";
 
 const OTHER_TOPIC_ID = "5L6g3nShT-eMCtK--X86sw";
 const PARTITION = { topic: "t", partition: 0 };
@@ -118,7 +118,7 @@ Deno.test("checkpoints: writing them and closing logs yield the event loop", asy
     work.then(() => isDone = true);
     await settle();
     const hasYielded = !isDone;
-    const deadline = new Deadline("the checkpoint");
+    const deadline = new LoopDeadline("the checkpoint");
     while (!isDone) {
       deadline.check();
       clock.advance(0);

@@ -5,7 +5,7 @@ import type { RecordInput } from "../../../protocol/records/builder.ts";
 import { sharedSerdes } from "../../registry/serdes.ts";
 import { Search, type SearchRequest } from "../api/searches.ts";
 import { ConsoleNode } from "../http/testing/console_node.ts";
-import { Deadline, waitFor } from "../../../lib/testing/wait.ts";
+import { LoopDeadline, waitFor } from "../../../lib/testing/wait.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 
@@ -84,7 +84,7 @@ Deno.test("search: pauses at the match limit and resumes where it stopped", asyn
     500,
   ]);
   const texts = textsOf(first);
-  const deadline = new Deadline("all results");
+  const deadline = new LoopDeadline("all results");
   for (let { id, next } = first, found = 0; found < 2_000;) {
     deadline.check();
     const { body } = await api.request("GET", `/searches/${id}?after=${next}`);

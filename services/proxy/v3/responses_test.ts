@@ -1,7 +1,7 @@
 /** Confluent REST Proxy responds to these requests with the same status, error code and fields. */
 import { runCases, type TestCase } from "../testing/test_cases.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
-import { Deadline } from "../../../lib/testing/wait.ts";
+import { LoopDeadline } from "../../../lib/testing/wait.ts";
 
 const NOT_FOUND = "HTTP 404 Not Found";
 
@@ -295,7 +295,7 @@ Deno.test("proxy v3: consumer group responses match Confluent REST Proxy", async
   ], { type });
   const assigned = async () =>
     (await proxy.request("GET", `${c}/assignments`)).body.partitions.length;
-  const deadline = new Deadline("an assignment");
+  const deadline = new LoopDeadline("an assignment");
   for (; await assigned() === 0; deadline.check()) {
     await proxy.request("GET", `${c}/records?timeout=100`);
   }

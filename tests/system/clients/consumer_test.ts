@@ -10,7 +10,7 @@ import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.t
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
 import { EndTxn } from "../../../protocol/messages/26_end_txn.ts";
 import { batchOf } from "../../support/wire_records.ts";
-import { Deadline } from "../../../lib/testing/wait.ts";
+import { LoopDeadline } from "../../../lib/testing/wait.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 
@@ -79,7 +79,7 @@ async function read(member: Consumer, count: number): Promise<string[]> {
 
 /** Polls both members until each is assigned one partition. */
 async function untilShared(a: Consumer, b: Consumer): Promise<void> {
-  const deadline = new Deadline("each member to have one partition");
+  const deadline = new LoopDeadline("each member to have one partition");
   while (a.assignment.get("t")?.length !== 1 || b.assignment.get("t")?.length !== 1) {
     deadline.check();
     await Promise.all([a.poll(50), b.poll(50)]);
@@ -115,7 +115,7 @@ for (const protocol of ["consumer", "classic"]) {
     assertEquals((await Promise.all([read(first, 1), read(second, 1)])).flat().sort(), ["d", "e"]);
     // Records that were committed before the revocation are not consumed again.
     await second.unsubscribe();
-    const deadline = new Deadline("the remaining member to have both partitions");
+    const deadline = new LoopDeadline("the remaining member to have both partitions");
     for (; first.assignment.get("t")?.length !== 2; deadline.check()) await first.poll(50);
   });
 }

@@ -18,7 +18,7 @@ import { RestProxy } from "../../../services/proxy/proxy.ts";
 import { openRegistryApp } from "../../../services/registry/http/app.ts";
 import { HttpNode, type Reply } from "./http_node.ts";
 import { assertNoSecret, encode, hasSecret, SECRET } from "./secret.ts";
-import { Deadline } from "../../../lib/testing/wait.ts";
+import { LoopDeadline } from "../../../lib/testing/wait.ts";
 
 const TOPIC = "/api/v1/topics/orders";
 const FORMATS = [undefined, "json", "text", "hex", "base64", "schema"] as const;
@@ -47,7 +47,7 @@ const afterSearch = (method: string, ...suffixes: string[]): Probe => (fixture) 
     const started = await fixture.call("POST", `${TOPIC}/searches`, formatOptions(format));
     const path = `/api/v1/searches/${JSON.parse(started.text).id}`;
     let last = started;
-    const deadline = new Deadline("the search to end");
+    const deadline = new LoopDeadline("the search to end");
     while (/^(?:waiting|running)$/.test(JSON.parse(last.text).state)) {
       deadline.check();
       last = await fixture.call("GET", path);

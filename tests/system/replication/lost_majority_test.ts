@@ -11,7 +11,7 @@ import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts
 import { ClusterProcesses } from "../../cluster/processes.ts";
 import { runProgram } from "../../support/program.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
-import { Deadline, waitUntil } from "../../../lib/testing/wait.ts";
+import { LoopDeadline, waitUntil } from "../../../lib/testing/wait.ts";
 
 const TOPIC = "kept";
 
@@ -62,7 +62,7 @@ Deno.test("cluster recover: one of three controllers continues after the other t
   // With min.insync.replicas=2, node 1 alone cannot advance the high watermark over the last
   // records.
   let read = await runProgram(["consume", TOPIC, ...servers]);
-  const deadline = new Deadline("the offsets to be available");
+  const deadline = new LoopDeadline("the offsets to be available");
   while (read.stderr.includes("OFFSET_NOT_AVAILABLE")) {
     deadline.check();
     read = await runProgram(["consume", TOPIC, ...servers]);

@@ -13,7 +13,7 @@ import {
   valuesIn,
 } from "../../support/wire_records.ts";
 import { type Configs, createTopic, TestBroker } from "../../support/test_broker.ts";
-import { Deadline } from "../../../lib/testing/wait.ts";
+import { LoopDeadline } from "../../../lib/testing/wait.ts";
 
 const SECRET = "plaintext that must not leak";
 const [FIRST, SECOND] = [1, 2].map((byte) => new Uint8Array(32).fill(byte).toBase64());
@@ -83,7 +83,7 @@ Deno.test("encryption: a fetch response is bounded, and the next fetch returns t
   for (let i = 0; i < 12; i++) await produceBatch(client, "secret", batchOf([value]));
   let offset = 0;
   const counts: number[] = [];
-  const deadline = new Deadline("all records");
+  const deadline = new LoopDeadline("all records");
   while (offset < 12) {
     deadline.check();
     const [{ records }] = await fetchPartitions(client, [{ topic: "secret", offset }]);
