@@ -1,9 +1,26 @@
+import { constants, gzipSync, zstdCompressSync } from "node:zlib";
 import { assert, assertEquals, assertLess, assertThrows } from "../testing/assert.ts";
 import { asBuffer, plainBytes } from "../bytes.ts";
+import { SeededRandom } from "../testing/seeded_random.ts";
 import { gunzip, gzip } from "./gzip.ts";
 import { lz4Compress, lz4Decompress } from "./lz4.ts";
 import { snappyCompress, snappyLength, snappyUncompress } from "./snappy.ts";
-import { zstdCompress, zstdCompressAsync, zstdDecompress, zstdDecompressAsync } from "./zstd.ts";
+import { withOutputBuffer } from "./output_buffer.ts";
+import { canReuseContexts, REUSED_COMPRESSION_BYTES_MAX } from "./reused_context.ts";
+import {
+  zstdCompress,
+  zstdCompressAsync,
+  zstdDecompressAsync,
+  zstdDecompressInto,
+} from "./zstd.ts";
+
+function zstdDecompress(bytes: Uint8Array, bytesMax: number): Uint8Array {
+  return withOutputBuffer(bytesMax, (output) => {
+    const frame = { bytes, windowBytes: bytesMax, contentBytes: null, bytesMax };
+    zstdDecompressInto(frame, output, "fastest");
+    return output.toOwned();
+  });
+}
 
 /**
  * Compressed below by gzip 1.12, lz4 1.9.4 and zstd 1.5.4, and by hand from the snappy
@@ -74,6 +91,24 @@ Deno.test("gzip and zstd: honor the compression level and the decompression limi
   assertLess(zstdCompress(words, 19).length, zstdCompress(words, -50).length);
   assertThrows(() => gunzip(gzip(words), words.length - 1));
   assertThrows(() => zstdDecompress(zstdCompress(words, 3), words.length - 1));
+});
+
+Deno.test("canReuseContexts(): this runtime's streams pass the self-test", () => {
+  assert(canReuseContexts());
+});
+
+Deno.test("gzip and zstd: a reused context compresses like a new one, at each level", () => {
+  const noise = new SeededRandom(1).bytes(REUSED_COMPRESSION_BYTES_MAX);
+  const inputs = [words.subarray(0, 9000), noise.subarray(0, 8192), new Uint8Array(0)];
+  for (const level of [1, 9, 3, 1]) {
+    const params = { [constants.ZSTD_c_compressionLevel]: level };
+    for (const input of [...inputs, ...inputs]) {
+      assertEquals(gzip(input, level).toHex(), gzipSync(input, { level }).toHex());
+      assertEquals(zstdCompress(input, level).toHex(), zstdCompressSync(input, { params }).toHex());
+    }
+    assertEquals(gunzip(gzip(noise, level), noise.length).toHex(), noise.toHex());
+    assertEquals(zstdDecompress(zstdCompress(noise, level), noise.length).toHex(), noise.toHex());
+  }
 });
 
 Deno.test("snappyLength() reads the length prefix, or returns -1 if it is invalid", () => {

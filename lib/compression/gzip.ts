@@ -3,8 +3,23 @@
  * because Java consumers must be able to read it: consecutive members are concatenated, and
  * trailing bytes are ignored.
  */
-import { constants, crc32, gzipSync, inflateRawSync } from "node:zlib";
-import { concatenate, plainBytes } from "../bytes.ts";
+import {
+  constants,
+  crc32,
+  createGzip,
+  createInflateRaw,
+  gzipSync,
+  inflateRawSync,
+} from "node:zlib";
+import { plainBytes } from "../bytes.ts";
+import type { Implementation } from "./implementation.ts";
+import { appendOneShot, type OutputBuffer, withOutputBuffer } from "./output_buffer.ts";
+import {
+  canReuseContexts,
+  REUSED_COMPRESSION_BYTES_MAX,
+  ReusedCompressor,
+  ReusedContext,
+} from "./reused_context.ts";
 
 /** Selects zlib's default level. */
 export const GZIP_DEFAULT_LEVEL: number = constants.Z_DEFAULT_COMPRESSION;
@@ -20,21 +35,40 @@ const EXTRA = 0x04;
 const NAME = 0x08;
 const COMMENT = 0x10;
 
+const compressor = new ReusedCompressor((level) =>
+  new ReusedContext("zlib", () => createGzip({ level }))
+);
+const inflater = new ReusedContext("zlib", createInflateRaw);
+
 /** Compresses; `level` is 1 to 9, or -1 for the default. */
 export function gzip(bytes: Uint8Array, level = GZIP_DEFAULT_LEVEL): Uint8Array {
+  if (bytes.length <= REUSED_COMPRESSION_BYTES_MAX && canReuseContexts()) {
+    return compressor.compress(bytes, level);
+  }
   return plainBytes(gzipSync(bytes, { level }));
 }
 
 /** Throws if the data is corrupt or decompresses to more than `bytesMax` bytes. */
 export function gunzip(bytes: Uint8Array, bytesMax: number): Uint8Array {
+  return withOutputBuffer(bytesMax, (output) => {
+    gunzipInto(bytes, output, "fastest");
+    return output.toOwned();
+  });
+}
+
+/** Appends the decompressed data to `output`. Throws if it is corrupt, or `OutputLimitError`. */
+export function gunzipInto(
+  bytes: Uint8Array,
+  output: OutputBuffer,
+  implementation: Implementation,
+): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const parts: Uint8Array[] = [];
-  let remaining = bytesMax;
   let start = headerEnd(bytes);
   if (start < 0) throw new Error("not in gzip format");
   for (;;) {
-    const { data, length } = inflate(bytes.subarray(start), remaining);
-    const trailer = start + length;
+    const outputStart = output.length;
+    const trailer = start + inflate(bytes.subarray(start), output, implementation);
+    const data = output.view(outputStart);
     if (trailer + TRAILER_BYTES > bytes.length) throw new Error("unexpected end of gzip data");
     if (view.getUint32(trailer, true) !== crc32(data)) {
       throw new Error("corrupt gzip trailer: checksum mismatch");
@@ -42,25 +76,27 @@ export function gunzip(bytes: Uint8Array, bytesMax: number): Uint8Array {
     if (view.getUint32(trailer + 4, true) !== data.length) {
       throw new Error("corrupt gzip trailer: length mismatch");
     }
-    parts.push(data);
-    remaining -= data.length;
     const end = trailer + TRAILER_BYTES;
     const next = bytes.length - end > TRAILING_BYTES_MAX ? headerEnd(bytes.subarray(end)) : -1;
-    if (next < 0) return concatenate(parts);
+    if (next < 0) return;
     start = end + next;
   }
 }
 
-/** Inflates one deflate stream. `length` is the number of input bytes consumed. */
-function inflate(bytes: Uint8Array, bytesMax: number): { data: Uint8Array; length: number } {
-  const options = { maxOutputLength: Math.max(1, bytesMax), info: true };
-  // With `info`, Node also returns the engine, which its type declarations omit.
-  const { buffer, engine } = inflateRawSync(bytes, options) as unknown as {
-    buffer: Uint8Array;
-    engine: { bytesWritten: number };
-  };
-  if (buffer.length > bytesMax) throw new Error("the decompressed data exceeds the size limit");
-  return { data: plainBytes(buffer), length: engine.bytesWritten };
+/** Inflates one deflate stream, and returns the number of input bytes consumed. */
+function inflate(bytes: Uint8Array, output: OutputBuffer, implementation: Implementation): number {
+  if (implementation === "fastest" && canReuseContexts()) return inflater.run(bytes, output);
+  let consumed = 0;
+  appendOneShot(output, (maxOutputLength) => {
+    // With `info`, Node also returns the engine, which its type declarations omit.
+    const result = inflateRawSync(bytes, { maxOutputLength, info: true }) as unknown as {
+      buffer: Uint8Array;
+      engine: { bytesWritten: number };
+    };
+    consumed = result.engine.bytesWritten;
+    return result.buffer;
+  });
+  return consumed;
 }
 
 /** Returns the length of the gzip header, or -1 if the header is invalid. */

@@ -1,27 +1,89 @@
 /**
  * Zstandard. The synchronous, size-limited functions use the runtime's zlib, and the asynchronous
- * ones use `@mongodb-js/zstd`. See docs/adr/0003-zstd.md for measurements.
+ * ones use `@mongodb-js/zstd`. ADR 3 explains why the system's libzstd is not used.
  */
-import { constants, zstdCompressSync, zstdDecompressSync } from "node:zlib";
+import {
+  constants,
+  createZstdCompress,
+  createZstdDecompress,
+  zstdCompressSync,
+  zstdDecompressSync,
+} from "node:zlib";
 import { asBuffer, plainBytes } from "../bytes.ts";
+import type { Implementation } from "./implementation.ts";
+import { appendOneShot, type OutputBuffer } from "./output_buffer.ts";
+import {
+  canReuseContexts,
+  chunkBytesFor,
+  REUSED_COMPRESSION_BYTES_MAX,
+  ReusedCompressor,
+  ReusedContext,
+} from "./reused_context.ts";
+
+/** The largest window that the reused decompression context may allocate, and so retain. */
+const REUSED_WINDOW_BYTES_MAX = 8 * 1024 * 1024;
+
+/**
+ * The highest level whose compression context is retained. The runtime sizes the context by level
+ * alone: a few MiB up to this level, but 64 MiB at level 15.
+ */
+const REUSED_LEVEL_MAX = 3;
+
+const optionsFor = (level: number) => ({ params: { [constants.ZSTD_c_compressionLevel]: level } });
+
+const compressor = new ReusedCompressor((level) =>
+  new ReusedContext("zstd", () => createZstdCompress(optionsFor(level)))
+);
+const decompressor = new ReusedContext("zstd", createZstdDecompress);
 
 /** Compresses into one frame; `level` is -131072 to 22. */
 export function zstdCompress(bytes: Uint8Array, level: number): Uint8Array {
-  const params = { [constants.ZSTD_c_compressionLevel]: level };
-  return plainBytes(zstdCompressSync(bytes, { params }));
+  const isSmall = bytes.length <= REUSED_COMPRESSION_BYTES_MAX;
+  if (isSmall && level <= REUSED_LEVEL_MAX && canReuseContexts()) {
+    return compressor.compress(bytes, level);
+  }
+  return plainBytes(zstdCompressSync(bytes, optionsFor(level)));
 }
 
-/** The runtime's default output chunk size. */
-const CHUNK_BYTES_MIN = 16 * 1024;
+/** One complete frame (RFC 8878, section 3.1.1). */
+export interface ZstdFrame {
+  readonly bytes: Uint8Array;
+  readonly windowBytes: number;
+  /** The decompressed size that the header declares, if any. */
+  readonly contentBytes: number | null;
+  /** An upper bound on the decompressed size, based on the number of blocks. */
+  readonly bytesMax: number;
+}
+
+/** Appends the frame's content to `output`. Throws if it is corrupt, or `OutputLimitError`. */
+export function zstdDecompressInto(
+  frame: ZstdFrame,
+  output: OutputBuffer,
+  implementation: Implementation,
+): void {
+  const { bytes, contentBytes } = frame;
+  output.checkLimit(contentBytes ?? 0);
+  if (implementation === "fastest" && suitsReusedContext(frame) && canReuseContexts()) {
+    const start = output.length;
+    decompressor.run(bytes, output);
+    if (contentBytes === null || output.length - start === contentBytes) return;
+    // libzstd does not always verify the declared size, but a new context has no space for more.
+    output.length = start;
+  }
+  const chunkSize = chunkBytesFor(bytes);
+  appendOneShot(
+    output,
+    (maxOutputLength) => zstdDecompressSync(bytes, { maxOutputLength, chunkSize }),
+  );
+}
 
 /**
- * Decompresses one frame. Throws if it is corrupt or decompresses to more than `bytesMax` bytes.
+ * A reused context may have a larger buffer than the frame's window. It would then accept a match
+ * beyond the window, which a consumer's new context cannot resolve. Content that fits in the window
+ * cannot have such a match.
  */
-export function zstdDecompress(frame: Uint8Array, bytesMax: number): Uint8Array {
-  // Output that fits in one chunk needs no concatenation, which is a third of the time for a
-  // typical batch.
-  const chunkSize = Math.max(CHUNK_BYTES_MIN, 2 * frame.length);
-  return plainBytes(zstdDecompressSync(frame, { maxOutputLength: bytesMax, chunkSize }));
+function suitsReusedContext({ windowBytes, contentBytes, bytesMax }: ZstdFrame): boolean {
+  return windowBytes <= REUSED_WINDOW_BYTES_MAX && (contentBytes ?? bytesMax) <= windowBytes;
 }
 
 /** Loaded on first use, so that it does not slow down broker startup. */

@@ -2,14 +2,20 @@
  * Record batch compression: Kafka's codec IDs and names, compression, and size-limited
  * decompression.
  */
-import { gunzip, gzip, GZIP_DEFAULT_LEVEL } from "../../../lib/compression/gzip.ts";
-import { DecompressError } from "./error.ts";
-import { lz4CompressFrame, lz4DecompressFrame, requireIndependentBlocks } from "./lz4_frames.ts";
+import { gunzipInto, gzip, GZIP_DEFAULT_LEVEL } from "../../../lib/compression/gzip.ts";
+import type { Implementation } from "../../../lib/compression/implementation.ts";
+import {
+  type OutputBuffer,
+  OutputLimitError,
+  withOutputBuffer,
+} from "../../../lib/compression/output_buffer.ts";
+import { zstdCompress } from "../../../lib/compression/zstd.ts";
+import { DecompressError, DecompressLimitError } from "./error.ts";
+import { lz4CompressFrame, lz4DecompressFrame } from "./lz4_frames.ts";
 import { snappyCompressXerial, snappyDecompress } from "./snappy_xerial.ts";
 import { zstdDecompressFrames, zstdDecompressFramesAsync } from "./zstd_frames.ts";
-import { zstdCompress } from "../../../lib/compression/zstd.ts";
 
-export { DecompressError };
+export { DecompressError, DecompressLimitError };
 
 /** The codec IDs stored in a batch's attributes. */
 export const Compression = { NONE: 0, GZIP: 1, SNAPPY: 2, LZ4: 3, ZSTD: 4 } as const;
@@ -64,26 +70,20 @@ export function compress(
 }
 
 /**
- * Decompresses the records of a batch. Throws `DecompressError` if the data is corrupt or the
- * output would exceed `bytesMax`.
+ * Decompresses the records of a batch. Throws `DecompressError` if the data is corrupt, or its
+ * subclass `DecompressLimitError` if the output would exceed `bytesMax`.
  */
-export function decompress(id: CompressionId, bytes: Uint8Array, bytesMax: number): Uint8Array {
-  try {
-    switch (id) {
-      case Compression.NONE:
-        return bytes;
-      case Compression.GZIP:
-        return gunzip(bytes, bytesMax);
-      case Compression.SNAPPY:
-        return snappyDecompress(bytes, bytesMax);
-      case Compression.LZ4:
-        return lz4DecompressFrame(bytes, bytesMax);
-      case Compression.ZSTD:
-        return zstdDecompressFrames(bytes, bytesMax);
-    }
-  } catch (error) {
-    throw asDecompressError(id, error);
-  }
+export function decompress(
+  id: CompressionId,
+  bytes: Uint8Array,
+  bytesMax: number,
+  implementation: Implementation = "fastest",
+): Uint8Array {
+  if (id === Compression.NONE) return bytes;
+  return withOutputBuffer(
+    bytesMax,
+    (output) => output.toOwned(decode(id, bytes, output, false, implementation)),
+  );
 }
 
 /**
@@ -94,9 +94,55 @@ export function decompressProduced(
   id: CompressionId,
   bytes: Uint8Array,
   bytesMax: number,
+  implementation: Implementation = "fastest",
 ): Uint8Array {
-  if (id === Compression.LZ4) requireIndependentBlocks(bytes);
-  return decompress(id, bytes, bytesMax);
+  if (id === Compression.NONE) return bytes;
+  return withOutputBuffer(
+    bytesMax,
+    (output) => output.toOwned(decode(id, bytes, output, true, implementation)),
+  );
+}
+
+/**
+ * Like `decompressProduced`, but lends the records to `use` instead of allocating a copy. `data` is
+ * overwritten after `use` returns, so `use` must be synchronous and keep no view into it.
+ */
+export function withProducedRecords<T>(
+  id: CompressionId,
+  bytes: Uint8Array,
+  bytesMax: number,
+  use: (data: Uint8Array) => T,
+): T {
+  if (id === Compression.NONE) return use(bytes);
+  return withOutputBuffer(bytesMax, (output) => use(decode(id, bytes, output, true, "fastest")));
+}
+
+/** Returns a view of `output`, or new memory if the library allocates its own. */
+function decode(
+  id: CompressionId,
+  bytes: Uint8Array,
+  output: OutputBuffer,
+  isProduced: boolean,
+  implementation: Implementation,
+): Uint8Array {
+  try {
+    switch (id) {
+      case Compression.GZIP:
+        gunzipInto(bytes, output, implementation);
+        return output.view();
+      case Compression.SNAPPY:
+        return snappyDecompress(bytes, output.bytesMax);
+      case Compression.LZ4:
+        return lz4DecompressFrame(bytes, output, isProduced, implementation);
+      case Compression.ZSTD:
+        zstdDecompressFrames(bytes, output, implementation);
+        return output.view();
+      default:
+        throw new DecompressError(`Cannot decompress: unknown compression codec ID ${id}`);
+    }
+  } catch (error) {
+    throw asDecompressError(id, error);
+  }
 }
 
 /** Like `decompress`, but runs off the event loop if the codec supports it. For clients. */
@@ -107,7 +153,7 @@ export async function decompressAsync(
 ): Promise<Uint8Array> {
   if (id !== Compression.ZSTD) return decompress(id, bytes, bytesMax);
   try {
-    return await zstdDecompressFramesAsync(bytes, bytesMax);
+    return await zstdDecompressFramesAsync(bytes, bytesMax) ?? decompress(id, bytes, bytesMax);
   } catch (error) {
     throw asDecompressError(id, error);
   }
@@ -115,6 +161,7 @@ export async function decompressAsync(
 
 function asDecompressError(id: CompressionId, error: unknown): DecompressError {
   if (error instanceof DecompressError) return error;
-  const reason = (error as Error).message;
-  return new DecompressError(`Cannot decompress ${compressionName(id)}: ${reason}`);
+  const message = `Cannot decompress ${compressionName(id)}: ${(error as Error).message}`;
+  const isLimit = error instanceof OutputLimitError;
+  return isLimit ? new DecompressLimitError(message) : new DecompressError(message);
 }

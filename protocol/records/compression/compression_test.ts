@@ -1,54 +1,62 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
 import { concatenate } from "../../../lib/bytes.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
+import { RETAINED_BYTES_MAX } from "../../../lib/compression/output_buffer.ts";
 import { snappyCompress } from "../../../lib/compression/snappy.ts";
 import { zstdCompressAsync } from "../../../lib/compression/zstd.ts";
 import {
   compress,
   Compression,
+  type CompressionId,
   compressionId,
   compressionName,
   decompress,
   decompressAsync,
   DecompressError,
+  DecompressLimitError,
+  withProducedRecords,
 } from "./compression.ts";
 
 const CODECS = [Compression.GZIP, Compression.SNAPPY, Compression.LZ4, Compression.ZSTD] as const;
 
+const CASES = CODECS.flatMap((id) => [[id, "fastest"], [id, "fallback"]] as const);
+
 const text = (length: number) => Uint8Array.from({ length }, (_, i) => 65 + (i * i) % 23);
 
-for (const id of CODECS) {
-  const name = compressionName(id);
+for (const [id, implementation] of CASES) {
+  const name = `${compressionName(id)} (${implementation})`;
+  const read = (bytes: Uint8Array, bytesMax: number) =>
+    decompress(id, bytes, bytesMax, implementation);
 
   Deno.test(`${name}: compressed data round-trips`, () => {
     for (const length of [0, 1, 100, 70_000, 300_000]) {
-      assertEquals(decompress(id, compress(id, text(length)), 300_000), text(length));
+      assertEquals(read(compress(id, text(length)), 300_000), text(length));
     }
   });
 
   Deno.test(`${name}: concatenated streams decompress as in Kafka's Java client`, () => {
     const bytes = concatenate([compress(id, text(50_000)), compress(id, text(30))]);
-    const read = id === Compression.LZ4 ? text(50_000) : concatenate([text(50_000), text(30)]);
-    assertEquals(decompress(id, bytes, 100_000), read);
+    const expected = id === Compression.LZ4 ? text(50_000) : concatenate([text(50_000), text(30)]);
+    assertEquals(read(bytes, 100_000), expected);
   });
 
   Deno.test(`${name}: output above the limit is rejected before it is allocated`, () => {
     const zeros = compress(id, new Uint8Array(32 << 20));
     const before = Deno.memoryUsage().external;
-    assertThrows(() => decompress(id, zeros, 1 << 20), DecompressError);
+    assertThrows(() => read(zeros, 1 << 20), DecompressLimitError);
     assert(Deno.memoryUsage().external - before < 16 << 20);
     if (id === Compression.LZ4) return; // Only the first of several LZ4 frames is read.
     const concatenated = concatenate([compress(id, text(700)), compress(id, text(700))]);
-    assertThrows(() => decompress(id, concatenated, 1000), DecompressError);
-    assertEquals(decompress(id, concatenated, 1400).length, 1400);
+    assertThrows(() => read(concatenated, 1000), DecompressLimitError);
+    assertEquals(read(concatenated, 1400).length, 1400);
   });
 
   Deno.test(`${name}: truncated or corrupt data is rejected`, () => {
     const intact = compress(id, text(5000));
     for (const length of [1, 5, 12, intact.length >> 1, intact.length - 1]) {
-      assertThrows(() => decompress(id, intact.subarray(0, length), 5000), DecompressError);
+      assertThrows(() => read(intact.subarray(0, length), 5000), DecompressError);
     }
-    assertThrows(() => decompress(id, new Uint8Array(40).fill(0xff), 5000), DecompressError);
+    assertThrows(() => read(new Uint8Array(40).fill(0xff), 5000), DecompressError);
   });
 
   Deno.test(`${name}: random corruption is either rejected or decompressed within the limit`, () => {
@@ -59,7 +67,7 @@ for (const id of CODECS) {
         const corrupt = intact.slice();
         for (const [at, value] of changes) corrupt[at] = value;
         try {
-          assert(decompress(id, corrupt.subarray(0, length), 5000).length <= 5000);
+          assert(read(corrupt.subarray(0, length), 5000).length <= 5000);
         } catch (error) {
           if (!(error instanceof DecompressError)) throw error;
         }
@@ -103,4 +111,37 @@ Deno.test("zstd: the asynchronous and synchronous codecs are compatible", async 
 Deno.test("compression: compressionId() is the inverse of compressionName()", () => {
   for (const id of [0, 1, 2, 3, 4]) assertEquals(compressionId(compressionName(id)), id as 0);
   assertEquals(compressionId("brotli"), undefined);
+});
+
+Deno.test("withProducedRecords() reuses its buffer, and calls within it do not overwrite the data", () => {
+  const bufferOf = (id: CompressionId) =>
+    withProducedRecords(id, compress(id, text(900)), 1 << 20, (data) => {
+      const other = new Uint8Array(900).fill(7);
+      assertEquals(decompress(id, compress(id, other), 900), other);
+      assertEquals(data, text(900));
+      return data.buffer;
+    });
+  for (const id of [Compression.GZIP, Compression.ZSTD]) assert(bufferOf(id) === bufferOf(id));
+});
+
+Deno.test("decompress() returns data that later calls do not overwrite", () => {
+  for (const length of [900, RETAINED_BYTES_MAX + 1]) {
+    const [ones, twos] = [1, 2].map((value) =>
+      decompress(
+        Compression.GZIP,
+        compress(Compression.GZIP, new Uint8Array(length).fill(value)),
+        1e7,
+      )
+    );
+    assertEquals([ones.length, ones[0], twos[0]], [length, 1, 2]);
+  }
+});
+
+Deno.test("withProducedRecords() does not retain a buffer above the bound", () => {
+  const capacityFor = (length: number) => {
+    const bytes = compress(Compression.GZIP, new Uint8Array(length));
+    return withProducedRecords(Compression.GZIP, bytes, 1e7, (data) => data.buffer.byteLength);
+  };
+  assert(capacityFor(RETAINED_BYTES_MAX + 1) > RETAINED_BYTES_MAX);
+  assert(capacityFor(10) <= RETAINED_BYTES_MAX);
 });

@@ -3,10 +3,5 @@ export class DecompressError extends Error {
   override name = "DecompressError";
 }
 
-/** Rejects data whose declared or actual decompressed size exceeds the limit. */
-export function rejectLength(codec: string, length: number, bytesMax: number): never {
-  throw new DecompressError(
-    `Cannot decompress ${codec}: the output has at least ${length} bytes, but the limit is ` +
-      `${bytesMax}`,
-  );
-}
+/** The decompressed size exceeds the limit. The data may be valid with a larger limit. */
+export class DecompressLimitError extends DecompressError {}

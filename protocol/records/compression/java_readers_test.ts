@@ -19,12 +19,17 @@ const HELLO = "hello hello hello\n";
 const hello = new TextEncoder().encode(HELLO);
 const { GZIP, SNAPPY, LZ4, ZSTD } = Compression;
 
+const IMPLEMENTATIONS = ["fastest", "fallback"] as const;
+
 const hex = (text: string) => Uint8Array.fromHex(text);
 const ascii = (text: string) => new TextEncoder().encode(text);
 
 /** One LZ4 block. `lz4()` adds the frame header and the end mark. */
 const BLOCK = "0f0000006368656c6c6f20060050656c6c6f0a";
 const lz4 = (header: string, end = "00000000") => hex(`04224d18${header}${BLOCK}${end}`);
+
+/** A frame whose block ends with one literal, where the format requires five. */
+const SHORT_END = "04224d186040820b0000006768656c6c6f200600100a00000000";
 
 const gzip = compress(GZIP, hello);
 const snappy = compress(SNAPPY, hello);
@@ -69,7 +74,9 @@ const ACCEPTED: [what: string, id: CompressionId, bytes: Uint8Array][] = [
 
 for (const [name, id, bytes] of ACCEPTED) {
   Deno.test(`accepts data that Java can read: ${name}`, () => {
-    assertEquals(new TextDecoder().decode(decompressProduced(id, bytes, 1000)), HELLO);
+    for (const implementation of IMPLEMENTATIONS) {
+      assertEquals(decompressProduced(id, bytes, 1000, implementation), hello);
+    }
   });
 }
 
@@ -83,6 +90,7 @@ const REJECTED: [what: string, id: CompressionId, bytes: Uint8Array, why: string
   ["lz4, version 2", LZ4, lz4("a0400f"), "version 2"],
   ["lz4, block size ID 3", LZ4, lz4("6030d4"), "invalid block size ID 3"],
   ["lz4, invalid header checksum", LZ4, lz4("604083"), "header checksum mismatch"],
+  ["lz4, a match too close to the end of a block", LZ4, hex(SHORT_END), "corrupt"],
   ["lz4, no end mark", LZ4, lz4("604082", ""), "truncated"],
   [
     "lz4, truncated content checksum",
@@ -113,10 +121,19 @@ const REJECTED: [what: string, id: CompressionId, bytes: Uint8Array, why: string
 
 for (const [name, id, bytes, message] of REJECTED) {
   Deno.test(`rejects data that Java cannot read: ${name}`, () => {
-    assertThrows(() => decompressProduced(id, bytes, 1000), DecompressError, message);
+    for (const implementation of IMPLEMENTATIONS) {
+      assertThrows(
+        () => decompressProduced(id, bytes, 1000, implementation),
+        DecompressError,
+        message,
+      );
+    }
   });
 }
 
-Deno.test("lz4: dependent blocks that are already in a log can still be read", () => {
-  assertEquals(new TextDecoder().decode(decompress(LZ4, lz4("4040c0"), 1000)), HELLO);
+Deno.test("lz4: dependent and nonconforming blocks that are already in a log can still be read", () => {
+  for (const implementation of IMPLEMENTATIONS) {
+    assertEquals(decompress(LZ4, lz4("4040c0"), 1000, implementation), hello);
+    assertEquals(decompress(LZ4, hex(SHORT_END), 1000, implementation), hello);
+  }
 });

@@ -2,13 +2,19 @@
  * Reads LZ4 frames (LZ4 Frame Format 1.6.x) like Kafka's Java client (`Lz4BlockInputStream`): only
  * the first frame is read, and the content size and content checksum are ignored.
  *
- * The library has no output limit, so the decompressed size is bounded beforehand as the number of
- * blocks times the maximum block size. If that estimate exceeds the limit, the exact size is
- * computed from the blocks' sequences.
+ * Each block's sequences are scanned before it is decompressed. That gives the exact size, which
+ * `lz4-napi` cannot limit, and finds the invalid blocks on which it and liblz4 disagree.
  */
 import { concatenate } from "../../../lib/bytes.ts";
-import { lz4Compress, lz4Decompress } from "../../../lib/compression/lz4.ts";
-import { DecompressError, rejectLength } from "./error.ts";
+import type { Implementation } from "../../../lib/compression/implementation.ts";
+import {
+  LZ4_MATCH_MARGIN_BYTES,
+  lz4BlockDecoder,
+  lz4Compress,
+  lz4Decompress,
+} from "../../../lib/compression/lz4.ts";
+import type { OutputBuffer } from "../../../lib/compression/output_buffer.ts";
+import { DecompressError } from "./error.ts";
 
 const MAGIC = 0x184d2204;
 const MAGIC_BYTES = 4;
@@ -29,40 +35,58 @@ const INDEPENDENT_BLOCKS = 0x20;
 /** The maximum block size in bytes, by block size ID; 0 for invalid IDs. */
 const BLOCK_SIZES = [0, 0, 0, 0, 64 << 10, 256 << 10, 1 << 20, 4 << 20];
 
+const MATCH_BYTES_MIN = 4;
+/** A block that has a match must end with this many literals. */
+const LAST_LITERALS_MIN = 5;
+
 export const lz4CompressFrame: (bytes: Uint8Array) => Uint8Array = lz4Compress;
 
 interface Frame {
   /** The start of the first block and the end of the last one. */
   readonly blocksStart: number;
   readonly blocksEnd: number;
-  /**
-   * The start and end of each compressed block. For an uncompressed block, the start is its negated
-   * length.
-   */
-  readonly blocks: readonly (readonly [number, number])[];
+  readonly blocks: readonly Block[];
 }
 
-export function lz4DecompressFrame(bytes: Uint8Array, bytesMax: number): Uint8Array {
-  const blocksStart = checkHeader(bytes);
-  const blockBytesMax = BLOCK_SIZES[bytes[5] >> 4];
-  const frame = walkBlocks(bytes, blocksStart, blockBytesMax);
-  if (frame.blocks.length * blockBytesMax > bytesMax) {
-    const exact = frame.blocks.reduce((sum, [from, to]) => sum + blockLength(bytes, from, to), 0);
-    if (exact > bytesMax) rejectLength("lz4", exact, bytesMax);
-  }
-  return lz4Decompress(plainFrame(bytes, frame));
+interface Block {
+  readonly bytes: Uint8Array;
+  readonly isCompressed: boolean;
+  /** The decompressed length, or an upper bound if the block is not valid. */
+  readonly length: number;
+  /** Whether it is an independent block as the LZ4 Block Format specifies it. */
+  readonly isValid: boolean;
 }
 
 /**
- * Rejects blocks that depend on earlier blocks. The library can read them and a log may contain
- * them, but Kafka's Java consumer cannot get past such a batch.
+ * Returns a view of `output` or new memory. If `isProduced`, also rejects data that `lz4-napi` can read and a log may contain, but that
+ * Kafka's Java consumer cannot get past.
  */
-export function requireIndependentBlocks(bytes: Uint8Array): void {
-  if (!isFrame(bytes) || (bytes[MAGIC_BYTES] & INDEPENDENT_BLOCKS) !== 0) return;
-  reject(
-    "the frame uses dependent blocks, which Kafka's Java client cannot read; compress with " +
-      "independent blocks (block_linked=False in python-lz4)",
-  );
+export function lz4DecompressFrame(
+  bytes: Uint8Array,
+  output: OutputBuffer,
+  isProduced: boolean,
+  implementation: Implementation,
+): Uint8Array {
+  const blocksStart = checkHeader(bytes);
+  const flags = bytes[MAGIC_BYTES];
+  if (isProduced && (flags & INDEPENDENT_BLOCKS) === 0) {
+    reject(
+      "the frame uses dependent blocks, which Kafka's Java client cannot read; compress with " +
+        "independent blocks (block_linked=False in python-lz4)",
+    );
+  }
+  const frame = walkBlocks(bytes, blocksStart, output);
+  if (isProduced && !frame.blocks.every((block) => block.isValid)) reject("a block is corrupt");
+  // Only `lz4-napi` verifies block checksums. Like the Java client, it stops at an empty block.
+  const isPlain = (flags & BLOCK_CHECKSUM) === 0 &&
+    frame.blocks.every((block) => block.isValid && block.length > 0);
+  const decode = implementation === "fastest" && isPlain ? lz4BlockDecoder() : null;
+  if (decode === null) return lz4Decompress(plainFrame(bytes, frame));
+  for (const block of frame.blocks) {
+    if (block.isCompressed) decode(block.bytes, block.length, output);
+    else output.append(block.bytes);
+  }
+  return output.view();
 }
 
 function isFrame(bytes: Uint8Array): boolean {
@@ -91,11 +115,14 @@ function checkHeader(bytes: Uint8Array): number {
   return end;
 }
 
-function walkBlocks(bytes: Uint8Array, blocksStart: number, blockBytesMax: number): Frame {
+/** Locates and scans the blocks, and stops as soon as they exceed the limit of `output`. */
+function walkBlocks(bytes: Uint8Array, blocksStart: number, output: OutputBuffer): Frame {
+  const blockBytesMax = BLOCK_SIZES[bytes[MAGIC_BYTES + 1] >> 4];
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const flags = bytes[MAGIC_BYTES];
   const checksumBytes = (flags & BLOCK_CHECKSUM) === 0 ? 0 : CHECKSUM_BYTES;
-  const blocks: [number, number][] = [];
+  const blocks: Block[] = [];
+  let total = 0;
   for (let at = blocksStart;;) {
     if (at + 4 > bytes.length) reject("the frame is truncated");
     const word = view.getUint32(at, true);
@@ -111,7 +138,13 @@ function walkBlocks(bytes: Uint8Array, blocksStart: number, blockBytesMax: numbe
     }
     at = start + length + checksumBytes;
     if (at > bytes.length) reject("the frame is truncated");
-    blocks.push(word >= 0x80000000 ? [-length, 0] : [start, start + length]);
+    const data = bytes.subarray(start, start + length);
+    const block = word >= 0x80000000
+      ? { bytes: data, isCompressed: false, length, isValid: true }
+      : scanBlock(data, blockBytesMax);
+    total += block.length;
+    output.checkLimit(total);
+    blocks.push(block);
   }
 }
 
@@ -161,26 +194,36 @@ function rotate(word: number, bits: number): number {
   return (word << bits) | (word >>> (32 - bits));
 }
 
-/** The decompressed length of a block, from its sequences (LZ4 Block Format). */
-function blockLength(bytes: Uint8Array, from: number, to: number): number {
-  if (from <= 0) return -from;
+/** Reads a compressed block's sequences without copying their data (LZ4 Block Format). */
+function scanBlock(bytes: Uint8Array, blockBytesMax: number): Block {
+  const end = bytes.length;
+  let at = 0;
   let length = 0;
-  let at = from;
-  const extended = (start: number): number => {
-    if (start < 15) return start;
-    let byte = 255;
-    let sum = start;
-    while (byte === 255 && at < to) sum += byte = bytes[at++];
-    return sum;
-  };
-  while (at < to) {
+  let lastMatchStart = -1;
+  let hasValidOffsets = true;
+  while (at < end) {
     const token = bytes[at++];
-    const literals = extended(token >> 4);
+    let literals = token >> 4;
+    if (literals === 15) {
+      for (let byte = 255; byte === 255 && at < end;) literals += byte = bytes[at++];
+    }
     at += literals;
     length += literals;
-    if (at >= to) break;
+    if (at + 2 > end) {
+      const hasValidEnd = lastMatchStart < 0 ||
+        (literals >= LAST_LITERALS_MIN && lastMatchStart + LZ4_MATCH_MARGIN_BYTES <= blockBytesMax);
+      const isValid = at === end && hasValidOffsets && hasValidEnd && length <= blockBytesMax;
+      return { bytes, isCompressed: true, length, isValid };
+    }
+    const offset = bytes[at] | (bytes[at + 1] << 8);
     at += 2;
-    length += extended(token & 15) + 4;
+    if (offset === 0 || offset > length) hasValidOffsets = false;
+    let match = token & 15;
+    if (match === 15) {
+      for (let byte = 255; byte === 255 && at < end;) match += byte = bytes[at++];
+    }
+    lastMatchStart = length;
+    length += match + MATCH_BYTES_MIN;
   }
-  return length;
+  return { bytes, isCompressed: true, length, isValid: false };
 }

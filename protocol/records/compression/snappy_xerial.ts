@@ -5,8 +5,9 @@
  * its own header.
  */
 import { concatenate } from "../../../lib/bytes.ts";
+import { OutputLimitError } from "../../../lib/compression/output_buffer.ts";
 import { snappyCompress, snappyLength, snappyUncompress } from "../../../lib/compression/snappy.ts";
-import { DecompressError, rejectLength } from "./error.ts";
+import { DecompressError } from "./error.ts";
 
 const MAGIC = new Uint8Array([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00]);
 const HEADER_BYTES = 16;
@@ -72,6 +73,6 @@ function hasMagic(bytes: Uint8Array, at: number): boolean {
 function uncompress(raw: Uint8Array, bytesMax: number): Uint8Array {
   const length = snappyLength(raw);
   if (length < 0) throw new DecompressError("Cannot decompress snappy: invalid length prefix");
-  if (length > bytesMax) rejectLength("snappy", length, bytesMax);
+  if (length > bytesMax) throw new OutputLimitError(length, bytesMax);
   return snappyUncompress(raw);
 }

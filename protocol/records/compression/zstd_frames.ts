@@ -6,54 +6,47 @@
  * complete.
  */
 import { concatenate } from "../../../lib/bytes.ts";
-import { zstdDecompress, zstdDecompressAsync } from "../../../lib/compression/zstd.ts";
-import { DecompressError, rejectLength } from "./error.ts";
+import type { Implementation } from "../../../lib/compression/implementation.ts";
+import type { OutputBuffer } from "../../../lib/compression/output_buffer.ts";
+import {
+  zstdDecompressAsync,
+  zstdDecompressInto,
+  type ZstdFrame,
+} from "../../../lib/compression/zstd.ts";
+import { DecompressError } from "./error.ts";
 
 const MAGIC = 0xfd2fb528;
 const SKIPPABLE_MAGIC = 0x184d2a50;
 /** The maximum decompressed size of a block (RFC 8878, 3.1.1.2.4). */
 const BLOCK_BYTES_MAX = 128 * 1024;
 
-interface Frame {
-  readonly start: number;
-  readonly end: number;
-  /** An upper bound on the decompressed size, based on the number of blocks. */
-  readonly bytesMax: number;
-}
-
-export function zstdDecompressFrames(bytes: Uint8Array, bytesMax: number): Uint8Array {
-  const parts: Uint8Array[] = [];
-  let left = bytesMax;
-  for (const frame of walkFrames(bytes)) {
-    const part = zstdDecompress(bytes.subarray(frame.start, frame.end), Math.max(1, left));
-    left -= part.length;
-    if (left < 0) rejectLength("zstd", bytesMax - left, bytesMax);
-    parts.push(part);
-  }
-  return concatenate(parts);
+export function zstdDecompressFrames(
+  bytes: Uint8Array,
+  output: OutputBuffer,
+  implementation: Implementation,
+): void {
+  for (const frame of walkFrames(bytes)) zstdDecompressInto(frame, output, implementation);
 }
 
 /**
- * Decompresses off the event loop, for clients. If the frames might exceed the limit, it falls back
- * to the synchronous decoder, which enforces it.
+ * Decompresses off the event loop, for clients. Returns null if the frames might exceed the limit,
+ * which only the synchronous decoder enforces.
  */
 export async function zstdDecompressFramesAsync(
   bytes: Uint8Array,
   bytesMax: number,
-): Promise<Uint8Array> {
+): Promise<Uint8Array | null> {
   const frames = walkFrames(bytes);
   const bound = frames.reduce((sum, frame) => sum + frame.bytesMax, 0);
-  if (bound > bytesMax) return zstdDecompressFrames(bytes, bytesMax);
+  if (bound > bytesMax) return null;
   const parts: Uint8Array[] = [];
-  for (const { start, end } of frames) {
-    parts.push(await zstdDecompressAsync(bytes.subarray(start, end)));
-  }
+  for (const frame of frames) parts.push(await zstdDecompressAsync(frame.bytes));
   return concatenate(parts);
 }
 
-function walkFrames(bytes: Uint8Array): Frame[] {
+function walkFrames(bytes: Uint8Array): ZstdFrame[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const frames: Frame[] = [];
+  const frames: ZstdFrame[] = [];
   let at = 0;
   while (at < bytes.length) {
     const magic = at + 8 <= bytes.length ? view.getUint32(at, true) : 0;
@@ -64,12 +57,12 @@ function walkFrames(bytes: Uint8Array): Frame[] {
     if (magic !== MAGIC) throw new DecompressError("Cannot decompress zstd: invalid frame magic");
     const frame = walkFrame(bytes, at);
     frames.push(frame);
-    at = frame.end;
+    at += frame.bytes.length;
   }
   return frames;
 }
 
-function walkFrame(bytes: Uint8Array, start: number): Frame {
+function walkFrame(bytes: Uint8Array, start: number): ZstdFrame {
   const rejectTruncated = (): never => {
     throw new DecompressError("Cannot decompress zstd: a frame is truncated");
   };
@@ -90,5 +83,24 @@ function walkFrame(bytes: Uint8Array, start: number): Frame {
   }
   const end = at + (checksum ? 4 : 0);
   if (end > bytes.length) rejectTruncated();
-  return { start, end, bytesMax: blocks * BLOCK_BYTES_MAX };
+  const contentBytes = readContentSize(bytes, sizeAt, sizeBytes);
+  return {
+    bytes: bytes.subarray(start, end),
+    windowBytes: singleSegment ? contentBytes! : windowSize(bytes[start + 5]),
+    contentBytes,
+    bytesMax: blocks * BLOCK_BYTES_MAX,
+  };
+}
+
+/** RFC 8878, 3.1.1.1.4 */
+function readContentSize(bytes: Uint8Array, at: number, length: number): number | null {
+  if (length === 0) return null;
+  let size = 0;
+  for (let i = length - 1; i >= 0; i--) size = size * 256 + bytes[at + i];
+  return length === 2 ? size + 256 : size;
+}
+
+/** RFC 8878, 3.1.1.1.2 */
+function windowSize(descriptor: number): number {
+  return 2 ** (10 + (descriptor >> 3)) * (1 + (descriptor & 7) / 8);
 }
