@@ -48,6 +48,7 @@ export function createLogManager(
     defer: queueMicrotask,
     openFilesMax,
     tailBytesMax: TAIL_BYTES_MAX,
+    writebackBacklogMs: config.number("takhin.log.writeback.backlog.ms"),
     checkpointIntervalMs: config.number("log.flush.offset.checkpoint.interval.ms"),
     startCheckpointIntervalMs: config.number("log.flush.start.offset.checkpoint.interval.ms"),
     highWatermarkIntervalMs: config.number("replica.high.watermark.checkpoint.interval.ms"),

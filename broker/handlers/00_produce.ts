@@ -22,6 +22,7 @@ import {
   validatePartitions,
   validatePartitionsInSteps,
 } from "../produce/append_request.ts";
+import { appendWithBackpressure } from "../produce/backpressure.ts";
 import type { PartitionRecords } from "../produce/partition_records.ts";
 import {
   needsVerification,
@@ -192,6 +193,17 @@ function append(
   return finishAfterAppend(appends, request, context);
 }
 
+/** Appends, and slows the producer down if it writes to a disk that cannot keep up. */
+function admit(
+  requested: readonly PartitionRecords[],
+  request: ProduceRequest,
+  context: RequestContext,
+): Promise<ProduceResponse | null> | null {
+  return context.services.logs.io.isCongested
+    ? appendWithBackpressure(requested, request, context, append)
+    : append(requested, request, context);
+}
+
 export const produce = apiHandler({
   api: Produce,
   // Versions before 3 are not supported, but older librdkafka only compresses if version 0 is
@@ -203,9 +215,9 @@ export const produce = apiHandler({
       ? inStepsThen(
         context,
         validatePartitionsInSteps(request, context),
-        (requested) => append(requested, request, context),
+        (requested) => admit(requested, request, context),
       )
-      : append(validatePartitions(request, context), request, context);
+      : admit(validatePartitions(request, context), request, context);
   },
   throttleMs: (throttle, response) => throttle.recordProduce(response !== null),
   *failedInSteps({ code: errorCode, message: errorMessage }, request) {

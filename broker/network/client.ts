@@ -21,6 +21,13 @@ export interface DelayedOperation {
   readonly yieldsToNext?: boolean;
 }
 
+/** A period in which a client's requests are not read, because it writes to a slow disk. */
+export interface Pause {
+  readonly ended: Promise<void>;
+  /** Ends the pause early. */
+  end(): void;
+}
+
 /** The name and version that a client library reports. */
 export interface ClientSoftware {
   readonly name: string;
@@ -45,6 +52,8 @@ export class Client {
    * stay valid, and the next request must wait. Never rejects.
    */
   frameInUse: Promise<void> | null = null;
+  /** Set by a Produce request before its handler releases the frame. */
+  pause: Pause | null = null;
   /** Set during the TLS handshake and the first SASL exchange. */
   pendingAuthentication: PendingAuthentication | null = null;
   /** Whether the client has closed its side, or the connection is closed. */
@@ -142,6 +151,7 @@ export class Client {
   /** Called when the client will send no more requests. */
   markDisconnected(): void {
     this.isDisconnected = true;
+    this.pause?.end();
     this.delayedOperation?.complete();
     this.onDisconnected?.();
     this.onDisconnected = null;

@@ -8,7 +8,7 @@
  */
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
-import type { Client } from "./client.ts";
+import type { Client, Pause } from "./client.ts";
 import { CloseConnectionError, logCloseReason } from "./close_reasons.ts";
 import { FrameReader } from "./frame_reader.ts";
 import type { RequestBuffers } from "./request_buffers.ts";
@@ -96,7 +96,7 @@ export class Connection implements ResponseWriterOwner {
 
   /** Whether the client must send or read more to free memory that other connections wait for. */
   get isBlockingOthers(): boolean {
-    if (this.client.mutedUntilMs > 0) return false;
+    if (this.client.mutedUntilMs > 0 || this.client.pause !== null) return false;
     return this.isWaiting && this.writer.isWriting
       ? this.frames.holdsContendedMemory
       : this.frames.isBlockingOthers;
@@ -125,6 +125,7 @@ export class Connection implements ResponseWriterOwner {
           } finally {
             while (client.frameInUse !== null) await client.frameInUse;
           }
+          if (client.pause !== null) await this.waitWhilePaused(client.pause);
         }
         if (!this.writer.isWriting) this.writer.recordTimes();
         // The outcome of the request decides which budget the next one is charged to.
@@ -202,6 +203,13 @@ export class Connection implements ResponseWriterOwner {
     }
   }
 
+  /** Clients of other disks need the request buffer in the meantime. */
+  private waitWhilePaused(pause: Pause): Promise<void> {
+    if (this.draining || this.closed) pause.end();
+    else this.frames.returnBuffer();
+    return pause.ended;
+  }
+
   private mayProceed(): boolean {
     if (this.writer.isIdle) return true;
     return this.pipelining && this.isProduce() &&
@@ -242,6 +250,7 @@ export class Connection implements ResponseWriterOwner {
    */
   drain(): void {
     this.draining = true;
+    this.client.pause?.end();
     if (this.writer.isIdle) this.close();
   }
 

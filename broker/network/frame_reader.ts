@@ -22,6 +22,9 @@ const IDLE_BUFFER_BYTES = 512;
 /** The buffer size used for throughput once a read fills the current buffer. */
 const BUSY_BUFFER_BYTES = 256 * 1024;
 
+/** The most that a paused connection may hold outside the pool. It is comparable to a socket buffer. */
+const PAUSED_BYTES_MAX = 1024 * 1024;
+
 /** A full buffer is replaced by one that is this many times larger. Each step costs a read and a copy. */
 const GROWTH = 8;
 const UNAUTHENTICATED_GROWTH = 4;
@@ -228,6 +231,13 @@ export class FrameReader {
   shrink(): void {
     if (this.buffer === this.idleBuffer || this.end - this.start > IDLE_BUFFER_BYTES) return;
     this.moveTo(this.idleBuffer, false);
+  }
+
+  /** Like `shrink`, but also gives a borrowed buffer back if the start of later requests is in it. */
+  returnBuffer(): void {
+    this.shrink();
+    const bytes = this.end - this.start;
+    if (this.isBorrowed && bytes <= PAUSED_BYTES_MAX) this.moveTo(new Uint8Array(bytes), false);
   }
 
   /** Releases a borrowed buffer and discards its contents. */

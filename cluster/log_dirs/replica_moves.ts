@@ -274,7 +274,17 @@ export class ReplicaMoves {
       bytes += copied;
       if (copy.logEndOffset === log.logEndOffset) return this.onCaughtUp(move, copy);
     }
-    this.continue(move);
+    this.continueWhenWritable(move);
+  }
+
+  /** Takes turns with the other writers of the target directory if its disk cannot keep up. */
+  private continueWhenWritable(move: Move): void {
+    const writeback = this.options.logs.io.writebackOf(move.directory);
+    if (!writeback.isCongested) return this.continue(move);
+    move.backoffTimer = writeback.waitForCapacity(STEP_BYTES_MAX, () => {
+      move.backoffTimer = null;
+      this.continue(move);
+    });
   }
 
   private onCaughtUp(move: Move, copy: PartitionLog): void {

@@ -7,7 +7,7 @@
  * immediately, which makes the leader complete the first.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import type { Clock } from "../../lib/async/clock.ts";
+import type { Clock, Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
@@ -16,6 +16,8 @@ import { ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
+import { isInternalTopic } from "../../storage/topic_partition.ts";
+import type { DirectoryWriteback } from "../../storage/writeback/directory_writeback.ts";
 import type { Partition, PartitionWatcher } from "../replicas/partition.ts";
 import { Backoff } from "./backoff.ts";
 import { FollowedPartition } from "./followed_partition.ts";
@@ -73,6 +75,8 @@ export class ReplicaFetcher implements PartitionWatcher {
   /** Partitions that are backing off after an error or because they are throttled. */
   private readonly delayed = new Set<FollowedPartition>();
   private readonly partitionBackoff: Backoff;
+  /** Partitions that wait because the disk of their log directory cannot keep up. */
+  private readonly paused = new Map<FollowedPartition, Timer>();
   private readonly warning: RateLimitedWarning;
 
   constructor(private readonly options: ReplicaFetcherOptions) {
@@ -103,6 +107,8 @@ export class ReplicaFetcher implements PartitionWatcher {
     if (followed === undefined) return;
     this.followed.delete(partition);
     this.delayed.delete(followed);
+    this.paused.get(followed)?.cancel();
+    this.paused.delete(followed);
     this.session.remove(followed);
   }
 
@@ -110,6 +116,7 @@ export class ReplicaFetcher implements PartitionWatcher {
     this.isStopped = true;
     this.leaderBackoff.stop();
     this.partitionBackoff.stop();
+    for (const wait of this.paused.values()) wait.cancel();
   }
 
   private isFollowing(followed: FollowedPartition): boolean {
@@ -252,17 +259,37 @@ export class ReplicaFetcher implements PartitionWatcher {
       }
       followed.wasReset = false;
       const { highWatermark, logStartOffset } = log;
-      this.options.throttle.record(partition, records?.length ?? 0);
+      const bytes = records?.length ?? 0;
+      this.options.throttle.record(partition, bytes);
+      const congested = bytes > 0 ? this.congestedWriteback(partition) : null;
+      if (congested?.isOverloaded) return this.pause(followed, congested, bytes);
       if (partition.appendFetched(data)) this.unflushed.add(partition);
       else if (log.logStartOffset === logStartOffset) {
         if (log.highWatermark === highWatermark || !this.hasConsumers) return;
       }
       const isInSync = log.logEndOffset >= data.highWatermark;
       if (this.options.throttle.shouldThrottle(partition, isInSync)) this.delay(followed);
+      else if (congested !== null) this.pause(followed, congested, bytes);
       else this.session.put(followed);
     } catch (error) {
       this.fail(followed, error);
     }
+  }
+
+  /** Offset commits and transaction state are small and never wait, as on the leader. */
+  private congestedWriteback({ log }: Partition): DirectoryWriteback | null {
+    const writeback = this.options.logs.writebackOf(log);
+    return writeback?.isCongested && !isInternalTopic(log.partition.topic) ? writeback : null;
+  }
+
+  /** Suspends fetching the partition until its disk has capacity for `bytes`. */
+  private pause(followed: FollowedPartition, writeback: DirectoryWriteback, bytes: number): void {
+    this.session.remove(followed);
+    const wait = writeback.waitForCapacity(bytes, () => {
+      this.paused.delete(followed);
+      this.fetch(followed);
+    });
+    this.paused.set(followed, wait);
   }
 
   /** Suspends fetching the partition while its log is truncated. */

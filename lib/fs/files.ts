@@ -28,6 +28,9 @@ import { rm } from "node:fs/promises";
 import { constants as systemConstants, release } from "node:os";
 import { dirname, resolve } from "node:path";
 import { isSystemDescriptor } from "./file_descriptor.ts";
+import { releaseReplaced } from "./release_replaced.ts";
+import { canSyncRange, syncRange } from "./sync_range.ts";
+import { dirtyLimitBytes } from "../os/dirty_limit.ts";
 import { linuxLibc } from "../os/libc.ts";
 import { SerialQueue } from "../async/serial_queue.ts";
 
@@ -47,6 +50,12 @@ export interface FileHandle {
   size(): number;
   /** Fsyncs the written data, off the event loop. */
   syncData(): Promise<void>;
+  /**
+   * Submits the dirty pages of a nonempty range to the disk, off the event loop, and with `waits`
+   * resolves once they are written. This frees memory, but makes nothing durable. Resolves to true
+   * if the whole file was written, because the system cannot write a part of it.
+   */
+  writeBack(position: number, length: number, waits: boolean): Promise<boolean>;
   /** A blocking fsync. Use it only in workers, in offline tools, or before the node listens. */
   sync(): void;
   close(): void;
@@ -91,6 +100,8 @@ export interface FileSystem {
   absolutePath(path: string): string;
   /** Returns the capacity of the file system that contains `path`. */
   space(path: string): DiskSpace;
+  /** Returns the kernel's limit on dirty pages for all disks together, in bytes. */
+  dirtyLimitBytes(): number;
   readFile(path: string): Uint8Array;
   /**
    * Replaces a file atomically: a crash leaves either the old or the new content. If `sync` is
@@ -146,8 +157,8 @@ export interface FileSystem {
  */
 class SyncError extends Error {
   readonly code = "EIO";
-  constructor() {
-    super("EIO: failed to sync data to disk, fdatasync");
+  constructor(call = "fdatasync") {
+    super(`EIO: failed to sync data to disk, ${call}`);
   }
 }
 
@@ -157,6 +168,10 @@ class SystemFile implements FileHandle {
   private isClosed = false;
   /** Determined on first use. */
   private hasSystemDescriptor: boolean | null = null;
+
+  private canSyncRange: boolean | null = null;
+  /** Resolves once all writebacks so far have settled, to the first error if there was one. */
+  private writebackError: Promise<unknown> | null = null;
 
   constructor(private readonly fd: number) {}
 
@@ -191,10 +206,43 @@ class SystemFile implements FileHandle {
   }
 
   /**
+   * The kernel reports a write error to only one call per open file. If a writeback got it, the
+   * fsync succeeds although data was lost, so that error is thrown here too.
+   */
+  async syncData(): Promise<void> {
+    await this.fdatasync();
+    const error = await this.writebackError;
+    if (error !== null) throw error;
+  }
+
+  writeBack(position: number, length: number, waits: boolean): Promise<boolean> {
+    const written = this.writeRange(position, length, waits);
+    const outcome = written.then(() => null, (error) => isDiskFailure(error) ? error : null);
+    this.writebackError = this.writebackError?.then((earlier) => earlier ?? outcome) ?? outcome;
+    return written;
+  }
+
+  private async writeRange(position: number, length: number, waits: boolean): Promise<boolean> {
+    const { descriptor } = this;
+    if (descriptor === null || !(this.canSyncRange ??= canSyncRange(descriptor))) {
+      if (waits) await this.fdatasync();
+      return waits;
+    }
+    this.syncsInFlight++;
+    try {
+      if (await syncRange(descriptor, position, length, waits)) return false;
+      throw new SyncError("sync_file_range");
+    } finally {
+      this.syncsInFlight--;
+      this.closeIfUnused();
+    }
+  }
+
+  /**
    * Calls libc directly if possible. The runtime's fdatasync needs a second descriptor; if none is
    * available it borrows the file itself, and concurrent writes fail as busy.
    */
-  async syncData(): Promise<void> {
+  private async fdatasync(): Promise<void> {
     this.syncsInFlight++;
     try {
       const { descriptor } = this;
@@ -304,6 +352,7 @@ export const systemFiles: FileSystem = {
     const { blocks, bavail, bsize } = statfsSync(path);
     return { totalBytes: blocks * bsize, usableBytes: bavail * bsize };
   },
+  dirtyLimitBytes: () => dirtyLimitBytes(),
   readFile(path) {
     const bytes = readFileSync(path);
     return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -324,8 +373,8 @@ export const systemFiles: FileSystem = {
       file.writeAt(content, 0);
       await file.syncData();
       if (replacements.get(path) !== file) return false;
-      renameSync(temporary, path);
-      await this.syncDirectoryInBackground(dirname(path));
+      const released = releaseReplaced(path, () => renameSync(temporary, path));
+      await Promise.all([released, this.syncDirectoryInBackground(dirname(path))]);
       return true;
     } catch (error) {
       if (errorCodeOf(error) === "ENOENT") return false;

@@ -1,6 +1,13 @@
 /** Tests for syncing files, directories and whole file systems. */
 import { assertEquals } from "../testing/assert.ts";
-import { isOutOfDescriptors, joinPath, reportsSyncErrors, systemFiles } from "./files.ts";
+import { canSyncRange } from "./sync_range.ts";
+import {
+  errorCodeOf,
+  isOutOfDescriptors,
+  joinPath,
+  reportsSyncErrors,
+  systemFiles,
+} from "./files.ts";
 import { MemoryFiles } from "../testing/memory_files.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -22,6 +29,36 @@ Deno.test("files: closing a file lets in-flight syncs finish", () =>
     file.close();
     await Promise.all(synced);
   }));
+
+Deno.test("files: closing a file lets in-flight writebacks finish", () =>
+  withDirectory(async (directory) => {
+    const path = joinPath(directory, "a");
+    const file = systemFiles.openWrite(path);
+    const content = new Uint8Array(10_000).fill(7);
+    file.writeAt(content, 0);
+    const written = [file.writeBack(0, 8192, false), file.writeBack(0, 8192, true)];
+    const synced = file.syncData();
+    file.close();
+    await Promise.all([...written, synced]);
+    assertEquals(systemFiles.readFile(path), content);
+  }));
+
+Deno.test({
+  name: "files: an fsync fails if an earlier writeback of the file has failed",
+  ignore: Deno.build.os !== "linux",
+  fn: () =>
+    withDirectory(async (directory) => {
+      const file = systemFiles.openWrite(joinPath(directory, "a"));
+      try {
+        // The kernel rejects a negative position, unless the whole file is written instead.
+        const failed = await file.writeBack(-1, 1, true).then(() => null, errorCodeOf);
+        assertEquals(failed, canSyncRange(file.descriptor ?? -1) ? "EIO" : null);
+        assertEquals(await file.syncData().then(() => null, errorCodeOf), failed);
+      } finally {
+        file.close();
+      }
+    }),
+});
 
 Deno.test("files: syncing a directory succeeds even if it does not exist", () =>
   withDirectory(async (directory) => {

@@ -26,6 +26,14 @@ function loadLinux(path: string) {
     sendfile: { parameters: ["i32", "i32", "buffer", "usize"], result: "isize" },
     syncfs: { parameters: ["i32"], result: "i32", nonblocking: true },
     fdatasync: { parameters: ["i32"], result: "i32", nonblocking: true },
+    sync_file_range: { parameters: ["i32", "i64", "i64", "u32"], result: "i32", nonblocking: true },
+    probeSyncFileRange: {
+      name: "sync_file_range",
+      parameters: ["i32", "i64", "i64", "u32"],
+      result: "i32",
+    },
+    closeInBackground: { name: "close", parameters: ["i32"], result: "i32", nonblocking: true },
+    fstatfs: { parameters: ["i32", "buffer"], result: "i32" },
     // Null in older libc versions.
     statx: {
       parameters: ["i32", "buffer", "i32", "u32", "buffer"],

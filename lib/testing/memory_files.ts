@@ -53,6 +53,12 @@ export class MemoryFiles implements FileSystem {
    */
   diskDelay: Promise<void> | null = null;
 
+  /** Simulates the time that a writeback takes. */
+  writebackDelay: (path: string, bytes: number) => Promise<void> | null = () => this.diskDelay;
+
+  /** The reported limit on dirty pages. */
+  dirtyBytesMax = 1 << 30;
+
   /** Called for every fsync that would block the event loop. */
   onBlockingSync: (path: string) => void = () => {};
   private isInBackground = false;
@@ -190,6 +196,11 @@ export class MemoryFiles implements FileSystem {
         if (this.diskDelay !== null) await this.diskDelay;
         completeSync();
       },
+      writeBack: async (_position, length, waits) => {
+        enter("sync");
+        if (waits) await this.writebackDelay(path, length);
+        return false;
+      },
       sync: () => {
         enter("sync");
         this.onBlockingSync(path);
@@ -226,6 +237,10 @@ export class MemoryFiles implements FileSystem {
     this.injectFailure("open", path);
     const used = [...new Set(this.files.values())].reduce((sum, { size }) => sum + size, 0);
     return { totalBytes: this.bytesMax, usableBytes: this.bytesMax - used };
+  }
+
+  dirtyLimitBytes(): number {
+    return this.dirtyBytesMax;
   }
 
   readFile(path: string): Uint8Array {

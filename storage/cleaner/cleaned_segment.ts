@@ -10,6 +10,12 @@ import { type AbortedTransaction, transactionIndexBytes } from "../segment/trans
 /** Index entries store positions as int32. */
 const POSITION_MAX = 0x7fffffff;
 
+/**
+ * The output is fsynced after this many bytes. More dirty pages could make the kernel throttle the
+ * event loop's writes, and a larger fsync would delay those of the metadata log.
+ */
+export const UNSYNCED_BYTES_MAX = 8 * 1024 * 1024;
+
 export interface CleanedSegmentOptions {
   readonly files: FileSystem;
   readonly nowMs: number;
@@ -24,6 +30,7 @@ export interface CleanedSegmentOptions {
 export class CleanedSegment {
   private readonly segment: Segment;
   private transactions: AbortedTransaction[] = [];
+  private syncedSize = 0;
 
   constructor(private readonly options: CleanedSegmentOptions) {
     const { files, directory, baseOffset, bufferBytes } = options;
@@ -67,6 +74,9 @@ export class CleanedSegment {
     segment.indexBatch(batch, segment.size);
     segment.append(bytes);
     if (segment.size - segment.writtenSize >= this.options.bufferBytes) segment.flush();
+    if (segment.size - this.syncedSize < UNSYNCED_BYTES_MAX) return;
+    segment.syncNow();
+    this.syncedSize = segment.size;
   }
 
   /** Adds aborted transactions to the index. They must be in marker order. */

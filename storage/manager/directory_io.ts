@@ -1,4 +1,4 @@
-/** The background I/O of a node's log directories: checkpoints, markers and the limit on fsyncs. */
+/** The background I/O of a node's log directories: checkpoints, markers, writeback and fsync limits. */
 import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
 import { retryWhileOutOfDescriptors } from "../../lib/fs/descriptor_retry.ts";
 import { joinPath } from "../../lib/fs/files.ts";
@@ -9,6 +9,7 @@ import {
 } from "./directory_checkpoints.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { LogDirectory } from "./log_directory.ts";
+import { DirectoryWriteback } from "../writeback/directory_writeback.ts";
 
 /**
  * How many logs are fsynced concurrently. Deno's blocking thread pool has 32 threads; the rest stay
@@ -17,13 +18,25 @@ import type { LogDirectory } from "./log_directory.ts";
  */
 export const CONCURRENT_SYNCS_MAX = 16;
 
+/** How many threads write back dirty pages, divided among the directories in the same way. */
+const CONCURRENT_WRITEBACKS_MAX = 4;
+
+/**
+ * The directories' share of the kernel's limit on dirty pages. The kernel delays writes from half of
+ * the limit; the difference is left for overshoot, the cleaner and other processes.
+ */
+const DIRTY_LIMIT_SHARE = 1 / 3;
+
 export interface DirectoryIoOptions extends DirectoryCheckpointsOptions {
   readonly directories: readonly LogDirectory[];
+  /** `takhin.log.writeback.backlog.ms`. */
+  readonly writebackBacklogMs: number;
 }
 
 export class DirectoryIo {
   private readonly checkpoints = new Map<LogDirectory, DirectoryCheckpoints>();
   private readonly limits = new Map<LogDirectory | undefined, ConcurrencyLimit>();
+  private readonly writebacks = new Map<LogDirectory | undefined, DirectoryWriteback>();
 
   constructor(private readonly options: DirectoryIoOptions) {
     const syncsPerDirectory = Math.max(
@@ -33,7 +46,33 @@ export class DirectoryIo {
     for (const directory of options.directories) {
       this.checkpoints.set(directory, new DirectoryCheckpoints(directory, options));
       this.limits.set(directory, new ConcurrencyLimit(syncsPerDirectory, options.clock));
+      this.writebacks.set(directory, this.createWriteback(directory));
     }
+  }
+
+  private createWriteback(directory: LogDirectory): DirectoryWriteback {
+    const { files, clock, directories, writebackBacklogMs, onFailure } = this.options;
+    return new DirectoryWriteback({
+      clock,
+      backlogMs: writebackBacklogMs,
+      memoryBytesMax: () => files.dirtyLimitBytes() * DIRTY_LIMIT_SHARE / directories.length,
+      callsMax: Math.ceil(CONCURRENT_WRITEBACKS_MAX / directories.length),
+      onFailure: (error) => onFailure(directory, error),
+    });
+  }
+
+  writebackOf(directory: LogDirectory): DirectoryWriteback {
+    return this.writebacks.get(directory)!;
+  }
+
+  /** See `SegmentEnvironment`. */
+  readonly writebackAt = (path: string): DirectoryWriteback | undefined =>
+    this.writebacks.get(this.parentOf(path));
+
+  /** Whether the bulk writers of any directory must wait. */
+  get isCongested(): boolean {
+    for (const { isCongested } of this.writebacks.values()) if (isCongested) return true;
+    return false;
   }
 
   readonly checkpointsOf = (directory: LogDirectory): DirectoryCheckpoints =>

@@ -32,6 +32,7 @@ import {
   type TopicPartition,
   uniqueDirectoryName,
 } from "../topic_partition.ts";
+import type { DirectoryWriteback } from "../writeback/directory_writeback.ts";
 
 /** Maximum combined size of a broker's in-memory log tails. */
 export const TAIL_BYTES_MAX = 64 * 1024 * 1024;
@@ -48,6 +49,8 @@ export interface LogManagerOptions extends WorkIntervals, Pick<LogEnvironment, "
   readonly openFilesMax: number;
   /** Maximum combined size of the in-memory log tails. */
   readonly tailBytesMax: number;
+  /** `takhin.log.writeback.backlog.ms`. */
+  readonly writebackBacklogMs: number;
   /** Null if compaction is disabled (`log.cleaner.enable`). */
   readonly cleaner: CleanerOptions | null;
   readonly recovery: RecoveryRunners;
@@ -97,7 +100,8 @@ export class LogManager {
       onFailure: takeOffline,
       onRetry: handleError,
     });
-    const environment = { ...this.environment, syncLimitOf: io.syncLimitOf, onCreate: io.onCreate };
+    const { syncLimitOf, writebackAt, onCreate } = io;
+    const environment = { ...this.environment, syncLimitOf, writebackAt, onCreate };
     this.opener = new LogOpener(environment, options.recovery, options.logger);
     this.partitionDirectories = new PartitionDirectories(
       options.files,
@@ -222,6 +226,12 @@ export class LogManager {
   /** Returns the ID of the directory that contains the log. */
   directoryIdOf(log: PartitionLog): string {
     return this.directoryOf.get(log)?.id ?? "";
+  }
+
+  /** Returns the writeback of the log's directory, or undefined if the log is offline or deleted. */
+  writebackOf(log: PartitionLog): DirectoryWriteback | undefined {
+    const directory = this.directoryOf.get(log);
+    return directory && this.io.writebackOf(directory);
   }
 
   /**
@@ -387,6 +397,7 @@ export class LogManager {
     for (const log of logs) this.unregister(log);
     this.deleted.abandon(directory);
     this.opener.abandon(directory);
+    this.io.writebackOf(directory).stop();
   }
 
   /** Logs an error for each directory that could not be opened. */
@@ -400,6 +411,7 @@ export class LogManager {
     this.work.stop();
     this.deleted.abandon();
     this.flusher.flush();
+    for (const directory of this.directories) this.io.writebackOf(directory).stop();
     const incomplete = new Set(this.unopened.values());
     const closing = new LogClosing(this.options.files, this.options.logger, this.pacer);
     await Promise.all(this.options.directories.map(async (directory) => {
@@ -419,6 +431,9 @@ export class LogManager {
     this.deleted.abandon();
     this.flusher.abandon();
     for (const log of this.withFutures()) log.abandon();
-    for (const directory of this.options.directories) directory.release();
+    for (const directory of this.directories) {
+      this.io.writebackOf(directory).stop();
+      directory.release();
+    }
   }
 }

@@ -37,6 +37,7 @@ export function withEmfileRetry(files: FileSystem, releaseHandle: () => boolean)
     status: (path) => files.status(path),
     absolutePath: (path) => files.absolutePath(path),
     space: (path) => files.space(path),
+    dirtyLimitBytes: () => files.dirtyLimitBytes(),
     readFile: (path) => retry(() => files.readFile(path)),
     writeFileAtomic: (path, content, sync) =>
       retry(() => files.writeFileAtomic(path, content, sync)),

@@ -18,6 +18,7 @@ import {
 } from "./segment_scan.ts";
 import type { TailCache } from "./tail_cache.ts";
 import type { AbortedTransaction } from "./transaction_index.ts";
+import type { DirectoryWriteback } from "../writeback/directory_writeback.ts";
 
 export interface SegmentEnvironment {
   readonly files: FileSystem;
@@ -25,6 +26,8 @@ export interface SegmentEnvironment {
   readonly clock: Clock;
   readonly random: Random;
   readonly tail: TailCache;
+  /** The writeback that covers the log at `path`. The metadata log has none. */
+  readonly writebackAt?: (path: string) => DirectoryWriteback | undefined;
   /** Required only for encrypted topics. */
   readonly cipher?: BatchCipher;
   /** Receives a message for each repair made while the log is open. */
@@ -100,6 +103,7 @@ export class LogSegments {
       files,
       openFiles,
       tail,
+      writeback: this.environment.writebackAt?.(this.directory),
       directory: this.directory,
       baseOffset,
       suffix,

@@ -12,6 +12,7 @@ import { SegmentIndexes, type SegmentIndexOptions } from "./segment_indexes.ts";
 import { syncFile } from "./sync_file.ts";
 import type { TailCache, TailChunk } from "./tail_cache.ts";
 import { TransactionIndex } from "./transaction_index.ts";
+import type { DirectoryWriteback } from "../writeback/directory_writeback.ts";
 
 /** The usual file system block size. With larger blocks, `writtenUpTo` cannot detect holes. */
 const DISK_BLOCK_BYTES = 4096;
@@ -45,6 +46,7 @@ function firstBatchOf(
 
 export interface SegmentOptions extends SegmentIndexOptions {
   readonly tail: TailCache;
+  readonly writeback?: DirectoryWriteback;
   readonly directory: string;
   /** An extra file name suffix, such as `.cleaned`. Live segments have none. */
   readonly suffix?: string;
@@ -191,6 +193,11 @@ export class Segment {
     this.dropChunks(); // The chunks must stay contiguous.
     this.file().writeAt(bytes, this.size);
     this.size += bytes.length;
+    this.markWritten();
+  }
+
+  private markWritten(): void {
+    this.options.writeback?.recordWrite(this, this.writtenSize, this.size);
     this.writtenSize = this.size;
   }
 
@@ -212,14 +219,29 @@ export class Segment {
       this.file().writeAt(chunk.buffer.subarray(chunk.written, chunk.length), position);
       chunk.written = chunk.length;
     }
-    this.writtenSize = this.size;
+    this.markWritten();
+  }
+
+  /** See `FileHandle.writeBack`. */
+  async writeBack(position: number, length: number, waits: boolean): Promise<boolean> {
+    const { openFiles } = this.options;
+    const file = openFiles.pin(this, this.logPath);
+    try {
+      return await file.writeBack(position, length, waits);
+    } finally {
+      openFiles.unpin(this);
+    }
   }
 
   /**
    * Fsyncs the segment off the event loop, including its indexes after `finalize`. Does nothing if
    * the segment has been deleted.
    */
-  async syncData(): Promise<void> {
+  syncData(): Promise<void> {
+    return this.options.writeback?.sync(this, () => this.syncFiles()) ?? this.syncFiles();
+  }
+
+  private async syncFiles(): Promise<void> {
     if (this.closed || !this.options.files.exists(this.logPath)) return;
     const { openFiles } = this.options;
     try {
@@ -316,6 +338,7 @@ export class Segment {
       this.preallocated = false;
       this.size = position;
       this.writtenSize = position;
+      this.options.writeback?.recordTruncation(this, position);
     });
     if (position === 0) this.first = null;
   }
@@ -361,6 +384,7 @@ export class Segment {
     this.closed = true;
     this.dropChunks();
     this.options.openFiles.close(this);
+    this.options.writeback?.recordTruncation(this, 0);
   }
 
   /**
@@ -370,6 +394,7 @@ export class Segment {
   retire(): void {
     const { openFiles } = this.options;
     if (this.closed) return;
+    this.options.writeback?.recordTruncation(this, 0);
     if (openFiles.has(this)) openFiles.pin(this, this.logPath);
     else this.closed = true;
   }

@@ -72,6 +72,26 @@ export const DIRECTORY_METRICS = {
   size: gauge("takhin_log_directory_size_bytes", "Total size of the log directory's disk.", [
     "logDirectory",
   ]),
+  dirty: gauge(
+    "takhin_log_directory_dirty_bytes",
+    "Upper bound on the appended bytes that are not on disk yet.",
+    ["logDirectory"],
+  ),
+  writebackBytes: counter(
+    "takhin_log_directory_writeback_bytes_total",
+    "Bytes that the node wrote to disk ahead of the kernel.",
+    ["logDirectory"],
+  ),
+  writebackTime: counter(
+    "takhin_log_directory_writeback_seconds_total",
+    "Time spent writing those bytes. A rate near 1 means that the disk is saturated.",
+    ["logDirectory"],
+  ),
+  waitingWriters: gauge(
+    "takhin_log_directory_waiting_writers",
+    "Producer connections, follower partitions and replica moves that wait for the disk.",
+    ["logDirectory"],
+  ),
   uncleanable: gauge(
     "kafka_log_logcleanermanager_uncleanable_partitions_count",
     "Number of partitions that are no longer compacted because compaction failed.",
@@ -159,6 +179,7 @@ function* directoryFamilies(view: NodeView): Steps<Family[]> {
   const directories = logs.directories.map((each) => ({
     labels: labels({ logDirectory: each.path }),
     space: readDiskSpace(each, view),
+    writeback: logs.io.writebackOf(each),
     each,
   }));
   const metric = (
@@ -171,6 +192,10 @@ function* directoryFamilies(view: NodeView): Steps<Family[]> {
     metric(DIRECTORY_METRICS.isOffline, ({ each }) => Number(each.isOffline)),
     metric(DIRECTORY_METRICS.free, ({ space }) => space?.usableBytes ?? null),
     metric(DIRECTORY_METRICS.size, ({ space }) => space?.totalBytes ?? null),
+    metric(DIRECTORY_METRICS.dirty, ({ writeback }) => writeback.dirtyBytes),
+    metric(DIRECTORY_METRICS.writebackBytes, ({ writeback }) => writeback.writtenBytes),
+    metric(DIRECTORY_METRICS.writebackTime, ({ writeback }) => writeback.busyMs / 1000),
+    metric(DIRECTORY_METRICS.waitingWriters, ({ writeback }) => writeback.waiterCount),
     metric(DIRECTORY_METRICS.uncleanable, ({ each }) => uncleanable.get(each.id) ?? 0),
   ];
 }

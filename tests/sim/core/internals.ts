@@ -10,6 +10,7 @@ const READ_BYTES_MAX = 1 << 20;
 export function internalsOf(broker: Broker) {
   return {
     replicas: broker["replicas"],
+    logs: broker["logs"],
     metadata: broker["metadata"],
     directories: broker["directories"],
   };

@@ -1,0 +1,78 @@
+/**
+ * Slows down the producers of a log directory whose disk cannot keep up
+ * (docs/adr/0025-writeback-and-backpressure.md).
+ *
+ * As with a quota, the records are appended first. Then the response is delayed and the connection
+ * is not read until it is the producer's turn again, so a waiting producer holds no request in
+ * memory, and nothing can be reordered.
+ */
+import { awaitWithTimeout, type Timer } from "../../lib/async/clock.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import type { ProduceRequest, ProduceResponse } from "../../protocol/messages/00_produce.ts";
+import type { DirectoryWriteback } from "../../storage/writeback/directory_writeback.ts";
+import type { RequestContext } from "../dispatch/api_handler.ts";
+import type { PartitionRecords } from "./partition_records.ts";
+
+/** A paused connection is not read, so this also limits how long a disconnect goes unnoticed. */
+export const PAUSE_MS_MAX = 30_000;
+
+/** The share of its timeout for which a response may be delayed. A later one would be retried. */
+const TIMEOUT_SHARE_MAX = 1 / 2;
+
+type Append = (
+  requested: readonly PartitionRecords[],
+  request: ProduceRequest,
+  context: RequestContext,
+) => Promise<ProduceResponse | null> | null;
+
+/**
+ * Calls `append` and applies backpressure if the request writes to a congested directory. Records
+ * for an overloaded directory are rejected with REQUEST_TIMED_OUT, which clients retry.
+ */
+export function appendWithBackpressure(
+  requested: readonly PartitionRecords[],
+  request: ProduceRequest,
+  context: RequestContext,
+  append: Append,
+): ReturnType<Append> {
+  const { logs, clock } = context.services;
+  const congested = new Map<DirectoryWriteback, number>();
+  const admitted = requested.map((each) => {
+    const { topic, index: partition, rejection, records } = each;
+    const log = rejection === ErrorCode.NONE ? logs.get({ topic: topic!, partition }) : undefined;
+    const writeback = log && logs.writebackOf(log);
+    if (!writeback?.isCongested) return each;
+    congested.set(writeback, (congested.get(writeback) ?? 0) + records.length);
+    return writeback.isOverloaded ? { ...each, rejection: ErrorCode.REQUEST_TIMED_OUT } : each;
+  });
+  const response = append(admitted, request, context);
+  if (congested.size === 0) return response;
+  const delay = awaitWithTimeout(
+    clock,
+    request.timeoutMs * TIMEOUT_SHARE_MAX,
+    pause(congested, context),
+  );
+  return Promise.all([response, delay]).then(([result]) => result);
+}
+
+/** Pauses the client until each directory has capacity for the given number of bytes. */
+function pause(
+  congested: ReadonlyMap<DirectoryWriteback, number>,
+  { client, services: { clock } }: RequestContext,
+): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const waits: Timer[] = [clock.schedule(PAUSE_MS_MAX, end)];
+  let remaining = congested.size;
+  function end(): void {
+    for (const wait of waits) wait.cancel();
+    if (client.pause?.ended === promise) client.pause = null;
+    resolve();
+  }
+  for (const [writeback, bytes] of congested) {
+    waits.push(writeback.waitForCapacity(bytes, () => {
+      if (--remaining === 0) end();
+    }));
+  }
+  client.pause = { ended: promise, end };
+  return promise;
+}

@@ -1,0 +1,50 @@
+/** Computes how much unwritten file data Linux allows, as `domain_dirty_limits` in the kernel does. */
+import { readProcFile } from "./proc_file.ts";
+
+/** The assumed limit on other systems, and if `/proc` cannot be read. */
+const DEFAULT_LIMIT_BYTES = 1024 * 1024 * 1024;
+
+type ReadFile = (path: string) => string | null;
+
+/**
+ * Returns the kernel's dirty threshold for this process: `vm.dirty_bytes` or `vm.dirty_ratio`,
+ * scaled down to its cgroup's memory limit. The kernel starts to delay writes at half of it, or
+ * somewhat above.
+ */
+export function dirtyLimitBytes(
+  read: ReadFile = readProcFile,
+  residentBytes: number = Deno.memoryUsage().rss,
+): number {
+  const availableKib = /^MemAvailable:\s+(\d+)/m.exec(read("/proc/meminfo") ?? "")?.[1];
+  const percent = readNumber(read, "/proc/sys/vm/dirty_ratio");
+  if (availableKib === undefined || percent === null) return DEFAULT_LIMIT_BYTES;
+  const available = Math.max(1, Number(availableKib) * 1024);
+  const systemLimit = readNumber(read, "/proc/sys/vm/dirty_bytes") || available * percent / 100;
+  const cgroupAvailable = Math.max(0, cgroupMemoryLimit(read) - residentBytes);
+  return Math.floor(systemLimit * Math.min(1, cgroupAvailable / available));
+}
+
+/** Returns the lowest memory limit of this process's cgroup and its ancestors, or Infinity. */
+function cgroupMemoryLimit(read: ReadFile): number {
+  const groups = read("/proc/self/cgroup") ?? "";
+  const version1 = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*)$/m.exec(groups)?.[1];
+  const [mount, names] = version1 === undefined
+    ? ["/sys/fs/cgroup", ["memory.max", "memory.high"]]
+    : ["/sys/fs/cgroup/memory", ["memory.limit_in_bytes"]];
+  const parts = (version1 ?? /^0::(.*)$/m.exec(groups)?.[1] ?? "").split("/").filter(Boolean);
+  let limit = Infinity;
+  // A container usually has its own cgroup at the mount point, whatever path it is listed under.
+  for (let depth = 0; depth <= parts.length; depth++) {
+    for (const name of names) {
+      const path = [mount, ...parts.slice(0, depth), name].join("/");
+      limit = Math.min(limit, readNumber(read, path) ?? Infinity);
+    }
+  }
+  return limit;
+}
+
+/** Returns null if the file is missing or holds no number, such as the limit `max`. */
+function readNumber(read: ReadFile, path: string): number | null {
+  const value = Number.parseInt(read(path) ?? "");
+  return Number.isNaN(value) ? null : value;
+}
