@@ -65,8 +65,10 @@ await build({
   format: "esm",
   platform: "node",
   target: "esnext",
-  minify: true,
-  keepNames: true,
+  // Identifiers are not minified, so that stack traces stay readable. `keepNames` would achieve that
+  // too, but it redefines the name of each closure whenever one is created, even on the request path.
+  minifyWhitespace: true,
+  minifySyntax: true,
   legalComments: "linked",
   alias,
   nodePaths: options.modules === undefined ? [] : [options.modules],
