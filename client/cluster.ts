@@ -68,6 +68,7 @@ export class ClusterClient {
   private closed = false;
   private readonly addresses = new Map<number, Address>();
   private readonly topics = new Map<string, TopicMetadata>();
+  private readonly loadingTopics = new Map<string, Promise<TopicMetadata>>();
   private readonly coordinators = new Map<string, Node>();
   /** Connections whose first response is outstanding. */
   private readonly handshakes = new Set<PeerConnection>();
@@ -319,10 +320,23 @@ export class ClusterClient {
     });
   }
 
-  /** Returns a topic's metadata, from the cache if possible. Throws UNKNOWN_TOPIC_OR_PARTITION. */
+  /**
+   * Returns a topic's metadata, from the cache if possible. Concurrent callers share one request, because
+   * there can be one caller per partition. Throws UNKNOWN_TOPIC_OR_PARTITION.
+   */
   async topic(name: string): Promise<TopicMetadata> {
-    const cached = this.topics.get(name);
+    const cached = this.topics.get(name) ?? this.loadingTopics.get(name);
     if (cached !== undefined) return cached;
+    const loading = this.loadTopic(name);
+    this.loadingTopics.set(name, loading);
+    try {
+      return await loading;
+    } finally {
+      if (this.loadingTopics.get(name) === loading) this.loadingTopics.delete(name);
+    }
+  }
+
+  private async loadTopic(name: string): Promise<TopicMetadata> {
     const [topic] = (await this.metadata([name])).topics;
     requireNoError(topic.errorCode, `topic ${name}: ${errorMessage(topic.errorCode)}`);
     this.topics.set(name, topic);
@@ -332,6 +346,7 @@ export class ClusterClient {
   /** Evicts a topic's cached metadata after an error. */
   invalidateTopic(topic: string): void {
     this.topics.delete(topic);
+    this.loadingTopics.delete(topic);
   }
 
   /** Fetches the metadata of the given topics, or of all topics if `names` is null. */
@@ -367,6 +382,7 @@ export class ClusterClient {
 
   private invalidateRoutes(): void {
     this.topics.clear();
+    this.loadingTopics.clear();
     this.coordinators.clear();
   }
 

@@ -51,6 +51,19 @@ Deno.test("cluster: requests use the highest version that both sides support", a
   assert(broker.received.every(({ clientId }) => clientId === "me"));
 });
 
+Deno.test("cluster: concurrent lookups of a topic share one request, unless it was invalidated", async () => {
+  await using broker = FakeBroker.listen();
+  broker.on(Metadata, () => metadataOf([broker], [0, 0, 0]));
+  using client = clientOf(broker);
+  await Promise.all([0, 1, 2].map((partition) => client.leaders("t", [partition])));
+  assertEquals(broker.received.length, 1);
+  client.invalidateTopic("t");
+  const stale = client.topic("t");
+  client.invalidateTopic("t");
+  await Promise.all([stale, client.topic("t")]);
+  assertEquals(broker.received.length, 3);
+});
+
 Deno.test("cluster: an API that the broker does not support causes UNSUPPORTED_VERSION", async () => {
   await using broker = FakeBroker.listen().on(Heartbeat, () => ({}), { min: 5, max: 9 });
   using client = clientOf(broker);
