@@ -84,7 +84,15 @@ export function toPlain(value: JsonValue): unknown {
   return Object.fromEntries([...value].map(([name, member]) => [name, toPlain(member)]));
 }
 
-type Schema = boolean | Record<string, unknown>;
+export type Schema = boolean | Record<string, unknown>;
+
+export type PortableSchema = {
+  readonly $ref: string;
+  readonly $defs: Readonly<Record<string, Schema>>;
+};
+
+/** Every `$ref` in a portable schema is this prefix and the name of a definition. */
+export const DEFINITION_PREFIX = "#/$defs/";
 
 class Writer {
   readonly #names = new Map<JsonValue, string>();
@@ -92,7 +100,7 @@ class Writer {
 
   constructor(readonly documents: SchemaDocuments) {}
 
-  write(): Schema {
+  write(): PortableSchema {
     const { main } = this.documents;
     const definitions: Record<string, Schema> = {};
     const root = this.#refer({ raw: main.root, document: main, base: main.uri });
@@ -109,7 +117,7 @@ class Writer {
       this.#names.set(typeof target.raw === "boolean" ? [target.raw] : target.raw, name);
       this.#pending.push({ name, target });
     }
-    return { $ref: `#/$defs/${name}` };
+    return { $ref: DEFINITION_PREFIX + name };
   }
 
   /**
@@ -194,6 +202,6 @@ function translate(
   written.dependentSchemas = mapSchemas(schemas, convertChild);
 }
 
-export function writePortable(documents: SchemaDocuments): Schema {
+export function writePortable(documents: SchemaDocuments): PortableSchema {
   return new Writer(documents).write();
 }

@@ -1,10 +1,10 @@
 /** Validates data against a schema. This is the only module that imports `ajv`. */
-import { Ajv2020, type ErrorObject } from "ajv/dist/2020.js";
+import { Ajv2020, type ErrorObject, type ValidateFunction } from "ajv/dist/2020.js";
 import addFormats from "ajv-formats";
 import { SchemaDataError } from "../parsed_schema.ts";
 import type { SchemaDocuments } from "./documents.ts";
 import { type Patterns, PatternStepsError } from "./patterns.ts";
-import { writePortable } from "./portable.ts";
+import { DEFINITION_PREFIX, type PortableSchema, writePortable } from "./portable.ts";
 
 /** Throws `SchemaDataError` if the data is invalid. */
 export type Validate = (data: unknown) => void;
@@ -21,12 +21,89 @@ function describe({ instancePath, message, params, keyword }: ErrorObject): stri
   return `${location} must be one of ${JSON.stringify(allowedValues).slice(1, -1).slice(0, 200)}`;
 }
 
-function compile(ajv: Ajv2020, documents: SchemaDocuments) {
+function createAjv(patterns: Patterns, useDefaults: boolean): Ajv2020 {
+  const ajv = new Ajv2020({
+    strict: false,
+    inlineRefs: false,
+    meta: false,
+    validateSchema: false,
+    logger: false,
+    useDefaults,
+    ownProperties: true,
+    // In floating point, 0.3 is not an exact multiple of 0.1.
+    multipleOfPrecision: 9,
+    code: {
+      // This pass slows down compilation, and V8 optimizes the code anyway.
+      optimize: false,
+      regExp: Object.assign((source: string) => patterns.get(source), { code: "" }) as never,
+    },
+  });
+  addFormats.default(ajv);
+  return ajv;
+}
+
+/** Throws `SchemaDataError` if `compile` overflows the stack. */
+function withDepthCheck<T>(compile: () => T): T {
   try {
-    return ajv.compile(writePortable(documents));
+    return compile();
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     throw new SchemaDataError("the schema is nested too deeply to validate data");
+  }
+}
+
+/** A custom keyword, which reports its errors in a property of the function. */
+interface Keyword {
+  (
+    value: string,
+    data: unknown,
+    parent: unknown,
+    context: Parameters<ValidateFunction>[1],
+  ): boolean;
+  errors?: ErrorObject[];
+}
+
+const ROOT_KEY = "root";
+
+/**
+ * Compiles each definition when data first reaches it. Compiling all of a large schema takes seconds, and a
+ * record uses only a small part.
+ */
+class Definitions {
+  readonly #compiled = new Map<string, ValidateFunction>();
+  readonly #lazy: Ajv2020;
+  #eager: Ajv2020 | undefined;
+
+  constructor(readonly schema: PortableSchema, readonly createAjv: () => Ajv2020) {
+    const follow: Keyword = (reference, data, _parent, context) => {
+      const validate = this.get(reference);
+      const isValid = validate(data, context);
+      follow.errors = validate.errors ?? undefined;
+      return isValid;
+    };
+    this.#lazy = createAjv().removeKeyword("$ref").addKeyword({
+      keyword: "$ref",
+      // The position of the built-in keyword, which determines the error that is reported first.
+      before: "type",
+      // One function serves all references, because compile time is quadratic in the number of functions.
+      validate: follow,
+    });
+  }
+
+  get(reference: string): ValidateFunction {
+    let validate = this.#compiled.get(reference);
+    if (validate === undefined) this.#compiled.set(reference, validate = this.#compile(reference));
+    return validate;
+  }
+
+  #compile(reference: string): ValidateFunction {
+    const definition = this.schema.$defs[reference.slice(DEFINITION_PREFIX.length)];
+    if (!/"unevaluated(?:Items|Properties)":/.test(JSON.stringify(definition))) {
+      return withDepthCheck(() => this.#lazy.compile(definition));
+    }
+    // These keywords depend on what the referenced schemas evaluate, which only the built-in `$ref` tracks.
+    this.#eager ??= this.createAjv().addSchema(this.schema, ROOT_KEY);
+    return withDepthCheck(() => this.#eager!.getSchema(ROOT_KEY + reference) as ValidateFunction);
   }
 }
 
@@ -36,21 +113,8 @@ export function createValidator(
   patterns: Patterns,
   useDefaults: boolean,
 ): Validate {
-  const ajv = new Ajv2020({
-    strict: false,
-    inlineRefs: false,
-    validateSchema: false,
-    logger: false,
-    useDefaults,
-    ownProperties: true,
-    // In floating point, 0.3 is not an exact multiple of 0.1.
-    multipleOfPrecision: 9,
-    code: {
-      regExp: Object.assign((source: string) => patterns.get(source), { code: "" }) as never,
-    },
-  });
-  addFormats.default(ajv);
-  const validate = compile(ajv, documents);
+  const schema = withDepthCheck(() => writePortable(documents));
+  const validate = new Definitions(schema, () => createAjv(patterns, useDefaults)).get(schema.$ref);
   return (data) => {
     try {
       if (validate(data)) return;
