@@ -95,9 +95,10 @@ class Resolution {
   }
 
   private fields(reader: RecordType, writer: RecordType, path: Path): Incompatibility[] {
+    const writerFields = fieldsByName(writer);
     return reader.fields.flatMap((field, i) => {
       const at = [...path, "fields", String(i)];
-      const [written, second] = matchingWriterFields(field, writer);
+      const [written, second] = matchingWriterFields(field, writerFields);
       if (second !== undefined) this.ambiguous ??= ambiguous(field, [written, second], at);
       if (written !== undefined) return this.compare(field.type, written.type, [...at, "type"]);
       if (field.default !== undefined) return [];
@@ -118,10 +119,21 @@ class Resolution {
   }
 }
 
+const FIELDS_BY_NAME = new WeakMap<RecordType, ReadonlyMap<string, Field>>();
+
+/** The index is cached, because a record in a union is compared with every branch of the other union. */
+function fieldsByName(record: RecordType): ReadonlyMap<string, Field> {
+  return FIELDS_BY_NAME.getOrInsertComputed(
+    record,
+    () => new Map(record.fields.map((field) => [field.name, field])),
+  );
+}
+
 /** Returns the writer fields that match a reader field by name or alias. */
-function matchingWriterFields(field: Field, writer: RecordType): Field[] {
-  const names = [field.name, ...field.aliases];
-  return names.flatMap((name) => writer.fields.filter((each) => each.name === name));
+function matchingWriterFields(field: Field, writerFields: ReadonlyMap<string, Field>): Field[] {
+  return [field.name, ...field.aliases].map((name) => writerFields.get(name)).filter((each) =>
+    each !== undefined
+  );
 }
 
 function ambiguous(field: Field, written: readonly Field[], path: Path): Incompatibility {
@@ -152,7 +164,8 @@ function nameMismatch(reader: NamedAvroType, writer: NamedAvroType, path: Path):
 }
 
 function missingSymbols(reader: EnumType, writer: EnumType, path: Path): Incompatibility[] {
-  const missing = writer.symbols.filter((symbol) => !reader.symbols.includes(symbol)).sort();
+  const known = new Set(reader.symbols);
+  const missing = writer.symbols.filter((symbol) => !known.has(symbol)).sort();
   if (missing.length === 0 || reader.default !== null) return [];
   const at = pathText([...path, "symbols"]);
   const detail = `[${missing.join(", ")}]`;

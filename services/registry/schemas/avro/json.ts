@@ -31,7 +31,7 @@ export function parseJson(text: string): Json {
   }
 }
 
-function withoutComments(text: string): string {
+export function withoutComments(text: string): string {
   return text.replace(
     // Match unterminated strings and comments to the end of the input, to avoid quadratic
     // rescanning.

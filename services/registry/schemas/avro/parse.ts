@@ -85,7 +85,11 @@ class SchemaReader {
   private readonly types = new Map<string, NamedAvroType>();
   /** Placeholders for forward references, with the names that they represent. */
   private readonly placeholders = new Map<AvroType, string>();
+  /** The fields and named types of the text that is being read. */
   private fields: Field[] = [];
+  private defined: NamedAvroType[] = [];
+  /** The types that contain no placeholders, so that each reference is visited only once. */
+  private readonly complete = new Set<AvroType>();
 
   constructor(private readonly isStored: boolean) {}
 
@@ -98,9 +102,10 @@ class SchemaReader {
       fail(`Invalid JSON: ${error.message}`);
     }
     this.fields = [];
+    this.defined = [];
     const root = this.type(json, null, 0);
     const resolved = this.resolved(root);
-    this.resolvePlaceholders([resolved, ...this.types.values()]);
+    this.resolvePlaceholders([resolved, ...this.defined]);
     if (!this.isStored) { for (const field of this.fields) this.checkDefault(field); }
     return resolved;
   }
@@ -265,8 +270,10 @@ class SchemaReader {
   private define(type: NamedAvroType): NamedAvroType {
     const name = fullName(type);
     const known = this.types.get(name);
-    if (known === undefined) this.types.set(name, type);
-    else if (this.equalityKey(known) !== this.equalityKey(type)) fail(`Can't redefine: ${name}`);
+    if (known === undefined) {
+      this.types.set(name, type);
+      this.defined.push(type);
+    } else if (this.equalityKey(known) !== this.equalityKey(type)) fail(`Can't redefine: ${name}`);
     return type;
   }
 
@@ -285,10 +292,9 @@ class SchemaReader {
 
   /** Replaces the placeholders with the types that they represent. */
   private resolvePlaceholders(stack: AvroType[]): void {
-    const seen = new Set<AvroType>();
     for (let type = stack.pop(); type !== undefined; type = stack.pop()) {
-      if (seen.has(type)) continue;
-      seen.add(type);
+      if (this.complete.has(type)) continue;
+      this.complete.add(type);
       if (type.kind === "array") stack.push(type.items = this.resolved(type.items));
       else if (type.kind === "map") stack.push(type.values = this.resolved(type.values));
       else if (type.kind === "union") {
