@@ -8,7 +8,9 @@ import { RegistryError, schemaTooLarge, storeFailed, timedOut } from "./core/err
 import { SchemaParser } from "./core/parsing.ts";
 import { type Change, decodeChange, encodeChange } from "./core/records.ts";
 import type { RegistryResult } from "./core/registering.ts";
+import { SchemaCache } from "./core/schema_cache.ts";
 import type { RegistryState } from "./core/state.ts";
+import { ScanPendingError, VersionScans } from "./core/version_scans.ts";
 import { parserOf, withParsers } from "./schemas/parsers.ts";
 import {
   type SchemasReader,
@@ -28,10 +30,19 @@ export interface RegistryView {
   readonly parser: SchemaParser;
 }
 
+/** The view for one operation. It is replaced if the state is reset while the operation runs. */
+interface OperationView extends RegistryView {
+  readonly state: StateWithFirstId;
+}
+
+/** Runs `compute` synchronously on the current state, as often as needed to get a result. */
+type Operation = <T>(compute: (view: OperationView) => T) => Promise<T>;
+
 export type RegistryOptions = Omit<SchemasTopicOptions, "reader">;
 
 export class Registry implements SchemasReader {
-  private view = emptyView();
+  private state = new StateWithFirstId();
+  private cache = new SchemaCache();
   private readonly topic: SchemasTopic;
   private readonly changes = new SerialQueue();
   private isLoaded = false;
@@ -49,7 +60,7 @@ export class Registry implements SchemasReader {
     this.revision++;
     try {
       const change = decodeChange(record);
-      if (change !== null) this.view.state.apply(change, timestampMs);
+      if (change !== null) this.state.apply(change, timestampMs);
     } catch (error) {
       // One malformed record must not block the records after it.
       this.options.logger.warn("skipping malformed _schemas record", {
@@ -62,13 +73,38 @@ export class Registry implements SchemasReader {
   /** Called by `SchemasTopic` before it replays the log. */
   reset(): void {
     this.revision++;
-    this.view = emptyView();
+    this.state = new StateWithFirstId();
+    this.cache = new SchemaCache();
     this.isTailing = false;
   }
 
   /** The current state, which may be stale. Null until the topic has been read to the end once. */
   get currentView(): RegistryView | null {
-    return this.isLoaded ? this.view : null;
+    if (!this.isLoaded) return null;
+    return { state: this.state, parser: new SchemaParser(this.state, parserOf, this.cache) };
+  }
+
+  /** The runs of one operation share their parsed schemas and the progress of their scans. */
+  private startOperation(): Operation {
+    let view: OperationView | undefined;
+    const currentView = () => {
+      const { state, cache } = this;
+      if (view?.state === state) return view;
+      const scans = new VersionScans(this.options.pacer);
+      return view = { state, parser: new SchemaParser(state, parserOf, cache, scans) };
+    };
+    return (compute) =>
+      withParsers(async () => {
+        // `VersionScans` limits the number of restarts.
+        for (;;) {
+          try {
+            return compute(currentView());
+          } catch (error) {
+            if (!(error instanceof ScanPendingError)) throw error;
+            await error.finished;
+          }
+        }
+      });
   }
 
   /**
@@ -76,18 +112,20 @@ export class Registry implements SchemasReader {
    */
   async read<T>(query: (view: RegistryView) => T): Promise<T> {
     if (!this.isTailing) await this.catchUp();
+    const run = this.startOperation();
     try {
-      return await withParsers(() => query(this.view));
+      return await run(query);
     } catch (error) {
       if (!(error instanceof RegistryError) || error.status !== NOT_FOUND) throw error;
-      return await this.readLatest(query);
+      await this.catchUp();
+      return await run(query);
     }
   }
 
   /** Catches up with the log, then runs the query. */
   async readLatest<T>(query: (view: RegistryView) => T): Promise<T> {
     await this.catchUp();
-    return await withParsers(() => query(this.view));
+    return await this.startOperation()(query);
   }
 
   /**
@@ -100,12 +138,13 @@ export class Registry implements SchemasReader {
   ): Promise<T> {
     return this.changes.run(async () => {
       await this.catchUp();
+      const run = this.startOperation();
       for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         const status = await translateStoreErrors(this.topic.status());
-        const [{ changes, response }, lastSequence] = await withParsers(() => {
-          const { state } = this.view;
+        const [{ changes, response }, lastSequence] = await run((view) => {
+          const { state } = view;
           state.firstId = status?.configs?.firstId ?? 0;
-          const result = computeChange(this.view);
+          const result = computeChange(view);
           if (status !== null) requireSafeWrite(result.changes, state, status);
           return [result, this.topic.lastSequence] as const;
         });
@@ -145,11 +184,6 @@ export class Registry implements SchemasReader {
   }
 }
 
-function emptyView(): RegistryView & { readonly state: StateWithFirstId } {
-  const state = new StateWithFirstId();
-  return { state, parser: new SchemaParser(state, parserOf) };
-}
-
 /** Translates Kafka errors into registry errors. */
 async function translateStoreErrors<T>(work: Promise<T>): Promise<T> {
   try {
@@ -162,7 +196,7 @@ async function translateStoreErrors<T>(work: Promise<T>): Promise<T> {
       throw error;
     }
     if (error.errorName === "MESSAGE_TOO_LARGE" || error.errorName === "RECORD_LIST_TOO_LARGE") {
-      throw schemaTooLarge("Register operation failed because schema is too large");
+      throw schemaTooLarge();
     }
     if (error.errorName === "REQUEST_TIMED_OUT") throw timedOut(error.message);
     throw storeFailed(`_schemas: ${error.message}`);

@@ -27,6 +27,7 @@ const DIRECTIONS: Readonly<Record<Level, { readonly backward?: true; readonly fo
 
 /**
  * Returns an empty list if the schema is compatible. `previous` is ordered from oldest to newest.
+ * Throws `ScanPendingError`.
  */
 export function incompatibilitiesWith(
   schema: CanonicalSchema,
@@ -41,11 +42,14 @@ export function incompatibilitiesWith(
   const compared = group === undefined
     ? previous
     : previous.filter(({ metadata }) => valueOf(metadata) === valueOf(schema.metadata));
-  const earlier = level.endsWith("_TRANSITIVE") ? compared.toReversed() : compared.slice(-1);
-  for (const stored of level === "NONE" ? [] : earlier) {
-    const found = compare(schema, stored, level, config.compatibilityPolicy, parser);
-    reasons.push(...found);
-    if (found.length > 0) break;
+  if (level !== "NONE") {
+    const earlier = level.endsWith("_TRANSITIVE") ? compared : compared.slice(-1);
+    const { compatibilityPolicy: policy } = config;
+    const found = parser.scans.findLast(earlier, schema.parsed, `${level} ${policy}`, (stored) => {
+      const found = compare(schema, stored, level, policy, parser);
+      return found.length > 0 ? found : null;
+    });
+    reasons.push(...found ?? []);
   }
   if (reasons.length === 0) return reasons;
   const validates = config.validateFields ?? false;
@@ -61,7 +65,7 @@ function compare(
 ): string[] {
   if (stored.type !== type) return ["Incompatible because of different schema type"];
   const { backward, forward } = DIRECTIONS[level];
-  const old = parser.stored(stored);
+  const old = parser.scanned(stored);
   const reasons = [
     ...(forward ? describe(old, parsed, policy, "old", "new") : []),
     ...(backward ? describe(parsed, old, policy, "new", "old") : []),

@@ -76,7 +76,8 @@ export const referenceExists = (subject: string, version: number) =>
   );
 export const invalidSubject = (subject: string) =>
   new RegistryError(42208, `The specified subject '${subject}' is not a valid.`);
-export const schemaTooLarge = error(42209);
+export const schemaTooLarge = () =>
+  new RegistryError(42209, "Register operation failed because schema is too large");
 export const invalidRuleSet = error(42210);
 export const contextNotEmpty = (context: string) =>
   new RegistryError(42211, `The specified context '${context}' is not empty.`);

@@ -1,5 +1,5 @@
 /** Parses submitted and stored schemas, and resolves their references. */
-import { LRUCache } from "lru-cache";
+import { createHash } from "node:crypto";
 import {
   type EarlierText,
   InvalidSchemaError,
@@ -10,13 +10,12 @@ import {
   type SchemaSource,
   type SchemaType,
 } from "../schemas/parsed_schema.ts";
-import { invalidSchema } from "./errors.ts";
+import { invalidSchema, RegistryError } from "./errors.ts";
 import { computeGuid, type Identity, type Reference } from "./guid.ts";
+import { SchemaCache } from "./schema_cache.ts";
 import type { RegisteredSchema, RegistryState, StoredSchema } from "./state.ts";
-import { contextOf, qualifySubject } from "./subjects.ts";
-
-/** The size of the cache of parsed schemas. */
-const CACHED_SCHEMAS_MAX = 1000;
+import { qualifySubject } from "./subjects.ts";
+import { VersionScans } from "./version_scans.ts";
 
 /** The maximum number of direct and transitive references of a schema. */
 const REFERENCES_MAX = 1000;
@@ -55,40 +54,110 @@ function typeOf(name: string): SchemaType {
   return type;
 }
 
+/** A parsed schema from a request, with the texts that have been derived from it so far. */
+interface Submitted {
+  readonly source: SchemaSource;
+  readonly parsed: ParsedSchema;
+  normalized?: string;
+  readonly earlierTexts: Map<boolean, readonly EarlierText[]>;
+}
+
+/**
+ * Serves one operation, and parses each schema in its request once, however often the operation is retried.
+ * Only `cache` outlives the operation.
+ */
 export class SchemaParser {
-  private readonly parsed = new LRUCache<string, ParsedSchema>({ max: CACHED_SCHEMAS_MAX });
+  private readonly submitted: Submitted[] = [];
 
   constructor(
     private readonly state: RegistryState,
     private readonly parserOf: (type: SchemaType) => ParseSchema,
+    private readonly cache = new SchemaCache(),
+    readonly scans = new VersionScans(),
   ) {}
 
   /** Throws `RegistryError`. */
   canonical(subject: string, candidate: Candidate, options: CanonicalOptions): CanonicalSchema {
+    const { normalize, isStored, checksTypes = false } = options;
     const type = typeOf(candidate.type);
     const latest = candidate.references.map((each) => this.withVersion(subject, each));
-    const references = options.normalize ? sortReferences(latest) : latest;
+    const references = normalize ? sortReferences(latest) : latest;
+    const source = this.source(subject, { text: candidate.text, references }, isStored);
     const parse = (text: string) =>
-      this.parse(subject, { ...candidate, type, text, references }, options.isStored);
-    let parsed = parse(candidate.text);
-    if (options.checksTypes) this.translateErrors(type, () => parsed.checkTypes?.());
+      (checksTypes ? this.parseIfValidAsNew(type, { ...source, text }) : null) ??
+        this.parseSubmitted(type, { ...source, text });
+    const original = parse(candidate.text);
+    let { parsed } = original;
+    if (checksTypes && original.source.isStored) {
+      this.translateErrors(type, () => parsed.checkTypes?.());
+    }
     if (options.checksFields) this.translateErrors(type, () => parsed.checkFields?.());
-    const original = parsed;
-    const earlierTexts = () => original.earlierTexts?.(options.normalize) ?? [];
+    const earlierTexts = () =>
+      original.earlierTexts.getOrInsertComputed(
+        normalize,
+        () => original.parsed.earlierTexts?.(normalize) ?? [],
+      );
     // The normalized schema is a different schema, so it needs its own canonical text.
-    if (options.normalize) parsed = parse(parsed.normalized());
+    if (normalize) parsed = parse(original.normalized ??= parsed.normalized()).parsed;
     const schema = { ...candidate, type, text: parsed.canonical, references };
     return { ...schema, parsed, guid: computeGuid(schema), earlierTexts };
   }
 
+  /**
+   * A schema that passes the checks for new schemas needs no separate type check, and the lookup that precedes
+   * its registration can share the result.
+   */
+  private parseIfValidAsNew(type: SchemaType, source: SchemaSource): Submitted | null {
+    try {
+      return this.findSubmitted(type, source) ??
+        this.parseSubmitted(type, { ...source, isStored: false });
+    } catch (error) {
+      if (!(error instanceof RegistryError)) throw error;
+      return null;
+    }
+  }
+
+  private findSubmitted(type: SchemaType, source: SchemaSource): Submitted | undefined {
+    return this.submitted.find((each) =>
+      each.parsed.type === type && isSameSource(each.source, source)
+    );
+  }
+
+  private parseSubmitted(type: SchemaType, source: SchemaSource): Submitted {
+    let submitted = this.findSubmitted(type, source);
+    if (submitted === undefined) {
+      submitted = { source, parsed: this.parse(type, source), earlierTexts: new Map() };
+      this.submitted.push(submitted);
+    }
+    return submitted;
+  }
+
   /** Throws `RegistryError`. */
   stored(schema: RegisteredSchema): ParsedSchema {
-    const key = `${schema.type} ${schema.guid} ${contextOf(schema.subject)}`;
-    const cached = this.parsed.get(key);
+    const cached = this.cache.get(schema);
     if (cached !== undefined) return cached;
-    const parsed = this.parse(schema.subject, schema, true);
-    this.parsed.set(key, parsed);
+    const source = this.sourceOf(schema);
+    const parsed = this.cache.getScanned(schema) ?? this.parse(schema.type, source);
+    this.cache.set(schema, parsed, charactersOf(source));
     return parsed;
+  }
+
+  /** Like `stored`, for a version that is only visited by a scan. */
+  scanned(schema: RegisteredSchema): ParsedSchema {
+    const cached = this.cache.getScanned(schema);
+    if (cached !== undefined) return cached;
+    const source = this.sourceOf(schema);
+    const parsed = this.parse(schema.type, source);
+    this.cache.setScanned(schema, parsed, charactersOf(source));
+    return parsed;
+  }
+
+  /** Whether both have the same `resolved()` text. Throws `RegistryError`. */
+  resolvesEqually(parsed: ParsedSchema, stored: StoredSchema): boolean {
+    if (parsed.resolved === undefined) return false;
+    const { resolvedHashes } = this.cache;
+    return resolvedHashes.getOrInsertComputed(parsed, () => resolvedHash(parsed)) ===
+      resolvedHashes.getOrInsertComputed(stored, () => resolvedHash(this.scanned(stored)));
   }
 
   /**
@@ -107,9 +176,8 @@ export class SchemaParser {
     return { text, references: this.resolve(subject, references, isStored), isStored };
   }
 
-  private parse(subject: string, schema: TypedSchema, isStored: boolean): ParsedSchema {
-    const source = this.source(subject, schema, isStored);
-    return this.translateErrors(schema.type, () => this.parserOf(schema.type)(source));
+  private parse(type: SchemaType, source: SchemaSource): ParsedSchema {
+    return this.translateErrors(type, () => this.parserOf(type)(source));
   }
 
   private translateErrors<T>(type: SchemaType, work: () => T): T {
@@ -164,6 +232,23 @@ export class SchemaParser {
     visit(subject, references);
     return resolved;
   }
+}
+
+function isSameSource(a: SchemaSource, b: SchemaSource): boolean {
+  return a.text === b.text && a.isStored === b.isStored &&
+    a.references.length === b.references.length &&
+    a.references.every(({ name, text }, i) =>
+      name === b.references[i].name && text === b.references[i].text
+    );
+}
+
+function charactersOf({ text, references }: SchemaSource): number {
+  return references.reduce((sum, each) => sum + each.text.length, text.length);
+}
+
+function resolvedHash(parsed: ParsedSchema): string | null {
+  const resolved = parsed.resolved?.();
+  return resolved === undefined ? null : createHash("sha256").update(resolved).digest("base64");
 }
 
 function sortReferences(references: readonly Reference[]): Reference[] {

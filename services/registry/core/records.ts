@@ -41,6 +41,9 @@ export type Change =
   /** `isThere` is false if the context is deleted. Audit events have this field, so its name is public. */
   | { readonly kind: "CONTEXT"; readonly context: string; readonly isThere: boolean };
 
+/** The maximum size of a record's value, before compression. */
+export const RECORD_BYTES_MAX = 4 * 1024 * 1024;
+
 const TENANT = "default";
 
 /**

@@ -4,11 +4,13 @@ import {
   type ParsedSchema,
   type TaggedEntity,
 } from "../schemas/parsed_schema.ts";
+import { storedBytesMin } from "../schemas/stored_size.ts";
 import { incompatibilitiesWith } from "./compatibility.ts";
 import {
   incompatible,
   invalidSchema,
   notPermitted,
+  schemaTooLarge,
   subjectNotFound,
   versionNotFound,
 } from "./errors.ts";
@@ -24,11 +26,14 @@ import {
   withVersion,
 } from "./metadata.ts";
 import type { Candidate, CanonicalOptions, CanonicalSchema, SchemaParser } from "./parsing.ts";
-import type { Change, SchemaVersion } from "./records.ts";
+import { type Change, RECORD_BYTES_MAX, type SchemaVersion } from "./records.ts";
 import { changesSchemas, type Config, isImporting } from "./settings.ts";
-import { findByEarlierText, isSameSchema } from "./same_schema.ts";
+import { findByEarlierText, findSameSchema, isIdentical } from "./same_schema.ts";
 import type { RegisteredSchema, RegistryState, StoredSchema } from "./state.ts";
 import { contextOf, DEFAULT_CONTEXT, prefixOf } from "./subjects.ts";
+
+/** The size of a shorter schema is only checked when its record is written. */
+const SIZE_CHECK_CHARACTERS_MIN = RECORD_BYTES_MAX / 2;
 
 /** The changes to write, and the response to return once they are written. */
 export interface RegistryResult<T> {
@@ -87,11 +92,28 @@ export class Registration {
     request: SchemaRequest,
     options: RegisterOptions,
   ): RegistryResult<RegisteredSchema> {
+    if (this.isTooLarge(subject, request)) {
+      this.requireMode(subject, request);
+      throw schemaTooLarge();
+    }
     const registeredMatch = this.registeredMatch(subject, request, options.normalize);
     if (registeredMatch !== null) return { changes: [], response: registeredMatch };
     this.requireMode(subject, request);
     const tagged = this.withTags(subject, request);
     return this.write(subject, tagged, options);
+  }
+
+  /** Whether it is certain, without parsing the schema, that it is new and too large to store. */
+  private isTooLarge(subject: string, request: SchemaRequest): boolean {
+    const { type, text, references, tagsToRemove = [] } = request;
+    if (text.length < SIZE_CHECK_CHARACTERS_MIN || tagsToRemove.length > 0) return false;
+    const source = this.parser.sourceOf({ subject, text, references });
+    if (storedBytesMin(type, source) <= RECORD_BYTES_MAX) return false;
+    // The schema may inline the references of a version, or match one that another registry stored.
+    return !this.state.sortedVersions(subject).some((stored) =>
+      (type === "AVRO" && references.length === 0 && stored.references.length > 0) ||
+      JSON.stringify(stored.text).length > RECORD_BYTES_MAX
+    );
   }
 
   /**
@@ -163,12 +185,9 @@ export class Registration {
       ? knownId
       : null;
     if (requested === 0) {
-      const existing = active.findLast((each) =>
-        (requestedId < 0 || requestedId === each.id) &&
-        (each.guid === schema.guid && each.type === schema.type ||
-          isSameSchema(schema, each, parser))
-      );
-      if (existing !== undefined) return { changes: [], response: withoutStorageFields(existing) };
+      const withId = active.filter(({ id }) => requestedId < 0 || requestedId === id);
+      const existing = findSameSchema(schema, withId, parser);
+      if (existing !== null) return { changes: [], response: withoutStorageFields(existing) };
     }
     if (!isImport && !force) {
       const reasons = incompatibilitiesWith(schema, active, config, parser);
@@ -337,11 +356,9 @@ export class Registration {
     const versions = latestOnly
       ? [state.latest(subject)].filter((each) => each !== null)
       : state.sortedVersions(subject).filter(({ isDeleted }) => withDeleted || !isDeleted);
-    const same = versions.findLast(({ guid, type }) =>
-      guid === schema.guid && type === schema.type
-    );
+    const same = versions.findLast((each) => isIdentical(schema, each));
     if (same !== undefined && !latestOnly) return withoutStorageFields(same);
-    return same ?? versions.findLast((each) => isSameSchema(schema, each, parser)) ??
+    return same ?? findSameSchema(schema, versions, parser) ??
       findByEarlierText(schema, versions, includesBroken, parser) ?? null;
   }
 

@@ -9,7 +9,23 @@ import type { StoredSchema } from "./state.ts";
 
 const isEqual = (a: unknown, b: unknown) => JSON.stringify(a) === JSON.stringify(b);
 
-export function isSameSchema(
+/** Returns the newest version that is equivalent to the schema. Throws `ScanPendingError`. */
+export function findSameSchema(
+  schema: CanonicalSchema,
+  versions: readonly StoredSchema[],
+  parser: SchemaParser,
+): StoredSchema | null {
+  const test = (stored: StoredSchema) =>
+    isIdentical(schema, stored) || isSameSchema(schema, stored, parser) ? stored : null;
+  // The GUID covers the metadata and rules, which `parsed` does not.
+  return parser.scans.findLast(versions, schema.parsed, `same as ${schema.guid}`, test);
+}
+
+export function isIdentical(schema: CanonicalSchema, { guid, type }: StoredSchema): boolean {
+  return guid === schema.guid && type === schema.type;
+}
+
+function isSameSchema(
   schema: CanonicalSchema,
   stored: StoredSchema,
   parser: SchemaParser,
@@ -21,9 +37,7 @@ export function isSameSchema(
   if (schema.text === stored.text) return true;
   // Reordering attributes does not change the length, so this check avoids parsing most schemas.
   if (!isInlined && schema.text.length !== stored.text.length) return false;
-  const other = parser.stored(stored);
-  const resolved = schema.parsed.resolved?.();
-  return resolved !== undefined && resolved === other.resolved?.();
+  return parser.resolvesEqually(schema.parsed, stored);
 }
 
 /**

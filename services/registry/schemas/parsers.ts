@@ -26,10 +26,10 @@ export function parserOf(type: SchemaType): ParseSchema {
  * Runs `run`, loading parsers on demand. It is retried after each load, so it must have no side
  * effects.
  */
-export async function withParsers<T>(run: () => T): Promise<T> {
+export async function withParsers<T>(run: () => T | Promise<T>): Promise<T> {
   for (;;) {
     try {
-      return run();
+      return await run();
     } catch (error) {
       if (!(error instanceof MissingParserError)) throw error;
       loaded.set(error.type, await LOADERS[error.type]());

@@ -19,6 +19,7 @@ import { type BatchView, incrementSequence, NO_SEQUENCE } from "../../../protoco
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { Compression } from "../../../protocol/records/compression/compression.ts";
 import { batchesOf, readRecords } from "../../../protocol/records/read.ts";
+import { RECORD_BYTES_MAX } from "../core/records.ts";
 import { readTopicConfigs, type TopicStatus } from "./write_safety.ts";
 
 export { SCHEMAS_TOPIC };
@@ -30,7 +31,6 @@ const PRODUCER_EPOCH = 0;
 
 /** Larger batches are compressed to fit the default `max.message.bytes`: some published schemas have 2 MB. */
 const UNCOMPRESSED_BYTES_MAX = 512 * 1024;
-const RECORD_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The long poll returns as soon as a record is written. */
 const FETCH_WAIT_MS = 10_000;
