@@ -57,7 +57,7 @@ class AvroSchema implements ParsedSchema {
     if (!(writer instanceof AvroSchema)) {
       throw new TypeError(`Cannot compare a ${writer.type} schema with an Avro schema`);
     }
-    return avroIncompatibilities(this.root, writer.root);
+    return avroIncompatibilities(this.tree, writer.root);
   }
 
   toJson(payload: Uint8Array, options?: DecodeOptions): string {

@@ -4,12 +4,14 @@
  * Schema Registry reports.
  */
 import type { Incompatibility } from "../parsed_schema.ts";
+import type { AvroTree } from "./parse.ts";
 import {
   type AvroType,
   type EnumType,
   type Field,
   type FixedType,
   fullName,
+  isNamed,
   type NamedAvroType,
   type RecordType,
 } from "./types.ts";
@@ -24,9 +26,17 @@ const PROMOTED: Readonly<Partial<Record<AvroType["kind"], readonly AvroType["kin
 };
 
 /** Returns the reasons why `reader` cannot read data written with `writer`, or an empty list. */
-export function avroIncompatibilities(reader: AvroType, writer: AvroType): Incompatibility[] {
-  const resolution = new Resolution();
-  const found = resolution.compare(reader, writer, []);
+export function avroIncompatibilities(
+  { root, hasFieldAliases }: AvroTree,
+  writer: AvroType,
+): Incompatibility[] {
+  // Java compares all pairs of union branches, which is quadratic. Pairs with different names only affect the
+  // reported paths, and whether an ambiguous field alias is found.
+  if (!hasFieldAliases && new Resolution("byName").compare(root, writer, []).length === 0) {
+    return [];
+  }
+  const resolution = new Resolution("all");
+  const found = resolution.compare(root, writer, []);
   return resolution.ambiguous === null ? found : [resolution.ambiguous];
 }
 
@@ -50,6 +60,9 @@ class Resolution {
   /** A reader field that matches two writer fields fails the whole comparison, at any depth. */
   ambiguous: Incompatibility | null = null;
 
+  /** `branches` selects the reader's union branches to try for a named type. */
+  constructor(private readonly branches: "all" | "byName") {}
+
   compare(reader: AvroType, writer: AvroType, path: Path): Incompatibility[] {
     let writers = this.cache.get(reader);
     if (writers === undefined) this.cache.set(reader, writers = new Map());
@@ -70,7 +83,7 @@ class Resolution {
       });
     }
     if (reader.kind === "union") {
-      const isReadable = reader.branches.some((branch) =>
+      const isReadable = this.candidates(reader.branches, writer).some((branch) =>
         this.compare(branch, writer, []).length === 0
       );
       return isReadable ? [] : [missingBranch(writer, path)];
@@ -92,6 +105,14 @@ class Resolution {
     }
     if (reader.kind === writer.kind || PROMOTED[reader.kind]?.includes(writer.kind)) return [];
     return [typeMismatch(reader, writer, path)];
+  }
+
+  private candidates(branches: readonly AvroType[], writer: AvroType): readonly AvroType[] {
+    if (this.branches === "all" || !isNamed(writer)) return branches;
+    // Only one branch is tried, because a second could reuse results that assumed the success of the first.
+    const matching = branches.filter((each) => isNamed(each) && matchesName(each, writer));
+    const exact = matching.find((each) => fullName(each) === fullName(writer));
+    return exact === undefined ? matching.slice(0, 1) : [exact];
   }
 
   private fields(reader: RecordType, writer: RecordType, path: Path): Incompatibility[] {
@@ -149,8 +170,13 @@ function ambiguous(field: Field, written: readonly Field[], path: Path): Incompa
 }
 
 /** Types match by unqualified name, or by one of the reader's aliases. */
+function matchesName(reader: NamedAvroType, writer: NamedAvroType): boolean {
+  return reader.name === writer.name ||
+    (reader.aliases.length > 0 && reader.aliases.includes(fullName(writer)));
+}
+
 function nameMismatch(reader: NamedAvroType, writer: NamedAvroType, path: Path): Incompatibility[] {
-  if (reader.name === writer.name || reader.aliases.includes(fullName(writer))) return [];
+  if (matchesName(reader, writer)) return [];
   const at = pathText([...path, "name"]);
   const [writerName, readerName] = [fullName(writer), fullName(reader)];
   return [{

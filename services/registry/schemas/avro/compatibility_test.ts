@@ -3,6 +3,9 @@ import { Buffer } from "node:buffer";
 import { assert, assertEquals } from "../../../../lib/testing/assert.ts";
 import { fc } from "../../../../lib/testing/fast_check.ts";
 import { parseAvroSchema } from "./avro_schema.ts";
+import { avroIncompatibilities } from "./compatibility.ts";
+import { parseAvro } from "./parse.ts";
+import type { RecordType } from "./types.ts";
 
 /**
  * An unnamed type. `toAvro` derives names from the path, so that they match between two schemas.
@@ -144,4 +147,26 @@ Deno.test("Avro: a compatible reader schema can read the writer's data", () => {
     { numRuns: 1000, seed: 3 },
   );
   assert(compatible > 200, `only ${compatible} were compatible`);
+});
+
+Deno.test("avro: each record of a compatible union is compared only with the branch of its name", () => {
+  const records = Array.from(
+    { length: 50 },
+    (_, i) => ({ type: "record", name: `R${i}`, fields: [] }),
+  );
+  const source = { text: JSON.stringify(records), references: [] };
+  const reader = parseAvro(source);
+  assert(reader.root.kind === "union");
+  let comparisons = 0;
+  for (const branch of reader.root.branches) {
+    const { fields } = branch as RecordType;
+    Object.defineProperty(branch, "fields", {
+      get() {
+        comparisons++;
+        return fields;
+      },
+    });
+  }
+  assertEquals(avroIncompatibilities(reader, parseAvro(source).root), []);
+  assertEquals(comparisons, records.length);
 });

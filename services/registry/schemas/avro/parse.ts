@@ -36,6 +36,7 @@ export interface AvroTree {
   readonly root: AvroType;
   /** The full names of the referenced types, which the canonical form does not inline. */
   readonly referenced: ReadonlySet<string>;
+  readonly hasFieldAliases: boolean;
 }
 
 /** Throws `InvalidSchemaError`. */
@@ -50,7 +51,8 @@ export function parseAvro({ text, references, isStored = false }: SchemaSource):
       throw new InvalidSchemaError(`In the reference "${reference.name}": ${error.message}`);
     }
   }
-  return { root: reader.read(text), referenced };
+  const root = reader.read(text);
+  return { root, referenced, hasFieldAliases: reader.hasFieldAliases };
 }
 
 function fail(message: string): never {
@@ -82,6 +84,7 @@ function aliasesOf(json: JsonObject): string[] {
 }
 
 class SchemaReader {
+  hasFieldAliases = false;
   private readonly types = new Map<string, NamedAvroType>();
   /** Placeholders for forward references, with the names that they represent. */
   private readonly placeholders = new Map<AvroType, string>();
@@ -210,6 +213,7 @@ class SchemaReader {
       attributes: attributesOf(json, FIELD_ATTRIBUTES),
     };
     this.fields.push(field);
+    this.hasFieldAliases ||= field.aliases.length > 0;
     return field;
   }
 
