@@ -3,6 +3,13 @@
  * works on memory buffers (`BIO_s_mem(3)`), and this module moves the bytes to and from the socket.
  */
 import { isIP } from "node:net";
+import {
+  PLAINTEXT_BYTES_MAX,
+  RECORD_BYTES,
+  RECORD_OVERHEAD_BYTES,
+  releaseCiphertextBuffer,
+  takeCiphertextBuffer,
+} from "./ciphertext_buffers.ts";
 import { type Libssl, libssl } from "./libssl.ts";
 import { cString, OpensslContext, type Pointer, readErrorReason } from "./openssl_context.ts";
 import type { Socket } from "../net/sockets.ts";
@@ -21,23 +28,12 @@ type Buffer = Uint8Array<ArrayBuffer>;
 const WANT_READ = 2;
 const ZERO_RETURN = 6;
 
-/**
- * The maximum payload of a TLS record. Data is processed in chunks of this size, so that the
- * buffers stay small.
- */
-const RECORD_BYTES = 16 * 1024;
-/**
- * The maximum overhead per record. Clients may negotiate shorter records (RFC 6066), which adds
- * more.
- */
-const RECORD_OVERHEAD_BYTES = 256;
-
 /** The read buffer sizes for idle and busy connections. */
 const IDLE_BYTES = 2 * 1024;
 const BUSY_BYTES = 64 * 1024;
 
-/** The most plaintext that one `write` call sends. */
-const WRITE_BYTES_MAX = 256 * 1024;
+/** `BIO_set_mem_eof_return(3)` */
+const SET_EOF_RETURN = 130;
 
 /** `SSL_set_tlsext_host_name(3)` */
 const SET_SERVER_NAME = 55;
@@ -59,12 +55,13 @@ const ADVICE: Readonly<Record<number, string>> = {
 export class OpensslSocket implements SecuredSocket {
   /** Null once the connection is closed. */
   private ssl: Pointer | null;
-  private readonly incoming: Pointer;
   private readonly outgoing: Pointer;
-  /** Received bytes that have not been passed to OpenSSL yet. */
-  private encrypted: Buffer;
-  private at = 0;
-  private end: number;
+  /**
+   * The read buffer. OpenSSL reads it in place, so it must not be changed or dropped until OpenSSL
+   * asks for more input.
+   */
+  private encrypted: Buffer = new Uint8Array(0);
+  private lastReadBytes: number;
   /** Resolves when all queued records have been sent. */
   private sending: Promise<void> = Promise.resolve();
   private peerRole: "client" | "server" = "client";
@@ -77,11 +74,11 @@ export class OpensslSocket implements SecuredSocket {
     hello: Uint8Array,
   ) {
     const ssl = this.ssl = context.createConnection();
-    this.incoming = library.BIO_new(library.BIO_s_mem())!;
+    const incoming = library.BIO_new(library.BIO_s_mem())!;
     this.outgoing = library.BIO_new(library.BIO_s_mem())!;
-    library.SSL_set_bio(ssl, this.incoming, this.outgoing);
-    this.encrypted = hello.slice();
-    this.end = hello.length;
+    library.SSL_set_bio(ssl, incoming, this.outgoing);
+    library.BIO_write(incoming, hello as Buffer, hello.length);
+    this.lastReadBytes = hello.length;
   }
 
   get localAddr() {
@@ -134,7 +131,7 @@ export class OpensslSocket implements SecuredSocket {
         this.peer = this.peerOf();
         return;
       }
-      if (!this.feed() && !await this.receive()) break;
+      if (!await this.receive()) break;
     }
     throw new TlsError(
       this.peerRole === "client"
@@ -171,31 +168,31 @@ export class OpensslSocket implements SecuredSocket {
     return { certificate: der, isTrusted: library.SSL_get_verify_result(ssl) === 0n };
   }
 
-  /** Passes the next chunk of received bytes to OpenSSL. Returns false if there was none. */
-  private feed(): boolean {
-    const length = Math.min(this.end - this.at, RECORD_BYTES);
-    if (length === 0) return false;
-    this.library.BIO_write(
-      this.incoming,
-      this.encrypted.subarray(this.at, this.at + length),
-      length,
-    );
-    this.at += length;
-    return true;
-  }
-
-  /** Reads from the socket. Returns false at the end of the stream. */
+  /**
+   * Reads from the socket, after OpenSSL has consumed all earlier input. Returns false at the end of
+   * the stream.
+   */
   private async receive(): Promise<boolean> {
+    const { library } = this;
     // A large read predicts another one.
-    const size = this.end > IDLE_BYTES / 2 ? BUSY_BYTES : IDLE_BYTES;
+    const size = this.lastReadBytes > IDLE_BYTES / 2 ? BUSY_BYTES : IDLE_BYTES;
     if (this.encrypted.length !== size) this.encrypted = new Uint8Array(size);
-    this.at = this.end = 0;
+    const { encrypted } = this;
+    let length = 0;
     try {
-      this.end = await this.transport.read(this.encrypted) ?? 0;
+      length = await this.transport.read(encrypted) ?? 0;
     } catch (error) {
       if (this.ssl !== null) throw error;
     }
-    return this.ssl !== null && this.feed();
+    if (this.ssl === null || length === 0) return false;
+    this.lastReadBytes = length;
+    this.encrypted = encrypted; // Keeps it alive even if a concurrent read has replaced it.
+    const incoming = library.BIO_new_mem_buf(encrypted, length);
+    if (incoming === null) throw new TlsError(`TLS failed: ${readErrorReason(library)}`);
+    // The end of this buffer means that more input is needed, not that the stream has ended.
+    library.BIO_ctrl(incoming, SET_EOF_RETURN, -1n, null);
+    library.SSL_set0_rbio(this.ssl, incoming); // Frees the previous one.
+    return true;
   }
 
   async read(target: Uint8Array): Promise<number | null> {
@@ -213,7 +210,6 @@ export class OpensslSocket implements SecuredSocket {
       }
       const error = library.SSL_get_error(this.ssl, length);
       if (error === WANT_READ) {
-        if (this.feed()) continue;
         if (at > 0) return at;
         // Send any pending response to a key update request.
         if (Number(library.BIO_ctrl_pending(this.outgoing)) > 0) await this.flush();
@@ -230,11 +226,11 @@ export class OpensslSocket implements SecuredSocket {
 
   async write(bytes: Uint8Array): Promise<number> {
     const { library } = this;
-    const length = Math.min(bytes.length, WRITE_BYTES_MAX);
-    const records = Math.ceil(length / RECORD_BYTES);
-    const ciphertext = new Uint8Array(length + records * RECORD_OVERHEAD_BYTES);
+    const length = Math.min(bytes.length, PLAINTEXT_BYTES_MAX);
+    const ciphertext = takeCiphertextBuffer(length);
     let ciphertextLength = 0;
     library.ERR_clear_error();
+    // One record at a time, so that OpenSSL's memory buffer stays small.
     for (let at = 0; at < length; at += RECORD_BYTES) {
       if (this.ssl === null) throw new TlsError("the connection is closed");
       const chunk = bytes.subarray(at, Math.min(at + RECORD_BYTES, length)) as Buffer;
@@ -246,6 +242,7 @@ export class OpensslSocket implements SecuredSocket {
     const sent = this.send(ciphertext.subarray(0, ciphertextLength));
     // Short records can overflow `ciphertext`, so flush the remainder.
     await (ciphertextLength < ciphertext.length ? sent : Promise.all([sent, this.flush()]));
+    releaseCiphertextBuffer(ciphertext);
     return length;
   }
 

@@ -1,6 +1,7 @@
 import { connect as connectTls } from "node:tls";
 import { assert, assertEquals, assertRejects } from "../testing/assert.ts";
 import { type Clock, inNextIteration, systemClock } from "../async/clock.ts";
+import { concatenate } from "../bytes.ts";
 import { ManualClock } from "../testing/manual_clock.ts";
 import type { Socket } from "../net/sockets.ts";
 import { readTestText } from "../testing/testdata.ts";
@@ -58,8 +59,11 @@ class TestListener implements Disposable {
     return this.listener.addr.port;
   }
 
-  async accept(): Promise<SecuredSocket> {
-    return await this.server.secure(await this.listener.accept());
+  /** `prepare` can change how the TCP connection behaves. */
+  async accept(prepare: (socket: Socket) => void = () => {}): Promise<SecuredSocket> {
+    const socket = await this.listener.accept();
+    prepare(socket);
+    return await this.server.secure(socket);
   }
 
   connect(): Promise<Deno.TlsConn> {
@@ -81,14 +85,17 @@ async function readAll(socket: Pick<SecuredSocket, "read">, bytes: number): Prom
   return all;
 }
 
+async function writeAll(socket: Pick<SecuredSocket, "write">, bytes: Uint8Array): Promise<void> {
+  for (let at = 0; at < bytes.length;) at += await socket.write(bytes.subarray(at));
+}
+
 test("transfers data in both directions, in chunks of any size", async (open) => {
   using tlsListener = open();
   const [socket, client] = await Promise.all([tlsListener.accept(), tlsListener.connect()]);
   const sent = new Uint8Array(300_000).map((_, i) => i * 7);
   const send = async (to: Pick<SecuredSocket, "write">) => {
     for (let at = 0, size = 1; at < sent.length; size = size * 3 + 1) {
-      const chunk = sent.subarray(at, at + size);
-      for (let done = 0; done < chunk.length;) done += await to.write(chunk.subarray(done));
+      await writeAll(to, sent.subarray(at, at + size));
       at += size;
     }
   };
@@ -100,6 +107,54 @@ test("transfers data in both directions, in chunks of any size", async (open) =>
   client.close();
   assertEquals(await socket.read(new Uint8Array(1)), null);
   socket.close();
+});
+
+test("reads records that arrive split at any position", async (open) => {
+  using tlsListener = open();
+  const limitReads = (socket: Socket) => {
+    const read = socket.read.bind(socket);
+    const sizes = [50, 1, 4, 3000, 2, 20_000, 700];
+    let reads = 0;
+    socket.read = (target) => read(target.subarray(0, sizes[reads++ % sizes.length]));
+  };
+  const [socket, client] = await Promise.all([
+    tlsListener.accept(limitReads),
+    tlsListener.connect(),
+  ]);
+  const sent = new Uint8Array(100_000).map((_, i) => i % 251);
+  const receive = async () => {
+    const parts: Uint8Array[] = [];
+    while (parts.length < 100) parts.push(await readAll(socket, 1000));
+    return concatenate(parts);
+  };
+  const [received] = await Promise.all([receive(), writeAll(client, sent)]);
+  assertEquals(received.toHex(), sent.toHex());
+  client.close();
+  socket.close();
+});
+
+test("a blocked write keeps its data while other connections write", async (open) => {
+  using tlsListener = open();
+  let unblocked = Promise.resolve();
+  const blockWrites = (socket: Socket) => {
+    const write = socket.write.bind(socket);
+    socket.write = (bytes) => unblocked.then(() => write(bytes));
+  };
+  const slow = await Promise.all([tlsListener.accept(blockWrites), tlsListener.connect()]);
+  const fast = await Promise.all([tlsListener.accept(), tlsListener.connect()]);
+  const transfer = async ([socket, client]: typeof slow, value: number) => {
+    const sent = new Uint8Array(40_000).fill(value);
+    const [received] = await Promise.all([readAll(client, sent.length), writeAll(socket, sent)]);
+    assertEquals(received.toHex(), sent.toHex());
+  };
+  await transfer(slow, 1);
+  const gate = Promise.withResolvers<void>();
+  unblocked = gate.promise;
+  const blocked = transfer(slow, 2);
+  await transfer(fast, 3);
+  gate.resolve();
+  await blocked;
+  for (const socket of [...slow, ...fast]) socket.close();
 });
 
 test("reports whether an optional client certificate is trusted", async (open) => {
