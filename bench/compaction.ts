@@ -16,6 +16,7 @@ import {
 } from "./compaction/measured_node.ts";
 import { table } from "./report/section.ts";
 import type { TextSection } from "./result_types.ts";
+import { sleep } from "./time.ts";
 
 const RECORDS = 10_000_000;
 const KEYS = 100_000;
@@ -128,12 +129,12 @@ async function measure(
   await fill(client);
   const load = steadyLoad(producer, consumer, "busy");
   await node.report();
-  await new Promise((resolve) => setTimeout(resolve, BASELINE_MS));
+  await sleep(BASELINE_MS);
   const baseline = await node.report();
   await startCompaction(client);
   await node.next(({ message, to }) => message === "log compacted" && to === RECORDS);
   // Replaced segments are deleted after a delay. Include that in the measurement.
-  await new Promise((resolve) => setTimeout(resolve, 3 * DELETE_DELAY_MS));
+  await sleep(3 * DELETE_DELAY_MS);
   const cleaning = await node.report();
   await load.stop();
   const remaining = await requireCompacted(client);

@@ -1,8 +1,7 @@
 /** Describes the hardware and software versions of a benchmark run. */
-import { PROJECT } from "./brokers/takhin.ts";
 import { kcatVersion } from "./loads/kcat.ts";
 import { rdkafkaVersion } from "./loads/rdkafka.ts";
-import { run } from "./programs.ts";
+import { ProgramError, run } from "./programs.ts";
 
 const GIB = 1024 ** 3;
 
@@ -10,9 +9,9 @@ const GIB = 1024 ** 3;
  * Changes to the report files do not affect measurements, so they do not mark the commit as
  * modified.
  */
-const REPORT_PATHSPECS = ["RESULTS.md", "results.json", "plots", "missed.yaml"].map((name) =>
-  `:(exclude)bench/${name}`
-);
+const REPORT_PATHSPECS = ["RESULTS.md", "TARGETS.md", "results.json", "plots", "missed.yaml"].map((
+  name,
+) => `:(exclude)bench/${name}`);
 
 /** Returns the rows of the report's environment table. */
 export async function describeMachine(kafkaVersion: string): Promise<string[][]> {
@@ -28,10 +27,16 @@ export async function describeMachine(kafkaVersion: string): Promise<string[][]>
   ];
 }
 
-/** Returns the current commit, with a suffix if the working tree has uncommitted changes. */
-export async function describeCommit(): Promise<string> {
-  const git = (...args: string[]) => run(["git", "-C", PROJECT, ...args]);
-  const commit = (await git("rev-parse", "--short", "HEAD")).trim();
-  const changes = (await git("status", "--porcelain", "--", ".", ...REPORT_PATHSPECS)).trim();
-  return changes === "" ? commit : `${commit} with uncommitted changes`;
+/** Returns a checkout's commit, with a suffix if the working tree has uncommitted changes. */
+export async function describeCommit(project: string): Promise<string> {
+  const git = async (...args: string[]) => (await run(["git", "-C", project, ...args])).trim();
+  try {
+    const commit = await git("rev-parse", "--short", "HEAD");
+    const changes = await git("status", "--porcelain", "--", ".", ...REPORT_PATHSPECS);
+    return changes === "" ? commit : `${commit} with uncommitted changes`;
+  } catch (error) {
+    // An exported source tree has no commit.
+    if (error instanceof ProgramError) return "unknown";
+    throw error;
+  }
 }

@@ -1,5 +1,5 @@
 /**
- * In-process microbenchmarks: codec, checksum, records, compression, log, recovery, offsets and
+ * In-process microbenchmarks: codec, checksum, records, log, recovery, offsets and
  * ACLs.
  */
 import { codecGroups } from "./micro/codec.ts";
@@ -13,7 +13,7 @@ import { table } from "./report/section.ts";
 import type { TextSection } from "./result_types.ts";
 
 /** Microbenchmarks are noisier and faster than broker benchmarks, so they run more rounds. */
-const ROUNDS_MULTIPLIER = 3;
+const ROUNDS_MULTIPLIER = 2;
 
 const NS_PER_US = 1000;
 

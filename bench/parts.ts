@@ -1,19 +1,21 @@
 /** All parts of the benchmark, in execution order. */
 import { compactionResults } from "./compaction.ts";
+import { slowReads } from "./disk/reads.ts";
+import { slowWrites } from "./disk/writes.ts";
 import { consolePart } from "./http/console.ts";
+import { isolation } from "./http/isolation.ts";
 import { schemas } from "./http/schemas.ts";
 import { microResults } from "./micro.ts";
 import { overloadResults } from "./overload/overload.ts";
 import { cluster } from "./parts/cluster.ts";
+import { codecs } from "./parts/codecs.ts";
 import { connections } from "./parts/connections.ts";
 import { consume } from "./parts/consume.ts";
 import { groups } from "./parts/groups.ts";
 import { handshakes } from "./parts/handshakes.ts";
 import { latency } from "./parts/latency.ts";
-import { limit } from "./parts/limit.ts";
 import { memory } from "./parts/memory.ts";
 import type { Part } from "./parts/part.ts";
-import { partitions } from "./parts/partitions.ts";
 import { produce } from "./parts/produce.ts";
 import { responsiveness } from "./parts/responsiveness.ts";
 import { soak } from "./parts/soak.ts";
@@ -43,88 +45,79 @@ export interface PartEntry {
   readonly run: { readonly comparison: Part } | { readonly standalone: StandalonePart };
   /** Set if the part is included in a quick run. */
   readonly essential?: true;
+  /** Set if the part runs only when it is named, and not in a full run. */
+  readonly extra?: true;
+  /** Set if the part uses `warmBrokers`. These parts are adjacent, so that the brokers start once. */
+  readonly sharesBrokers?: true;
+  /** Set if a full run also measures the checkouts of `--against` in this part. */
+  readonly comparesCheckouts?: true;
 }
 
+type Flag = Exclude<keyof PartEntry, "summary" | "run">;
+
+const entry = (summary: string, run: PartEntry["run"], flags: readonly Flag[]): PartEntry => ({
+  summary,
+  run,
+  ...Object.fromEntries(flags.map((flag) => [flag, true])),
+});
+const part = (summary: string, comparison: Part, ...flags: Flag[]) =>
+  entry(summary, { comparison }, flags);
+const shared = (summary: string, comparison: Part, ...flags: Flag[]) =>
+  part(summary, comparison, "sharesBrokers", ...flags);
+const standalone = (summary: string, standalone: StandalonePart, ...flags: Flag[]) =>
+  entry(summary, { standalone }, flags);
+
 export const PARTS: Readonly<Record<string, PartEntry>> = {
-  memory: {
-    summary: "resident memory when idle and under load",
-    run: { comparison: memory },
-    essential: true,
-  },
-  produce: {
-    summary: "Java and librdkafka producers; compression; CPU",
-    run: { comparison: produce },
-    essential: true,
-  },
-  consume: {
-    summary: "Java and librdkafka consumers, from memory and files; CPU",
-    run: { comparison: consume },
-    essential: true,
-  },
-  latency: {
-    summary: "end-to-end latency at fixed rates",
-    run: { comparison: latency },
-    essential: true,
-  },
-  cluster: { summary: "three nodes with replication", run: { comparison: cluster } },
-  tls: { summary: "Java producer and consumer over TLS; CPU", run: { comparison: tls } },
-  handshakes: { summary: "1,000 concurrent TLS handshakes", run: { comparison: handshakes } },
-  unbatched: {
-    summary: "single-record requests on 50 connections",
-    run: { comparison: unbatched },
-    essential: true,
-  },
-  startup: {
-    summary: "time from launch to the first response",
-    run: { comparison: startup },
-    essential: true,
-  },
-  topics: { summary: "1,000 topics of 10 partitions", run: { comparison: topics } },
-  responsiveness: {
-    summary: "client latency during long-running operations",
-    run: { comparison: responsiveness },
-  },
-  console: {
-    summary: "metrics, pages and a search with 5,000 topics",
-    run: { comparison: consolePart },
-  },
-  schemas: { summary: "the schema registry and the REST proxy", run: { comparison: schemas } },
-  partitions: {
-    summary: "creating a topic with 1,000 partitions",
-    run: { comparison: partitions },
-  },
-  connections: { summary: "memory of 5,000 idle connections", run: { comparison: connections } },
-  groups: {
-    summary: "1,000 consumer groups that only send heartbeats",
-    run: { comparison: groups },
-  },
-  transactions: { summary: "a transactional producer", run: { comparison: transactions } },
-  limit: {
-    summary: "produce compared with raw socket and file writes",
-    run: { comparison: limit },
-  },
-  throughput: {
-    summary: "by record size, batch size, partitions, connections",
-    run: { comparison: throughput },
-  },
-  soak: { summary: "memory growth and latency drift at half load", run: { comparison: soak } },
-  scale: {
-    summary: "three nodes with 10,000 partitions: latency, failover, restarts",
-    run: {
-      standalone: (_rounds, directory, { partitions }) => scaleResults(directory, partitions),
-    },
-  },
-  overload: {
-    summary: "how long a producer waits while other clients overload a secured node",
-    run: { standalone: (_rounds, directory, { only }) => overloadResults(directory, only) },
-  },
-  storage: {
-    summary: "the storage engine compared with raw disk I/O",
-    run: { standalone: storageResults },
-  },
-  compaction: {
-    summary: "log compaction under load",
-    run: { standalone: (_rounds, directory) => compactionResults(directory) },
-  },
-  micro: { summary: "microbenchmarks", run: { standalone: microResults } },
+  memory: part(
+    "resident memory when idle and under load",
+    memory,
+    "essential",
+    "comparesCheckouts",
+  ),
+  startup: part("time to the first response", startup, "essential", "comparesCheckouts"),
+  produce: shared("Java and librdkafka producers; CPU", produce, "essential", "comparesCheckouts"),
+  consume: shared("Java and librdkafka consumers; CPU", consume, "essential", "comparesCheckouts"),
+  latency: shared("end-to-end latency at fixed rates", latency, "essential"),
+  unbatched: shared("single-record requests on 50 connections", unbatched, "essential"),
+  throughput: shared("by batch size and connection count", throughput),
+  transactions: shared("a transactional producer", transactions),
+  codecs: shared("CPU for compressed and encrypted batches", codecs, "comparesCheckouts"),
+  "slow-reads": part(
+    "a lagging consumer on a slow disk (needs root)",
+    slowReads,
+    "comparesCheckouts",
+  ),
+  "slow-writes": part(
+    "producers that outrun a slow disk (needs root)",
+    slowWrites,
+    "comparesCheckouts",
+  ),
+  tls: part("Java producer and consumer over TLS; CPU", tls),
+  handshakes: part("1,000 concurrent TLS handshakes", handshakes),
+  cluster: part("three nodes with replication", cluster),
+  topics: part("200 topics of 10 partitions", topics),
+  responsiveness: part("client latency during long-running operations", responsiveness),
+  connections: part("memory of 5,000 idle connections", connections),
+  groups: part("1,000 consumer groups that only send heartbeats", groups),
+  isolation: part("producer latency during heavy HTTP requests", isolation, "comparesCheckouts"),
+  schemas: part("the schema registry and the REST proxy", schemas),
+  console: part("metrics and pages with 5,000 topics", consolePart),
+  soak: part("memory growth and latency drift at half load", soak),
+  micro: standalone("microbenchmarks", microResults),
+  scale: standalone(
+    "three nodes with 10,000 partitions: latency, failover, restarts",
+    (_rounds, directory, { partitions }) => scaleResults(directory, partitions),
+    "extra",
+  ),
+  overload: standalone(
+    "how long a producer waits while other clients overload a secured node",
+    (_rounds, directory, { only }) => overloadResults(directory, only),
+    "extra",
+  ),
+  storage: standalone("the storage engine compared with raw disk I/O", storageResults, "extra"),
+  compaction: standalone(
+    "log compaction under load",
+    (_rounds, directory) => compactionResults(directory),
+    "extra",
+  ),
 };

@@ -11,6 +11,11 @@ export class ProgramError extends Error {
   override name = "ProgramError";
 }
 
+/** This machine lacks something that a part needs. The part is skipped and reports nothing. */
+export class UnsupportedError extends Error {
+  override name = "UnsupportedError";
+}
+
 export interface RunOptions {
   readonly directory?: string;
   readonly environment?: Readonly<Record<string, string>>;

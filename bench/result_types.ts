@@ -25,6 +25,8 @@ export interface Row {
   readonly name: string;
   readonly unit: string;
   readonly digits: number;
+  /** Overrides the direction that the unit implies. */
+  readonly better?: "higher" | "lower" | "neither";
   /** One value per round, by broker. */
   readonly values: Readonly<Record<string, readonly number[]>>;
   readonly target?: {
@@ -35,10 +37,21 @@ export interface Row {
   };
 }
 
+/** How a section was measured. */
+export interface Run {
+  readonly commit: string;
+  readonly rounds: number;
+  readonly date?: string;
+  readonly seconds?: number;
+  /** The commits of the other checkouts that were measured, by column name. */
+  readonly against?: Readonly<Record<string, string>>;
+}
+
 export interface Section {
   readonly title: string;
-  /** The commit, the number of rounds and the date. */
-  readonly measured?: string;
+  /** The name of the part on the command line. */
+  readonly part?: string;
+  readonly run?: Run;
   readonly note: string;
   /** The broker or baseline that Takhin is compared with. */
   readonly reference: string;
@@ -50,6 +63,8 @@ export interface Section {
 /** A section that is already formatted as Markdown. */
 export interface TextSection {
   readonly title: string;
-  readonly measured?: string;
+  /** The name of the part on the command line. */
+  readonly part?: string;
+  readonly run?: Run;
   readonly text: string;
 }

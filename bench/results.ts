@@ -13,6 +13,8 @@ export interface Target {
   holds(takhin: number, kafka: number | null): boolean | null;
   /** The bound as a multiple of Kafka's value, and the side of it on which Takhin must be. */
   readonly ratio?: { readonly share: number; readonly side: "above" | "below" };
+  /** Set if every round must meet the target, and not only the median. */
+  readonly everyRound?: true;
 }
 
 export interface Figure {
@@ -21,6 +23,10 @@ export interface Figure {
   /** The number of decimal places. */
   readonly digits?: number;
   readonly target?: Target;
+  /** The default is "higher" for MB/s and 1/s, and "lower" for all other units. */
+  readonly better?: Row["better"];
+  /** The target for the ratio to each other checkout of Takhin. It adds a row for that ratio. */
+  readonly change?: Target;
 }
 
 /** Requires at least `share` times Kafka's value. */
@@ -46,14 +52,27 @@ export function below(bound: number, text: string): Target {
   return { text, holds: (takhin) => takhin < bound };
 }
 
+export function atMost(bound: number): Target {
+  return { text: bound === 0 ? "0" : `at most ${bound}`, holds: (takhin) => takhin <= bound };
+}
+
+export function atLeast(bound: number): Target {
+  return { text: `at least ${bound}`, holds: (takhin) => takhin >= bound };
+}
+
+/** For limits that must never be exceeded, which a median would hide. */
+export function inEveryRound(target: Target): Target {
+  return { ...target, text: `${target.text} in every round`, everyRound: true };
+}
+
+const allMet = (outcomes: readonly (boolean | null)[]) =>
+  outcomes.includes(false) ? false : outcomes.includes(null) ? null : true;
+
 /** Requires both targets. */
 export function both(first: Target, second: Target): Target {
   return {
     text: `${first.text}, ${second.text}`,
-    holds(takhin, kafka) {
-      const outcomes = [first.holds(takhin, kafka), second.holds(takhin, kafka)];
-      return outcomes.includes(false) ? false : outcomes.includes(null) ? null : true;
-    },
+    holds: (takhin, kafka) => allMet([first.holds(takhin, kafka), second.holds(takhin, kafka)]),
     ratio: first.ratio ?? second.ratio,
   };
 }
@@ -100,7 +119,7 @@ export class Results {
   /** `reference` is the broker or baseline that Takhin is compared with. */
   constructor(
     readonly title: string,
-    readonly note: string,
+    private note: string,
     private readonly reference: string = KAFKA,
   ) {}
 
@@ -113,6 +132,11 @@ export class Results {
     const values = entry.values.get(broker);
     if (values === undefined) entry.values.set(broker, [value]);
     else values.push(value);
+  }
+
+  /** Appends a sentence to the description, for a circumstance that a reader must know. */
+  remark(sentence: string): void {
+    this.note += ` ${sentence}`;
   }
 
   /** Adds a plot of the medians of recorded figures. */
@@ -128,7 +152,10 @@ export class Results {
   /** Returns all recorded figures, with their targets evaluated. */
   section(): Section {
     const { title, note, reference } = this;
-    const rows = [...this.figures.values()].map((entry) => this.row(entry));
+    const rows = [...this.figures.values()].flatMap(({ figure, values }) => [
+      this.row(figure, values),
+      ...this.changeRows(figure, values),
+    ]);
     const brokers = inColumnOrder([...new Set(rows.flatMap(({ values }) => Object.keys(values)))]);
     const plots = [...this.plots.map((plot) => this.drawn(plot, brokers)), ...this.drawnPlots];
     return { title, note, reference, brokers, rows, plots };
@@ -139,23 +166,30 @@ export class Results {
     return values === undefined ? null : median(values);
   }
 
-  private row(
-    { figure, values }: { figure: Figure; values: ReadonlyMap<string, readonly number[]> },
-  ): Row {
-    const { name, unit, digits = 1, target } = figure;
-    const ours = this.median(name, TAKHIN);
+  private row(figure: Figure, values: ReadonlyMap<string, readonly number[]>): Row {
+    const { name, unit, digits = 1, target, better } = figure;
+    const row = { name, unit, digits, better, values: Object.fromEntries(values) };
+    if (target === undefined) return row;
+    const ours = values.get(TAKHIN);
     const theirs = this.median(name, this.reference);
-    return {
-      name,
-      unit,
-      digits,
-      values: Object.fromEntries(values),
-      target: target === undefined ? undefined : {
-        text: target.text,
-        met: ours === null ? null : target.holds(ours, theirs),
-        ratio: target.ratio,
-      },
-    };
+    const outcomes = ours === undefined
+      ? [null]
+      : (target.everyRound ? ours : [median(ours)]).map((value) => target.holds(value, theirs));
+    return { ...row, target: { text: target.text, met: allMet(outcomes), ratio: target.ratio } };
+  }
+
+  /** Divides Takhin's value by each other checkout's value from the same round. */
+  private changeRows(figure: Figure, values: ReadonlyMap<string, readonly number[]>): Row[] {
+    const ours = values.get(TAKHIN);
+    if (figure.change === undefined || ours === undefined) return [];
+    return [...values].filter(([name]) => ![TAKHIN, KAFKA, RAW].includes(name)).map((
+      [name, theirs],
+    ) =>
+      this.row(
+        { name: `${figure.name} / ${name}`, unit: "x", digits: 2, target: figure.change },
+        new Map([[TAKHIN, ours.map((value, round) => value / theirs[round])]]),
+      )
+    );
   }
 
   private drawn({ name, title, x, y, lines }: PlotOfFigures, brokers: readonly string[]): Plot {

@@ -2,9 +2,11 @@ import { assertEquals } from "../lib/testing/assert.ts";
 import { sectionMarkdown } from "./report/section.ts";
 import {
   atLeastOfKafka,
+  atMost,
   atMostOfKafka,
   below,
   both,
+  inEveryRound,
   KAFKA,
   median,
   RAW,
@@ -72,6 +74,26 @@ Deno.test("Results: relative targets are not evaluated if Kafka was not measured
     ["1 KiB", "MB/s", "70.0", "at least 1 x Kafka's", ""],
     ["start", "ms", "200.0", "under 1 s", "yes"],
   ]);
+});
+
+Deno.test("inEveryRound(): one bad round misses the target, although the median meets it", () => {
+  const results = new Results("Stalls", "");
+  for (const ms of [5, 500, 5]) {
+    results.record({ name: "median", unit: "ms", target: atMost(100) }, TAKHIN, ms);
+    results.record({ name: "max", unit: "ms", target: inEveryRound(atMost(100)) }, TAKHIN, ms);
+  }
+  assertEquals(results.section().rows.map(({ target }) => target?.met), [true, false]);
+});
+
+Deno.test("Results: a change target adds a row with the ratio to another checkout in each round", () => {
+  const results = new Results("Memory", "");
+  const figure = { name: "idle", unit: "MiB", change: atMost(1.05) };
+  for (const value of [110, 240]) results.record(figure, TAKHIN, value);
+  results.record(figure, KAFKA, 400);
+  assertEquals(results.section().rows.length, 1);
+  for (const value of [100, 200]) results.record(figure, "before", value);
+  const { name, values, target } = results.section().rows[1];
+  assertEquals([name, values, target?.met], ["idle / before", { [TAKHIN]: [1.1, 1.2] }, false]);
 });
 
 Deno.test("both(): requires both targets to be met", () => {

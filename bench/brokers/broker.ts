@@ -6,6 +6,7 @@ import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { ProgramError } from "../programs.ts";
+import { sleep } from "../time.ts";
 
 /** Timeouts for startup and shutdown. */
 const START_MS_MAX = 60_000;
@@ -47,12 +48,13 @@ export function freePort(): number {
   return port;
 }
 
-const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
-
 export class Broker {
+  private static readonly processes = new Set<Deno.ChildProcess>();
+
   private constructor(
     readonly name: string,
     readonly port: number,
+    readonly directory: string,
     private readonly process: Deno.ChildProcess,
     private readonly launchedMs: number,
     /** The time from launch to the first Metadata response that lists a broker. */
@@ -69,10 +71,10 @@ export class Broker {
     const command = kind.command(directory, port);
     const launched = performance.now();
     const process = command.spawn();
-    let hasExited = false;
-    process.status.then(() => hasExited = true);
+    Broker.processes.add(process);
+    process.status.then(() => Broker.processes.delete(process));
     while (!await isResponding(port)) {
-      if (hasExited) {
+      if (!Broker.processes.has(process)) {
         throw new ProgramError(`${kind.name} exited during startup; see the logs in ${directory}`);
       }
       if (performance.now() - launched > timeoutMs) {
@@ -83,7 +85,18 @@ export class Broker {
       }
       await sleep(POLL_INTERVAL_MS);
     }
-    return new Broker(kind.name, port, process, launched, performance.now() - launched);
+    return new Broker(kind.name, port, directory, process, launched, performance.now() - launched);
+  }
+
+  /** Kills every broker that is still running, so that a failed part does not affect the next. */
+  static async killAll(): Promise<void> {
+    await Promise.all([...Broker.processes].map((process) => Broker.signal(process, "SIGKILL")));
+  }
+
+  /** Sends the signal unless the process has exited, and waits for it to exit. */
+  private static async signal(process: Deno.ChildProcess, signal: Deno.Signal): Promise<void> {
+    if (Broker.processes.has(process)) process.kill(signal);
+    await process.status;
   }
 
   get address(): string {
@@ -185,15 +198,13 @@ export class Broker {
   /** Shuts the broker down gracefully, or kills it after `STOP_MS_MAX`. */
   async stop(): Promise<void> {
     const timer = setTimeout(() => this.process.kill("SIGKILL"), STOP_MS_MAX);
-    this.process.kill("SIGTERM");
-    await this.process.status;
+    await Broker.signal(this.process, "SIGTERM");
     clearTimeout(timer);
   }
 
   /** Kills the broker with SIGKILL. */
-  async kill(): Promise<void> {
-    this.process.kill("SIGKILL");
-    await this.process.status;
+  kill(): Promise<void> {
+    return Broker.signal(this.process, "SIGKILL");
   }
 }
 

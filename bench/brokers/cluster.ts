@@ -1,7 +1,7 @@
 /** A cluster of three brokers under test. Each is a separate process on loopback. */
 import { Producer } from "../../client/producer/producer.ts";
 import { requireNoError } from "../../client/cluster.ts";
-import { systemFiles } from "../../lib/fs/files.ts";
+import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { planCluster } from "../../server/local_cluster/cluster_plan.ts";
 import { portOf } from "../../server/local_cluster/node_configs.ts";
@@ -10,6 +10,10 @@ import { Broker, type BrokerKind, type Configs } from "./broker.ts";
 
 const NODES = 3;
 const TOPIC_TIMEOUT_MS = 60_000;
+
+/** The log files of Takhin and Kafka, and the controllers' messages for a fenced broker. */
+const LOG_FILES = ["output.log", "server.log"];
+const FENCED = /"fenced broker"|Fencing broker \d+/g;
 
 export interface PlannedNode {
   readonly id: number;
@@ -47,7 +51,9 @@ export async function planNodes(
 export class BrokerCluster implements AsyncDisposable {
   private constructor(
     readonly name: string,
+    /** In the order of `nodes`. */
     readonly brokers: readonly Broker[],
+    private readonly nodes: readonly PlannedNode[],
     /** The time from launch to the first fully replicated write. */
     readonly firstWriteMs: number,
     private readonly reserved: Disposable,
@@ -65,7 +71,7 @@ export class BrokerCluster implements AsyncDisposable {
       for (const each of started) if (each.status === "rejected") throw each.reason;
       await createTopic(brokers[0], "first", 1);
       await produceOneRecord(brokers[0], "first");
-      return new BrokerCluster(kind.name, brokers, performance.now() - launched, reserved);
+      return new BrokerCluster(kind.name, brokers, nodes, performance.now() - launched, reserved);
     } catch (error) {
       for (const broker of brokers) await broker.kill();
       throw error;
@@ -79,6 +85,37 @@ export class BrokerCluster implements AsyncDisposable {
 
   createTopic(name: string, partitions: number): Promise<void> {
     return createTopic(this.brokers[0], name, partitions);
+  }
+
+  /** Creates a topic whose only replica is on `broker`, and waits until it is online. */
+  async createTopicOn(broker: Broker, name: string, configs: Configs): Promise<void> {
+    const { id } = this.nodes[this.brokers.indexOf(broker)];
+    const topic = {
+      name,
+      numPartitions: -1,
+      replicationFactor: -1,
+      assignments: [{ partitionIndex: 0, brokerIds: [id] }],
+      configs: Object.entries({ "min.insync.replicas": "1", ...configs })
+        .map(([name, value]) => ({ name, value })),
+    };
+    await broker.withClient(async (client) => {
+      const request = { topics: [topic], timeoutMs: TOPIC_TIMEOUT_MS };
+      const { topics: [{ errorCode, errorMessage }] } = await client.request(CreateTopics, request);
+      requireNoError(errorCode, errorMessage);
+    });
+    await produceOneRecord(broker, name);
+  }
+
+  /** Returns how often a controller has fenced a broker so far. */
+  async fencings(): Promise<number> {
+    let count = 0;
+    for (const { directory } of this.nodes) {
+      for await (const { name } of Deno.readDir(directory)) {
+        if (!LOG_FILES.includes(name)) continue;
+        count += (await Deno.readTextFile(joinPath(directory, name))).match(FENCED)?.length ?? 0;
+      }
+    }
+    return count;
   }
 
   /** Returns the leader of the topic's partition 0. */

@@ -1,16 +1,19 @@
-/** Reads a process's CPU and memory usage, and the machine's steal time, from proc(5). */
+/**
+ * Reads CPU and memory usage, and the machine's steal time, from proc(5). A node runs its HTTP
+ * services in a child process, so the usage of a process includes its descendants.
+ */
 
 /** Clock ticks per second: `sysconf(_SC_CLK_TCK)`, which is always 100 on Linux. */
 const TICKS_PER_SECOND = 100;
 
 /**
- * The indexes of `utime` and `stime` in /proc/PID/stat, counted from the field after the command
- * name.
+ * The range of `utime`, `stime`, `cutime` and `cstime` in /proc/PID/stat, counted from the field
+ * after the command name. The last two cover children that have exited.
  */
-const USER_TICKS = 11;
-const SYSTEM_TICKS = 12;
+const CPU_FIELDS = [11, 15] as const;
 
 const KIB = 1024;
+const NS_PER_SECOND = 1e9;
 
 export interface MemoryUsage {
   /** Current resident set size (VmRSS). */
@@ -19,17 +22,57 @@ export interface MemoryUsage {
   readonly residentBytesMax: number;
 }
 
-/** Returns the user and system CPU time of all threads of a process. */
-export function cpuSeconds(pid: number): number {
-  const stat = Deno.readTextFileSync(`/proc/${pid}/stat`);
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return (Number(fields[USER_TICKS]) + Number(fields[SYSTEM_TICKS])) / TICKS_PER_SECOND;
+/** Returns an empty string if the thread or process has exited in the meantime. */
+function readUnlessExited(path: string): string {
+  try {
+    return Deno.readTextFileSync(path);
+  } catch (error) {
+    const isGone = error instanceof Deno.errors.NotFound || /os error 3\b/.test(String(error));
+    if (isGone) return "";
+    throw error;
+  }
 }
 
+/** Returns the IDs of a process and all its descendants. Throws if the process has exited. */
+export function processTree(pid: number): number[] {
+  const children = [...Deno.readDirSync(`/proc/${pid}/task`)].flatMap(({ name }) =>
+    readUnlessExited(`/proc/${pid}/task/${name}/children`).match(/\d+/g) ?? []
+  );
+  const descendants = children.flatMap((child) => {
+    try {
+      return processTree(Number(child));
+    } catch (error) {
+      if (error instanceof Deno.errors.NotFound) return [];
+      throw error;
+    }
+  });
+  return [pid, ...descendants];
+}
+
+const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
+
+/** Returns the user and system CPU time of all threads of a process and its descendants. */
+export function cpuSeconds(pid: number): number {
+  const ticks = processTree(pid).flatMap((each) => {
+    const stat = readUnlessExited(`/proc/${each}/stat`);
+    return stat.slice(stat.lastIndexOf(")") + 2).split(" ").slice(...CPU_FIELDS).map(Number);
+  });
+  return sum(ticks) / TICKS_PER_SECOND;
+}
+
+/** Returns the CPU time of the main thread, which runs Takhin's event loop. */
+export function mainThreadSeconds(pid: number): number {
+  const [ns] = Deno.readTextFileSync(`/proc/${pid}/task/${pid}/schedstat`).split(" ");
+  return Number(ns) / NS_PER_SECOND;
+}
+
+/** Sums over the process and its descendants, so shared pages count once per process. */
 export function memoryUsage(pid: number): MemoryUsage {
-  const status = Deno.readTextFileSync(`/proc/${pid}/status`);
-  const bytes = (name: string) =>
-    Number(new RegExp(`^${name}:\\s+(\\d+) kB$`, "m").exec(status)?.[1]) * KIB;
+  const statuses = processTree(pid).map((each) => readUnlessExited(`/proc/${each}/status`));
+  const bytes = (name: string) => {
+    const line = new RegExp(`^${name}:\\s+(\\d+) kB$`, "m");
+    return sum(statuses.map((status) => Number(line.exec(status)?.[1] ?? 0))) * KIB;
+  };
   return { residentBytes: bytes("VmRSS"), residentBytesMax: bytes("VmHWM") };
 }
 

@@ -6,6 +6,7 @@ import type { ClusterClient } from "../../client/cluster.ts";
 import { fetchRecords } from "../../client/consumer/reader.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
+import { sleep } from "../time.ts";
 
 const ACKS_LEADER = 1;
 const TIMEOUT_MS = 30_000;
@@ -43,7 +44,7 @@ export function steadyLoad(
       const value = new Uint8Array(BATCH_BYTES);
       await produceBatch(producer, topic, buildBatch([{ timestamp: Date.now(), value }]));
       const delayMs = startMs + i * 1000 / BATCHES_PER_SECOND - performance.now();
-      if (delayMs > 0) await new Promise((resolve) => setTimeout(resolve, delayMs));
+      if (delayMs > 0) await sleep(delayMs);
     }
   };
   const read = async () => {

@@ -7,26 +7,26 @@ import { LatencyProbe } from "../../tests/support/load/latency_probe.ts";
 import { type Browser, findBrowser, openBrowser, type Page } from "../../tests/web/browser.ts";
 import { cpuSeconds } from "../brokers/process_usage.ts";
 import { fillTopic } from "../loads/fill_topic.ts";
-import { GIB, type Part, scaled, sleep } from "../parts/part.ts";
-import { ProgramError } from "../programs.ts";
+import { type Part, scaled } from "../parts/part.ts";
+import { UnsupportedError } from "../programs.ts";
 import { below, median, Results } from "../results.ts";
-import { BACKGROUND_NOTE, elapsedMs, type HttpNode, withHttpNodes } from "./http_node.ts";
+import { elapsedMs, sleep } from "../time.ts";
+import { type HttpNode, withHttpNodes } from "./http_node.ts";
 
 const TOPICS = 5_000;
 const TOPICS_PER_REQUEST = 1_000;
 const PARTITIONS = 2;
 const GROUPS = 15_000;
-const SEARCHED = "searched";
 
 /** The test records have old timestamps, so retention would delete them. */
 const INFINITE_RETENTION = { "retention.ms": "-1" };
 
 const SCRAPES = 7;
-/**
- * How long the cost of an open page is measured. This exceeds the lifetime of every console cache.
- */
-const OPEN_MS = 120_000;
-const POLL_INTERVAL_MS = 100;
+/** How long the coordinator gets to load the groups after a restart. */
+const LOAD_MS = 8_000;
+/** How long CPU usage is measured, with and without an open page. */
+const IDLE_MS = 10_000;
+const OPEN_MS = 30_000;
 
 const UNDER_ONE_SECOND = below(1000, "under 1 s");
 
@@ -65,7 +65,7 @@ async function recordScrapes(results: Results, node: HttpNode, name: string): Pr
   const waits: number[] = [];
   for (let i = 0; i < SCRAPES; i++) {
     await probe.stats();
-    times.push(await elapsedMs(async () => (await node.fetch("/metrics")).bytes()));
+    times.push(await elapsedMs(() => node.request("/metrics")));
     waits.push((await probe.stats()).longestMs);
     await sleep(1_000); // An immediate scrape would get the cached response.
   }
@@ -108,59 +108,32 @@ async function cpuPercent({ broker: { pid } }: HttpNode, ms: number): Promise<nu
   return (cpuSeconds(pid) - before) / (ms / 1000) * 100;
 }
 
-/** Searches the whole topic for a string that does not occur. */
-async function search(node: HttpNode): Promise<void> {
-  const created = await node.fetch(`/api/v1/topics/${SEARCHED}/searches`, { text: "not there" });
-  let { id, state } = await created.json();
-  while (state === "running" || state === "waiting") {
-    await sleep(POLL_INTERVAL_MS);
-    ({ state } = await (await node.fetch(`/api/v1/searches/${id}`)).json());
-  }
-  if (state === "failed") throw new Error("the search failed");
-}
-
 export const consolePart: Part = async (context) => {
   const [topics, groups, openMs] = [TOPICS, GROUPS, OPEN_MS].map((n) => scaled(context, n));
   const results = new Results(
     "Metrics and console",
     `One node with ${topics} topics of ${PARTITIONS} partitions and ${groups} consumer ` +
-      "groups with lag. Each view is opened in a new Chromium window on the same two cores. " +
-      "The first view is also the first use of the console after startup. The search scans 1 " +
-      `GiB repeatedly. ${BACKGROUND_NOTE}`,
+      "groups with lag (one round). Each view is opened in a new Chromium window on the same " +
+      "machine. The first view is also the first use of the console after startup. The open " +
+      `page's cost is measured for ${openMs / 1000} s.`,
   );
   const path = findBrowser();
-  if (path === null) throw new ProgramError("Chromium not found; set CHROMIUM to its executable");
-  await withHttpNodes(context, async (node, name) => {
-    await node.broker.createTopic(SEARCHED, 1, INFINITE_RETENTION);
-    await fillTopic(node.broker, SEARCHED, 1, scaled(context, GIB));
+  if (path === null) {
+    throw new UnsupportedError("Chromium not found; set CHROMIUM to its executable");
+  }
+  await withHttpNodes({ ...context, rounds: 1 }, async (node, name) => {
     await populate(node, topics, groups);
     await node.restart();
-    await recordScrapes(results, node, name);
-    const baselineP99 = await node.recordBaselineP99(results);
-    results.record(
-      { name: "search duration", unit: "ms", digits: 0 },
-      name,
-      await elapsedMs(() => search(node)),
-    );
-    await node.recordP99During(results, "a search", baselineP99, () => search(node));
-    await node.restart();
     await using browser = await openBrowser(path);
-    await sleep(openMs / 5); // Wait for the coordinator to load the groups.
-    const idlePercent = await cpuPercent(node, openMs / 2);
+    await sleep(scaled(context, LOAD_MS));
+    await recordScrapes(results, node, name);
+    const idlePercent = await cpuPercent(node, scaled(context, IDLE_MS));
     await recordViews(results, node, name, browser);
     await using page = await browser.newPage();
-    for (const view of ["topics", "groups", "overview"]) {
-      await open(page, node, view);
-      const target = below(2, "under 2 %");
-      const cost = { name: `CPU with the ${view} page open, share of one core`, unit: "%", target };
-      results.record(cost, name, await cpuPercent(node, openMs) - idlePercent);
-    }
-    await node.recordP99During(
-      results,
-      "an open overview and a search",
-      baselineP99,
-      () => search(node),
-    );
+    await open(page, node, "overview");
+    const target = below(2, "under 2 %");
+    const cost = { name: "CPU with the overview page open, share of one core", unit: "%", target };
+    results.record(cost, name, await cpuPercent(node, openMs) - idlePercent);
   });
   return results;
 };

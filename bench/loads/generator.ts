@@ -2,11 +2,12 @@
 import { PROJECT } from "../brokers/takhin.ts";
 import { lastMatch, ProgramError, run } from "../programs.ts";
 import type {
+  ConsumeResult,
+  ConsumeSpec,
   EndToEndResult,
   EndToEndSpec,
-  FloodResult,
-  FloodSpec,
   IdleSpec,
+  ProbeSpec,
   ProduceResult,
   ProduceSpec,
   Spec,
@@ -24,7 +25,7 @@ const command = (spec: Spec): string[] => [
   JSON.stringify(spec),
 ];
 
-async function generate(spec: EndToEndSpec | ProduceSpec | FloodSpec): Promise<unknown> {
+async function generate(spec: EndToEndSpec | ProduceSpec | ConsumeSpec): Promise<unknown> {
   const warmupSeconds = "warmupSeconds" in spec ? spec.warmupSeconds : 0;
   const timeoutMs = (warmupSeconds + spec.seconds) * 1000 + TIMEOUT_MARGIN_MS;
   const output = await run(command(spec), { timeoutMs });
@@ -39,16 +40,21 @@ export const endToEnd = (spec: Omit<EndToEndSpec, "mode">): Promise<EndToEndResu
 export const produceClosedLoop = (spec: Omit<ProduceSpec, "mode">): Promise<ProduceResult> =>
   generate({ mode: "produce", ...spec }) as Promise<ProduceResult>;
 
-export const flood = (spec: Omit<FloodSpec, "mode">): Promise<FloodResult> =>
-  generate({ mode: "flood", ...spec }) as Promise<FloodResult>;
+export const consumeFromStart = (spec: Omit<ConsumeSpec, "mode">): Promise<ConsumeResult> =>
+  generate({ mode: "consume", ...spec }) as Promise<ConsumeResult>;
+
+/** Starts a generator that runs until its stdin is closed. */
+export function spawnGenerator(spec: IdleSpec | ProbeSpec): Deno.ChildProcess {
+  const [program, ...args] = command(spec);
+  return new Deno.Command(program, { args, stdin: "piped", stdout: "piped" }).spawn();
+}
 
 /** Calls `use` while the specified number of idle connections is open. */
 export async function withIdleConnections<T>(
   spec: Omit<IdleSpec, "mode">,
   use: () => Promise<T>,
 ): Promise<T> {
-  const [program, ...args] = command({ mode: "idle", ...spec });
-  const process = new Deno.Command(program, { args, stdin: "piped", stdout: "piped" }).spawn();
+  const process = spawnGenerator({ mode: "idle", ...spec });
   const output = process.stdout.getReader();
   try {
     const { value } = await output.read();

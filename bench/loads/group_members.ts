@@ -10,6 +10,7 @@ import { JoinGroup } from "../../protocol/messages/11_join_group.ts";
 import { SyncGroup } from "../../protocol/messages/14_sync_group.ts";
 import type { Broker } from "../brokers/broker.ts";
 import { ProgramError } from "../programs.ts";
+import { sleep } from "../time.ts";
 
 const SESSION_TIMEOUT_MS = 45_000;
 const REBALANCE_TIMEOUT_MS = 60_000;
@@ -18,8 +19,6 @@ const REBALANCE_TIMEOUT_MS = 60_000;
 const JOINING_MAX = 50;
 
 const VERSIONS = { find: 3, join: 7, sync: 5, heartbeat: 4 } as const;
-
-const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 class Member {
   private generationId = -1;

@@ -49,7 +49,6 @@ export interface ProducerLoad {
   readonly recordCount: number;
   readonly recordBytes: number;
   readonly acks: "1" | "all";
-  readonly compression?: "lz4" | "zstd";
   /** Additional client properties, as `key=value`. */
   readonly client?: readonly string[];
 }
@@ -61,7 +60,7 @@ export interface ProducerLoad {
 export function producerPerformance(
   kafka: Kafka,
   broker: Address,
-  { topic, recordCount, recordBytes, acks, compression, client = [] }: ProducerLoad,
+  { topic, recordCount, recordBytes, acks, client = [] }: ProducerLoad,
 ): Promise<number> {
   return measure(PRODUCER, kafka, broker, topic, recordCount, [
     "--record-size",
@@ -72,7 +71,6 @@ export function producerPerformance(
     String(Math.floor(recordCount * WARMUP_FRACTION)),
     "--command-property",
     `acks=${acks}`,
-    `compression.type=${compression ?? "none"}`,
     ...client,
   ]);
 }

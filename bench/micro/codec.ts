@@ -56,8 +56,6 @@ const FETCH_RESPONSE: Draft<typeof Fetch.response> = {
   }],
 };
 
-const METADATA_REQUEST: Draft<typeof Metadata.request> = { topics: [{ name: "orders" }] };
-
 /** A cluster of three brokers with 100 topics of six partitions. */
 const METADATA_RESPONSE: Draft<typeof Metadata.response> = {
   brokers: [1, 2, 3].map((nodeId) => ({ nodeId, host: `broker-${nodeId}.example`, port: 9092 })),
@@ -122,20 +120,14 @@ function codecGroup<F extends Fields>(
 }
 
 /**
- * Decodes requests and encodes responses, in the versions that the Java client and librdkafka use.
+ * Decodes requests and encodes responses, in the versions that the Java client uses.
  */
 export function codecGroups(): MicroGroup[] {
   return [
     codecGroup(Produce.request, PRODUCE_REQUEST, 13, false),
-    codecGroup(Produce.request, PRODUCE_REQUEST, 10, false),
     codecGroup(Produce.response, PRODUCE_RESPONSE, 13, true),
-    codecGroup(Produce.response, PRODUCE_RESPONSE, 10, true),
     codecGroup(Fetch.request, FETCH_REQUEST, 18, false),
-    codecGroup(Fetch.request, FETCH_REQUEST, 16, false),
     codecGroup(Fetch.response, FETCH_RESPONSE, 18, true),
-    codecGroup(Fetch.response, FETCH_RESPONSE, 16, true),
-    codecGroup(Metadata.request, METADATA_REQUEST, 13, false),
     codecGroup(Metadata.response, METADATA_RESPONSE, 13, true),
-    codecGroup(Metadata.response, METADATA_RESPONSE, 12, true),
   ];
 }

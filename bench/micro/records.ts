@@ -1,15 +1,9 @@
-/** Benchmarks record batch processing: checksum, scan, validation and decompression. */
+/** Benchmarks record batch processing: checksum, scan and validation. */
 import { crc32c, crc32cSliced } from "../../lib/crypto/crc32c.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { BatchBuilder } from "../../protocol/records/builder.ts";
-import {
-  compress,
-  Compression,
-  type CompressionId,
-  compressionName,
-  decompress,
-} from "../../protocol/records/compression/compression.ts";
+import { Compression, type CompressionId } from "../../protocol/records/compression/compression.ts";
 import { RecordCursor } from "../../protocol/records/record_cursor.ts";
 import { DEFAULT_LOG_CONFIG } from "../../storage/log/log_config.ts";
 import { validateAndAssign } from "../../storage/log/record_validator.ts";
@@ -37,7 +31,7 @@ const sizeName = (bytes: number) =>
   bytes >= 1 << 20 ? `${bytes >> 20} MiB` : bytes >= 1024 ? `${bytes >> 10} KiB` : `${bytes} B`;
 
 function checksumGroups(): MicroGroup[] {
-  return [64, 1024, 16 << 10, 1 << 20].map((size) => {
+  return [64, 16 << 10].map((size) => {
     const bytes = new SeededRandom(size).bytes(size);
     return {
       name: `CRC-32C of ${sizeName(size)}`,
@@ -80,29 +74,10 @@ function validationGroup(recordBytes: number, recordCount: number): MicroGroup {
   return { name: `batch of ${recordCount} records of ${recordBytes} B`, cases };
 }
 
-function decompressionGroup(recordBytes: number, recordCount: number): MicroGroup {
-  const batch = new BatchView(createBatch(recordBytes, recordCount));
-  const plain = batch.bytes.slice(batch.recordsStart, batch.end);
-  const ids = [Compression.GZIP, Compression.SNAPPY, Compression.LZ4, Compression.ZSTD];
-  return {
-    name: `decompress to ${sizeName(plain.length)}`,
-    cases: ids.map((id) => {
-      const compressed = compress(id, plain);
-      return {
-        name: compressionName(id),
-        bytes: plain.length,
-        run: () => decompress(id, compressed, 1 << 24),
-      };
-    }),
-  };
-}
-
 export function recordGroups(): MicroGroup[] {
   return [
     ...checksumGroups(),
     validationGroup(1024, 16),
     validationGroup(100, 160),
-    decompressionGroup(1024, 16),
-    decompressionGroup(1024, 1024),
   ];
 }

@@ -15,7 +15,7 @@ import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { AddPartitionsToTxn } from "../../protocol/messages/24_add_partitions_to_txn.ts";
 import { SaslAuthenticate } from "../../protocol/messages/36_sasl_authenticate.ts";
 import { CreatePartitions } from "../../protocol/messages/37_create_partitions.ts";
-import { sleep } from "../parts/part.ts";
+import { sleep } from "../time.ts";
 import { connectAs, connectTls, HOST, type Ports } from "./target.ts";
 
 /** How long a case keeps up its load, once its requests are built or its connections are open. */

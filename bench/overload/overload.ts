@@ -9,9 +9,10 @@ import { CreateAcls } from "../../protocol/messages/30_create_acls.ts";
 import { Broker, freePort } from "../brokers/broker.ts";
 import { memoryUsage } from "../brokers/process_usage.ts";
 import { PROJECT, takhin } from "../brokers/takhin.ts";
-import { MIB, sleep } from "../parts/part.ts";
+import { MIB } from "../parts/part.ts";
 import { ProgramError, run } from "../programs.ts";
-import { type Figure, Results, TAKHIN, type Target } from "../results.ts";
+import { atMost, type Figure, Results, TAKHIN } from "../results.ts";
+import { sleep } from "../time.ts";
 import { CASES } from "./cases.ts";
 import {
   authenticate,
@@ -35,8 +36,8 @@ const COOLDOWN_MS = 300;
 /** A case or a probe that takes longer ends the run. */
 const TIMEOUT_MS = 60_000;
 
-const WAIT: Target = { text: "at most 250", holds: (value) => value <= 250 };
-const NONE: Target = { text: "0", holds: (value) => value === 0 };
+const WAIT = atMost(250);
+const NONE = atMost(0);
 
 /** Kafka's codes for: allow WRITE on the topic with this literal name. */
 const WRITE_ACL = { resourceType: 2, resourcePatternType: 3, operation: 4, permissionType: 3 };

@@ -7,27 +7,28 @@ import { cpuSeconds, memoryUsage } from "../brokers/process_usage.ts";
 import { endToEnd } from "../loads/generator.ts";
 import { producerPerformance } from "../loads/performance_tools.ts";
 import { atLeastOfKafka, atMostOfKafka, type Figure, Results } from "../results.ts";
+import { sleep } from "../time.ts";
 import {
   createEmptyDirectory,
   inRounds,
   MIB,
   type Part,
+  type PartContext,
   scaled,
   scaledTime,
-  sleep,
 } from "./part.ts";
 
 const PARTITIONS = 6;
 const RECORD_BYTES = 1024;
-const RECORD_COUNT = 400_000;
+const RECORD_COUNT = 150_000;
 
 const MEGABYTES_PER_SECOND = 5;
 const LATENCY_RECORDS = { recordBytes: 100, recordsPerBatch: 100 };
-const LATENCY_TIME = { warmupSeconds: 5, seconds: 15 };
+const LATENCY_TIME = { warmupSeconds: 1, seconds: 4 };
 
 /** The delay before idle CPU is measured, and the duration of that measurement. */
 const SETTLE_MS = 5_000;
-const IDLE_MS = 10_000;
+const IDLE_MS = 5_000;
 
 const FIRST_WRITE: Figure = {
   name: "time from launch to the first acks=all write",
@@ -58,53 +59,58 @@ const latencyFigure = (percentile: string): Figure => ({
   target: percentile === "p99" ? atMostOfKafka(0.5) : undefined,
 });
 
-export const cluster: Part = async (context) => {
+/** Runs the workloads of one round on new topics. */
+async function measureRound(context: PartContext, nodes: BrokerCluster, round: number) {
+  const [topic, timed] = [`produced-${round}`, `timed-${round}`];
+  await nodes.createTopic(topic, PARTITIONS);
   const recordCount = scaled(context, RECORD_COUNT);
+  const load = { topic, recordCount, recordBytes: RECORD_BYTES, acks: "all" } as const;
+  const megabytesPerSecond = await producerPerformance(context.kafka, nodes, load);
+  await nodes.createTopic(timed, 1);
   const time = scaledTime(context, LATENCY_TIME);
+  const { p50, p99 } = await endToEnd({
+    ...LATENCY_RECORDS,
+    ...time,
+    port: (await nodes.leaderOf(timed)).port,
+    topics: [timed],
+    partitions: 1,
+    acks: -1,
+    megabytesPerSecond: MEGABYTES_PER_SECOND,
+    periodSeconds: time.seconds,
+  });
+  return { megabytesPerSecond, p50, p99 };
+}
+
+export const cluster: Part = async (context) => {
   const results = new Results(
     "Three nodes",
-    "A new three-node cluster on one machine with replication factor 3, acks=all and " +
-      `min.insync.replicas=2. ProducerPerformance writes ${recordCount} records, then the ` +
-      `built-in load generator runs for ${time.seconds} s at ${MEGABYTES_PER_SECOND} MB/s.`,
+    "One three-node cluster at a time, with replication factor 3, acks=all and " +
+      `min.insync.replicas=2. In each round, ProducerPerformance writes ` +
+      `${scaled(context, RECORD_COUNT)} records, then the built-in load generator runs for ` +
+      `${scaledTime(context, LATENCY_TIME).seconds} s at ${MEGABYTES_PER_SECOND} MB/s. Startup, ` +
+      "idle CPU and memory are measured once. Three JVMs that share a few cores take minutes to " +
+      "finish compiling, so these figures understate Kafka on separate machines.",
   );
-  const withoutWarmup = { rounds: context.rounds, warmupRounds: 0 };
-  await inRounds(withoutWarmup, context.brokers, async (kind) => {
+  for (const kind of context.brokers) {
     const directory = await createEmptyDirectory(context, kind);
-    {
-      await using nodes = await BrokerCluster.start(kind, directory);
-      const { name, brokers } = nodes;
-      const sum = (usage: (pid: number) => number) =>
-        brokers.reduce((total, { pid }) => total + usage(pid), 0);
-      results.record(FIRST_WRITE, name, nodes.firstWriteMs);
-      await sleep(SETTLE_MS);
-      const before = sum(cpuSeconds);
-      await sleep(IDLE_MS);
-      results.record(IDLE_CPU, name, (sum(cpuSeconds) - before) / (IDLE_MS / 1000) * 100);
-      await nodes.createTopic("produced", PARTITIONS);
-      const load = {
-        topic: "produced",
-        recordCount,
-        recordBytes: RECORD_BYTES,
-        acks: "all",
-      } as const;
-      results.record(PRODUCE, name, await producerPerformance(context.kafka, nodes, load));
-      results.record(MEMORY, name, sum((pid) => memoryUsage(pid).residentBytes) / MIB);
-      await nodes.createTopic("timed", 1);
-      const { port } = await nodes.leaderOf("timed");
-      const { p50, p99 } = await endToEnd({
-        ...LATENCY_RECORDS,
-        ...time,
-        port,
-        topics: ["timed"],
-        partitions: 1,
-        acks: -1,
-        megabytesPerSecond: MEGABYTES_PER_SECOND,
-        periodSeconds: time.seconds,
-      });
+    await using nodes = await BrokerCluster.start(kind, directory);
+    const { name, brokers } = nodes;
+    const sum = (usage: (pid: number) => number) =>
+      brokers.reduce((total, { pid }) => total + usage(pid), 0);
+    results.record(FIRST_WRITE, name, nodes.firstWriteMs);
+    await inRounds(context, [nodes], async (_nodes, round, isMeasured) => {
+      const { megabytesPerSecond, p50, p99 } = await measureRound(context, nodes, round);
+      if (!isMeasured) return;
+      results.record(PRODUCE, name, megabytesPerSecond);
       results.record(latencyFigure("p50"), name, p50);
       results.record(latencyFigure("p99"), name, p99);
-    }
-    await Deno.remove(directory, { recursive: true });
-  });
+    });
+    results.record(MEMORY, name, sum((pid) => memoryUsage(pid).residentBytes) / MIB);
+    await sleep(scaled(context, SETTLE_MS));
+    const before = sum(cpuSeconds);
+    const idleMs = scaled(context, IDLE_MS);
+    await sleep(idleMs);
+    results.record(IDLE_CPU, name, (sum(cpuSeconds) - before) / (idleMs / 1000) * 100);
+  }
   return results;
 };

@@ -3,7 +3,8 @@ import type { Broker } from "../brokers/broker.ts";
 import { consumerPerformance } from "../loads/performance_tools.ts";
 import { rdkafkaConsume, rdkafkaProduce, requireRdkafka } from "../loads/rdkafka.ts";
 import { javaConsumeWindow, rdkafkaConsumeWindow } from "../loads/window.ts";
-import { atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
+import { atLeast, atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
+import { measureTransfer, recordTransfer } from "./cpu.ts";
 import {
   inRounds,
   type Load,
@@ -11,8 +12,7 @@ import {
   type PartContext,
   scaled,
   selectedLoads,
-  withBrokers,
-  withCpu,
+  withWarmBrokers,
 } from "./part.ts";
 
 /**
@@ -21,7 +21,7 @@ import {
  */
 const TAIL_BYTES = 40 * 1024 * 1024;
 /** The number of measured passes over the tail. One warm-up pass precedes them. */
-const TAIL_PASSES = 40;
+const TAIL_PASSES = 20;
 
 /** The total log size, which is much larger than the tail. */
 const LOG_BYTES = 1_000_000_000;
@@ -36,18 +36,18 @@ interface ConsumeLoad extends Load {
 const TAIL = { from: "tail", recordBytes: 1024 } as const;
 const FILES = { from: "files", recordBytes: 1024 } as const;
 
+/** Workloads with the same record size read the same topic. */
 const LOADS: readonly ConsumeLoad[] = [
   { name: "tail, librdkafka, 1 KiB", program: "librdkafka", ...TAIL, essential: true },
   { name: "tail, Java, 1 KiB", program: "Java", ...TAIL },
-  { name: "tail, librdkafka, 100 B", program: "librdkafka", ...TAIL, recordBytes: 100 },
   { name: "files, librdkafka, 1 KiB", program: "librdkafka", ...FILES, essential: true },
   { name: "files, Java, 1 KiB", program: "Java", ...FILES },
-  { name: "files, librdkafka, 100 B", program: "librdkafka", ...FILES, recordBytes: 100 },
+  { name: "tail, librdkafka, 100 B", program: "librdkafka", ...TAIL, recordBytes: 100 },
 ];
 
 const TARGETS = {
-  files: { throughput: atLeastOfKafka(1), cpu: atMostOfKafka(1) },
-  tail: { throughput: atLeastOfKafka(1.2), cpu: atMostOfKafka(0.8) },
+  files: { throughput: atLeastOfKafka(1), cpu: atMostOfKafka(1), change: atLeast(1) },
+  tail: { throughput: atLeastOfKafka(1.2), cpu: atMostOfKafka(0.8), change: atLeast(1) },
 } as const;
 
 /** Reads the whole log once, or its tail repeatedly. Returns MB/s. */
@@ -76,32 +76,31 @@ export const consume: Part = async (context) => {
   const passes = scaled(context, TAIL_PASSES);
   const results = new Results(
     "Consume",
-    `One consumer reads a ${logBytes / 1_000_000} MB partition that is in the page cache: ` +
-      `either once from the beginning (files), or the last ${TAIL_BYTES >> 20} MiB ${passes} ` +
-      "times (tail). CPU is the broker's CPU time.",
+    `One consumer reads a partition that is in the page cache: ` +
+      `either ${logBytes / 1_000_000} MB from the beginning (files), or the last ${
+        TAIL_BYTES >> 20
+      } MiB ${passes} ` +
+      "times (tail).",
   );
-  await withBrokers(context, async (brokers) => {
-    for (const [i, load] of selectedLoads(context, LOADS).entries()) {
-      const { name, from, recordBytes } = load;
-      const topic = `consume-${i}`;
-      const recordCount = Math.floor(logBytes / recordBytes);
+  await withWarmBrokers(context, async (brokers) => {
+    const bySize = Map.groupBy(selectedLoads(context, LOADS), ({ recordBytes }) => recordBytes);
+    for (const [recordBytes, loads] of bySize) {
+      const topic = `consume-${recordBytes}`;
+      const readsFiles = loads.some(({ from }) => from === "files");
+      const recordCount = Math.floor((readsFiles ? logBytes : LOG_BYTES_MIN) / recordBytes);
       for (const broker of brokers) {
         await broker.createTopic(topic);
         await rdkafkaProduce(broker, { topic, recordCount, recordBytes, acks: "1" });
       }
-      const bytes = from === "files" ? logBytes : TAIL_BYTES * (1 + passes);
-      await inRounds(context, brokers, async (broker, _round, isMeasured) => {
-        const { result, cpuPerGib } = await withCpu(
-          broker,
-          bytes,
-          () => read(context, broker, topic, recordCount, load),
-        );
-        if (!isMeasured) return;
-        const { throughput, cpu } = TARGETS[from];
-        results.record({ name, unit: "MB/s", target: throughput }, broker.name, result);
-        const figure = { name: `${name}: CPU`, unit: "s/GiB", digits: 2, target: cpu };
-        results.record(figure, broker.name, cpuPerGib);
-      });
+      for (const load of loads) {
+        const { name, from } = load;
+        const bytes = from === "files" ? logBytes : TAIL_BYTES * (1 + passes);
+        await inRounds(context, brokers, async (broker, _round, isMeasured) => {
+          const consumeAll = () => read(context, broker, topic, recordCount, load);
+          const transfer = await measureTransfer(broker, bytes, consumeAll);
+          if (isMeasured) recordTransfer(results, name, broker.name, transfer, TARGETS[from]);
+        });
+      }
       for (const broker of brokers) await broker.deleteTopic(topic);
     }
   });

@@ -1,7 +1,15 @@
 /** Measures the time from a record's scheduled send until a waiting consumer receives it. */
 import { endToEnd } from "../loads/generator.ts";
 import { atMostOfKafka, below, both, Results, type Target } from "../results.ts";
-import { inRounds, type Load, type Part, scaledTime, selectedLoads, withBrokers } from "./part.ts";
+import {
+  inRounds,
+  type Load,
+  type Part,
+  scaledTime,
+  selectedLoads,
+  withoutWarmup,
+  withWarmBrokers,
+} from "./part.ts";
 
 const RECORDS = { recordBytes: 1024, recordsPerBatch: 16 } as const;
 
@@ -9,11 +17,11 @@ interface LatencyLoad extends Load {
   readonly megabytesPerSecond: number;
 }
 
-/** The only rate that has targets. It is measured for longer than the other rates. */
+/** The only rate that has targets. It is measured first, and for longer than the other rates. */
 const TARGET_RATE = 20;
-const TARGET_RATE_TIME = { warmupSeconds: 5, seconds: 15 } as const;
-const OTHER_TIME = { warmupSeconds: 2, seconds: 5 } as const;
-const LOADS: readonly LatencyLoad[] = [1, 5, 10, TARGET_RATE, 40, 60].map((megabytesPerSecond) => ({
+const TARGET_RATE_TIME = { warmupSeconds: 1, seconds: 6 } as const;
+const OTHER_TIME = { warmupSeconds: 0.5, seconds: 3 } as const;
+const LOADS: readonly LatencyLoad[] = [TARGET_RATE, 5, 60].map((megabytesPerSecond) => ({
   name: `${megabytesPerSecond} MB/s`,
   megabytesPerSecond,
   essential: megabytesPerSecond === TARGET_RATE || undefined,
@@ -36,16 +44,17 @@ export const latency: Part = async (context) => {
       "Latency runs from the scheduled send time until a waiting consumer (fetch.min.bytes=1) " +
       `receives the record. One partition, acks=all, batches of ${RECORDS.recordsPerBatch} ` +
       `records of ${RECORDS.recordBytes} B. Each round runs for ${targetRateTime.seconds} s after a ` +
-      `${targetRateTime.warmupSeconds} s warm-up at ${TARGET_RATE} MB/s, and a third as long at the other ` +
+      `${targetRateTime.warmupSeconds} s warm-up at ${TARGET_RATE} MB/s, and half as long at the other ` +
       "rates.",
   );
   const loads = selectedLoads(context, LOADS);
-  await withBrokers(context, async (brokers) => {
+  await withWarmBrokers(context, async (brokers) => {
     for (const { name, megabytesPerSecond } of loads) {
       const time = megabytesPerSecond === TARGET_RATE
         ? targetRateTime
         : scaledTime(context, OTHER_TIME);
-      await inRounds(context, brokers, async (broker, round, isMeasured) => {
+      const rounds = megabytesPerSecond === TARGET_RATE ? context : withoutWarmup(context);
+      await inRounds(rounds, brokers, async (broker, round, isMeasured) => {
         const topic = `latency-${megabytesPerSecond}-${round}`;
         await broker.createTopic(topic);
         const result = await endToEnd({
@@ -66,7 +75,12 @@ export const latency: Part = async (context) => {
           results.record(figure, broker.name, result[percentile]);
         }
         if (megabytesPerSecond !== TARGET_RATE) return;
-        const sendDelay = { name: `${name}, generator send delay, p99`, unit: "us", digits: 0 };
+        const sendDelay = {
+          name: `${name}, generator send delay, p99`,
+          unit: "us",
+          digits: 0,
+          better: "neither",
+        } as const;
         results.record(sendDelay, broker.name, result.sendDelayP99);
       });
     }
@@ -80,7 +94,9 @@ export const latency: Part = async (context) => {
       lines: (["p50", "p99"] as const).map((percentile) => ({
         name: percentile,
         dashed: percentile === "p50",
-        points: loads.map(({ name, megabytesPerSecond }) => ({
+        points: loads.toSorted((a, b) => a.megabytesPerSecond - b.megabytesPerSecond).map((
+          { name, megabytesPerSecond },
+        ) => ({
           x: megabytesPerSecond,
           figure: figureName(name, percentile),
         })),

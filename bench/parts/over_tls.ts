@@ -26,7 +26,7 @@ export function overTls(context: PartContext): OverTls {
   };
   const brokers = context.brokers.map((kind) => kind.with(settings));
   return {
-    encrypted: { ...context, brokers, running: undefined },
+    encrypted: { ...context, brokers },
     portOf: ({ name }) => ports.get(joinPath(context.directory, name))!,
   };
 }

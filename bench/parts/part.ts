@@ -5,7 +5,6 @@
 import { joinPath } from "../../lib/fs/files.ts";
 import { Broker, type BrokerKind } from "../brokers/broker.ts";
 import type { Kafka } from "../brokers/kafka.ts";
-import { cpuSeconds } from "../brokers/process_usage.ts";
 import type { Results } from "../results.ts";
 
 export interface PartContext {
@@ -25,8 +24,10 @@ export interface PartContext {
   /** Selects the workloads whose name contains this string. */
   readonly only: string;
   readonly soakMinutes: number;
-  /** Running brokers that all parts of a quick run share. */
-  readonly running?: readonly Broker[];
+  /** Returns warmed-up brokers that consecutive parts share. Parts must delete their topics. */
+  readonly warmBrokers: () => Promise<readonly Broker[]>;
+  /** Call this before a write-heavy measurement; see `page_cache.ts`. */
+  readonly fillPageCache: () => Promise<void>;
 }
 
 export type Part = (context: PartContext) => Promise<Results>;
@@ -51,11 +52,19 @@ export interface Time {
   readonly seconds: number;
 }
 
-const toTenths = (seconds: number) => Math.ceil(seconds * 10) / 10;
+/** Applies the run's scale factor to a duration, and rounds up to tenths of a second. */
+export const scaledSeconds = ({ scale }: PartContext, seconds: number): number =>
+  Math.ceil(seconds * scale * 10) / 10;
 
-export const scaledTime = ({ scale }: PartContext, { warmupSeconds, seconds }: Time): Time => ({
-  warmupSeconds: toTenths(warmupSeconds * scale),
-  seconds: toTenths(seconds * scale),
+export const scaledTime = (context: PartContext, { warmupSeconds, seconds }: Time): Time => ({
+  warmupSeconds: scaledSeconds(context, warmupSeconds),
+  seconds: scaledSeconds(context, seconds),
+});
+
+/** For workloads that start new processes, or whose code an earlier workload has warmed up. */
+export const withoutWarmup = (context: PartContext): PartContext => ({
+  ...context,
+  warmupRounds: 0,
 });
 
 /** Returns the workloads that the command line selects. */
@@ -94,7 +103,6 @@ export async function withBrokers(
   context: PartContext,
   use: (brokers: readonly Broker[]) => Promise<void>,
 ): Promise<void> {
-  if (context.running !== undefined) return await use(context.running);
   const running: Broker[] = [];
   const directories: string[] = [];
   try {
@@ -126,33 +134,23 @@ export async function inRounds<B>(
   }
 }
 
-/**
- * Like `inRounds()`, but starts a new broker process for each call. In a quick run, it calls
- * `measure` once for each shared broker instead.
- */
-export async function inRoundsWithFreshBrokers(
+/** Like `inRounds()`, but starts a new broker process for each call. */
+export function inRoundsWithFreshBrokers(
   context: PartContext,
-  measure: (broker: Broker) => Promise<void>,
+  measure: (broker: Broker, round: number) => Promise<void>,
 ): Promise<void> {
-  if (context.running !== undefined) {
-    for (const broker of context.running) await measure(broker);
-    return;
-  }
-  const withoutWarmup = { rounds: context.rounds, warmupRounds: 0 };
-  await inRounds(withoutWarmup, context.brokers, async (kind) => {
-    await withBrokers({ ...context, brokers: [kind] }, ([broker]) => measure(broker));
-  });
+  return inRounds(
+    withoutWarmup(context),
+    context.brokers,
+    (kind, round) =>
+      withBrokers({ ...context, brokers: [kind] }, ([broker]) => measure(broker, round)),
+  );
 }
 
-/** Runs a workload. Returns its result and the broker's CPU seconds per GiB of `bytes`. */
-export async function withCpu<T>(
-  broker: Broker,
-  bytes: number,
-  load: () => Promise<T>,
-): Promise<{ result: T; cpuPerGib: number }> {
-  const before = cpuSeconds(broker.pid);
-  const result = await load();
-  return { result, cpuPerGib: (cpuSeconds(broker.pid) - before) / (bytes / GIB) };
+/** Calls `use` with the shared, warmed-up brokers. */
+export async function withWarmBrokers(
+  context: PartContext,
+  use: (brokers: readonly Broker[]) => Promise<void>,
+): Promise<void> {
+  await use(await context.warmBrokers());
 }
-
-export const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));

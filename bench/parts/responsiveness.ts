@@ -10,11 +10,19 @@ import { LatencyProbe } from "../../tests/support/load/latency_probe.ts";
 import { Broker } from "../brokers/broker.ts";
 import { fillTopic } from "../loads/fill_topic.ts";
 import { below, Results } from "../results.ts";
-import { createPreparedDirectory, inRounds, MIB, type Part, scaled, sleep } from "./part.ts";
+import { sleep } from "../time.ts";
+import {
+  createPreparedDirectory,
+  inRounds,
+  MIB,
+  type Part,
+  scaled,
+  withoutWarmup,
+} from "./part.ts";
 
 const MAX_LATENCY_TARGET = below(100, "under 100 ms");
 
-const TOPICS = 2000;
+const TOPICS = 1000;
 /** The size of the topic that is moved. */
 const MOVED_BYTES = 256 * MIB;
 const MOVED_TOPIC = "moved";
@@ -62,18 +70,17 @@ export const responsiveness: Part = async (context) => {
     `A client sends 20 Metadata requests per second while one request creates ${count} ` +
       `topics (which triggers metadata snapshots), while a ${Math.ceil(movedBytes / MIB)} MiB ` +
       "topic moves to another log directory, after a restart with all these topics, and while " +
-      "they are deleted.",
+      "they are deleted. Each round starts a new broker.",
   );
   const names = Array.from({ length: count }, (_, i) => `topic-${i}`);
   const kinds = context.brokers.map((kind) => kind.with(settings));
-  await inRounds(context, kinds, async (kind, _round, isMeasured) => {
+  await inRounds(withoutWarmup(context), kinds, async (kind) => {
     const directory = await createPreparedDirectory(context, kind);
     let broker = await Broker.start(kind, directory);
     const measureDuring = async (operation: string, work: () => Promise<unknown>) => {
       await using probe = await LatencyProbe.start(broker.address);
       await work();
       const { medianMs, longestMs } = await probe.stats();
-      if (!isMeasured) return;
       results.record({ name: `${operation}: median`, unit: "ms" }, kind.name, medianMs);
       const longest = {
         name: `${operation}: max`,
@@ -91,7 +98,7 @@ export const responsiveness: Part = async (context) => {
     broker = await Broker.start(kind, directory);
     await measureDuring("after restart", () => sleep(AFTER_START_MS));
     await measureDuring("topic deletion", () => broker.deleteTopics(names));
-    await broker.stop();
+    await broker.kill();
     await Deno.remove(directory, { recursive: true });
   });
   return results;

@@ -7,19 +7,21 @@ import { memoryUsage, stealSeconds } from "../brokers/process_usage.ts";
 import { endToEnd } from "../loads/generator.ts";
 import { producerPerformance } from "../loads/performance_tools.ts";
 import { below, median, Results, TAKHIN } from "../results.ts";
-import { MIB, type Part, type PartContext, scaled, sleep, withBrokers } from "./part.ts";
+import { sleep } from "../time.ts";
+import { MIB, type Part, type PartContext, scaled, withBrokers } from "./part.ts";
 
 const RECORD_BYTES = 1024;
-const MINUTE_S = 60;
+/** The run is divided into this many periods, with one sample each. */
+const PERIODS = 24;
 
-/** The initial fraction of the run that is ignored: 5 of 24 minutes. */
+/** The initial fraction of the run that is ignored: 5 of 24 periods. */
 const SETTLING_FRACTION = 5 / 24;
 /** The fraction of the remaining samples that is compared at each end. */
 const COMPARED_FRACTION = 1 / 4;
 
 /**
  * The tolerance for memory growth and latency drift, which covers the normal variation between
- * minutes.
+ * periods.
  */
 const MEMORY_GROWTH_MAX = 1.05;
 const LATENCY_DRIFT_MAX = 1.2;
@@ -31,21 +33,21 @@ const RETENTION = { "retention.bytes": "1000000000", "segment.bytes": "250000000
 async function maxThroughput(context: PartContext, broker: Broker): Promise<number> {
   const topic = "full-load";
   await broker.createTopic(topic);
-  const recordCount = scaled(context, 1_000_000);
+  const recordCount = scaled(context, 500_000);
   const load = { topic, recordCount, recordBytes: RECORD_BYTES, acks: "all" } as const;
   const rate = await producerPerformance(context.kafka, broker, load);
   await broker.deleteTopic(topic);
   return rate;
 }
 
-/** Samples resident memory in MiB and CPU steal time in percent, once per minute. */
-async function observe(broker: Broker, minutes: number) {
+/** Samples resident memory in MiB and CPU steal time in percent, once per period. */
+async function observe(broker: Broker, periodSeconds: number) {
   const memory: number[] = [];
   const stolen: number[] = [];
-  while (memory.length < minutes) {
+  while (memory.length < PERIODS) {
     const before = stealSeconds();
-    await sleep(MINUTE_S * 1000);
-    const share = (stealSeconds() - before) / (MINUTE_S * navigator.hardwareConcurrency);
+    await sleep(periodSeconds * 1000);
+    const share = (stealSeconds() - before) / (periodSeconds * navigator.hardwareConcurrency);
     stolen.push(share * 100);
     memory.push(memoryUsage(broker.pid).residentBytes / MIB);
   }
@@ -68,19 +70,20 @@ export function growth(values: readonly number[]): number {
 function plotByMinute(
   results: Results,
   broker: string,
+  periodSeconds: number,
   memory: readonly number[],
   latency: readonly number[],
 ): void {
   const byMinute = (values: readonly number[]) => [{
     broker,
-    points: values.map((value, i) => [i + 1, value] as const),
+    points: values.map((value, i) => [(i + 1) * periodSeconds / 60, value] as const),
   }];
   const x = { label: "minutes" };
   const title = "Soak: resident memory";
   results.draw({ name: "soak-memory", title, x, y: { label: "MiB" }, lines: byMinute(memory) });
   results.draw({
     name: "soak-latency",
-    title: "Soak: end-to-end latency, p99 per minute",
+    title: "Soak: end-to-end latency, p99 per period",
     x,
     y: { label: "microseconds" },
     lines: byMinute(latency),
@@ -88,19 +91,21 @@ function plotByMinute(
 }
 
 export const soak: Part = async (context) => {
-  const { soakMinutes } = context;
+  const seconds = scaled(context, context.soakMinutes * 60);
+  const periodSeconds = seconds / PERIODS;
   const results = new Results(
     "Soak",
-    `The built-in load generator runs for ${soakMinutes} minutes at half the throughput of ` +
+    `The built-in load generator runs once, for ${seconds} s, at half the throughput of ` +
       "one ProducerPerformance, with a consumer that keeps up. The first fifth of the run is " +
-      "ignored. The ratios compare the last quarter of the rest with its first quarter.",
+      "ignored. The ratios compare the last quarter of the rest with its first quarter. " +
+      "A run of a few minutes shows only fast leaks; `--minutes` extends it.",
   );
   const kind = context.brokers.filter(({ name }) => name === TAKHIN);
-  await withBrokers({ ...context, brokers: kind, running: undefined }, async ([broker]) => {
+  await withBrokers({ ...context, brokers: kind }, async ([broker]) => {
     const megabytesPerSecond = await maxThroughput(context, broker) / 2;
     await broker.createTopic("soak", 1, RETENTION);
     const [{ memory, stolen }, { periods }] = await Promise.all([
-      observe(broker, soakMinutes),
+      observe(broker, periodSeconds),
       endToEnd({
         port: broker.port,
         topics: ["soak"],
@@ -109,9 +114,9 @@ export const soak: Part = async (context) => {
         recordsPerBatch: 16,
         acks: -1,
         warmupSeconds: 0,
-        seconds: soakMinutes * MINUTE_S,
+        seconds,
         megabytesPerSecond,
-        periodSeconds: MINUTE_S,
+        periodSeconds,
       }),
     ]);
     const latency = periods.map(({ p99 }) => p99);
@@ -143,7 +148,7 @@ export const soak: Part = async (context) => {
       broker.name,
       growth(latency),
     );
-    plotByMinute(results, broker.name, memory, latency);
+    plotByMinute(results, broker.name, periodSeconds, memory, latency);
   });
   return results;
 };

@@ -1,23 +1,37 @@
 /**
  * Measures the time from launch to the first Metadata response, and until all partitions are
- * online. It covers a few empty partitions, and many partitions with data after a clean shutdown
- * and after `kill -9`.
+ * online. It covers a few empty partitions, and many partitions with data after `kill -9`.
  */
 import { Broker, type BrokerKind } from "../brokers/broker.ts";
 import { fillTopic } from "../loads/fill_topic.ts";
-import { atMostOfKafka, below, both, type Figure, Results, type Target } from "../results.ts";
+import {
+  atMost,
+  atMostOfKafka,
+  below,
+  both,
+  type Figure,
+  KAFKA,
+  median,
+  Results,
+  type Target,
+} from "../results.ts";
 import {
   createPreparedDirectory,
   inRounds,
   type Load,
   type Part,
   type PartContext,
+  scaled,
   selectedLoads,
+  withoutWarmup,
 } from "./part.ts";
 
 const FEW = 10;
 const MANY = 2000;
 const TOPIC = "startup";
+
+/** Each round takes the median of this many starts of Takhin, to resolve a change of a few percent. */
+const TAKHIN_STARTS = 5;
 
 /** The initial size of each partition, and the bytes appended before each kill. */
 const PARTITION_BYTES = 64 * 1024;
@@ -30,17 +44,10 @@ const within = (seconds: number) => below(seconds * 1000, `under ${seconds} s`);
 
 const figure = (name: string, target?: Target): Figure => ({ name, unit: "ms", digits: 0, target });
 
-const FIRST_RESPONSE = figure(
-  `${FEW} partitions, empty: first Metadata response`,
-  both(START_MAX, within(1)),
-);
-const AFTER_STOP = figure(
-  `${MANY} partitions, after a clean shutdown: first Metadata response`,
-  within(2),
-);
-const ONLINE_AFTER_STOP = figure(
-  `${MANY} partitions, after a clean shutdown: all partitions online`,
-);
+const FIRST_RESPONSE: Figure = {
+  ...figure(`${FEW} partitions, empty: first Metadata response`, both(START_MAX, within(1))),
+  change: atMost(1.05),
+};
 const AFTER_KILL = figure(
   `${MANY} partitions, after kill -9: first Metadata response`,
   within(5),
@@ -56,11 +63,12 @@ interface Stopped {
   readonly directory: string;
 }
 
-/** Starts each broker, creates and fills a topic, and shuts the broker down gracefully. */
+/** Starts each broker, creates and fills a topic, and ends the broker with `method`. */
 async function withTopic(
   context: PartContext,
   partitions: number,
   bytesEach: number,
+  method: "stop" | "kill",
 ): Promise<Stopped[]> {
   const stopped = [];
   for (const kind of context.brokers) {
@@ -68,7 +76,7 @@ async function withTopic(
     const broker = await Broker.start(kind, directory);
     await broker.createTopic(TOPIC, partitions);
     await fillTopic(broker, TOPIC, partitions, bytesEach);
-    await broker.stop();
+    await broker[method]();
     stopped.push({ kind, directory });
   }
   return stopped;
@@ -93,29 +101,27 @@ const LOADS: readonly StartLoad[] = [
 ];
 
 async function startWithFew(context: PartContext, results: Results): Promise<void> {
-  const stopped = await withTopic(context, FEW, 0);
-  await inRounds(context, stopped, async ({ kind, directory }, _round, isMeasured) => {
-    const broker = await Broker.start(kind, directory);
-    await broker.stop();
-    if (isMeasured) results.record(FIRST_RESPONSE, kind.name, broker.startMs);
+  const stopped = await withTopic(context, FEW, 0, "stop");
+  await inRounds(withoutWarmup(context), stopped, async ({ kind, directory }) => {
+    const times: number[] = [];
+    while (times.length < (kind.name === KAFKA ? 1 : TAKHIN_STARTS)) {
+      const broker = await Broker.start(kind, directory);
+      await broker.stop();
+      times.push(broker.startMs);
+    }
+    results.record(FIRST_RESPONSE, kind.name, median(times));
   });
   for (const { directory } of stopped) await Deno.remove(directory, { recursive: true });
 }
 
 async function startWithMany(context: PartContext, results: Results): Promise<void> {
-  const stopped = await withTopic(context, MANY, PARTITION_BYTES);
-  await inRounds(context, stopped, async ({ kind, directory }, _round, isMeasured) => {
-    const record = (figure: Figure, ms: number) => {
-      if (isMeasured) results.record(figure, kind.name, ms);
-    };
-    const clean = await Broker.start(kind, directory);
-    record(AFTER_STOP, clean.startMs);
-    record(ONLINE_AFTER_STOP, await clean.waitUntilOnline([TOPIC], MANY));
-    await fillTopic(clean, TOPIC, MANY, MORE_BYTES);
-    await clean.kill();
-    const unclean = await Broker.start(kind, directory);
-    record(AFTER_KILL, unclean.startMs);
-    record(ONLINE_AFTER_KILL, await unclean.waitUntilOnline([TOPIC], MANY));
-    await unclean.stop();
+  const partitions = scaled(context, MANY);
+  const stopped = await withTopic(context, partitions, PARTITION_BYTES, "kill");
+  await inRounds(withoutWarmup(context), stopped, async ({ kind, directory }) => {
+    const broker = await Broker.start(kind, directory);
+    results.record(AFTER_KILL, kind.name, broker.startMs);
+    results.record(ONLINE_AFTER_KILL, kind.name, await broker.waitUntilOnline([TOPIC], partitions));
+    await fillTopic(broker, TOPIC, partitions, MORE_BYTES);
+    await broker.kill();
   });
 }

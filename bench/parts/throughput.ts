@@ -1,12 +1,18 @@
-/** Measures throughput by record size, batch size, partition count and connection count. */
-import { fillPageCache } from "../page_cache.ts";
+/** Measures throughput by batch size and connection count. */
 import { produceClosedLoop } from "../loads/generator.ts";
 import { Results } from "../results.ts";
-import { inRounds, type Load, type Part, scaledTime, selectedLoads, withBrokers } from "./part.ts";
-import { TYPICAL_LOAD, warmUp } from "./warm_up.ts";
+import {
+  inRounds,
+  type Load,
+  type Part,
+  scaledTime,
+  selectedLoads,
+  withoutWarmup,
+  withWarmBrokers,
+} from "./part.ts";
+import { TYPICAL_LOAD } from "./warm_up.ts";
 
-const BATCH_BYTES = TYPICAL_LOAD.recordBytes * TYPICAL_LOAD.recordsPerBatch;
-const TIME = { warmupSeconds: 1, seconds: 3 } as const;
+const TIME = { warmupSeconds: 0.5, seconds: 1.5 } as const;
 
 interface Sweep {
   /** The plot's file name. */
@@ -29,15 +35,10 @@ const sweep = (
 });
 
 const SWEEPS: readonly Sweep[] = [
-  sweep("record size", "bytes per record", [100, 1000, 10_000, 100_000], (recordBytes) => ({
-    recordBytes,
-    recordsPerBatch: Math.max(1, Math.floor(BATCH_BYTES / recordBytes)),
-  })),
-  sweep("batch size", "records per batch (1,000 B each)", [1, 4, 16, 64, 256, 1000], (each) => ({
+  sweep("batch size", "records per batch (1,000 B each)", [1, 16, 1000], (each) => ({
     recordsPerBatch: each,
   })),
-  sweep("partitions", "partitions", [1, 10, 100, 1000], (partitions) => ({ partitions })),
-  sweep("connections", "connections (one in-flight request each)", [1, 4, 16, 64, 256], (each) => ({
+  sweep("connections", "connections (one in-flight request each)", [1, 16, 256], (each) => ({
     connections: each,
     inFlight: 1,
   })),
@@ -51,13 +52,12 @@ export const throughput: Part = async (context) => {
       `partition, one connection, ${TYPICAL_LOAD.inFlight} in-flight requests, and one batch of ` +
       `${TYPICAL_LOAD.recordsPerBatch} records of ${TYPICAL_LOAD.recordBytes} B per request.`,
   );
-  await withBrokers(context, async (brokers) => {
-    await warmUp(context, brokers);
+  await withWarmBrokers(context, async (brokers) => {
     for (const { name, label, loads } of SWEEPS) {
       const selected = selectedLoads(context, loads);
       for (const load of selected) {
-        await inRounds({ ...context, warmupRounds: 0 }, brokers, async (broker, round) => {
-          await fillPageCache(context.directory);
+        await inRounds(withoutWarmup(context), brokers, async (broker, round) => {
+          await context.fillPageCache();
           const topic = `${load.name.replaceAll(" ", "-")}-${round}`;
           const shape = { ...TYPICAL_LOAD, ...load.changes };
           await broker.createTopic(topic, shape.partitions);

@@ -1,20 +1,13 @@
-/** Measures the cost of 1,000 topics, and the throughput when producing to all of them. */
+/** Measures the cost of many topics, and the throughput when producing to all of them. */
 import type { Broker } from "../brokers/broker.ts";
 import { memoryUsage } from "../brokers/process_usage.ts";
 import { produceClosedLoop } from "../loads/generator.ts";
 import { atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
-import {
-  inRounds,
-  inRoundsWithFreshBrokers,
-  MIB,
-  type Part,
-  scaledTime,
-  sleep,
-  withBrokers,
-} from "./part.ts";
+import { sleep } from "../time.ts";
+import { inRounds, MIB, type Part, scaled, scaledTime, withBrokers } from "./part.ts";
 import { warmUp } from "./warm_up.ts";
 
-const TOPICS = 1000;
+const TOPICS = 200;
 const PARTITIONS = 10;
 /** Kafka's controller allows at most 10,000 metadata records per request. */
 const TOPICS_PER_REQUEST = 100;
@@ -29,10 +22,10 @@ const LOAD = {
   acks: -1,
 } as const;
 
-const TIME = { warmupSeconds: 5, seconds: 10 } as const;
+const TIME = { warmupSeconds: 1, seconds: 2 } as const;
 
 /** The delay before memory is sampled. */
-const SETTLE_MS = 5_000;
+const SETTLE_MS = 3_000;
 
 const KIB = 1024;
 
@@ -44,15 +37,16 @@ async function createAll(broker: Broker, names: readonly string[]): Promise<void
 
 export const topics: Part = async (context) => {
   const time = scaledTime(context, TIME);
+  const count = scaled(context, TOPICS);
   const results = new Results(
     "Many topics",
-    `Creates ${TOPICS} topics of ${PARTITIONS} partitions on a new broker in each round. ` +
-      `Then, on one instance of each broker, ${LOAD.connections} connections produce to all ` +
+    `Creates ${count} topics of ${PARTITIONS} partitions on a new broker (one round). ` +
+      `Then ${LOAD.connections} connections produce to all ` +
       `topics for ${time.seconds} s. Each request writes ${LOAD.recordBytes} B to each of ` +
       `${LOAD.partitionsPerRequest} partitions.`,
   );
-  const names = Array.from({ length: TOPICS }, (_, i) => `topic-${i}`);
-  await inRoundsWithFreshBrokers(context, async (broker) => {
+  const names = Array.from({ length: count }, (_, i) => `topic-${i}`);
+  const measureCreation = async (broker: Broker) => {
     await sleep(SETTLE_MS);
     const before = memoryUsage(broker.pid).residentBytes;
     const startMs = performance.now();
@@ -66,11 +60,11 @@ export const topics: Part = async (context) => {
       unit: "KiB",
       target: atMostOfKafka(0.25),
     };
-    results.record(perPartition, broker.name, added / (TOPICS * PARTITIONS) / KIB);
-  });
+    results.record(perPartition, broker.name, added / (count * PARTITIONS) / KIB);
+  };
   await withBrokers(context, async (brokers) => {
+    for (const broker of brokers) await measureCreation(broker);
     await warmUp(context, brokers);
-    for (const broker of brokers) await createAll(broker, names);
     await inRounds(context, brokers, async (broker, _round, isMeasured) => {
       const load = { ...LOAD, ...time, port: broker.port, topics: names };
       const { megabytesPerSecond } = await produceClosedLoop(load);

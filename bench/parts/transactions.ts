@@ -1,9 +1,9 @@
 /** Measures the throughput and commit latency of a transactional producer. */
 import { transactionalLoad } from "../loads/transactional_load.ts";
 import { atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
-import { inRounds, type Part, scaled, withBrokers } from "./part.ts";
+import { inRounds, type Part, scaled, withWarmBrokers } from "./part.ts";
 
-const LOAD = { seconds: 20, commitIntervalMs: 100, recordBytes: 1024 } as const;
+const LOAD = { seconds: 8, commitIntervalMs: 100, recordBytes: 1024 } as const;
 
 const THROUGHPUT_MIN = 1.2;
 const COMMIT_P99_MAX = 0.7;
@@ -13,9 +13,10 @@ export const transactions: Part = async (context) => {
   const results = new Results(
     "Transactions",
     `One Java producer writes ${LOAD.recordBytes} B records to one partition and commits ` +
-      `every ${LOAD.commitIntervalMs} ms, for ${load.seconds} s per round.`,
+      `every ${LOAD.commitIntervalMs} ms, for ${load.seconds} s per round. A round has fewer than 100 commits, so ` +
+      "its p99 is the slowest commit.",
   );
-  await withBrokers(context, async (brokers) => {
+  await withWarmBrokers(context, async (brokers) => {
     await inRounds(context, brokers, async (broker, round, isMeasured) => {
       const topic = `transactions-${round}`;
       await broker.createTopic(topic);

@@ -9,6 +9,8 @@ interface Headline {
   readonly row: string;
   /** The unit to display, if it differs from the row's unit. */
   readonly unit?: string;
+  /** Set if the part does not run on every machine. */
+  readonly isOptional?: true;
 }
 
 const HIGHER_IS_BETTER: readonly Headline[] = [
@@ -40,6 +42,12 @@ const LOWER_IS_BETTER: readonly Headline[] = [
     section: "End-to-end latency",
     row: "20 MB/s, p99",
     unit: "µs",
+  },
+  {
+    label: "producer p99 with a lagging consumer on a slow disk",
+    section: "Slow disk: reads",
+    row: "producer p99, with the consumer",
+    isOptional: true,
   },
   {
     label: "broker CPU time to produce, Java client",

@@ -1,21 +1,24 @@
 /**
- * Stores the latest results in `bench/results.json`, and generates `bench/RESULTS.md` and the plots
- * from them. This allows an explanation in `bench/missed.yaml` to be added without measuring again.
+ * Stores the latest results in `bench/results.json`, and generates `RESULTS.md`, `TARGETS.md` and the
+ * plots from them.
+ * This allows an explanation in `bench/missed.yaml` to be added without measuring again.
  */
 import { joinPath } from "../../lib/fs/files.ts";
 import { parseYaml } from "../../lib/text/yaml.ts";
 import { PROJECT } from "../brokers/takhin.ts";
 import { KAFKA } from "../results.ts";
 import { linePlot } from "./line_plot.ts";
-import { headlineTable } from "./headline.ts";
+import { methodMarkdown } from "./method.ts";
 import { overview } from "./overview.ts";
-import { isText, sectionMarkdown, table } from "./section.ts";
+import { isText, sectionMarkdown } from "./section.ts";
 import type { Section, TextSection } from "../result_types.ts";
+import { summaryMarkdown } from "./summary.ts";
 import { type Explanations, targetsMarkdown } from "./targets.ts";
 
 const BENCH_DIRECTORY = joinPath(PROJECT, "bench");
 const DATA = joinPath(BENCH_DIRECTORY, "results.json");
 const PAGE = joinPath(BENCH_DIRECTORY, "RESULTS.md");
+const TARGETS = joinPath(BENCH_DIRECTORY, "TARGETS.md");
 const PLOTS = joinPath(BENCH_DIRECTORY, "plots");
 const MISSED = joinPath(BENCH_DIRECTORY, "missed.yaml");
 
@@ -25,23 +28,37 @@ export interface Report {
   /** The hardware and software versions of the latest run, as table rows. */
   readonly environment: readonly (readonly string[])[];
   readonly sections: readonly (Section | TextSection)[];
+  /** The parts that produced no results, and whether they failed or were skipped. */
+  readonly missing?: Readonly<Record<string, string>>;
 }
 
-const EMPTY: Report = { environment: [], sections: [] };
+export const EMPTY_REPORT: Report = { environment: [], sections: [] };
 
-/** Replaces the section with the same title, or appends the section if it is new. */
-export function withSection(report: Report, section: Section | TextSection): Report {
-  const { sections } = report;
-  const at = sections.findIndex(({ title }) => title === section.title);
-  return { ...report, sections: at < 0 ? [...sections, section] : sections.with(at, section) };
+/** Adds or replaces the section of a part. `order` lists the names of all parts. */
+export function withSection(
+  report: Report,
+  part: string,
+  section: Section | TextSection,
+  order: readonly string[],
+): Report {
+  const { [part]: _, ...missing } = report.missing ?? {};
+  const rank = ({ part }: Section | TextSection) => order.indexOf(part ?? "");
+  const sections = [...report.sections.filter((each) => each.part !== part), { ...section, part }];
+  return { ...report, missing, sections: sections.sort((a, b) => rank(a) - rank(b)) };
 }
 
-/** Returns the Markdown page and the SVG plots by name. */
+/** Records that a part produced no results, unless the report has earlier ones. */
+export function withMissing(report: Report, part: string, outcome: string): Report {
+  if (report.sections.some((each) => each.part === part)) return report;
+  return { ...report, missing: { ...report.missing, [part]: outcome } };
+}
+
+/** Returns the two Markdown pages and the SVG plots by name. */
 export function render(
   report: Report,
   explanations: Explanations,
-): { page: string; plots: ReadonlyMap<string, string> } {
-  const { environment, sections } = report;
+): { page: string; targets: string; plots: ReadonlyMap<string, string> } {
+  const { sections } = report;
   const plots = new Map<string, string>();
   for (const section of sections) {
     if (isText(section)) continue;
@@ -53,18 +70,15 @@ export function render(
   const standalone = sections.filter((each) => !comparisons.includes(each));
   const page = [
     "# Takhin vs. Apache Kafka\n",
-    "Medians of several rounds on one machine, alternating between the two brokers.\n",
-    headlineTable(sections),
-    "The tables below show the minimum and maximum in parentheses. To repeat all " +
-    "measurements and regenerate this page, run `deno task bench --full --write`.\n",
-    table(["", ""], environment),
+    methodMarkdown(report),
+    summaryMarkdown(sections),
+    "## Details\n",
     ...[...comparisons, ...standalone].map((section) =>
       sectionMarkdown(section, { targets: false })
     ),
-    targetsMarkdown(sections, explanations),
-    ...overviewSvg === null ? [] : [`![Takhin vs. Apache Kafka](plots/${OVERVIEW}.svg)\n`],
   ].join("\n");
-  return { page, plots };
+  const chart = overviewSvg === null ? "" : `\n![Takhin vs. Apache Kafka](plots/${OVERVIEW}.svg)\n`;
+  return { page, targets: targetsMarkdown(sections, explanations) + chart, plots };
 }
 
 /** Returns the stored report, or an empty report if the file does not exist. */
@@ -72,7 +86,7 @@ export async function readReport(): Promise<Report> {
   try {
     return JSON.parse(await Deno.readTextFile(DATA));
   } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return EMPTY;
+    if (error instanceof Deno.errors.NotFound) return EMPTY_REPORT;
     throw error;
   }
 }
@@ -81,8 +95,9 @@ export async function readReport(): Promise<Report> {
 export async function writeReport(report: Report): Promise<void> {
   await Deno.writeTextFile(DATA, `${JSON.stringify(report, null, 2)}\n`);
   const explanations = parseYaml(await Deno.readTextFile(MISSED)) ?? {};
-  const { page, plots } = render(report, explanations as Explanations);
+  const { page, targets, plots } = render(report, explanations as Explanations);
   await Deno.writeTextFile(PAGE, page);
+  await Deno.writeTextFile(TARGETS, targets);
   await Deno.mkdir(PLOTS, { recursive: true });
   for await (const { name } of Deno.readDir(PLOTS)) {
     if (!plots.has(name.replace(/\.svg$/, ""))) await Deno.remove(joinPath(PLOTS, name));

@@ -1,7 +1,8 @@
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
+import type { Section, TextSection } from "../result_types.ts";
 import { atLeastOfKafka, KAFKA, Results, TAKHIN } from "../results.ts";
 import { HEADLINES, headlineTable } from "./headline.ts";
-import { readReport, render, withSection } from "./report.ts";
+import { readReport, render, type Report, withMissing, withSection } from "./report.ts";
 
 const EMPTY = { environment: [["machine", "2 cores"]], sections: [] };
 
@@ -16,45 +17,94 @@ function produce(takhin: number, title = "Produce") {
   return results.section();
 }
 
-Deno.test("report: a section replaces one with the same title, and a new section is appended", () => {
-  const first = withSection(withSection(EMPTY, produce(90)), { title: "Micro", text: "old" });
-  const second = withSection(first, produce(150));
-  assertEquals(second.sections.map(({ title }) => title), ["Produce", "Micro"]);
-  assertMatch(render(second, {}).page, /150\.0/);
+const MICRO = { title: "Micro", text: "" };
+const ORDER = ["micro", "produce"];
+
+const add = (report: Report, section: Section | TextSection, commit = "abc1234") =>
+  withSection(
+    report,
+    section.title.toLowerCase(),
+    { ...section, run: { commit, rounds: 3 } },
+    ORDER,
+  );
+
+Deno.test("report: a part's section replaces its earlier one, and sections are in the order of the parts", () => {
+  const report = add(add(add(EMPTY, produce(90)), MICRO), produce(150));
+  assertEquals(report.sections.map(({ title }) => title), ["Micro", "Produce"]);
+  assertMatch(render(report, {}).page, /150\.0/);
 });
 
 Deno.test("report: a missed target is listed with its explanation, separately from the measurements", () => {
   const explanations = { Produce: { "1 KiB": "The client is the bottleneck." } };
-  const missed = withSection(EMPTY, produce(110));
-  const [measured, targets] = render(missed, explanations).page.split("## Project targets");
-  assertMatch(measured, /110\.0/);
-  assertEquals(measured.includes("1.3"), false);
+  const missed = add(EMPTY, produce(110));
+  const { page, targets } = render(missed, explanations);
+  assertMatch(page, /110\.0/);
+  assertEquals(page.includes("1.3"), false);
   assertMatch(
     targets,
     /1 KiB.*1\.1 x, target at least 1\.3 x Kafka's\. The client is the bottleneck\./,
   );
-  assertMatch(render(missed, {}).page, /Not investigated yet\./);
-  const met = render(withSection(EMPTY, produce(150)), explanations).page;
-  assertEquals(met.includes("bottleneck"), false);
+  assertMatch(render(missed, {}).targets, /Not investigated yet\./);
+  assertEquals(
+    render(add(EMPTY, produce(150)), explanations).targets.includes("bottleneck"),
+    false,
+  );
 });
 
-Deno.test("report: comparisons with Kafka precede the other sections", () => {
-  const report = withSection(withSection(EMPTY, { title: "Micro", text: "" }), produce(90));
-  const titles = [...render(report, {}).page.matchAll(/^## (.*)$/gm)].map(([, title]) => title);
-  assertEquals(titles, ["Produce", "Micro", "Project targets"]);
+Deno.test("report: the method is first, and comparisons with Kafka precede the other sections", () => {
+  const { page } = render(add(add(EMPTY, MICRO), produce(90)), {});
+  assertEquals(
+    [...page.matchAll(/^###? (.*)$/gm)].map(([, title]) => title),
+    ["Method", "Summary", "Where Kafka wins", "Details", "Produce", "Micro"],
+  );
+});
+
+Deno.test("report: the commit is stated once, unless the sections come from different commits", () => {
+  const first = add(EMPTY, produce(90));
+  assertEquals(render(add(first, MICRO), {}).page.match(/abc1234/g)?.length, 1);
+  const mixed = render(add(first, MICRO, "def5678"), {}).page;
+  assertMatch(mixed, /different commits[^]*def5678.*: Micro\n.*abc1234.*: Produce\n/);
+});
+
+Deno.test("report: a failed part is named until it has been run again", () => {
+  const failed = withMissing(EMPTY, "produce", "failed");
+  assertMatch(render(failed, {}).page, /without results.*`produce` \(failed\)/);
+  assertEquals(render(add(failed, produce(90)), {}).page.includes("without results"), false);
+});
+
+Deno.test("report: the summary lists exactly the figures in which Kafka is better", () => {
+  const results = new Results("Produce", "");
+  for (
+    const [figure, ours] of [
+      [{ name: "slower", unit: "MB/s" }, [1, 2, 3]],
+      [{ name: "faster", unit: "MB/s" }, [20]],
+      [{ name: "later", unit: "ms" }, [9, 20, 30]],
+      [{ name: "sooner", unit: "ms" }, [1]],
+      [{ name: "unranked", unit: "ms", better: "neither" }, [20]],
+    ] as const
+  ) {
+    for (const value of ours) results.record(figure, TAKHIN, value);
+    results.record(figure, KAFKA, 10);
+  }
+  assertEquals(render(add(EMPTY, results.section()), {}).page.match(/^- Produce.*$/gm), [
+    "- Produce, slower: Kafka 10.0 MB/s, Takhin 2.0 MB/s",
+    "- Produce, later: Kafka 10.0 ms, Takhin 20.0 ms (the rounds overlap)",
+  ]);
 });
 
 Deno.test("report: every row of the summary table exists in the stored results", async () => {
   const { sections } = await readReport();
   const lines = headlineTable(sections).split("\n");
-  for (const { label } of HEADLINES) {
+  for (const { label } of HEADLINES.filter(({ isOptional }) => !isOptional)) {
     assertEquals(lines.filter((line) => line.startsWith(`| ${label} `)).length, 1, label);
   }
 });
 
-Deno.test("report: the page links to every plot", () => {
-  const { page, plots } = render(withSection(EMPTY, produce(90)), {});
+Deno.test("report: the pages link to every plot", () => {
+  const { page, targets, plots } = render(add(EMPTY, produce(90)), {});
   assertEquals([...plots.keys()], ["produce", "overview"]);
-  for (const name of plots.keys()) assertMatch(page, new RegExp(`\\(plots/${name}\\.svg\\)`));
+  for (const name of plots.keys()) {
+    assertMatch(page + targets, new RegExp(`\\(plots/${name}\\.svg\\)`));
+  }
   assertMatch(plots.get("produce")!, /By &lt;size&gt;/);
 });

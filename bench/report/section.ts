@@ -9,8 +9,7 @@ export const isText = (section: Section | TextSection): section is TextSection =
  * `targets`, each row also shows whether it meets its target.
  */
 export function sectionMarkdown(section: Section | TextSection, { targets = true } = {}): string {
-  const { title, measured } = section;
-  const head = `## ${title}\n\n${measured === undefined ? "" : `Measured: ${measured}.\n\n`}`;
+  const head = `### ${section.title}\n\n`;
   if (isText(section)) return head + section.text;
   const { note, plots } = section;
   return [
@@ -49,7 +48,8 @@ function tableOf({ reference, brokers, rows }: Section, targets: boolean): strin
   return table(head, lines);
 }
 
-function cell(values: readonly number[] | undefined, digits: number): string {
+/** Formats the median, followed by the range if there are several values. */
+export function cell(values: readonly number[] | undefined, digits: number): string {
   if (values === undefined) return "";
   const text = (value: number) => value.toFixed(digits);
   const middle = text(median(values));

@@ -1,6 +1,6 @@
 /** Renders the project's performance targets, with explanations for the missed ones. */
-import { KAFKA, median, TAKHIN } from "../results.ts";
-import { isText, ratioOf, table } from "./section.ts";
+import { KAFKA, TAKHIN } from "../results.ts";
+import { cell, isText, ratioOf, table } from "./section.ts";
 import type { Row, Section, TextSection } from "../result_types.ts";
 
 /** The reasons for missed targets, by section title and row name. */
@@ -9,14 +9,14 @@ export type Explanations = Readonly<Record<string, Readonly<Record<string, strin
 /** Enough decimals to distinguish a near miss from its target. */
 const RATIO_DECIMALS = 3;
 
-interface TargetOutcome {
+export interface TargetOutcome {
   readonly section: string;
   readonly row: Row;
   readonly text: string;
   readonly met: boolean;
 }
 
-function targetOutcomes(sections: readonly (Section | TextSection)[]): TargetOutcome[] {
+export function targetOutcomes(sections: readonly (Section | TextSection)[]): TargetOutcome[] {
   return sections.flatMap((section) =>
     isText(section) ? [] : section.rows.flatMap((row) => {
       const { text, met = null } = row.target ?? {};
@@ -29,7 +29,7 @@ function targetOutcomes(sections: readonly (Section | TextSection)[]): TargetOut
 /** Formats the median with its unit, and its ratio to Kafka's. */
 function formatResult({ row }: TargetOutcome): [value: string, ratio: string] {
   const { unit, digits, values } = row;
-  const value = `${median(values[TAKHIN]).toFixed(digits)} ${unit}`.trimEnd();
+  const value = `${cell(values[TAKHIN], digits)} ${unit}`.trimEnd();
   const ratio = ratioOf(row, KAFKA);
   return [value, ratio === null ? "" : `${Number(ratio.toFixed(RATIO_DECIMALS))} x`];
 }
@@ -40,24 +40,28 @@ export function targetsMarkdown(
   explanations: Explanations,
 ): string {
   const outcomes = targetOutcomes(sections);
-  if (outcomes.length === 0) return "";
   const missed = outcomes.filter(({ met }) => !met);
   const met = outcomes.filter((each) => each.met);
   const reasons = missed.map((each) => {
     const { section, row: { name }, text } = each;
     const reason = explanations[section]?.[name] ?? "Not investigated yet.";
     const [value, ratio] = formatResult(each);
-    return `- **${section}: ${name}**: ${ratio || value}, target ${text}. ${reason}\n`;
+    return `- **${section}: ${name}**: ${
+      each.row.target?.ratio ? ratio : value
+    }, target ${text}. ${reason}\n`;
   });
-  const rows = met.map((each) => [each.section, each.row.name, ...formatResult(each), each.text]);
+  const tables = [...Map.groupBy(met, ({ section }) => section)].map(([section, rows]) => {
+    const cells = rows.map((each) => {
+      const [value, ratio] = formatResult(each);
+      return [each.row.name, each.row.target?.ratio ? ratio : value, each.text];
+    });
+    return `\n### ${section}\n\n${table(["metric", "result", "target"], cells)}`;
+  });
   return [
-    "## Project targets\n\n",
-    `Most targets require outperforming Kafka, not just matching it. ${met.length} of ` +
-    `${outcomes.length} are met.\n`,
-    ...reasons.length === 0 ? [] : ["\n### Missed\n\n", ...reasons],
-    ...rows.length === 0 ? [] : [
-      "\n### Met\n\n",
-      table(["section", "metric", "result", "relative to Kafka", "target"], rows),
-    ],
+    "# Project targets\n\n",
+    "The targets for the measurements in [RESULTS.md](RESULTS.md). Most require outperforming " +
+    `Kafka, not just matching it. ${met.length} of ${outcomes.length} are met.\n`,
+    ...reasons.length === 0 ? [] : ["\n## Missed\n\n", ...reasons],
+    ...tables.length === 0 ? [] : ["\n## Met\n", ...tables],
   ].join("");
 }

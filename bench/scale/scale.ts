@@ -1,9 +1,10 @@
 /** Three nodes with many partitions, on disk and with default timeouts: latency, idle CPU, failover and restarts. */
 import { cpuSeconds, memoryUsage } from "../brokers/process_usage.ts";
 import { PROJECT, takhin } from "../brokers/takhin.ts";
-import { MIB, sleep } from "../parts/part.ts";
+import { MIB } from "../parts/part.ts";
 import { ProgramError } from "../programs.ts";
-import { below, type Figure, median, Results, TAKHIN, type Target } from "../results.ts";
+import { atMost, below, type Figure, median, Results, TAKHIN } from "../results.ts";
+import { sleep } from "../time.ts";
 import { Nodes } from "./nodes.ts";
 import { resumeMs, slowestWriteMs, withProbes } from "./probes.ts";
 import { partitionsOf, REPLICATION_FACTOR, type TopicPartition, Workload } from "./workload.ts";
@@ -22,11 +23,7 @@ const IDLE_MS = 30_000;
 /** How long the probes run before the kill, and how long followers get to learn the last high watermarks. */
 const QUIET_MS = 2000;
 
-const NONE: Target = { text: "0", holds: (value) => value === 0 };
-const atMost = (bound: number): Target => ({
-  text: `at most ${bound}`,
-  holds: (value) => value <= bound,
-});
+const NONE = atMost(0);
 
 class ScaleRun {
   private readonly small = partitionsOf("small", BASELINE_PARTITIONS);

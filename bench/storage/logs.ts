@@ -4,17 +4,10 @@ import type { PartitionLog } from "../../storage/log/log.ts";
 import { TAIL_BYTES_MAX } from "../../storage/manager/log_manager.ts";
 import { TailCache } from "../../storage/segment/tail_cache.ts";
 import { createBatch } from "../micro/records.ts";
+import { dropFromCache } from "../page_cache.ts";
 import { type Measurement, megabytesPerSecond } from "./measure.ts";
 import { appendBatch, openLog } from "./open_log.ts";
-import {
-  dropFromCache,
-  rawAppend,
-  rawCopy,
-  rawRead,
-  rawReadsAt,
-  rawSyncs,
-  rawWriteAndSync,
-} from "./raw.ts";
+import { rawAppend, rawCopy, rawRead, rawReadsAt, rawSyncs, rawWriteAndSync } from "./raw.ts";
 
 const RECORD_BYTES = 1000;
 const MIB = 1 << 20;

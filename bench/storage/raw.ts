@@ -1,6 +1,5 @@
 /** Raw disk and memory baselines, which use only the system calls that a log uses. */
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
-import { run } from "../programs.ts";
 
 /** Calls `use` with the path of a temporary file, and then deletes the file. */
 function withFile<T>(directory: string, use: (path: string) => T): T {
@@ -77,11 +76,6 @@ export function rawRead(path: string, target: Uint8Array): number {
   } finally {
     file.close();
   }
-}
-
-/** Evicts a file from the page cache, so that the next read goes to the disk. */
-export async function dropFromCache(path: string): Promise<void> {
-  await run(["dd", `if=${path}`, "iflag=nocache", "count=0", "status=none"]);
 }
 
 /**

@@ -9,6 +9,7 @@ import { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { Compression } from "../../../protocol/records/compression/compression.ts";
 import { createBatch } from "../../micro/records.ts";
+import { createJsonBatch } from "./json_batch.ts";
 import type { Target } from "./spec.ts";
 
 /** The versions that the Kafka 4.3 clients use. */
@@ -24,7 +25,9 @@ const FETCH_BYTES_MAX = 50 * 1024 * 1024;
 const PARTITION_BYTES_MAX = 1024 * 1024;
 
 /** Returns the topic IDs in the order of `topics`. */
-export async function topicIds({ port, topics }: Target): Promise<string[]> {
+export async function topicIds(
+  { port, topics }: Pick<Target, "port" | "topics">,
+): Promise<string[]> {
   const client = new ClusterClient({ bootstrapServers: `127.0.0.1:${port}` });
   try {
     const response = await client.metadata(topics);
@@ -40,8 +43,10 @@ export async function produceFrames(
   target: Target,
   partitionsPerRequest: number,
 ): Promise<Uint8Array[]> {
-  const { recordBytes, recordsPerBatch, acks, partitions } = target;
-  const records = createBatch(recordBytes, recordsPerBatch, Compression.NONE, Date.now());
+  const { recordBytes, recordsPerBatch, acks, partitions, json } = target;
+  const records = json
+    ? createJsonBatch(recordBytes, recordsPerBatch, json.compression, Date.now())
+    : createBatch(recordBytes, recordsPerBatch, Compression.NONE, Date.now());
   const all = (await topicIds(target)).flatMap((topicId) =>
     Array.from({ length: partitions }, (_, index) => ({ topicId, index }))
   );

@@ -15,7 +15,7 @@ const CONCURRENT_CONNECTS_MAX = 50;
 
 /** The connections stay open until this process exits. */
 export async function openIdle(
-  { port, connections, sendsApiVersions }: IdleSpec,
+  { port, connections }: IdleSpec,
 ): Promise<RawConnection[]> {
   const writer = new Writer();
   encodeFrame(ApiVersions, API_VERSIONS_VERSION, { correlationId: 0, clientId: "idle" }, {
@@ -28,7 +28,6 @@ export async function openIdle(
     for (let left = connections / CONCURRENT_CONNECTS_MAX; left > 0; left--) {
       const connection = await RawConnection.connect(port);
       open.push(connection);
-      if (!sendsApiVersions) continue;
       await connection.send(apiVersionsRequest);
       await connection.receive();
     }

@@ -3,9 +3,11 @@
  * are not attributed to the broker. Takes a `Spec` as JSON and prints the result as one line of
  * JSON.
  */
+import { consume } from "./consume.ts";
 import { endToEnd } from "./end_to_end.ts";
 import { openIdle } from "./idle.ts";
-import { flood, produce } from "./produce.ts";
+import { probe } from "./probe.ts";
+import { produce } from "./produce.ts";
 import type { Spec } from "./spec.ts";
 
 async function work(spec: Spec): Promise<unknown> {
@@ -14,14 +16,17 @@ async function work(spec: Spec): Promise<unknown> {
       return await endToEnd(spec);
     case "produce":
       return await produce(spec);
-    case "flood":
-      return await flood(spec);
+    case "probe":
+      return await probe(spec);
+    case "consume":
+      return await consume(spec);
     case "idle":
       return { open: (await openIdle(spec)).length };
   }
 }
 
 const spec: Spec = JSON.parse(Deno.args[0]);
-console.log(JSON.stringify(await work(spec)));
+const result = await work(spec);
+if (result !== undefined) console.log(JSON.stringify(result));
 if (spec.mode === "idle") { for await (const _ of Deno.stdin.readable); }
 Deno.exit(0);

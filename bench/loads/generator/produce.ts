@@ -2,9 +2,10 @@
  * Produces as fast as the broker responds, with a fixed number of in-flight requests per
  * connection.
  */
+import { sleep } from "../../time.ts";
 import { produceFrames, requireProduced } from "./frames.ts";
 import { RawConnection } from "./raw_connection.ts";
-import type { FloodResult, FloodSpec, ProduceResult, ProduceSpec } from "./spec.ts";
+import type { ProduceResult, ProduceSpec } from "./spec.ts";
 
 const BYTES_PER_MB = 1_000_000;
 
@@ -22,20 +23,30 @@ export async function produce(spec: ProduceSpec): Promise<ProduceResult> {
     const assigned = frames.filter((_, j) => j % connections === i);
     return assigned.length > 0 ? assigned : [frames[i % frames.length]];
   });
-  const times = sendsUntilIndexed(recordBytes * recordsPerBatch);
-  await Promise.all(sockets.map((socket, i) => sendEach(socket, framesBySocket[i], times)));
-  const startMs = performance.now() + spec.warmupSeconds * 1000;
-  const endMs = startMs + spec.seconds * 1000;
-  const counts = await Promise.all(
-    sockets.map((socket, i) => keepBusy(socket, framesBySocket[i], spec.inFlight, startMs, endMs)),
-  );
-  for (const socket of sockets) socket.close();
-  const requestsPerSecond = counts.reduce((sum, count) => sum + count, 0) / spec.seconds;
   const batchBytes = recordBytes * recordsPerBatch;
   const batchesPerRequest = Math.min(partitionsPerRequest, spec.topics.length * spec.partitions);
+  const requestBytes = batchesPerRequest * batchBytes;
+  const times = sendsUntilIndexed(batchBytes);
+  await Promise.all(sockets.map((socket, i) => sendEach(socket, framesBySocket[i], times)));
+  const startMs = performance.now() + spec.warmupSeconds * 1000;
+  const bytesPerMs = (spec.megabytesPerSecondMax ?? Infinity) * BYTES_PER_MB / 1000;
+  const pace = {
+    inFlight: spec.inFlight,
+    intervalMs: requestBytes * connections / bytesPerMs,
+    startMs,
+    endMs: startMs + spec.seconds * 1000,
+  };
+  const counts = await Promise.all(
+    sockets.map((socket, i) => keepBusy(socket, framesBySocket[i], pace)),
+  );
+  for (const socket of sockets) socket.close();
+  const requestsPerSecond = counts.reduce((sum, { measured }) => sum + measured, 0) / spec.seconds;
+  const requests = counts.reduce((sum, { sent }) => sum + sent, 0) +
+    times * framesBySocket.flat().length;
   return {
     requestsPerSecond,
-    megabytesPerSecond: requestsPerSecond * batchesPerRequest * batchBytes / BYTES_PER_MB,
+    megabytesPerSecond: requestsPerSecond * requestBytes / BYTES_PER_MB,
+    totalBytes: requests * requestBytes,
   };
 }
 
@@ -59,46 +70,33 @@ async function sendEach(
   }
 }
 
-/** Returns the number of responses received between `startMs` and `endMs`. */
+interface Pace {
+  readonly inFlight: number;
+  /** The minimum average time between the requests of a connection. */
+  readonly intervalMs: number;
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+/** Counts all requests, and the responses that were received between `startMs` and `endMs`. */
 async function keepBusy(
   socket: RawConnection,
   frames: readonly Uint8Array[],
-  inFlight: number,
-  startMs: number,
-  endMs: number,
-): Promise<number> {
+  { inFlight, intervalMs, startMs, endMs }: Pace,
+): Promise<{ sent: number; measured: number }> {
+  const firstMs = performance.now();
   let sent = 0;
   const sendNext = () => socket.send(frames[sent++ % frames.length]);
   for (let i = 0; i < inFlight; i++) await sendNext();
-  let measuredCount = 0;
+  let measured = 0;
   for (let received = 0; received < sent; received++) {
     requireProduced(await socket.receive());
     const nowMs = performance.now();
-    if (nowMs >= startMs && nowMs < endMs) measuredCount++;
-    if (nowMs < endMs) await sendNext();
+    if (nowMs >= startMs && nowMs < endMs) measured++;
+    if (nowMs >= endMs) continue;
+    const earlyMs = firstMs + sent * intervalMs - nowMs;
+    if (earlyMs > 0) await sleep(earlyMs);
+    await sendNext();
   }
-  return measuredCount;
-}
-
-/**
- * Writes for `spec.seconds`, then waits until the server has read everything and closed the
- * connection.
- */
-export async function flood(spec: FloodSpec): Promise<FloodResult> {
-  const bytes = new Uint8Array(spec.writeBytes).fill(97);
-  const startMs = performance.now();
-  const endMs = startMs + spec.seconds * 1000;
-  const written = await Promise.all(
-    Array.from({ length: spec.connections }, async () => {
-      const { socket } = await RawConnection.connect(spec.port);
-      let written = 0;
-      do written += await socket.write(bytes); while (performance.now() < endMs);
-      await socket.closeWrite();
-      while (await socket.read(new Uint8Array(1)) !== null);
-      socket.close();
-      return written;
-    }),
-  );
-  const total = written.reduce((sum, each) => sum + each, 0);
-  return { megabytesPerSecond: total / BYTES_PER_MB / ((performance.now() - startMs) / 1000) };
+  return { sent, measured };
 }

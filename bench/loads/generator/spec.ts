@@ -1,4 +1,5 @@
 /** The JSON input and output of the load generator. */
+import type { CompressionId } from "../../../protocol/records/compression/compression.ts";
 
 export interface Target {
   readonly port: number;
@@ -10,6 +11,11 @@ export interface Target {
   readonly recordsPerBatch: number;
   /** -1 means `acks=all`. */
   readonly acks: 1 | -1;
+  /** If set, the values are JSON instead of random letters. */
+  readonly json?: { readonly compression: CompressionId };
+}
+
+interface TimedTarget extends Target {
   readonly warmupSeconds: number;
   readonly seconds: number;
 }
@@ -18,7 +24,7 @@ export interface Target {
  * Open loop: records are sent on a fixed schedule regardless of responses, and a consumer waits for
  * them.
  */
-export interface EndToEndSpec extends Target {
+export interface EndToEndSpec extends TimedTarget {
   readonly mode: "endToEnd";
   readonly megabytesPerSecond: number;
   /** Percentiles are also reported for each period of this length. */
@@ -26,33 +32,36 @@ export interface EndToEndSpec extends Target {
 }
 
 /** Closed loop: each connection keeps `inFlight` requests in flight. */
-export interface ProduceSpec extends Target {
+export interface ProduceSpec extends TimedTarget {
   readonly mode: "produce";
   readonly connections: number;
   readonly inFlight: number;
   /** The number of batches per request, each for a different partition. */
   readonly partitionsPerRequest: number;
+  /** Limits the combined rate of all connections. */
+  readonly megabytesPerSecondMax?: number;
 }
 
-/** Writes request-sized chunks to a server that never responds. */
-export interface FloodSpec {
-  readonly mode: "flood";
-  readonly port: number;
-  readonly connections: number;
-  readonly writeBytes: number;
+/** Open loop: sends requests on a fixed schedule until stdin is closed. */
+export interface ProbeSpec extends Target {
+  readonly mode: "probe";
+  readonly requestsPerSecond: number;
+}
+
+/** Reads the first topic from the start, as fast as the broker responds. */
+export interface ConsumeSpec extends Pick<Target, "port" | "topics"> {
+  readonly mode: "consume";
   readonly seconds: number;
 }
 
-/** Keeps idle connections open until stdin is closed. */
+/** Opens connections that send ApiVersions and then stay idle until stdin is closed. */
 export interface IdleSpec {
   readonly mode: "idle";
   readonly port: number;
   readonly connections: number;
-  /** Whether each connection first sends ApiVersions, as real clients do. */
-  readonly sendsApiVersions: boolean;
 }
 
-export type Spec = EndToEndSpec | ProduceSpec | FloodSpec | IdleSpec;
+export type Spec = EndToEndSpec | ProduceSpec | ProbeSpec | ConsumeSpec | IdleSpec;
 
 /** Microseconds from a record's scheduled send time until the consumer received it. */
 export interface Percentiles {
@@ -71,8 +80,16 @@ export interface ProduceResult {
   readonly requestsPerSecond: number;
   /** Counts record values only, without record and protocol overhead. */
   readonly megabytesPerSecond: number;
+  /** The uncompressed size of all values that were produced, including the warm-up. */
+  readonly totalBytes: number;
 }
 
-export interface FloodResult {
+export interface ProbeResult {
+  readonly count: number;
+  readonly p99Ms: number;
+  readonly maxMs: number;
+}
+
+export interface ConsumeResult {
   readonly megabytesPerSecond: number;
 }

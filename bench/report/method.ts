@@ -1,0 +1,62 @@
+/** The report's first section: what was measured, on which machine, and how. */
+import type { Run } from "../result_types.ts";
+import type { Report } from "./report.ts";
+import { isText, table } from "./section.ts";
+
+const METHOD = `
+- **Rounds.** The brokers take turns within each round, and the order rotates. Tables show the median, with the minimum and
+  maximum in parentheses. Sections say so if they measure only once.
+- **Warm-up.** Throughput and latency are measured after unmeasured load, so that the JVM has compiled Kafka's code. Sections
+  about startup, memory and administration use new processes. Kafka has the heap size and JVM options of its start script.
+- **CPU** is the user and system time of all threads and child processes of the broker, from \`/proc\`. Memory includes child
+  processes too. Neither includes the clients or the kernel's writeback threads.
+- **Event loop CPU** is the time of Takhin's main thread alone. It limits a node on a machine with many cores: at 2 s/GiB, a node
+  cannot exceed 0.5 GiB/s. Kafka has no such thread.
+- **One small machine.** Clients and brokers share its cores and talk over loopback. The client often limits throughput, so CPU
+  per GiB says more about a broker than MB/s. Kafka spreads requests over many threads and gains more from additional cores than
+  Takhin does, so the throughput ratios do not carry over to large servers. Background work competes with the event loop for a
+  core, which raises tail latencies. Differences within the range of the rounds are noise.
+`;
+
+function describe({ commit, rounds, date }: Run): string {
+  const details = [rounds === 1 ? "1 round" : `${rounds} rounds`, ...date ? [date] : []];
+  return `commit ${commit} (${details.join(", ")})`;
+}
+
+/** States the commit once if all sections share it, and otherwise lists the sections of each. */
+function provenance({ sections }: Report): string {
+  const byRun = Map.groupBy(sections, ({ run }) => run ? describe(run) : "an unknown commit");
+  if (byRun.size > 1) {
+    const lines = [...byRun].map(([run, measured]) =>
+      `- ${run}: ${measured.map(({ title }) => title).join("; ")}\n`
+    );
+    return `**The sections come from different commits or runs:**\n\n${lines.join("")}`;
+  }
+  const seconds = sections.reduce((sum, { run }) => sum + (run?.seconds ?? 0), 0);
+  const duration = seconds === 0 ? "" : ` Measuring took ${Math.ceil(seconds / 60)} minutes.`;
+  return [...byRun.keys()].map((run) => `All figures come from ${run}.${duration}\n`).join("");
+}
+
+function otherCheckouts({ sections }: Report): string[] {
+  const sentences = sections.flatMap((section) =>
+    Object.entries(section.run?.against ?? {})
+      .filter(([name]) => !isText(section) && section.brokers.includes(name))
+      .map(([name, commit]) =>
+        `The column "${name}" is another version of Takhin (commit ${commit}). A row that ends in ` +
+        `"/ ${name}" divides Takhin's value by that version's in each round.\n`
+      )
+  );
+  return [...new Set(sentences)];
+}
+
+export function methodMarkdown(report: Report): string {
+  const missing = Object.entries(report.missing ?? {}).map(([part, why]) => `\`${part}\` (${why})`);
+  return [
+    "## Method\n",
+    provenance(report),
+    ...otherCheckouts(report),
+    ...missing.length === 0 ? [] : [`**Parts without results:** ${missing.join(", ")}.\n`],
+    table(["", ""], report.environment) + METHOD,
+    "To repeat the measurements, see [Benchmarks](../docs/internals/benchmarks.md).\n",
+  ].join("\n");
+}

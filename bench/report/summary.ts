@@ -1,0 +1,56 @@
+/** The report's summary: the headline figures, and every figure in which Kafka is better. */
+import type { Row, Section, TextSection } from "../result_types.ts";
+import { KAFKA, median, TAKHIN } from "../results.ts";
+import { headlineTable } from "./headline.ts";
+import { isText } from "./section.ts";
+import { targetOutcomes } from "./targets.ts";
+
+const RATE_UNITS = ["MB/s", "1/s"];
+
+interface Comparison {
+  readonly section: string;
+  readonly row: Row;
+  readonly kafkaWins: boolean;
+  /** Whether Takhin's best round is at least as good as Kafka's worst. */
+  readonly overlaps: boolean;
+}
+
+function compare(section: string, row: Row): Comparison[] {
+  const better = row.better ?? (RATE_UNITS.includes(row.unit) ? "higher" : "lower");
+  if (better === "neither" || !(TAKHIN in row.values && KAFKA in row.values)) return [];
+  const [ours, theirs] = [TAKHIN, KAFKA].map((broker) =>
+    row.values[broker].map((value) => better === "higher" ? value : -value)
+  );
+  const overlaps = Math.max(...ours) >= Math.min(...theirs);
+  return [{ section, row, kafkaWins: median(theirs) > median(ours), overlaps }];
+}
+
+function line({ section, row: { name, unit, digits, values }, overlaps }: Comparison): string {
+  const text = (broker: string) => `${median(values[broker]).toFixed(digits)} ${unit}`;
+  const caveat = overlaps ? " (the rounds overlap)" : "";
+  return `- ${section}, ${name}: Kafka ${text(KAFKA)}, Takhin ${text(TAKHIN)}${caveat}\n`;
+}
+
+function whereKafkaWins(sections: readonly (Section | TextSection)[]): string[] {
+  const all = sections.flatMap((section) =>
+    isText(section) ? [] : section.rows.flatMap((row) => compare(section.title, row))
+  );
+  if (all.length === 0) return [];
+  const wins = all.filter(({ kafkaWins }) => kafkaWins);
+  return [
+    "### Where Kafka wins\n",
+    `Kafka has the better median in ${wins.length} of the ${all.length} figures that compare the two.\n`,
+    ...wins.length === 0 ? [] : [wins.map(line).join("")],
+  ];
+}
+
+export function summaryMarkdown(sections: readonly (Section | TextSection)[]): string {
+  const targets = targetOutcomes(sections);
+  return [
+    "## Summary\n",
+    headlineTable(sections),
+    `Takhin meets ${targets.filter(({ met }) => met).length} of the project's ${targets.length} ` +
+    "[targets](TARGETS.md).\n",
+    ...whereKafkaWins(sections),
+  ].filter((text) => text !== "").join("\n");
+}
