@@ -1,5 +1,5 @@
 /** Outgoing HTTP and HTTPS requests, with a verified server, a timeout and a bounded response. */
-import { type IncomingMessage, request as nodeRequest } from "node:http";
+import type { IncomingMessage } from "node:http";
 import { pipeline } from "node:stream";
 import { createGunzip } from "node:zlib";
 import { basicCredentials, openTunnel, proxyFor } from "./http_proxy.ts";
@@ -91,6 +91,8 @@ async function* bodyOf(response: IncomingMessage): AsyncGenerator<Uint8Array> {
 
 /** The runtime's `fetch` ignores key usage, and cannot be limited to a truststore (ADR 15). */
 async function sendOverTls(url: URL, request: HttpRequest, signal: AbortSignal): Promise<Response> {
+  // Loaded on first use, so that it does not slow down broker startup.
+  const { request: nodeRequest } = await import("node:http");
   const { method = "GET", truststore = null } = request;
   const settings = request.tls ?? { ...DEFAULT_TLS, authorities: truststore };
   const { hostname, port } = addressOf(url);
