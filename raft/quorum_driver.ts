@@ -233,6 +233,14 @@ export class QuorumDriver {
    * backlogged.
    */
   handleRequest(request: PeerRequest): Promise<PeerReply> {
+    const { peers, log } = this.options;
+    const loading = request.kind === "fetch" && this.quorum.isLeader
+      ? log.raftLog.preload(request.fetchOffset, peers?.fetchBytesMax ?? FETCH_BYTES_MAX)
+      : null;
+    return loading?.then(() => this.enqueue(request)) ?? this.enqueue(request);
+  }
+
+  private enqueue(request: PeerRequest): Promise<PeerReply> {
     if (this.state !== "running" || this.postponed.length >= POSTPONED_MAX) {
       return Promise.reject(new KafkaError("BROKER_NOT_AVAILABLE"));
     }

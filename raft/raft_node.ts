@@ -317,7 +317,7 @@ export class RaftNode {
   }
 
   /** Handles FetchSnapshot (59). */
-  handleFetchSnapshot(request: FetchSnapshotRequest): FetchSnapshotResponse {
+  async handleFetchSnapshot(request: FetchSnapshotRequest): Promise<FetchSnapshotResponse> {
     const range = readSnapshotRequest(request);
     const quorum = this.driver?.quorum;
     const leader = quorum?.leader ?? { epoch: 0, leaderId: -1 };
@@ -325,7 +325,7 @@ export class RaftNode {
       return snapshotResponse(range, leader, ErrorCode.NOT_LEADER_OR_FOLLOWER);
     }
     this.driver?.step({ kind: "snapshotChunkSent", replica: range.replica });
-    const chunk = this.raftLog.readSnapshotChunk(range.id, range.position, range.bytesMax);
+    const chunk = await this.raftLog.readSnapshotChunk(range.id, range.position, range.bytesMax);
     const isBeyond = chunk !== null && range.position >= chunk.sizeBytes;
     const problem = isBeyond ? ErrorCode.POSITION_OUT_OF_RANGE : ErrorCode.SNAPSHOT_NOT_FOUND;
     return snapshotResponse(range, leader, chunk === null || isBeyond ? problem : chunk);

@@ -3,6 +3,7 @@ import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { codeOf, ErrorCode } from "../../protocol/errors.ts";
 import { type BatchCipher, KEYLESS } from "../../storage/encryption/batch_cipher.ts";
 import { DecryptedSlice } from "../../storage/encryption/decrypted_slice.ts";
+import { UncachedError } from "../../storage/segment/nonblocking_read.ts";
 import type { PartitionRead } from "./read_partitions.ts";
 
 /** The maximum size of the decrypted records in one response, unless a single batch is larger. */
@@ -11,12 +12,17 @@ const DECRYPTED_BYTES_MAX = 8 * 1024 * 1024;
 /**
  * Returns the reads with their records decrypted. Partitions beyond the memory limit get no
  * records, and are read first next time. A partition that cannot be decrypted gets an error.
+ * Returns a promise if records were evicted after the partitions were read.
  */
 export function decryptReads(
   reads: readonly PartitionRead[],
   cipher: BatchCipher = KEYLESS,
-): readonly PartitionRead[] {
-  if (!reads.some(({ info }) => info?.slice?.isEncrypted)) return reads;
+): readonly PartitionRead[] | Promise<readonly PartitionRead[]> {
+  const first = reads.find(({ info }) => info?.slice?.isEncrypted);
+  return first?.source!.log.newRead().run(() => decrypt(reads, cipher)) ?? reads;
+}
+
+function decrypt(reads: readonly PartitionRead[], cipher: BatchCipher): PartitionRead[] {
   let remainingBytes = DECRYPTED_BYTES_MAX;
   return reads.map((read) => {
     const { info } = read;
@@ -28,6 +34,7 @@ export function decryptReads(
       remainingBytes -= slice?.byteLength ?? 0;
       return { ...read, info: { ...info, slice } };
     } catch (error) {
+      if (error instanceof UncachedError) throw error;
       const errorCode = error instanceof CorruptBatchError
         ? ErrorCode.CORRUPT_MESSAGE
         : codeOf(error);

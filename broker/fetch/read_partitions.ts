@@ -9,6 +9,7 @@ import type { Partition } from "../../cluster/replicas/partition.ts";
 import type { Isolation, ReadInfo, ReadOptions } from "../../cluster/replicas/partition_reading.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { ReplicationThrottle } from "../../cluster/replication/replication_throttle.ts";
+import type { FetchLoad, FetchLoads, LoadBudget } from "./fetch_loads.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
 import { NO_PREFERRED_REPLICA } from "./replica_selector.ts";
 import type { IdlePartitions } from "./session_partitions.ts";
@@ -26,6 +27,7 @@ export interface FetchParams {
   readonly maxBytes: number;
   readonly isolation: Isolation;
   readonly leaderOnly: boolean;
+  readonly loads: FetchLoads;
   /** The replication throttle. Null for consumers, or if no throttle is set. */
   readonly throttle: ReplicationThrottle | null;
   /** Returns a consumer's preferred read replica, or -1. Null if no replica selector applies. */
@@ -54,6 +56,8 @@ export interface FetchReads {
    * available records.
    */
   readonly urgent: boolean;
+  /** The loads of partitions that returned no records because those are not cached. */
+  readonly loads: readonly FetchLoad[];
 }
 
 /** Reports unexpected errors, which a client cannot cause. */
@@ -68,6 +72,12 @@ export interface ReadContext {
   readonly isOverdue?: () => boolean;
 }
 
+/** The state of one pass over the partitions. */
+interface ReadPass extends LoadBudget {
+  readonly report: ReportError;
+  readonly isFirstRead: boolean;
+}
+
 /** Reads the partitions of a fetch in order. An incremental fetch that is overdue omits the remaining ones. */
 export function* readPartitions(
   replicas: ReplicaManager,
@@ -80,13 +90,15 @@ export function* readPartitions(
   let remainingBytes = params.maxBytes;
   let bytes = 0;
   let urgent = false;
+  const pass: ReadPass = { report, isFirstRead, remainingBytes, loads: [] };
+  const { loads } = pass;
   for (const partition of partitions) {
     if (reads.length > 0) {
       yield;
       if (isOverdue?.()) {
         if (idle !== null) {
           for (const read of reads) idle.moveToEnd(read.partition);
-          return { reads, bytes, urgent: true };
+          return { reads, bytes, urgent: true, loads };
         }
         // A full response must list every partition, but reading no records is cheap.
         if (bytes > 0) remainingBytes = 0;
@@ -94,7 +106,7 @@ export function* readPartitions(
     }
     const bytesMax = Math.min(partition.bytesMax, remainingBytes);
     const limits = { bytesMax, minOneBatch: bytes === 0 };
-    const read = readPartition(replicas, partition, params, limits, report, isFirstRead);
+    const read = readPartition(replicas, partition, params, limits, pass);
     const length = read.info?.slice?.byteLength ?? 0;
     bytes += length;
     remainingBytes = Math.max(0, remainingBytes - length);
@@ -104,7 +116,7 @@ export function* readPartitions(
     }
     reads.push(read);
   }
-  return { reads, bytes, urgent };
+  return { reads, bytes, urgent, loads };
 }
 
 /** Checks what one partition has for a waiting fetch. Errors are reported by the read that follows the wait. */
@@ -114,7 +126,8 @@ export function probePartition(
   params: FetchParams,
 ): Pick<FetchReads, "bytes" | "urgent"> {
   const limits = { bytesMax: Math.min(partition.bytesMax, params.maxBytes), minOneBatch: true };
-  const read = readPartition(replicas, partition, params, limits, () => {}, false);
+  const pass = { report: () => {}, isFirstRead: false, remainingBytes: null, loads: [] };
+  const read = readPartition(replicas, partition, params, limits, pass);
   return { bytes: read.info?.slice?.byteLength ?? 0, urgent: isUrgent(read) };
 }
 
@@ -142,9 +155,9 @@ function readPartition(
   requested: FetchPartition,
   params: FetchParams,
   limits: Pick<ReadOptions, "bytesMax" | "minOneBatch">,
-  report: ReportError,
-  isFirstRead: boolean,
+  pass: ReadPass,
 ): PartitionRead {
+  const { report, isFirstRead } = pass;
   try {
     const partition = replicas.require(requested.topic!, requested.index);
     requireSameTopic(partition, requested);
@@ -154,14 +167,18 @@ function readPartition(
     const { changeCount } = partition;
     const preferredReplica = params.preferredReplica?.(partition, fetchOffset) ??
       NO_PREFERRED_REPLICA;
-    const info = partition.read({
+    const options: ReadOptions = {
       offset: fetchOffset,
       ...(preferredReplica >= 0 || isThrottled(partition, params) ? EMPTY_READ_LIMITS : limits),
       isolation: params.isolation,
       currentLeaderEpoch: requested.currentLeaderEpoch,
       lastFetchedEpoch: requested.lastFetchedEpoch,
       leaderOnly: params.leaderOnly,
-    });
+    };
+    const loadBytes = Math.min(requested.bytesMax, params.maxBytes);
+    const info = options.bytesMax === 0 && !options.minOneBatch
+      ? partition.read(options)
+      : params.loads.read(partition, options, loadBytes, pass);
     // A diverged follower does not have the leader's records up to its fetch offset (KAFKA-13141).
     if (isFirstRead && params.replicaId >= 0 && info.divergingEpoch === null) {
       partition.followerFetched(params.replicaId, {

@@ -15,6 +15,8 @@ import {
   valuesIn,
 } from "../../tests/support/wire_records.ts";
 import { createTopic, describeTopics, TestBroker } from "../../tests/support/test_broker.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
+import { FetchLoads } from "./fetch_loads.ts";
 import { FetchPartition } from "./fetch_partition.ts";
 import { readPartitions } from "./read_partitions.ts";
 
@@ -217,6 +219,7 @@ Deno.test("fetch: an unexpected error is reported", () => {
     maxBytes: 100,
     isolation: "highWatermark",
     leaderOnly: true,
+    loads: new FetchLoads(new ManualClock()),
     throttle: null,
     preferredReplica: null,
   } as const;

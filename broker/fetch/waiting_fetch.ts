@@ -6,6 +6,7 @@ import type { Clock } from "../../lib/async/clock.ts";
 import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { Client, DelayedOperation } from "../network/client.ts";
+import { FetchLoads } from "./fetch_loads.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
 import { type FetchParams, type FetchReads, probePartition } from "./read_partitions.ts";
 import type { ActivationListener, IdlePartitions } from "./session_partitions.ts";
@@ -14,8 +15,17 @@ import type { ActivationListener, IdlePartitions } from "./session_partitions.ts
 export class WaitingFetches {
   private readonly waiting = new Set<WaitingFetch>();
   private stopped = false;
+  /** The disk reads that fetches wait for. */
+  readonly loads: FetchLoads;
 
-  constructor(private readonly clock: Clock, private readonly replicas: ReplicaManager) {}
+  constructor(private readonly clock: Clock, private readonly replicas: ReplicaManager) {
+    this.loads = new FetchLoads(clock);
+  }
+
+  /** Whether a wait of this client would end immediately. */
+  isEnding(client: Client): boolean {
+    return this.stopped || client.isDisconnected;
+  }
 
   get size(): number {
     return this.waiting.size;
@@ -33,7 +43,7 @@ export class WaitingFetches {
       resolve();
     });
     this.waiting.add(fetch);
-    if (this.stopped || client.isDisconnected) fetch.complete();
+    if (this.isEnding(client)) fetch.complete();
     else client.waitFor(fetch, params.maxWaitMs, this.clock);
     return fetch;
   }

@@ -19,6 +19,7 @@ import {
 import type { FetchPartition, PartitionData } from "../fetch/fetch_partition.ts";
 import type { FetchResult } from "../fetch/fetch_sessions.ts";
 import { countReads, countSent, countThrottled } from "../fetch/fetch_traffic.ts";
+import { waitForLoads } from "../fetch/load_wait.ts";
 import { decryptReads } from "../fetch/decrypt_reads.ts";
 import {
   type FetchParams,
@@ -90,6 +91,7 @@ function toFetchParams(request: FetchRequest, context: RequestContext): FetchPar
     maxBytes,
     isolation: isolationOf(request, replicaId),
     leaderOnly: replicaId >= 0 || (isConsumer && version < FOLLOWER_FETCH_VERSION),
+    loads: services.waitingFetches.loads,
     throttle: replicaId >= 0 && replicas.leaderThrottle.isActive ? replicas.leaderThrottle : null,
     preferredReplica: isConsumer ? createReplicaSelector(request, context) : null,
   };
@@ -172,7 +174,25 @@ async function read(
   context: RequestContext,
 ): Promise<FetchReads> {
   const first = await readOrWait(readable, idle, params, context);
-  if (first !== null) return first;
+  if (first?.loads.length === 0) return first;
+  const failedCount = failed.length;
+  const again = () => {
+    failed.length = failedCount;
+    return readAgain({ readable, failed }, idle, params, context);
+  };
+  const reads = first ?? await again();
+  // A follower gets uncached records with a later response, so its other partitions are not delayed.
+  if (reads.loads.length === 0 || params.replicaId >= 0) return reads;
+  return await waitForLoads(reads, again, idle, params, context);
+}
+
+/** Reads the partitions after a wait, including those that are no longer idle. */
+function readAgain(
+  { readable, failed }: Pick<ClassifiedPartitions, "readable" | "failed">,
+  idle: IdlePartitions | null,
+  params: FetchParams,
+  context: RequestContext,
+): FetchReads | Promise<FetchReads> {
   let partitions = readable;
   if (idle !== null) {
     const activated = runToCompletion(
@@ -184,7 +204,7 @@ async function read(
   }
   const { throttle } = context;
   const readAll = () => readInSteps(partitions, idle, params, context, false);
-  return await (throttle === null ? readAll() : throttle.measure(readAll));
+  return throttle === null ? readAll() : throttle.measure(readAll);
 }
 
 /** The values that affect the read of every partition, apart from the state of the partition itself. */
@@ -278,7 +298,9 @@ export const fetch = apiHandler({
     if (classified.readable.length > 0 || idle?.isEmpty === false) {
       const params = toFetchParams(request, context);
       ({ reads } = await read(classified, idle, params, context));
-      if (!isReplica) reads = decryptReads(reads, services.logs.logEnvironment.cipher);
+      params.loads.release(reads);
+      const plain = isReplica ? reads : decryptReads(reads, services.logs.logEnvironment.cipher);
+      reads = plain instanceof Promise ? await plain : plain;
       for (const each of reads) {
         const data = partitionData(each, params, hints, version);
         results.push({ partition: each.partition, data });

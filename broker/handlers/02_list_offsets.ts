@@ -10,6 +10,11 @@ import {
   type ListOffsetsRequest,
   type ListOffsetsResponse,
 } from "../../protocol/messages/02_list_offsets.ts";
+import {
+  attempt,
+  type NonblockingRead,
+  UncachedError,
+} from "../../storage/segment/nonblocking_read.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inSteps } from "../dispatch/incremental.ts";
 import { isUnknownPartition } from "./shared/unknown_partition.ts";
@@ -36,6 +41,9 @@ const VERSION_OF_TIMESTAMP: ReadonlyMap<number, number> = new Map([
 const CONSUMER_REPLICA_ID = -1;
 const DEBUGGING_REPLICA_ID = -2;
 
+/** How long lookups may wait for the disk if the request has no timeout (before version 10). */
+const LOAD_TIMEOUT_MS = 30_000;
+
 const LEADER_EPOCH_VERSION = 4;
 /** The first version whose clients understand OFFSET_NOT_AVAILABLE. */
 const OFFSET_NOT_AVAILABLE_VERSION = 5;
@@ -59,10 +67,17 @@ function isolationOf({ replicaId, isolationLevel }: ListOffsetsRequest): Isolati
   return isolationLevel === 1 ? "committed" : "highWatermark";
 }
 
+/** The state of one partition's lookup, which is repeated after each load from disk. */
+interface Lookup {
+  read?: NonblockingRead;
+}
+
+/** Throws `UncachedError` instead of waiting for the disk. */
 function find(
   partition: Partition,
   requested: RequestedPartition,
   request: ListOffsetsRequest,
+  lookup: Lookup,
 ): TimestampAndOffset {
   const { timestamp, currentLeaderEpoch } = requested;
   partition.requireServing(currentLeaderEpoch, request.replicaId !== DEBUGGING_REPLICA_ID);
@@ -92,9 +107,14 @@ function find(
     case Timestamp.EARLIEST_PENDING_UPLOAD:
       return NOT_FOUND; // Tiered storage is not supported.
   }
-  const found = timestamp === Timestamp.MAX_TIMESTAMP
-    ? log.findMaxTimestamp()
-    : log.findByTimestamp(timestamp);
+  if (!log.isInUse) throw new KafkaError("NOT_LEADER_OR_FOLLOWER");
+  const found = attempt(
+    lookup.read ??= log.newRead(),
+    () =>
+      timestamp === Timestamp.MAX_TIMESTAMP
+        ? log.findMaxTimestamp()
+        : log.findByTimestamp(timestamp),
+  );
   if (found !== null && found.offset < partition.upperOffset(isolation)) return found;
   requireCurrentWatermark();
   return NOT_FOUND;
@@ -108,8 +128,10 @@ function listOffset(
   topic: string,
   requested: RequestedPartition,
   request: ListOffsetsRequest,
-  { services, version }: RequestContext,
-): PartitionResponse {
+  context: RequestContext,
+  lookup: Lookup = {},
+): PartitionResponse | Promise<PartitionResponse> {
+  const { services, version } = context;
   const { partitionIndex, timestamp } = requested;
   const minVersion = VERSION_OF_TIMESTAMP.get(timestamp) ?? Infinity;
   if (timestamp < 0 && version < minVersion) {
@@ -119,11 +141,19 @@ function listOffset(
     return failed(partitionIndex, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   }
   try {
-    const found = find(services.replicas.require(topic, partitionIndex), requested, request);
+    const found = find(
+      services.replicas.require(topic, partitionIndex),
+      requested,
+      request,
+      lookup,
+    );
     const { offset, leaderEpoch } = found;
     const result = { partitionIndex, timestamp: found.timestamp, offset };
     return version >= LEADER_EPOCH_VERSION ? { ...result, leaderEpoch } : result;
   } catch (error) {
+    if (error instanceof UncachedError) {
+      return error.load().then(() => listOffset(topic, requested, request, context, lookup));
+    }
     if (!(error instanceof KafkaError)) {
       services.logger.error("failed to look up offset", { topic, error: String(error) });
     }
@@ -154,24 +184,44 @@ function* deduplicate(
   return entries;
 }
 
+/** Partitions that wait for the disk get their results later, and add a promise to `loading`. */
 function* buildResponse(
   request: ListOffsetsRequest,
   context: RequestContext,
+  loading: Promise<unknown>[],
 ): Steps<ListOffsetsResponse> {
   const topics: { name: string; partitions: PartitionResponse[] }[] = [];
   for (const [name, entries] of yield* deduplicate(request)) {
     const partitions: PartitionResponse[] = [];
     for (const [partitionIndex, requested] of entries) {
-      partitions.push(
-        requested === null
-          ? failed(partitionIndex, ErrorCode.INVALID_REQUEST)
-          : listOffset(name, requested, request, context),
-      );
+      const result = requested === null
+        ? failed(partitionIndex, ErrorCode.INVALID_REQUEST)
+        : listOffset(name, requested, request, context);
+      if (result instanceof Promise) {
+        const at = partitions.push(failed(partitionIndex, ErrorCode.REQUEST_TIMED_OUT)) - 1;
+        loading.push(result.then((loaded) => partitions[at] = loaded));
+      } else partitions.push(result);
       yield;
     }
     topics.push({ name, partitions });
   }
   return { topics };
+}
+
+/** Returns the response once its lookups are complete. Those that time out keep their error. */
+async function afterLoads(
+  building: ListOffsetsResponse | Promise<ListOffsetsResponse>,
+  loading: readonly Promise<unknown>[],
+  { timeoutMs }: ListOffsetsRequest,
+  { services: { clock } }: RequestContext,
+): Promise<ListOffsetsResponse> {
+  const response = await building;
+  if (loading.length === 0) return response;
+  const { promise: timedOut, resolve } = Promise.withResolvers<void>();
+  const timer = clock.schedule(timeoutMs > 0 ? timeoutMs : LOAD_TIMEOUT_MS, resolve);
+  await Promise.race([Promise.all(loading), timedOut]);
+  timer.cancel();
+  return response;
 }
 
 export const listOffsets = apiHandler({
@@ -181,7 +231,10 @@ export const listOffsets = apiHandler({
     if (requestedTopics.length > 0 && isolationLevel !== 0 && isolationLevel !== 1) {
       throw new KafkaError("UNKNOWN_SERVER_ERROR", `Unknown isolation level ${isolationLevel}`);
     }
-    return inSteps(context, buildResponse(request, context));
+    const loading: Promise<unknown>[] = [];
+    const response = inSteps(context, buildResponse(request, context, loading));
+    if (!(response instanceof Promise) && loading.length === 0) return response;
+    return afterLoads(response, loading, request, context);
   },
   failed({ code }, request) {
     const topics = request.topics.map(({ name, partitions }) => ({

@@ -52,11 +52,9 @@ const CHUNK_FREE_BYTES_MIN = 256;
 
 /**
  * Records of at least the minimum size are sent with sendfile; below it, the extra system call
- * costs more than a copy. The maximum limits each call, because the kernel may have to read from
- * disk.
+ * costs more than a copy.
  */
 const FILE_BYTES_MIN = 64 * 1024;
-const FILE_BYTES_MAX = 1024 * 1024;
 
 /** The initial size of an encode buffer. */
 const WRITER_BYTES = 64 * 1024;
@@ -155,9 +153,11 @@ export const LARGE_CHUNK_BYTES = 1024 * 1024;
 
 /**
  * The maximum number of partitions whose records one `fill` call copies, because each may have to
- * open and read a cold file.
+ * open a file.
  */
 const SLOTS_PER_FILL_MAX = 32;
+
+const TRUNCATED_MESSAGE = "the log was truncated while its records were being sent";
 
 /** Writes the responses of one connection into chunks. */
 export class ResponseStream {
@@ -173,15 +173,28 @@ export class ResponseStream {
 
   constructor(private readonly connection: FileSender = {}) {}
 
-  /** Encodes a response into one buffer without the size prefix, for in-process clients. */
-  static toBytes(response: OutgoingResponse): Uint8Array {
+  /**
+   * Encodes a response into one buffer without the size prefix, for in-process clients. Returns a
+   * promise if records must be read from disk.
+   */
+  static toBytes(response: OutgoingResponse): Uint8Array | Promise<Uint8Array> {
     const encoded = encodeResponse(response);
     const { bytes } = encoded;
     const length = new DataView(bytes.buffer, bytes.byteOffset).getInt32(0);
     const chunk = new Uint8Array(LENGTH_BYTES + length);
     const stream = new ResponseStream();
     stream.start(encoded);
-    stream.copyInto(chunk, 0);
+    const at = stream.copyInto(chunk, 0);
+    if (stream.current === null) return chunk.subarray(LENGTH_BYTES);
+    stream.detachFromWriter();
+    return stream.finishFromDisk(chunk, at);
+  }
+
+  private async finishFromDisk(chunk: Uint8Array, from: number): Promise<Uint8Array> {
+    for (let at = from; at < chunk.length;) {
+      at += await this.fillFromDisk(chunk.subarray(at));
+      at = this.copyInto(chunk, at);
+    }
     return chunk.subarray(LENGTH_BYTES);
   }
 
@@ -203,15 +216,15 @@ export class ResponseStream {
 
   /**
    * Sends the next records with sendfile and returns the number of bytes sent. Returns 0 if no such
-   * records are next, or if `fill` must copy them because the socket is full or they are not in a
-   * file.
+   * records are next, or if `fill` must copy them because the socket is full or they are not in
+   * the page cache.
    */
   sendFile(): number {
     if (!this.isAtFile) return 0;
     const { source } = this.current!.slots[this.slot];
-    const limited: SendFile = (file, position, length) =>
-      this.connection.sendFile!(file, position, Math.min(length, FILE_BYTES_MAX));
-    const sent = source.sendTo!(limited, this.slotPosition);
+    const send: SendFile = (file, position, length) =>
+      this.connection.sendFile!(file, position, length);
+    const sent = source.sendTo!(send, this.slotPosition);
     this.slotPosition += sent;
     this.endSlot(source);
     return sent;
@@ -220,7 +233,8 @@ export class ResponseStream {
   /**
    * Fills a chunk with the rest of the current response, then with the responses that `next`
    * returns. Returns the number of bytes written. Stops before records that `sendFile` can send,
-   * unless the chunk is still empty. Throws if the records have been truncated.
+   * unless the chunk is still empty, and before uncached records: if it returns 0 in the middle of
+   * a response, call `fillFromDisk`. Throws if the records have been truncated.
    */
   fill(chunk: Uint8Array, next: () => OutgoingResponse | null): number {
     this.slotsLeft = SLOTS_PER_FILL_MAX;
@@ -231,12 +245,29 @@ export class ResponseStream {
       this.start(encodeResponse(response));
       at = this.copyInto(chunk, at);
     }
-    // The writer is shared, so copy a response that continues in the next chunk.
+    this.detachFromWriter();
+    return at;
+  }
+
+  /**
+   * Reads the uncached records at which `fill` has stopped into a chunk, off the event loop, and
+   * returns the number of bytes. Rejects if the records have been truncated.
+   */
+  async fillFromDisk(chunk: Uint8Array): Promise<number> {
+    const { source } = this.current!.slots[this.slot];
+    const copied = await source.copyInBackground!(chunk, this.slotPosition);
+    if (copied === 0) throw new Error(TRUNCATED_MESSAGE);
+    this.slotPosition += copied;
+    this.endSlot(source);
+    return copied;
+  }
+
+  /** The writer is shared, so a response that continues later must be copied. */
+  private detachFromWriter(): void {
     const { current } = this;
     if (current !== null && current.bytes.buffer === writer.bytes.buffer) {
       this.current = { bytes: current.bytes.slice(), slots: current.slots.slice() };
     }
-    return at;
   }
 
   private start(encoded: Encoded): void {
@@ -262,6 +293,8 @@ export class ResponseStream {
         break;
       }
       if (at > 0 && (this.slotsLeft <= 0 || this.canSendFile(slot))) break;
+      const wanted = Math.min(slot.source.byteLength - this.slotPosition, chunk.length - at);
+      if (slot.source.isCached?.(this.slotPosition, wanted) === false) break;
       this.slotsLeft--;
       at = this.copySlotInto(slot, chunk, at);
     }
@@ -271,7 +304,7 @@ export class ResponseStream {
   private copySlotInto({ source }: RecordsSlot, chunk: Uint8Array, from: number): number {
     const length = Math.min(source.byteLength - this.slotPosition, chunk.length - from);
     const copied = source.copyTo(chunk.subarray(from, from + length), this.slotPosition);
-    if (copied < length) throw new Error("the log was truncated while its records were being sent");
+    if (copied < length) throw new Error(TRUNCATED_MESSAGE);
     this.slotPosition += length;
     this.endSlot(source);
     return from + length;

@@ -122,8 +122,12 @@ export class ResponseWriter {
     let chunk = outputPool.lend(SMALL_CHUNK_BYTES);
     try {
       while (!this.owner.isClosed) {
-        const length = this.chargeToQuota(fill);
-        if (length === 0) break;
+        let length = this.chargeToQuota(fill);
+        if (length === 0) {
+          if (!this.stream.isMidResponse) break;
+          length = await this.stream.fillFromDisk(chunk);
+          if (this.owner.isClosed) break;
+        }
         await this.send(chunk.subarray(0, length));
         if (this.stream.isAtFile) await this.sendFiles();
         this.recordTimes();

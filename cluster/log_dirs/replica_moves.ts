@@ -9,7 +9,8 @@ import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { isDiskFailure } from "../../lib/fs/files.ts";
 import { LoopShare } from "../../lib/async/loop_share.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
-import { copyChunk, copyStart, isPrefixOf } from "../../storage/manager/future_log.ts";
+import { cachedCopyStart, copyChunk, isPrefixOf } from "../../storage/manager/future_log.ts";
+import { type NonblockingRead, UncachedError } from "../../storage/segment/nonblocking_read.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
 import {
@@ -57,6 +58,8 @@ interface Move {
   backoffTimer: Timer | null;
   /** The last error message, used to avoid logging it repeatedly. */
   errorMessage: string;
+  /** The read of the next chunk, if it has been attempted. */
+  read: NonblockingRead | null;
 }
 
 export class ReplicaMoves {
@@ -83,7 +86,7 @@ export class ReplicaMoves {
    */
   start(log: PartitionLog, directory: LogDirectory): void {
     const { logs, logger } = this.options;
-    logs.futures.create(log, directory, copyStart(log));
+    logs.futures.create(log, directory, cachedCopyStart(log));
     logger.info("started moving replica", { log: log.name, to: directory.path });
     this.add(log, directory);
   }
@@ -146,6 +149,7 @@ export class ReplicaMoves {
       isEnded: false,
       backoffTimer: null,
       errorMessage: "",
+      read: null,
     });
     this.startWaiting();
   }
@@ -239,8 +243,12 @@ export class ReplicaMoves {
     try {
       this.advance(move);
     } catch (error) {
-      this.logError(move, error);
-      if (!move.isEnded) this.continueLater(move);
+      if (error instanceof UncachedError) void error.load().then(() => this.continue(move));
+      else {
+        move.read = null;
+        this.logError(move, error);
+        if (!move.isEnded) this.continueLater(move);
+      }
     }
     this.share.endStep(() => this.recordsLeft());
   }
@@ -269,7 +277,8 @@ export class ReplicaMoves {
     for (let bytes = 0; bytes < STEP_BYTES_MAX && !this.share.isStepOver;) {
       const isBehind = copy.logEndOffset < log.logEndOffset;
       if (isBehind && quota.isExceeded) return this.continueLater(move);
-      const copied = copyChunk(log, copy);
+      const copied = copyChunk(log, copy, move.read ??= log.newRead());
+      move.read = null;
       quota.record(copied);
       bytes += copied;
       if (copy.logEndOffset === log.logEndOffset) return this.onCaughtUp(move, copy);

@@ -74,8 +74,10 @@ export function readLog(log: PartitionLog, options: ReadOptions): ReadInfo {
   const divergingEpoch = divergence(log, options);
   const upperOffset = upperOffsetOf(log, options.isolation);
   const { offset, bytesMax, minOneBatch } = options;
+  // A read without room for records only validates the offset, and touches no file.
+  const hasRoom = bytesMax !== 0 || minOneBatch;
   const slice = divergingEpoch === null
-    ? log.read(offset, bytesMax, upperOffset, minOneBatch)
+    ? log.read(offset, bytesMax, hasRoom ? upperOffset : offset, minOneBatch)
     : null;
   const tooLarge = divergingEpoch === null && slice === null && offset < upperOffset &&
     bytesMax > 0;

@@ -39,9 +39,9 @@ export interface CoordinatorLog {
   beginVerification(producer: ProducerFields, bumpsEpoch: boolean): VerificationGuard | null;
   /**
    * Reads about `bytesMax` bytes of complete batches, starting with the one that contains `offset`.
-   * The result is empty at the log end.
+   * The result is empty at the log end, and a promise if the batches must be read from disk.
    */
-  read(offset: number, bytesMax: number): Uint8Array;
+  read(offset: number, bytesMax: number): Uint8Array | Promise<Uint8Array>;
   /**
    * Calls `listener` whenever the high watermark may have advanced in this epoch. Returns a
    * function that unsubscribes.
@@ -111,7 +111,13 @@ class LeaderLog implements CoordinatorLog {
     return this.partition.beginVerification(producer, bumpsEpoch);
   }
 
-  read(offset: number, bytesMax: number): Uint8Array {
+  read(offset: number, bytesMax: number): Uint8Array | Promise<Uint8Array> {
+    return this.partition.log.newRead().run(() => this.readBatches(offset, bytesMax));
+  }
+
+  private readBatches(offset: number, bytesMax: number): Uint8Array {
+    const { log } = this.partition;
+    if (!log.isInUse && !log.isOffline) throw new KafkaError("NOT_LEADER_OR_FOLLOWER");
     const { slice } = this.partition.read({
       offset,
       bytesMax,
@@ -121,8 +127,11 @@ class LeaderLog implements CoordinatorLog {
       lastFetchedEpoch: NO_LEADER_EPOCH,
       leaderOnly: true,
     });
-    const bytes = new Uint8Array(slice?.byteLength ?? 0);
-    return slice === null ? bytes : bytes.subarray(0, slice.copyTo(bytes, 0));
+    if (slice === null) return new Uint8Array(0);
+    const bytes = new Uint8Array(slice.byteLength);
+    const length = slice.copyTo(bytes, 0);
+    slice.readAhead();
+    return bytes.subarray(0, length);
   }
 
   watch(listener: () => void): () => void {

@@ -2,7 +2,7 @@
  * Loads a shard by replaying its log from the start, in chunks, yielding to the event loop between
  * them.
  */
-import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import { type Pacer, runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
 import { ControlType } from "../../protocol/control_records/mod.ts";
 import {
@@ -48,11 +48,39 @@ export interface LoadOptions<T> extends ReplayOptions<T> {
  * Replays the log to its end. Returns the number of records, or null if the load was canceled.
  * Throws if the log cannot be read.
  */
-export function* loadShard<T>(options: LoadOptions<T>): Steps<number | null> {
-  const { log, bufferBytes, shouldContinue } = options;
+export function loadShard<T>(
+  options: LoadOptions<T>,
+  pacer: Pick<Pacer, "run">,
+): number | null | Promise<number | null> {
   const replay = new LogReplay(options);
-  for (let offset = log.startOffset; offset < log.endOffset;) {
-    const bytes = log.read(offset, bufferBytes);
+  const resume = (offset: number, loaded?: Uint8Array): number | null | Promise<number | null> => {
+    const outcome = pacer.run(replayCached(options, replay, offset, loaded));
+    return outcome instanceof Promise ? outcome.then(proceed) : proceed(outcome);
+  };
+  const proceed = (outcome: number | null | PendingRead) => {
+    if (outcome === null || typeof outcome === "number") return outcome;
+    const { offset, bytes } = outcome;
+    return bytes.then((loaded) => options.shouldContinue() ? resume(offset, loaded) : null);
+  };
+  return resume(options.log.startOffset);
+}
+
+/** A chunk that is being read from disk. */
+interface PendingRead {
+  readonly offset: number;
+  readonly bytes: Promise<Uint8Array>;
+}
+
+/** Replays from `from` until a chunk is not cached. `loaded` is the first chunk, if it is known. */
+function* replayCached<T>(
+  { log, bufferBytes, shouldContinue }: LoadOptions<T>,
+  replay: LogReplay<T>,
+  from: number,
+  loaded?: Uint8Array,
+): Steps<number | null | PendingRead> {
+  for (let offset = from; offset < log.endOffset;) {
+    const bytes = (offset === from ? loaded : undefined) ?? log.read(offset, bufferBytes);
+    if (bytes instanceof Promise) return { offset, bytes };
     if (bytes.length === 0) break;
     const next = yield* replay.replayChunkInSteps(bytes, offset);
     if (next === offset) throw new Error(`Failed to read a complete batch at offset ${offset}`);

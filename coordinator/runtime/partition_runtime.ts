@@ -146,7 +146,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     const { log, shard, environment: { logger, format, clock, pacer, loadBufferBytes } } = this;
     const startMs = clock.monotonic();
     try {
-      const records = await pacer.run(loadShard({
+      const records = await loadShard({
         log,
         shard,
         decode: (reader, at) => format.decodeAt(reader, at),
@@ -158,7 +158,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
             error: error.message,
           });
         },
-      }));
+      }, pacer);
       if (records === null || this.state !== "loading") return;
       this.writer.nextOffset = log.endOffset;
       this.attach(log);

@@ -3,8 +3,8 @@
  * errors, torn writes and lost writes.
  *
  * Reads and appends are synchronous and positional, which is several times cheaper than
- * asynchronous I/O at typical log sizes (docs/adr/0002-synchronous-log-io.md). Only fsync is
- * asynchronous.
+ * asynchronous I/O at typical log sizes (docs/adr/0002-synchronous-log-io.md). Only operations
+ * that wait for the disk are asynchronous.
  */
 import {
   closeSync,
@@ -15,6 +15,7 @@ import {
   ftruncateSync,
   linkSync,
   openSync,
+  read,
   readdirSync,
   readFileSync,
   readSync,
@@ -31,6 +32,7 @@ import { isSystemDescriptor } from "./file_descriptor.ts";
 import { releaseReplaced } from "./release_replaced.ts";
 import { canSyncRange, syncRange } from "./sync_range.ts";
 import { dirtyLimitBytes } from "../os/dirty_limit.ts";
+import { CachedRanges } from "./page_cache.ts";
 import { linuxLibc } from "../os/libc.ts";
 import { SerialQueue } from "../async/serial_queue.ts";
 
@@ -43,6 +45,10 @@ export interface FileHandle {
    * the end of the file.
    */
   readAt(target: Uint8Array, position: number): number;
+  /** Whether `readAt` can read this range of the file without waiting for the disk. */
+  isCached(position: number, length: number): boolean;
+  /** Like `readAt`, but off the event loop. The file may be closed meanwhile. */
+  readInBackground(target: Uint8Array, position: number): Promise<number>;
   /** Writes all of `bytes` at `position`. */
   writeAt(bytes: Uint8Array, position: number): void;
   truncate(length: number): void;
@@ -162,9 +168,11 @@ class SyncError extends Error {
   }
 }
 
+const POSIX_FADV_RANDOM = 1;
+
 class SystemFile implements FileHandle {
-  /** The number of syncs in flight. Closing is deferred until they finish. */
-  private syncsInFlight = 0;
+  /** The number of calls on other threads. Closing is deferred until they finish. */
+  private callsInFlight = 0;
   private isClosed = false;
   /** Determined on first use. */
   private hasSystemDescriptor: boolean | null = null;
@@ -172,6 +180,9 @@ class SystemFile implements FileHandle {
   private canSyncRange: boolean | null = null;
   /** Resolves once all writebacks so far have settled, to the first error if there was one. */
   private writebackError: Promise<unknown> | null = null;
+
+  private cachedRanges: CachedRanges | null = null;
+  private hasKernelReadahead = true;
 
   constructor(private readonly fd: number) {}
 
@@ -183,14 +194,55 @@ class SystemFile implements FileHandle {
   readAt(target: Uint8Array, position: number): number {
     let done = 0;
     while (done < target.length) {
-      const read = readSync(this.fd, target, done, target.length - done, position + done);
-      if (read === 0) break;
-      done += read;
+      const count = readSync(this.fd, target, done, target.length - done, position + done);
+      if (count === 0) break;
+      done += count;
     }
     return done;
   }
 
+  isCached(position: number, length: number): boolean {
+    return (this.cachedRanges ??= new CachedRanges(this.descriptor)).has(position, length);
+  }
+
+  async readInBackground(target: Uint8Array, position: number): Promise<number> {
+    this.disableKernelReadahead();
+    this.callsInFlight++;
+    try {
+      let done = 0;
+      while (done < target.length) {
+        const count = await this.readPart(target.subarray(done), position + done);
+        if (count === 0) break;
+        done += count;
+      }
+      this.cachedRanges?.recordLoad(position, done);
+      return done;
+    } finally {
+      this.callsInFlight--;
+      this.closeIfUnused();
+    }
+  }
+
+  /**
+   * The kernel marks the pages that it reads ahead, and the thread that later reads one submits the
+   * next disk read. That would be the event loop, which blocks if the disk's queue is full.
+   */
+  private disableKernelReadahead(): void {
+    if (!this.hasKernelReadahead || this.descriptor === null) return;
+    this.hasKernelReadahead = false;
+    linuxLibc()!.posix_fadvise(this.fd, 0n, 0n, POSIX_FADV_RANDOM);
+  }
+
+  /** Prefers libc, like fdatasync. The runtime repeats a failed read, since it reports `errno`. */
+  private async readPart(target: Uint8Array, position: number): Promise<number> {
+    const count = this.descriptor === null
+      ? -1
+      : Number(await linuxLibc()!.pread(this.fd, target, BigInt(target.length), BigInt(position)));
+    return count >= 0 ? count : await readWithRuntime(this.fd, target, position);
+  }
+
   writeAt(bytes: Uint8Array, position: number): void {
+    this.cachedRanges?.recordAccess(position, bytes.length);
     let done = 0;
     while (done < bytes.length) {
       done += writeSync(this.fd, bytes, done, bytes.length - done, position + done);
@@ -228,12 +280,12 @@ class SystemFile implements FileHandle {
       if (waits) await this.fdatasync();
       return waits;
     }
-    this.syncsInFlight++;
+    this.callsInFlight++;
     try {
       if (await syncRange(descriptor, position, length, waits)) return false;
       throw new SyncError("sync_file_range");
     } finally {
-      this.syncsInFlight--;
+      this.callsInFlight--;
       this.closeIfUnused();
     }
   }
@@ -243,13 +295,13 @@ class SystemFile implements FileHandle {
    * available it borrows the file itself, and concurrent writes fail as busy.
    */
   private async fdatasync(): Promise<void> {
-    this.syncsInFlight++;
+    this.callsInFlight++;
     try {
       const { descriptor } = this;
       if (descriptor === null) await syncWithRuntime(this.fd);
       else if (await linuxLibc()!.fdatasync(descriptor) !== 0) throw new SyncError();
     } finally {
-      this.syncsInFlight--;
+      this.callsInFlight--;
       this.closeIfUnused();
     }
   }
@@ -271,8 +323,19 @@ class SystemFile implements FileHandle {
   }
 
   private closeIfUnused(): void {
-    if (this.isClosed && this.syncsInFlight === 0) closeSync(this.fd);
+    if (!this.isClosed || this.callsInFlight > 0) return;
+    this.cachedRanges?.close();
+    closeSync(this.fd);
   }
+}
+
+function readWithRuntime(fd: number, target: Uint8Array, position: number): Promise<number> {
+  return new Promise((resolve, reject) => {
+    read(fd, target, 0, target.length, position, (error, count) => {
+      if (error) reject(error);
+      else resolve(count);
+    });
+  });
 }
 
 function syncWithRuntime(fd: number): Promise<void> {

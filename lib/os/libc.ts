@@ -34,6 +34,12 @@ function loadLinux(path: string) {
     },
     closeInBackground: { name: "close", parameters: ["i32"], result: "i32", nonblocking: true },
     fstatfs: { parameters: ["i32", "buffer"], result: "i32" },
+    pread: { parameters: ["i32", "buffer", "usize", "i64"], result: "isize", nonblocking: true },
+    posix_fadvise: { parameters: ["i32", "i64", "i64", "i32"], result: "i32" },
+    getpagesize: { parameters: [], result: "i32" },
+    mmap: { parameters: ["isize", "usize", "i32", "i32", "i32", "i64"], result: "isize" },
+    munmap: { parameters: ["isize", "usize"], result: "i32" },
+    mincore: { parameters: ["isize", "usize", "buffer"], result: "i32" },
     // Null in older libc versions.
     statx: {
       parameters: ["i32", "buffer", "i32", "u32", "buffer"],

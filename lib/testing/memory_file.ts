@@ -7,6 +7,12 @@ const PAGE_BYTES = 4096;
 /** The number of files created on all disks, which provides unique inode numbers. */
 let filesCreated = 0;
 
+function* pagesOf(position: number, length: number): Generator<number> {
+  if (length === 0) return;
+  const end = position + length;
+  for (let page = Math.floor(position / PAGE_BYTES); page * PAGE_BYTES < end; page++) yield page;
+}
+
 export class MemoryFile {
   readonly inode = ++filesCreated;
   private bytes = new Uint8Array(0);
@@ -20,6 +26,8 @@ export class MemoryFile {
   private readonly syncsInFlight = new Set<{ shortest: number }>();
   /** The number of completed syncs. */
   private syncs = 0;
+  /** The indexes of the pages that are not in the page cache. */
+  private readonly evicted = new Set<number>();
   modifiedMs = 0;
 
   get size(): number {
@@ -38,7 +46,23 @@ export class MemoryFile {
     if (source.length === 0) return;
     this.resize(Math.max(this.length, position + source.length));
     this.bytes.set(source, position);
+    this.cache(position, source.length);
     this.written = Math.max(this.written, position + source.length);
+  }
+
+  /** Drops the whole file from the page cache. */
+  evict(): void {
+    for (const page of pagesOf(0, this.length)) this.evicted.add(page);
+  }
+
+  cache(position: number, length: number): void {
+    if (this.evicted.size === 0) return;
+    for (const page of pagesOf(position, length)) this.evicted.delete(page);
+  }
+
+  isCached(position: number, length: number): boolean {
+    const { evicted } = this;
+    return evicted.size === 0 || !pagesOf(position, length).some((page) => evicted.has(page));
   }
 
   resize(length: number): void {

@@ -59,6 +59,15 @@ export class MemoryFiles implements FileSystem {
   /** The reported limit on dirty pages. */
   dirtyBytesMax = 1 << 30;
 
+  /** Simulates the time that a background read takes. */
+  readDelay: (path: string) => Promise<void> | null = () => this.diskDelay;
+
+  /** If false, the pages of a background read are evicted before it completes. */
+  retainsLoadedPages = true;
+
+  /** Called for every read that would block the event loop, because its pages were evicted. */
+  onBlockingRead: (path: string) => void = () => {};
+
   /** Called for every fsync that would block the event loop. */
   onBlockingSync: (path: string) => void = () => {};
   private isInBackground = false;
@@ -105,6 +114,19 @@ export class MemoryFiles implements FileSystem {
     const copies = new Map([...new Set(this.files.values())].map((file) => [file, copyFile(file)]));
     for (const [path, file] of this.files) other.files.set(path, copies.get(file)!);
     return other;
+  }
+
+  /** Drops the files whose paths contain `part` from the page cache. */
+  evict(part = ""): void {
+    for (const [path, file] of this.files) if (path.includes(part)) file.evict();
+  }
+
+  /** Reads on the event loop. The result is a view of the file's content. */
+  private readBlocking(path: string, file: MemoryFile, from: number, to: number): Uint8Array {
+    const bytes = file.content.subarray(from, to);
+    if (!file.isCached(from, bytes.length)) this.onBlockingRead(path);
+    file.cache(from, bytes.length);
+    return bytes;
   }
 
   /** The paths of all files, sorted. */
@@ -173,10 +195,19 @@ export class MemoryFiles implements FileSystem {
     const changed = () => file.modifiedMs = this.nowMs();
     return {
       descriptor: null,
-      readAt(target, position) {
+      readAt: (target, position) => {
+        enter("read");
+        const source = this.readBlocking(path, file, position, position + target.length);
+        target.set(source);
+        return source.length;
+      },
+      isCached: (position, length) => file.isCached(position, length),
+      readInBackground: async (target, position) => {
         enter("read");
         const source = file.content.subarray(position, position + target.length);
         target.set(source);
+        await this.readDelay(path);
+        if (this.retainsLoadedPages) file.cache(position, source.length);
         return source.length;
       },
       writeAt(bytes, position) {
@@ -245,7 +276,7 @@ export class MemoryFiles implements FileSystem {
 
   readFile(path: string): Uint8Array {
     this.injectFailure("read", path);
-    return this.find(path).content.slice();
+    return this.readBlocking(path, this.find(path), 0, Infinity).slice();
   }
 
   writeFileAtomic(path: string, content: Uint8Array, sync: boolean | "content"): void {

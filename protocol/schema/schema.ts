@@ -24,6 +24,13 @@ export interface RecordsSource {
    * file-backed.
    */
   sendTo?(send: SendFile, from: number): number;
+  /** Whether `copyTo` can copy a range without waiting for a disk. Absent if it always can. */
+  isCached?(from: number, length: number): boolean;
+  /**
+   * Copies bytes that are not cached, off the event loop. Resolves to their number, which may be
+   * less than requested, and is 0 if they no longer exist. Present if `isCached` is.
+   */
+  copyInBackground?(target: Uint8Array, from: number): Promise<number>;
 }
 
 /**

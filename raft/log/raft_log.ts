@@ -8,6 +8,7 @@ import type { Clock, Timer } from "../../lib/async/clock.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
+import { UncachedError } from "../../storage/segment/nonblocking_read.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogEnvironment } from "../../storage/log/log_environment.ts";
@@ -194,15 +195,37 @@ export class RaftLog {
     return bytes;
   }
 
-  /** Reads a chunk of a snapshot file, or returns null if the snapshot does not exist. */
-  readSnapshotChunk(id: SnapshotId, position: number, bytesMax: number): SnapshotChunk | null {
+  /**
+   * Loads what `read` needs into the page cache, or returns null if it is already there. Never
+   * fails, because `read` reports the same errors.
+   */
+  preload(offset: number, bytesMax: number): Promise<unknown> | null {
+    const { log } = this;
+    const loading = log.newRead().run(() => {
+      if (!log.isInUse || offset < log.logStartOffset || offset >= log.logEndOffset) return;
+      try {
+        const slice = log.read(offset, bytesMax, log.logEndOffset, true);
+        if (slice !== null) log.requireCached(slice);
+      } catch (error) {
+        if (error instanceof UncachedError) throw error;
+      }
+    });
+    return loading instanceof Promise ? loading : null;
+  }
+
+  /** Reads a chunk of a snapshot file, or resolves to null if the snapshot does not exist. */
+  async readSnapshotChunk(
+    id: SnapshotId,
+    position: number,
+    bytesMax: number,
+  ): Promise<SnapshotChunk | null> {
     const { files, directory } = this.options;
     if (!this.snapshots.some((other) => compareSnapshots(other, id) === 0)) return null;
     const file = files.openRead(snapshotPath(directory, id));
     try {
       const sizeBytes = file.size();
       const bytes = new Uint8Array(Math.max(0, Math.min(bytesMax, sizeBytes - position)));
-      file.readAt(bytes, position);
+      await file.readInBackground(bytes, position);
       return { sizeBytes, bytes };
     } finally {
       file.close();

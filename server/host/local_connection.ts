@@ -51,7 +51,7 @@ export class LocalConnection implements PeerConnection {
     try {
       const outcome = await process(frame, LENGTH_BYTES, frame.length, client);
       if (outcome === null) throw new ConnectionError(`no response to ${api.name}`);
-      const response = decodeFrame(api, version, ResponseStream.toBytes(outcome));
+      const response = decodeFrame(api, version, await ResponseStream.toBytes(outcome));
       outcome.counts?.took(clock.monotonic() - startMs);
       await waitWhileMuted(client, clock);
       return response;

@@ -15,6 +15,7 @@ import type { BatchCipher } from "../encryption/batch_cipher.ts";
 import { type EncryptionKeys, NO_KEYS } from "../encryption/encryption_keys.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { LogDirectory } from "../manager/log_directory.ts";
+import { attempt, UncachedError } from "../segment/nonblocking_read.ts";
 import type { Segment } from "../segment/segment.ts";
 import { isIncomplete } from "../producer/producer_entry.ts";
 import { type CleanableRange, cleanableRange, needsCleaning } from "./cleanable.ts";
@@ -65,6 +66,18 @@ interface ActiveCleaning extends LogToClean {
   isCanceled: boolean;
 }
 
+/** Reads the parts of a job that come from the log's files. The results stay in memory. */
+function readSegments(
+  { config, segments: { closed } }: PartitionLog,
+  { firstDirtyOffset }: CleanableRange,
+): { firstDirtyPosition: number; needsKeys: boolean } {
+  const firstDirty = closed.findLast(({ baseOffset }) => baseOffset <= firstDirtyOffset);
+  return {
+    firstDirtyPosition: firstDirty?.indexes.lookup(firstDirtyOffset).position ?? 0,
+    needsKeys: config.encrypted || closed.some(({ isEncrypted }) => isEncrypted),
+  };
+}
+
 export class LogCleaner {
   private active: ActiveCleaning | null = null;
   /** Resolves when the current pass ends. */
@@ -74,6 +87,8 @@ export class LogCleaner {
   private settings: CleanerSettings;
   /** Logs that failed to compact, each with the encryption keys that were in use at the time. */
   private readonly uncleanable = new WeakMap<PartitionLog, EncryptionKeys | undefined>();
+  /** Logs whose segment headers or indexes are being loaded. A later pass evaluates them. */
+  private readonly loading = new WeakSet<PartitionLog>();
 
   constructor(private readonly options: CleanerOptions, private readonly context: CleanerContext) {
     this.settings = options.settings();
@@ -163,12 +178,13 @@ export class LogCleaner {
 
   /** Returns the log's compaction target, or null if it should not be compacted now. */
   private evaluateLog(log: PartitionLog): LogToClean | null {
-    const { clock, logger, directoryOf } = this.context;
+    const { logger, directoryOf } = this.context;
     if (!log.config.compact || log.isOffline || this.isUncleanable(log)) return null;
     const directory = directoryOf(log);
     if (directory === undefined || directory.isOffline) return null;
     try {
-      const range = cleanableRange(log, directory.cleanedOffset(log), clock.now());
+      const range = this.inspect(log, directory);
+      if (range === null) return null;
       const { checkpointProblem, firstDirtyOffset } = range;
       if (checkpointProblem !== null) {
         // Retention can move the log start offset past the cleaner offset, which is expected.
@@ -185,6 +201,27 @@ export class LogCleaner {
       return needsCleaning(range, log.config) ? { log, directory, range } : null;
     } catch (error) {
       this.handleFailure(log, directory, error);
+      return null;
+    }
+  }
+
+  /** Returns the cleanable range, or null if that or `createJob` would wait for the disk. */
+  private inspect(log: PartitionLog, directory: LogDirectory): CleanableRange | null {
+    if (this.loading.has(log)) return null;
+    const findRange = () => {
+      const range = cleanableRange(log, directory.cleanedOffset(log), this.context.clock.now());
+      if (needsCleaning(range, log.config)) readSegments(log, range);
+      return range;
+    };
+    const read = log.newRead();
+    try {
+      return attempt(read, findRange);
+    } catch (error) {
+      if (!(error instanceof UncachedError)) throw error;
+      this.loading.add(log);
+      read.resume(error, () => log.isInUse && findRange())
+        .catch((failure) => this.handleFailure(log, directory, failure))
+        .finally(() => this.loading.delete(log));
       return null;
     }
   }
@@ -252,7 +289,7 @@ export class LogCleaner {
     const { firstDirtyOffset, firstUncleanableOffset } = range;
     const isSource = ({ baseOffset }: Segment) => baseOffset < firstUncleanableOffset;
     const remainingSegments = closedSegments.filter((segment) => !isSource(segment));
-    const firstDirty = closedSegments.findLast(({ baseOffset }) => baseOffset <= firstDirtyOffset);
+    const { firstDirtyPosition, needsKeys } = readSegments(log, range);
     return {
       directory: log.directory,
       segments: closedSegments.filter(isSource)
@@ -263,7 +300,7 @@ export class LogCleaner {
       ],
       logStartOffset: log.logStartOffset,
       firstDirtyOffset,
-      firstDirtyPosition: firstDirty?.indexes.lookup(firstDirtyOffset).position ?? 0,
+      firstDirtyPosition,
       firstUncleanableOffset,
       producers: [...log.producerState.entries].map(([producerId, entry]) => ({
         producerId,
@@ -278,9 +315,7 @@ export class LogCleaner {
       indexIntervalBytes: config.indexIntervalBytes,
       compressionLevels: config.compressionLevels,
       encrypted: config.encrypted,
-      keys: config.encrypted || closedSegments.some(({ isEncrypted }) => isEncrypted)
-        ? this.context.cipher?.keysInUse ?? NO_KEYS
-        : null,
+      keys: needsKeys ? this.context.cipher?.keysInUse ?? NO_KEYS : null,
       settings: this.settings,
     };
   }

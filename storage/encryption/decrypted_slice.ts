@@ -49,6 +49,10 @@ export class DecryptedSlice extends LogSlice {
     return part.length;
   }
 
+  override isCached(): boolean {
+    return true;
+  }
+
   /** Decrypted bytes exist only in memory, so they cannot be sent from a file. */
   override sendTo(): number {
     return 0;

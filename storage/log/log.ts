@@ -21,6 +21,7 @@ import type { ProducerFields, TransactionContext } from "../producer/producer_ch
 import type { ProducerState } from "../producer/producer_state.ts";
 import type { ExpiredSegments } from "./retention.ts";
 import type { AppendOrigin } from "./record_validator.ts";
+import type { NonblockingRead } from "../segment/nonblocking_read.ts";
 import type { LogSegments } from "../segment/log_segments.ts";
 import type { Segment } from "../segment/segment.ts";
 import type { TimestampedOffset } from "../segment/segment_scan.ts";
@@ -255,6 +256,19 @@ export class PartitionLog {
     );
   }
 
+  /**
+   * Creates the state of one operation that reads this log without waiting for the disk. An attempt
+   * that follows a load must first check `isInUse`.
+   */
+  newRead(): NonblockingRead {
+    return this.parts.segments.newRead();
+  }
+
+  /** During a `NonblockingRead`, throws `UncachedError` if the slice should be loaded first. */
+  requireCached({ segment, position, byteLength }: LogSlice): void {
+    this.health.guard(() => segment.requireCached(position, byteLength));
+  }
+
   /** Returns the first record at or after `timestamp`, or null if there is none. */
   findByTimestamp(timestamp: number): TimestampedOffset | null {
     const { segments } = this.parts;
@@ -292,10 +306,10 @@ export class PartitionLog {
 
   /**
    * Deletes a limited number of expired segments and returns the count for each reason. Call it
-   * repeatedly until the result is empty.
+   * repeatedly until the result is empty. With `read`, throws `UncachedError` instead of blocking.
    */
-  enforceRetention(): readonly ExpiredSegments[] {
-    const expired = this.health.guard(() => deleteExpired(this.parts));
+  enforceRetention(read: NonblockingRead | null = null): readonly ExpiredSegments[] {
+    const expired = this.health.guard(() => deleteExpired(this.parts, read));
     if (expired.length > 0) this.onRetention?.();
     return expired;
   }

@@ -64,18 +64,11 @@ export function appendOnce(
   return { firstOffset, lastOffset, logAppendTimeMs, logStartOffset, duplicate: false };
 }
 
-function findDuplicate(
-  { producerState, segments }: LogParts,
-  batch: BatchView,
-): ProducedBatch | undefined {
+function findDuplicate(parts: LogParts, batch: BatchView): ProducedBatch | undefined {
+  const { producerState } = parts;
   const duplicate = producerState.findDuplicate(batch);
   if (duplicate !== undefined) return duplicate;
-  const isRestored = loadRecentBatches(
-    batch,
-    producerState.entries.get(batch.producerId),
-    segments,
-  );
-  return isRestored ? producerState.findDuplicate(batch) : undefined;
+  return loadRecentBatches(batch, parts) ? producerState.findDuplicate(batch) : undefined;
 }
 
 /** Appends complete batches that already have offsets and leader epochs. */

@@ -2,6 +2,9 @@
 import type { RecordsSource, SendFile } from "../../protocol/schema/schema.ts";
 import type { Segment } from "../segment/segment.ts";
 
+/** The most that one sendfile call sends, so that other connections are served in between. */
+const SEND_BYTES_MAX = 1024 * 1024;
+
 export class LogSlice implements RecordsSource {
   /** Whether the bytes are encrypted, in which case only replicas may receive them verbatim. */
   readonly isEncrypted: boolean;
@@ -30,14 +33,37 @@ export class LogSlice implements RecordsSource {
     );
   }
 
-  /** Sends flushed bytes directly from the file and returns how many were sent. */
-  sendTo(send: SendFile, from: number): number {
-    return this.guard(() =>
-      this.segment.sendFrom(this.position + from, this.byteLength - from, send)
-    );
+  /** Whether `copyTo` can copy this range of the slice without waiting for the disk. */
+  isCached(from: number, length: number): boolean {
+    return this.guard(() => this.segment.isCached(this.position + from, length));
   }
 
-  private guard(read: () => number): number {
+  /** Like `copyTo`, but off the event loop. May copy fewer bytes; 0 means that the rest is gone. */
+  async copyInBackground(target: Uint8Array, from: number): Promise<number> {
+    const { segment } = this;
+    const [position, rest] = [this.position + from, this.byteLength - from];
+    const copying = segment.readInBackground(target.subarray(0, rest), position);
+    if (rest > target.length) segment.readAhead(position + target.length, rest - target.length);
+    try {
+      return await copying;
+    } catch (error) {
+      this.onFailure(error);
+      throw error;
+    }
+  }
+
+  /** Starts loading what a sequential reader requests next, unless the segment is cached. */
+  readAhead(): void {
+    this.segment.readAhead(this.position + this.byteLength, this.byteLength);
+  }
+
+  /** Sends cached, flushed bytes directly from the file and returns how many were sent. */
+  sendTo(send: SendFile, from: number): number {
+    const length = Math.min(this.byteLength - from, SEND_BYTES_MAX);
+    return this.guard(() => this.segment.sendFrom(this.position + from, length, send));
+  }
+
+  private guard<T>(read: () => T): T {
     try {
       return read();
     } catch (error) {

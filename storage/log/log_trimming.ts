@@ -4,6 +4,7 @@
  */
 import type { LogHealth } from "./log_health.ts";
 import type { LogParts } from "./log_parts.ts";
+import { attempt, type NonblockingRead } from "../segment/nonblocking_read.ts";
 import { type ExpiredSegments, expiredSegments } from "./retention.ts";
 
 /** The number of segments deleted per event loop iteration. Each takes about ten system calls. */
@@ -45,16 +46,20 @@ function deleteBeforeStart(parts: LogParts, segmentsMax = SEGMENTS_PER_ITERATION
 /** Deletes the oldest expired segments and returns the count for each reason. */
 export function deleteExpired(
   parts: LogParts,
-  segmentsMax = SEGMENTS_PER_ITERATION,
+  read: NonblockingRead | null,
 ): ExpiredSegments[] {
   const { segments, offsets, environment } = parts;
-  const expired = expiredSegments([...segments], {
+  const bounds = {
     ...segments.config,
     logStartOffset: offsets.logStartOffset,
     logEndOffset: offsets.logEndOffset,
     highWatermark: offsets.highWatermark,
     nowMs: environment.clock.now(),
-  }, segmentsMax);
+  };
+  const expired = attempt(
+    read,
+    () => expiredSegments([...segments], bounds, SEGMENTS_PER_ITERATION),
+  );
   const count = expired.reduce((sum, each) => sum + each.count, 0);
   if (count === 0) return expired;
   if (count === segments.count) parts.roll(offsets.logEndOffset);

@@ -3,8 +3,8 @@
  *
  * Truncation is incremental, because it may delete thousands of segments and replay the log to
  * rebuild the producer state. Segments are deleted newest first, so concurrent operations always
- * see a shorter but intact log. If file descriptors are exhausted, the truncation restarts until it
- * succeeds.
+ * see a shorter but intact log. If file descriptors are exhausted, or pages must be loaded first,
+ * the truncation restarts until it succeeds.
  *
  * A power failure may undo a truncation. Records appended since then are lost with it, so no offset
  * holds an unexpected record, provided that the leader epoch checkpoint has no later epoch.
@@ -13,8 +13,10 @@ import { sleep } from "../../lib/async/clock.ts";
 import { DESCRIPTOR_BACKOFF_MS } from "../../lib/fs/descriptor_retry.ts";
 import { isOutOfDescriptors } from "../../lib/fs/files.ts";
 import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
+import { KafkaError } from "../../protocol/errors.ts";
 import type { LogHealth } from "./log_health.ts";
 import type { LogParts } from "./log_parts.ts";
+import { attempt, type NonblockingRead, UncachedError } from "../segment/nonblocking_read.ts";
 import { replayInSteps } from "../recovery/recover_producers.ts";
 
 /** How long a truncation may block the event loop before it yields. */
@@ -22,8 +24,8 @@ const SLICE_MS_MAX = 5;
 
 const STEPS_PER_CLOCK_CHECK = 32;
 
-/** A truncation. It can be restarted at any point until it completes. */
-type TruncationTask = () => Steps<void>;
+/** A truncation. It can be restarted at any point until it completes. Without `read`, it blocks. */
+type TruncationTask = (read: NonblockingRead | null) => Steps<void>;
 
 export class LogTruncation {
   private inProgress: TruncationTask | null = null;
@@ -36,7 +38,7 @@ export class LogTruncation {
   /** Truncates the log to `offset`. Resolves to whether anything was truncated. */
   async truncateTo(offset: number, waitsForSync: boolean): Promise<boolean> {
     const { parts } = this;
-    const task = () => truncateInSteps(parts, offset);
+    const task: TruncationTask = (read) => truncateInSteps(parts, offset, read);
     if (offset < parts.offsets.logEndOffset) {
       await this.runAndSync(task, waitsForSync);
       return true;
@@ -81,11 +83,16 @@ export class LogTruncation {
   /** A small truncation completes synchronously, before the first `await`. */
   private async run(task: TruncationTask): Promise<void> {
     this.inProgress = task;
-    for (let steps = task(); this.inProgress === task;) {
+    const read = this.parts.segments.newRead();
+    for (let steps = task(read); this.inProgress === task;) {
       const outcome = this.health.guard(() => this.runSlice(steps));
       if (outcome === "done") this.inProgress = null;
-      else {
-        if (outcome === "outOfDescriptors") steps = task();
+      else if (outcome instanceof UncachedError) {
+        await outcome.load();
+        if (!this.parts.isInUse) throw new KafkaError("KAFKA_STORAGE_ERROR", "The log is closed");
+        steps = task(read);
+      } else {
+        if (outcome === "outOfDescriptors") steps = task(read);
         await sleep(
           this.parts.environment.clock,
           outcome === "outOfDescriptors" ? DESCRIPTOR_BACKOFF_MS : 0,
@@ -95,7 +102,7 @@ export class LogTruncation {
   }
 
   /** Runs steps for one time slice. */
-  private runSlice(steps: Steps<void>): "done" | "more" | "outOfDescriptors" {
+  private runSlice(steps: Steps<void>): "done" | "more" | "outOfDescriptors" | UncachedError {
     const { clock } = this.parts.environment;
     const endMs = clock.monotonic() + SLICE_MS_MAX;
     try {
@@ -106,6 +113,7 @@ export class LogTruncation {
       } while (clock.monotonic() < endMs);
       return "more";
     } catch (error) {
+      if (error instanceof UncachedError) return error;
       if (!isOutOfDescriptors(error)) throw error;
       return "outOfDescriptors";
     }
@@ -115,22 +123,27 @@ export class LogTruncation {
   finish(): void {
     const { inProgress } = this;
     if (inProgress === null) return;
-    this.health.guard(() => runToCompletion(inProgress()));
+    this.health.guard(() => runToCompletion(inProgress(null)));
     this.inProgress = null;
   }
 }
 
-function* truncateInSteps(parts: LogParts, offset: number): Steps<void> {
+function* truncateInSteps(
+  parts: LogParts,
+  offset: number,
+  read: NonblockingRead | null,
+): Steps<void> {
   const { segments, leaderEpochs } = parts;
   yield* dropSegments(parts, offset);
   if (offset < segments.first.baseOffset) restartAt(parts, offset);
   else if (offset < parts.offsets.logEndOffset) {
+    attempt(read, () => segments.prepareTruncation(offset));
     // The batch that contains the offset is removed entirely.
     segments.truncateTo(offset);
     setLogEnd(parts, offset);
   }
   leaderEpochs.truncateFromEnd(parts.offsets.logEndOffset);
-  if (parts.hasStaleProducers) yield* reloadProducers(parts);
+  if (parts.hasStaleProducers) yield* reloadProducers(parts, read);
 }
 
 /** Deletes the segments that start after `offset`. */
@@ -151,11 +164,13 @@ function setLogEnd(parts: LogParts, offset: number): void {
 }
 
 /** Restores the producer state as of the new log end offset, so that retries are deduplicated. */
-function* reloadProducers(parts: LogParts): Steps<void> {
+function* reloadProducers(parts: LogParts, read: NonblockingRead | null): Steps<void> {
   const { segments, producerState, environment } = parts;
   const { logStartOffset, logEndOffset } = parts.offsets;
   if (!producerState.rewindTo(logEndOffset)) {
-    const { producerIdExpirationMs } = segments.config;
+    const { active, config: { producerIdExpirationMs } } = segments;
+    // The replay normally starts at the snapshot that was taken when this segment was created.
+    attempt(read, () => active.requireCached(0, active.size));
     producerState.reload(
       logStartOffset,
       logEndOffset,

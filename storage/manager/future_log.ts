@@ -8,6 +8,7 @@ import { BATCH_HEADER_BYTES, BatchView } from "../../protocol/records/batch.ts";
 import { UNDEFINED_EPOCH, UNDEFINED_EPOCH_OFFSET } from "../log/leader_epoch_cache.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { LogSlice } from "../log/log_slice.ts";
+import { attempt, type NonblockingRead, UncachedError } from "../segment/nonblocking_read.ts";
 
 /** Maximum chunk size. A larger batch is still copied in one chunk. */
 export const COPY_BYTES_MAX = 256 * 1024;
@@ -30,6 +31,19 @@ export function copyStart(log: PartitionLog): number {
   return new BatchView(header).baseOffset;
 }
 
+/**
+ * Like `copyStart`, but returns the base offset of the first segment instead of waiting for the
+ * disk. `copyChunk` skips the offsets in between.
+ */
+export function cachedCopyStart(log: PartitionLog): number {
+  try {
+    return attempt(log.newRead(), () => copyStart(log));
+  } catch (error) {
+    if (!(error instanceof UncachedError)) throw error;
+    return log.segments.first.baseOffset;
+  }
+}
+
 /** Whether the copy is still a prefix of the log, which a truncation of either may have changed. */
 export function isPrefixOf(copy: PartitionLog, log: PartitionLog): boolean {
   if (copy.logEndOffset > log.logEndOffset) return false;
@@ -43,18 +57,24 @@ export function isPrefixOf(copy: PartitionLog, log: PartitionLog): boolean {
 /**
  * Copies the next chunk to the copy's segment file, and advances the copy's log start offset to
  * that of the log. Returns the number of bytes copied. Throws CORRUPT_MESSAGE for a corrupt batch.
+ * With `read`, throws `UncachedError` instead of waiting for the disk.
  */
-export function copyChunk(log: PartitionLog, copy: PartitionLog): number {
+export function copyChunk(
+  log: PartitionLog,
+  copy: PartitionLog,
+  read: NonblockingRead | null = null,
+): number {
   let copied = 0;
   // A new segment lets the copy delete everything that the log has deleted meanwhile.
-  const start = copy.logEndOffset < log.logStartOffset ? copyStart(log) : 0;
+  const start = copy.logEndOffset < log.logStartOffset ? attempt(read, () => copyStart(log)) : 0;
   if (copy.logEndOffset < start) copy.skipTo(start);
   if (copy.logEndOffset < log.logEndOffset) {
-    const slice = readFrom(log, copy.logEndOffset, COPY_BYTES_MAX);
+    const slice = attempt(read, () => readFrom(log, copy.logEndOffset, COPY_BYTES_MAX));
     // Compaction may have removed the last records.
     if (slice === null) copy.skipTo(log.logEndOffset);
     else {
-      const batches = validBatches(slice, log.name);
+      const batches = attempt(read, () => validBatches(slice, log.name));
+      slice.readAhead();
       copy.appendAssigned(batches);
       copied = batches.length;
     }

@@ -23,6 +23,7 @@ import { leastUsedDirectory, type LogDirectory, partitionPath } from "./log_dire
 import { LogFlusher } from "./log_flusher.ts";
 import { PartitionDirectories } from "./partition_directories.ts";
 import { LogOpener, type LogToOpen } from "./log_opener.ts";
+import { DiskLoads } from "../segment/disk_loads.ts";
 import { OpenFiles } from "../segment/open_files.ts";
 import { PeriodicWork, type WorkIntervals } from "./periodic_work.ts";
 import type { RecoveryRunners } from "../recovery/recover_logs.ts";
@@ -149,6 +150,7 @@ export class LogManager {
       clock,
       random,
       cipher: options.cipher,
+      loads: new DiskLoads(clock, options.directories.length),
       tail: new TailCache(options.tailBytesMax),
       onDirty: (log) => this.flusher.markDirty(log),
       onFailure: (log, error) => this.failures.logFailed(log, error),

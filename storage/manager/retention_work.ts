@@ -7,6 +7,7 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { ExpiredSegments, RetentionReason } from "../log/retention.ts";
+import { type NonblockingRead, UncachedError } from "../segment/nonblocking_read.ts";
 
 /** Maximum number of logs checked per event loop iteration. */
 const LOGS_PER_ITERATION = 100;
@@ -14,6 +15,8 @@ const LOGS_PER_ITERATION = 100;
 export class RetentionWork {
   /** Logs whose deletion spans several event loop iterations, with the segments deleted so far. */
   private readonly inProgress = new Map<PartitionLog, Map<RetentionReason, number>>();
+  /** Logs that wait for a time index to be loaded. */
+  private readonly loading = new Set<PartitionLog>();
   private isPassRunning = false;
   private isResumeScheduled = false;
 
@@ -41,7 +44,7 @@ export class RetentionWork {
 
   /** Deletes a log's expired segments. The log reports its own disk failures. */
   enforceOn(log: PartitionLog): void {
-    if (!this.inProgress.has(log)) this.step(log, new Map());
+    if (!this.inProgress.has(log) && !this.loading.has(log)) this.step(log, new Map());
   }
 
   /** One timer serves all logs, so that their deletions do not add up in one event loop iteration. */
@@ -59,8 +62,20 @@ export class RetentionWork {
     });
   }
 
-  private step(log: PartitionLog, deleted: Map<RetentionReason, number>): void {
-    const expired = this.deleteSome(log);
+  private step(
+    log: PartitionLog,
+    deleted: Map<RetentionReason, number>,
+    read = log.newRead(),
+  ): void {
+    const expired = this.deleteSome(log, read);
+    if (expired instanceof UncachedError) {
+      this.inProgress.delete(log);
+      this.loading.add(log);
+      return void expired.load().then(() => {
+        this.loading.delete(log);
+        this.step(log, deleted, read);
+      });
+    }
     for (const { reason, count } of expired) {
       deleted.set(reason, (deleted.get(reason) ?? 0) + count);
     }
@@ -80,11 +95,15 @@ export class RetentionWork {
     }
   }
 
-  private deleteSome(log: PartitionLog): readonly ExpiredSegments[] {
+  private deleteSome(
+    log: PartitionLog,
+    read: NonblockingRead,
+  ): readonly ExpiredSegments[] | UncachedError {
     if (!log.isInUse) return [];
     try {
-      return log.enforceRetention();
+      return log.enforceRetention(read);
     } catch (error) {
+      if (error instanceof UncachedError) return error;
       if (log.isInUse) {
         this.logger.error("retention failed", { log: log.name, error: String(error) });
       }

@@ -11,28 +11,52 @@ import {
   producedBatch,
   type ProducerEntry,
 } from "./producer_entry.ts";
+import type { LogParts } from "../log/log_parts.ts";
+import { attempt, UncachedError } from "../segment/nonblocking_read.ts";
 import type { Segment } from "../segment/segment.ts";
 import { scanBatches, translateOffset } from "../segment/segment_scan.ts";
 
-/** How far to scan back from the oldest retained batch. The scan blocks the event loop. */
+/** How far to scan back from the oldest retained batch. The scan runs on the event loop. */
 const SCAN_BYTES_MAX = 8 * 1024 * 1024;
+
+/** The entries whose batches are being loaded from disk. */
+const loading = new WeakSet<ProducerEntry>();
 
 /**
  * Restores a producer's recent batches from the log, unless `batch` is simply the next in sequence.
- * Returns whether the log was scanned.
+ * Returns whether the log was scanned. If the batches are not cached, restores them in the
+ * background and throws REQUEST_TIMED_OUT, which makes the producer retry with the same sequence.
  */
-export function loadRecentBatches(
-  batch: BatchView,
-  entry: ProducerEntry | undefined,
-  segments: Iterable<Segment>,
-): boolean {
-  if (entry?.epoch !== batch.producerEpoch || !isIncomplete(entry)) return false;
+export function loadRecentBatches(batch: BatchView, parts: LogParts): boolean {
+  const { producerId, producerEpoch } = batch;
+  const entry = incompleteEntry(parts, producerId, producerEpoch);
+  if (entry === null || batch.baseSequence === entry.batches.at(-1)!.lastSequence + 1) return false;
+  const read = parts.segments.newRead();
+  const restore = () => restoreBatches(parts, producerId, producerEpoch);
+  try {
+    attempt(read, restore);
+    return true;
+  } catch (error) {
+    if (error instanceof UncachedError && !loading.has(entry)) {
+      loading.add(entry);
+      read.resume(error, restore).catch(parts.onFailure).finally(() => loading.delete(entry));
+    }
+    throw error;
+  }
+}
+
+function incompleteEntry(parts: LogParts, producerId: number, epoch: number): ProducerEntry | null {
+  const entry = parts.producerState.entries.get(producerId);
+  return entry?.epoch === epoch && isIncomplete(entry) ? entry : null;
+}
+
+function restoreBatches(parts: LogParts, producerId: number, epoch: number): void {
+  const entry = incompleteEntry(parts, producerId, epoch);
+  if (entry === null || parts.isReleased || parts.hasStaleProducers) return;
   const { batches } = entry;
-  if (batch.baseSequence === batches.at(-1)!.lastSequence + 1) return false;
-  const earlier = batchesBefore(batches[0].firstOffset, batch.producerId, entry.epoch, segments);
+  const earlier = batchesBefore(batches[0].firstOffset, producerId, epoch, parts.segments);
   entry.batches = [...earlier, ...batches].slice(-BATCHES_RETAINED);
   entry.isFromSnapshot = false;
-  return true;
 }
 
 /** Returns a producer's last batches before `offset`, in log order. */

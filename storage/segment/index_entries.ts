@@ -7,6 +7,7 @@
  */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { IndexPageCache } from "./index_page_cache.ts";
+import { currentRead, type LoadableFile } from "./nonblocking_read.ts";
 
 /** The number of entries per read or write. */
 export const PAGE_ENTRIES = 512;
@@ -105,19 +106,45 @@ export class IndexEntries {
     const { path, format, persistedCount } = this;
     const first = page * PAGE_ENTRIES;
     const bytes = new Uint8Array(Math.min(PAGE_ENTRIES, persistedCount - first) * format.bytes);
-    const file = this.files.openRead(path);
-    try {
-      if (file.readAt(bytes, first * format.bytes) < bytes.length) {
-        throw new CorruptIndexError(`${path} was truncated`);
-      }
-    } finally {
-      file.close();
+    if (this.readFile(bytes, first * format.bytes) < bytes.length) {
+      throw new CorruptIndexError(`${path} was truncated`);
     }
     const entries = new DataView(bytes.buffer);
     const problem = format.problem(entries);
     if (problem !== null) throw new CorruptIndexError(`${path} has an invalid entry: ${problem}`);
     this.pages.add(this.key, page, entries);
     return entries;
+  }
+
+  /** During a `NonblockingRead`, throws `UncachedError` instead of blocking. */
+  private readFile(target: Uint8Array, position: number): number {
+    const file = this.files.openRead(this.path);
+    try {
+      const read = currentRead();
+      const count = read === null || file.isCached(position, target.length)
+        ? null
+        : read.readUncached(this.loadable(), target, position);
+      return count ?? file.readAt(target, position);
+    } finally {
+      file.close();
+    }
+  }
+
+  /** A queued load holds no descriptor; it opens the file when its turn comes. */
+  private loadable(): LoadableFile {
+    return {
+      path: this.path,
+      size: this.persistedCount * this.format.bytes,
+      version: this.key,
+      readInBackground: async (target, position) => {
+        const file = this.files.openRead(this.path);
+        try {
+          return await file.readInBackground(target, position);
+        } finally {
+          file.close();
+        }
+      },
+    };
   }
 
   /** Reserves space for an entry in `added` and returns its position. */

@@ -7,6 +7,8 @@ import type { BatchView } from "../../protocol/records/batch.ts";
 import type { BatchCipher } from "../encryption/batch_cipher.ts";
 import { type LogConfig, maxSegmentMs } from "../log/log_config.ts";
 import { LogSlice } from "../log/log_slice.ts";
+import { DiskLoads } from "./disk_loads.ts";
+import { NonblockingRead } from "./nonblocking_read.ts";
 import type { OpenFiles } from "./open_files.ts";
 import { Segment } from "./segment.ts";
 import { CLEANED_SUFFIX, DELETED_SUFFIX, segmentPaths, SWAP_SUFFIX } from "./file_names.ts";
@@ -28,6 +30,8 @@ export interface SegmentEnvironment {
   readonly tail: TailCache;
   /** The writeback that covers the log at `path`. The metadata log has none. */
   readonly writebackAt?: (path: string) => DirectoryWriteback | undefined;
+  /** Shared by the logs of a node. A standalone log has its own. */
+  readonly loads?: DiskLoads;
   /** Required only for encrypted topics. */
   readonly cipher?: BatchCipher;
   /** Receives a message for each repair made while the log is open. */
@@ -45,12 +49,20 @@ export class LogSegments {
   private pendingDeletions: readonly PendingDeletion[] = [];
   /** Called if a background operation or a slice read fails. */
   private onFailure: ((error: unknown) => void) | null = null;
+  private readonly loads: DiskLoads;
 
   constructor(
     private readonly environment: SegmentEnvironment,
     public directory: string,
     public config: LogConfig,
-  ) {}
+  ) {
+    this.loads = environment.loads ?? new DiskLoads(environment.clock);
+  }
+
+  /** Creates the state of one operation that reads these segments without blocking. */
+  newRead(): NonblockingRead {
+    return new NonblockingRead(this.loads);
+  }
 
   /** Sets the owning log's handler for failures outside its own calls. May be called only once. */
   setFailureHandler(onFailure: (error: unknown) => void): void {
@@ -104,6 +116,7 @@ export class LogSegments {
       openFiles,
       tail,
       writeback: this.environment.writebackAt?.(this.directory),
+      loads: this.loads,
       directory: this.directory,
       baseOffset,
       suffix,
@@ -288,6 +301,14 @@ export class LogSegments {
   /** Deletes all but the first `count` segments, newest first so that a crash leaves no gap. */
   deleteAfter(count: number): void {
     while (this.segments.length > count) this.delete(this.segments.pop()!);
+  }
+
+  /** Performs the reads of `truncateTo`, so that a `NonblockingRead` can load their pages first. */
+  prepareTruncation(offset: number): void {
+    const segment = this.segments[this.floor(offset)];
+    const position = translateOffset(segment, offset)?.position ?? segment.size;
+    segment.transactionIndex.countBefore(offset);
+    segment.indexes.prepareTruncation(offset, position);
   }
 
   /**

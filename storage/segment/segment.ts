@@ -7,7 +7,10 @@
 import type { FileHandle, FileSystem } from "../../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES, BatchView, NO_TIMESTAMP } from "../../protocol/records/batch.ts";
 import type { SendFile } from "../../protocol/schema/schema.ts";
+import type { DiskLoads } from "./disk_loads.ts";
 import { segmentPaths } from "./file_names.ts";
+import { currentRead } from "./nonblocking_read.ts";
+import { SegmentLoader } from "./segment_loader.ts";
 import { SegmentIndexes, type SegmentIndexOptions } from "./segment_indexes.ts";
 import { syncFile } from "./sync_file.ts";
 import type { TailCache, TailChunk } from "./tail_cache.ts";
@@ -47,6 +50,8 @@ function firstBatchOf(
 export interface SegmentOptions extends SegmentIndexOptions {
   readonly tail: TailCache;
   readonly writeback?: DirectoryWriteback;
+  /** Required only for reads that must not block. */
+  readonly loads?: DiskLoads;
   readonly directory: string;
   /** An extra file name suffix, such as `.cleaned`. Live segments have none. */
   readonly suffix?: string;
@@ -74,6 +79,7 @@ export class Segment {
   /** Whether the index files may have entries that are not fsynced. */
   private indexesUnsynced = false;
   private readonly chunks: TailChunk[] = [];
+  private loaderIfAny: SegmentLoader | null = null;
   /** The paths of the log file, offset index, time index and transaction index. */
   paths: readonly string[];
 
@@ -136,6 +142,14 @@ export class Segment {
   private file(): FileHandle {
     if (this.closed) throw new Error(`${this.logPath} is closed`);
     return this.options.openFiles.use(this, this.logPath);
+  }
+
+  private get loader(): SegmentLoader {
+    return this.loaderIfAny ??= new SegmentLoader(
+      this,
+      () => this.closed ? null : this.file(),
+      this.options.loads!,
+    );
   }
 
   /** Whether the indexes can hold this offset relative to the segment's base. */
@@ -270,28 +284,68 @@ export class Segment {
 
   /**
    * Reads from `position` into `target` and returns the byte count, which is short only at the end
-   * of the segment.
+   * of the segment. During a `NonblockingRead`, throws `UncachedError` instead of blocking.
    */
   readInto(target: Uint8Array, position: number): number {
     const length = Math.min(target.length, this.size - position);
     if (length <= 0 || this.closed) return 0;
     if (this.copyFromTail(target, position, length)) return length;
     const flushedBytes = Math.min(length, this.writtenSize - position);
-    const read = flushedBytes > 0
-      ? this.file().readAt(target.subarray(0, flushedBytes), position)
-      : 0;
+    const read = flushedBytes > 0 ? this.readFile(target.subarray(0, flushedBytes), position) : 0;
     if (read < length && this.copyFromTail(target.subarray(read), position + read, length - read)) {
       return length;
     }
     return read;
   }
 
-  /** Sends up to `length` flushed bytes from `position` and returns how many were sent. */
+  private readFile(target: Uint8Array, position: number): number {
+    const file = this.file();
+    const read = currentRead();
+    const count = read === null || file.isCached(position, target.length)
+      ? null
+      : read.readUncached(this.loader, target, position);
+    return count ?? file.readAt(target, position);
+  }
+
+  /** Whether `readInto` can read this range without waiting for the disk. */
+  isCached(position: number, length: number): boolean {
+    const flushedBytes = Math.min(length, this.writtenSize - position);
+    if (flushedBytes <= 0 || this.closed) return true;
+    return position >= (this.chunks[0]?.position ?? Infinity) ||
+      this.file().isCached(position, flushedBytes);
+  }
+
+  /** During a `NonblockingRead`, throws `UncachedError` if this range should be loaded first. */
+  requireCached(position: number, length: number): void {
+    const read = currentRead();
+    if (read === null || this.isCached(position, length)) return;
+    read.requirePreloaded(this.loader, position, length);
+  }
+
+  /** Reads flushed bytes off the event loop and returns the count. */
+  readInBackground(target: Uint8Array, position: number): Promise<number> {
+    return this.loader.read(target, position);
+  }
+
+  /**
+   * Starts loading the bytes after a read of `length` bytes that ends at `position`, if the segment
+   * has ever been uncached.
+   */
+  readAhead(position: number, length: number): void {
+    this.loaderIfAny?.readAhead(position, length);
+  }
+
+  /**
+   * Sends up to `length` flushed bytes from `position` and returns how many were sent. Sends nothing
+   * unless all of them are cached.
+   */
   sendFrom(position: number, length: number, send: SendFile): number {
     const flushedBytes = Math.min(length, this.writtenSize - position);
     if (flushedBytes <= 0 || this.closed) return 0;
-    const { descriptor } = this.file();
-    return descriptor === null ? 0 : send(descriptor, position, flushedBytes);
+    const file = this.file();
+    const { descriptor } = file;
+    if (descriptor === null || !file.isCached(position, flushedBytes)) return 0;
+    return send(descriptor, position, flushedBytes);
   }
 
   private copyFromTail(target: Uint8Array, position: number, length: number): boolean {
@@ -335,6 +389,7 @@ export class Segment {
     this.transactionIndex.truncateTo(offset);
     this.indexes.truncateTo(offset, () => {
       this.file().truncate(position);
+      this.loaderIfAny?.onTruncated();
       this.preallocated = false;
       this.size = position;
       this.writtenSize = position;

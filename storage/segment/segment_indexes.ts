@@ -9,6 +9,7 @@
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
 import { CorruptIndexError } from "./index_entries.ts";
+import { attempt } from "./nonblocking_read.ts";
 import type { OpenFiles } from "./open_files.ts";
 import { OffsetIndex, type OffsetPosition } from "./offset_index.ts";
 import { type BatchBytes, scanBatches } from "./segment_scan.ts";
@@ -28,6 +29,8 @@ export interface SegmentIndexOptions {
 export interface IndexedBatches extends BatchBytes {
   /** The first batch's max timestamp, or -1 if there is none. */
   readonly firstBatchTimestamp: number;
+  /** See `Segment.requireCached`. */
+  requireCached(position: number, length: number): void;
 }
 
 /** Returns the log message for an index rebuild. */
@@ -117,7 +120,9 @@ export class SegmentIndexes {
       return operation();
     } catch (error) {
       if (!(error instanceof CorruptIndexError)) throw error;
-      this.rebuild(error);
+      // A rebuild must not be interrupted, so the segment is loaded before it starts.
+      this.batches.requireCached(0, this.batches.size);
+      attempt(null, () => this.rebuild(error));
       return operation();
     }
   }
@@ -213,6 +218,15 @@ export class SegmentIndexes {
    */
   lookupTime(timestamp: number): TimestampOffset {
     return this.withTimeIndex((times) => times.lookup(timestamp));
+  }
+
+  /** Performs the reads of `truncateTo`, for a segment that will end at `position`. */
+  prepareTruncation(offset: number, position: number): void {
+    const lastRetained = this.withTimeIndex((times) => times.lastBefore(offset));
+    this.lookup(offset - 1);
+    if (this.largestTime.offset < offset) return;
+    const from = this.lookup(lastRetained.offset).position;
+    this.batches.requireCached(from, position - from);
   }
 
   /** Removes all entries at or after `offset`, then calls `truncateBatches`. */

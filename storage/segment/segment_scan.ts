@@ -30,6 +30,9 @@ const HEADER_SCAN_BYTES = 8 * 1024;
 /** The read size for scanning entire batches. A larger batch is read in a single call. */
 const BATCH_SCAN_BYTES = 1024 * 1024;
 
+/** The read size for a timestamp lookup, which usually ends within one index interval. */
+const LOOKUP_SCAN_BYTES = 64 * 1024;
+
 const headerScratch = new Uint8Array(HEADER_SCAN_BYTES);
 
 /**
@@ -172,7 +175,7 @@ export function findByTimestamp(
 ): TimestampedOffset | null {
   const indexed = segment.indexes.lookupTime(timestamp);
   const from = segment.indexes.lookup(Math.max(indexed.offset, startOffset)).position;
-  for (const { batch } of scanBatches(segment, from)) {
+  for (const { batch } of scanBatches(segment, from, LOOKUP_SCAN_BYTES)) {
     if (batch.maxTimestamp < timestamp) continue;
     for (const record of readRecords(cipher.decrypted(batch))) {
       if (record.timestamp >= timestamp && record.offset >= startOffset) {
@@ -194,7 +197,7 @@ export function findMaxTimestamp(
 ): TimestampedOffset | null {
   const { timestamp, offset } = segment.indexes.largestTime;
   const from = segment.indexes.lookup(offset).position;
-  for (const { batch } of scanBatches(segment, from)) {
+  for (const { batch } of scanBatches(segment, from, LOOKUP_SCAN_BYTES)) {
     if (batch.maxTimestamp !== timestamp) continue;
     const record = readRecords(cipher.decrypted(batch))
       .find((found) => found.timestamp === timestamp);

@@ -79,9 +79,18 @@ export class TimeIndex extends IndexEntries {
     return this.entryBefore(this.countWhile((entries, at) => getInt64(entries, at) <= timestamp));
   }
 
+  /** Returns the last entry before `offset`, or the start of the segment if there is none. */
+  lastBefore(offset: number): TimestampOffset {
+    return this.entryBefore(this.countBefore(offset));
+  }
+
   /** Removes all entries at or after `offset`. */
   truncateTo(offset: number): void {
+    this.truncate(this.countBefore(offset));
+  }
+
+  private countBefore(offset: number): number {
     const relative = offset - this.baseOffset;
-    this.truncate(this.countWhile((entries, at) => entries.getInt32(at + 8) < relative));
+    return this.countWhile((entries, at) => entries.getInt32(at + 8) < relative);
   }
 }

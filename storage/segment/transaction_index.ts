@@ -112,7 +112,7 @@ export class TransactionIndex extends IndexEntries {
   }
 
   /** Counts the transactions whose markers are before `offset`. */
-  private countBefore(offset: number): number {
+  countBefore(offset: number): number {
     return this.countWhile((entries, at) => getInt64(entries, at + 18) < offset);
   }
 

@@ -1,0 +1,94 @@
+/** Loads the log file of one segment on other threads. It exists once a read has missed the cache. */
+import type { FileHandle } from "../../lib/fs/files.ts";
+import type { DiskLoads } from "./disk_loads.ts";
+import type { LoadableFile } from "./nonblocking_read.ts";
+
+/** The unit of loading. Other reads of the disk get their turn between chunks. */
+const CHUNK_BYTES = 256 * 1024;
+
+/** The number of chunks that one range has in the queue of its disk. */
+const QUEUED_CHUNKS_MAX = 16;
+
+/** Readahead covers this many reads of the same size, so the disk works while a client consumes. */
+const READAHEAD_FACTOR = 2;
+const READAHEAD_BYTES_MAX = QUEUED_CHUNKS_MAX * CHUNK_BYTES;
+
+/** The target of all loads into the page cache. Nothing reads it. */
+let discarded: Uint8Array | undefined;
+
+export interface LoadedSegment {
+  readonly logPath: string;
+  readonly writtenSize: number;
+}
+
+export class SegmentLoader implements LoadableFile {
+  version = {};
+  /** The chunks that are queued or being read, by position. */
+  private readonly chunks = new Map<number, Promise<unknown>>();
+
+  /** @param file Returns the segment's handle, or null once the segment is closed. */
+  constructor(
+    private readonly segment: LoadedSegment,
+    private readonly file: () => FileHandle | null,
+    private readonly disks: DiskLoads,
+  ) {}
+
+  get path(): string {
+    return this.segment.logPath;
+  }
+
+  get size(): number {
+    return this.segment.writtenSize;
+  }
+
+  /** Invalidates all loaded bytes. */
+  onTruncated(): void {
+    this.version = {};
+  }
+
+  async readInBackground(target: Uint8Array, position: number): Promise<number> {
+    return await this.file()?.readInBackground(target, position) ?? 0;
+  }
+
+  /** Reads written bytes as they are when the promise resolves, like a synchronous read then. */
+  async read(target: Uint8Array, position: number): Promise<number> {
+    for (;;) {
+      const { version } = this;
+      const count = await this.disks.run(this.path, () => {
+        const length = Math.max(0, this.size - position);
+        return this.readInBackground(target.subarray(0, length), position);
+      });
+      if (version === this.version) return count;
+    }
+  }
+
+  async preload(position: number, length: number): Promise<void> {
+    const end = Math.min(position + length, this.size);
+    for (let at = position - position % CHUNK_BYTES; at < end;) {
+      const queued: Promise<unknown>[] = [];
+      for (let i = 0; i < QUEUED_CHUNKS_MAX && at < end; i++, at += CHUNK_BYTES) {
+        queued.push(this.loadChunk(at));
+      }
+      await Promise.all(queued);
+    }
+  }
+
+  /** Starts loading the bytes that follow a read of `length` bytes that ends at `position`. */
+  readAhead(position: number, length: number): void {
+    const bytes = Math.min(length * READAHEAD_FACTOR, READAHEAD_BYTES_MAX);
+    this.preload(position, bytes).catch(() => {}); // The read that needs them reports the error.
+  }
+
+  private async loadChunk(position: number): Promise<void> {
+    let loading = this.chunks.get(position);
+    if (loading === undefined) {
+      const length = Math.min(CHUNK_BYTES, this.size - position);
+      if (length <= 0 || (this.file()?.isCached(position, length) ?? true)) return;
+      const target = (discarded ??= new Uint8Array(CHUNK_BYTES)).subarray(0, length);
+      loading = this.disks.run(this.path, () => this.readInBackground(target, position))
+        .finally(() => this.chunks.delete(position));
+      this.chunks.set(position, loading);
+    }
+    await loading;
+  }
+}
