@@ -1,4 +1,5 @@
 /** Bindings to libc functions that the runtime does not expose. */
+import { lazySymbols } from "./lazy_symbols.ts";
 
 const LIBRARIES: Partial<Record<typeof Deno.build.os, string>> = {
   linux: "libc.so.6",
@@ -7,19 +8,19 @@ const LIBRARIES: Partial<Record<typeof Deno.build.os, string>> = {
 
 function load(path: string) {
   // None of these is variadic, because some platforms pass variadic arguments differently.
-  return Deno.dlopen(path, {
+  return lazySymbols(path, {
     creat: { parameters: ["buffer", "i32"], result: "i32" },
     lockf: { parameters: ["i32", "i32", "i64"], result: "i32" },
     close: { parameters: ["i32"], result: "i32" },
     setpriority: { parameters: ["i32", "u32", "i32"], result: "i32" },
     getrlimit: { parameters: ["i32", "buffer"], result: "i32" },
-  }).symbols;
+  });
 }
 
 /** Linux-specific functions. */
 function loadLinux(path: string) {
   const address = { parameters: ["i32", "buffer", "buffer"], result: "i32" } as const;
-  return Deno.dlopen(path, {
+  return lazySymbols(path, {
     getsockname: address,
     getpeername: address,
     poll: { parameters: ["buffer", "usize", "i32"], result: "i32" },
@@ -51,7 +52,7 @@ function loadLinux(path: string) {
     // For `/proc`, which the runtime blocks without `--allow-all`.
     open: { parameters: ["buffer", "i32"], result: "i32" },
     read: { parameters: ["i32", "buffer", "usize"], result: "isize" },
-  }).symbols;
+  });
 }
 
 let symbols: ReturnType<typeof load> | undefined;
