@@ -151,7 +151,7 @@ export const MAX_INT = 2147483647;
 
 /** Common reasons why a key has no effect. */
 export const UNUSED = {
-  threads: "Takhin runs on one event loop, so there is no thread pool to size.",
+  threads: "Takhin has no such thread pool to size.",
   jvm: "Takhin does not run on the JVM, so Java classes and runtime settings do not apply.",
   shareGroups: "Share groups are not implemented yet.",
   streamsGroups: "Streams groups are not implemented yet.",

@@ -19,6 +19,7 @@ export const LIBRARY = { mod: "mod.ts", embedded: "npm/embedded.ts" };
 
 /** @type {Table} */
 export const WORKERS = {
+  batch: "broker/produce/pool/worker.ts",
   cleaner: "storage/cleaner/worker.ts",
   recovery: "storage/recovery/worker.ts",
   search: "services/console/search/worker.ts",

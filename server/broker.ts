@@ -206,6 +206,7 @@ export class Broker {
       environment: this.environment,
       pacer: this.pacer,
       logs: this.logs,
+      cipher: this.encryption.cipher,
       replicas: this.replicas,
       control: this.control,
       coordinators: this.coordinators,
@@ -437,6 +438,7 @@ export class Broker {
     await this.coordinators.close();
     await this.server.drain("broker");
     this.replicas.close();
+    this.services.batchPool.close();
     if (isAlone) await this.control.lifecycle.shutDown(true);
     this.control.stop();
     this.encryption.stop();
@@ -474,6 +476,7 @@ export class Broker {
     this.coordinators.abandon();
     this.control.stop();
     this.replicas.stop();
+    this.services.batchPool.close();
     this.encryption.stop();
     this.logs.abandon();
     void this.metadata.snapshots.close();

@@ -6,6 +6,7 @@ import type { RootLog } from "../lib/logging/log_output.ts";
 import type { Random } from "../lib/random.ts";
 import type { Connect, Listen } from "../lib/net/sockets.ts";
 import type { LogArea } from "../broker/configs/loggers.ts";
+import type { BatchExecutor } from "../broker/produce/pool/batch_job.ts";
 import type { HttpService, OpenSchemaValidator } from "../services/host.ts";
 
 export interface Environment {
@@ -24,6 +25,8 @@ export interface Environment {
   readonly mounts?: readonly HttpService[];
   /** Opens the validator for topics that have schema validation enabled. */
   readonly openSchemaValidator?: OpenSchemaValidator;
+  /** Creates the executor for CPU-heavy work on produced batches (default: worker threads). */
+  readonly batchExecutor?: () => BatchExecutor;
   /** Called when the node no longer uses its data directories. */
   readonly onReleased?: () => void;
 }

@@ -13,6 +13,11 @@ import type { NodeControl } from "./node_control.ts";
 import type { NodeCoordinators } from "./node_coordinators.ts";
 import type { NodeMetadata } from "./node_metadata.ts";
 import type { NodeSecurity } from "./node_security.ts";
+import { systemFiles } from "../lib/fs/files.ts";
+import type { BatchCipher } from "../storage/encryption/batch_cipher.ts";
+import { BatchPool } from "../broker/produce/pool/batch_pool.ts";
+import { InProcessExecutor } from "../broker/produce/pool/in_process_executor.ts";
+import { ThreadExecutor } from "../broker/produce/pool/thread_executor.ts";
 import { ValidatedTopics } from "../broker/produce/validated_topics.ts";
 import type { Services } from "../broker/dispatch/services.ts";
 import type { NodeServiceHost } from "./service_host.ts";
@@ -26,6 +31,7 @@ export interface NodeComponents {
   readonly environment: Environment;
   readonly pacer: Pacer;
   readonly logs: LogManager;
+  readonly cipher: BatchCipher;
   readonly replicas: ReplicaManager;
   readonly metadata: NodeMetadata;
   readonly control: NodeControl;
@@ -83,6 +89,7 @@ export function nodeServices(parts: NodeComponents): Services {
     producerIds,
     autoTopics: new AutoTopicCreator({ controllerChannel, config, logger }),
     validatedTopics,
+    batchPool: createBatchPool(parts),
     quotas,
     ...parts.authorization,
     counts,
@@ -94,4 +101,16 @@ export function nodeServices(parts: NodeComponents): Services {
     }),
     advertisedApis,
   };
+}
+
+/** A node on a test file system uses no threads, so that it stays deterministic. */
+function createBatchPool({ config, environment, cipher }: NodeComponents): BatchPool {
+  const { files, clock, areas, batchExecutor } = environment;
+  // The runtime's core count reflects the CPU affinity and the cgroup's CPU limit.
+  const threadsMax = () => Math.min(config.number("num.io.threads"), navigator.hardwareConcurrency);
+  const createDefault = () =>
+    files === systemFiles
+      ? new ThreadExecutor({ clock, logger: areas.of("request"), threadsMax })
+      : new InProcessExecutor();
+  return new BatchPool((batchExecutor ?? createDefault)(), cipher, clock);
 }

@@ -20,6 +20,7 @@ import { NodeSecurity } from "./node_security.ts";
 import { openDirectories } from "./open_directories.ts";
 import { withTemporaryData } from "./temporary_data.ts";
 import type { HttpService, OpenSchemaValidator } from "../services/host.ts";
+import type { BatchExecutor } from "../broker/produce/pool/batch_job.ts";
 import type { Environment } from "./environment.ts";
 
 export interface StartOptions {
@@ -49,6 +50,8 @@ export interface StartOptions {
   readonly mounts?: readonly HttpService[];
   /** Opens the validator for topics that have schema validation enabled. */
   readonly openSchemaValidator?: OpenSchemaValidator;
+  /** Creates the executor for CPU-heavy work on produced batches (default: worker threads). */
+  readonly batchExecutor?: () => BatchExecutor;
   /** Aborts startup during metadata catch-up or log recovery. It has no effect afterward. */
   readonly signal?: AbortSignal;
 }
@@ -90,6 +93,7 @@ function createEnvironment(options: StartOptions, onReleased?: () => void): Envi
     httpAddress: options.httpAddress,
     mounts: options.mounts,
     openSchemaValidator: options.openSchemaValidator,
+    batchExecutor: options.batchExecutor,
     onReleased,
   };
 }

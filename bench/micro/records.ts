@@ -6,7 +6,7 @@ import { BatchBuilder } from "../../protocol/records/builder.ts";
 import { Compression, type CompressionId } from "../../protocol/records/compression/compression.ts";
 import { RecordCursor } from "../../protocol/records/record_cursor.ts";
 import { DEFAULT_LOG_CONFIG } from "../../storage/log/log_config.ts";
-import { validateAndAssign } from "../../storage/log/record_validator.ts";
+import { assignOffsets, validateRecords } from "../../storage/log/record_validator.ts";
 import type { MicroCase, MicroGroup } from "./runner.ts";
 
 const TIMESTAMP = 1_700_000_000_000;
@@ -68,7 +68,7 @@ function validationGroup(recordBytes: number, recordCount: number): MicroGroup {
     {
       name: "validation without checksum",
       bytes: bytes.length,
-      run: () => validateAndAssign(batch, context),
+      run: () => assignOffsets(batch, validateRecords(batch, context), context),
     },
   ];
   return { name: `batch of ${recordCount} records of ${recordBytes} B`, cases };

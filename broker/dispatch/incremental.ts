@@ -19,6 +19,40 @@ export function inSteps<R>(
   return throttle === null ? pacer.run(steps) : pacer.run(steps, (step) => throttle.measure(step));
 }
 
+/** Steps that may also yield a promise, and then resume only after it has resolved. */
+export type WaitingSteps<R> = Generator<void | Promise<void>, R, void>;
+
+/** Like `inSteps`, for steps that may wait. */
+export function inWaitingSteps<R>(context: RequestContext, steps: WaitingSteps<R>): R | Promise<R> {
+  const first = inSteps(context, untilWait(steps));
+  return first instanceof Promise || !first.done ? resume(context, steps, first) : first.value;
+}
+
+type Progress<R> = IteratorResult<void | Promise<void>, R>;
+
+function* untilWait<R>(steps: WaitingSteps<R>): Steps<Progress<R>> {
+  for (;;) {
+    const next = steps.next();
+    if (next.done || next.value !== undefined) return next;
+    yield;
+  }
+}
+
+async function resume<R>(
+  context: RequestContext,
+  steps: WaitingSteps<R>,
+  first: Progress<R> | Promise<Progress<R>>,
+): Promise<R> {
+  const { throttle } = context;
+  const run = () => inSteps(context, untilWait(steps));
+  let progress = await first;
+  while (!progress.done) {
+    await progress.value;
+    progress = await (throttle === null ? run() : throttle.measure(run));
+  }
+  return progress.value;
+}
+
 /** Paces the work only for a large request: an ordinary Produce or Fetch must stay synchronous. */
 export function inStepsIfLarge<R>(context: RequestContext, steps: Steps<R>): R | Promise<R> {
   return context.isLarge ? inSteps(context, steps) : runToCompletion(steps);

@@ -26,6 +26,7 @@ import type { NodeCounters } from "../metrics/node_counters.ts";
 import type { DenialLog } from "../authorization/denial_log.ts";
 import type { AuditLog } from "../audit/audit_log.ts";
 import type { ProducerIds } from "../handlers/shared/producer_ids.ts";
+import type { BatchPool } from "../produce/pool/batch_pool.ts";
 import type { ValidatedTopics } from "../produce/validated_topics.ts";
 import type { AddPartitionsToTxnManager } from "../transactions/add_partitions_to_txn_manager.ts";
 import type { ClientTelemetry } from "../telemetry/client_telemetry.ts";
@@ -66,6 +67,8 @@ export interface Services {
   readonly producerIds: ProducerIds;
   readonly autoTopics: AutoTopicCreator;
   readonly validatedTopics: ValidatedTopics;
+  /** Validates, recompresses and encrypts produced batches in other threads. */
+  readonly batchPool: BatchPool;
   readonly quotas: QuotaManagers;
   /** Null if authorization is disabled. */
   readonly authorizer: Authorizer | null;

@@ -8,27 +8,21 @@ import {
   type ProduceResponse,
 } from "../../protocol/messages/00_produce.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
-import { inSteps, inStepsIfLarge, inStepsThen } from "../dispatch/incremental.ts";
+import { inStepsIfLarge, inStepsThen } from "../dispatch/incremental.ts";
 import { LeaderHints } from "./shared/leader_hints.ts";
 import { CloseConnectionError } from "../network/connection.ts";
 import { waitForAcks } from "../produce/acknowledgment.ts";
+import { appendInOrder } from "../produce/append_in_order.ts";
 import {
-  appendAll,
   checkWholeRequest,
   errorResponse,
   type PartitionAppend,
   type PartitionResponse,
-  retainRecords,
   validatePartitions,
   validatePartitionsInSteps,
 } from "../produce/append_request.ts";
 import { appendWithBackpressure } from "../produce/backpressure.ts";
 import type { PartitionRecords } from "../produce/partition_records.ts";
-import {
-  needsVerification,
-  NOTHING_VERIFIED,
-  verifyTransactions,
-} from "../produce/verify_transactions.ts";
 
 const LEADER_HINTS_VERSION = 10;
 
@@ -87,16 +81,6 @@ function* byTopic(appends: readonly PartitionAppend[]): Steps<TopicResponse[]> {
   return [...topics.values()];
 }
 
-/** With acks=0, closing the connection is the only way to report an error. */
-function requireNoError(appends: readonly PartitionAppend[]): void {
-  const failed = appends.find(({ response }) => (response.errorCode ?? 0) !== ErrorCode.NONE);
-  if (failed === undefined) return;
-  const { topic, response } = failed;
-  throw new CloseConnectionError(
-    `Produce with acks=0 failed for ${topic}-${response.index} with error ${response.errorCode}`,
-  );
-}
-
 /** Returns the response once all appends are acknowledged. */
 async function respondAfterAcks(
   appends: readonly PartitionAppend[],
@@ -127,70 +111,22 @@ async function respondAfterAcks(
   return buildResponse(completedAppends, context);
 }
 
-function finish(
-  appends: readonly PartitionAppend[],
-  { acks, timeoutMs }: ProduceRequest,
-  context: RequestContext,
-): Promise<ProduceResponse> | null {
-  if (acks !== 0) return respondAfterAcks(appends, acks, timeoutMs, context);
-  requireNoError(appends);
-  return null;
-}
-
-/** Appends after schema validation and transaction verification. */
-async function verifyAndAppend(
-  requested: readonly PartitionRecords[],
-  request: ProduceRequest,
-  context: RequestContext,
-): Promise<PartitionAppend[]> {
-  const previousAppend = context.client.appending;
-  const accepted = requested.filter(({ rejection }) => rejection === ErrorCode.NONE);
-  // Pipelined requests look up schemas concurrently, but append in order.
-  const schemaCheck = context.services.validatedTopics.verify(accepted);
-  await Promise.allSettled([schemaCheck, previousAppend]);
-  const rejected = await schemaCheck;
-  const valid = accepted.filter((each) => !rejected.has(each));
-  const verified = await verifyTransactions(valid, request, context);
-  const verifications = new Map([...verified, ...rejected]);
-  return await inSteps(context, appendAll(requested, verifications, request, context));
-}
-
-/** Delays the appends of later requests on this connection until `appending` has settled. */
-async function finishAfterAppend(
-  appending: Promise<PartitionAppend[]>,
-  request: ProduceRequest,
-  context: RequestContext,
-): Promise<ProduceResponse | null> {
-  const { client } = context;
-  const { promise, resolve } = Promise.withResolvers<void>();
-  client.appending = promise;
-  let appends: PartitionAppend[];
-  try {
-    appends = await appending;
-  } finally {
-    resolve();
-    if (client.appending === promise) client.appending = null;
-  }
-  return await finish(appends, request, context);
-}
-
 function append(
   requested: readonly PartitionRecords[],
   request: ProduceRequest,
   context: RequestContext,
 ): Promise<ProduceResponse | null> | null {
-  const { client, services: { validatedTopics } } = context;
-  if (
-    client.appending !== null || needsVerification(requested, context) ||
-    validatedTopics.needsLookup(requested)
-  ) {
-    retainRecords(requested);
-    return finishAfterAppend(verifyAndAppend(requested, request, context), request, context);
-  }
-  const appends = inSteps(context, appendAll(requested, NOTHING_VERIFIED, request, context));
+  const appends = appendInOrder(requested, request, context);
   if (!(appends instanceof Promise)) return finish(appends, request, context);
-  retainRecords(requested);
-  return finishAfterAppend(appends, request, context);
+  return appends.then((appended) => finish(appended, request, context));
+}
+
+function finish(
+  appends: readonly PartitionAppend[],
+  { acks, timeoutMs }: ProduceRequest,
+  context: RequestContext,
+): Promise<ProduceResponse> | null {
+  return acks === 0 ? null : respondAfterAcks(appends, acks, timeoutMs, context);
 }
 
 /** Appends, and slows the producer down if it writes to a disk that cannot keep up. */

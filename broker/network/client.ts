@@ -43,10 +43,10 @@ export class Client {
   /** Times out `delayedOperation`. One instance is reused for all operations. */
   private deadline: Deadline | null = null;
   /**
-   * Set while this client's records wait for transaction verification. Resolves once they are
-   * appended, so that later records cannot overtake them.
+   * Set while this client's records wait for their append, so that later records cannot overtake
+   * them. Resolves with null, or with the error that closes the connection.
    */
-  appending: Promise<void> | null = null;
+  appending: Promise<Error | null> | null = null;
   /**
    * Set while the current request is still being decoded or authorized in later event loop iterations. Its frame must
    * stay valid, and the next request must wait. Never rejects.

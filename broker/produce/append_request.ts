@@ -11,11 +11,14 @@ import type { ProduceRequest, ProduceResponse } from "../../protocol/messages/00
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { BatchView, CorruptBatchError, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import { Compression, MAX_COMPRESSION_ID } from "../../protocol/records/compression/compression.ts";
+import type { PreparedBatch } from "../../storage/log/log_appending.ts";
 import { RecordValidationError } from "../../storage/log/record_validator.ts";
 import { boundedTopicName, isInternalTopic } from "../../storage/topic_partition.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
+import type { WaitingSteps } from "../dispatch/incremental.ts";
 import { CloseConnectionError } from "../network/connection.ts";
 import type { Write } from "./acknowledgment.ts";
+import { prepareBatch } from "./offloading.ts";
 import type { PartitionRecords, Verification, Verifications } from "./partition_records.ts";
 
 /** The first Produce version that allows zstd (KIP-110). */
@@ -136,16 +139,22 @@ export function* appendAll(
   verified: Verifications,
   request: ProduceRequest,
   context: RequestContext,
-): Steps<PartitionAppend[]> {
+): WaitingSteps<PartitionAppend[]> {
   const accepted = requested.filter(({ rejection }) => rejection === ErrorCode.NONE);
   const appends: PartitionAppend[] = [];
   for (const each of accepted.length < 2 ? accepted : yield* lastPerPartition(accepted)) {
     if (appends.length > 0) yield;
-    const append = appendPartition(each, verified.get(each), request, context);
+    let prepared = prepareBatch(each, context);
+    while (prepared instanceof Promise) {
+      yield prepared;
+      prepared = prepareBatch(each, context);
+    }
+    const append = appendPartition(each, prepared, verified.get(each), request, context);
+    each.task?.release();
     if (append.appended !== null) {
       context.client.activity.produced.add(append.topic, each.records.length);
     }
-    each.records = NO_RECORDS; // `retainRecords` need not copy them.
+    each.records = NO_RECORDS; // They need not be retained.
     appends.push(append);
   }
   if (accepted.length === requested.length) return appends;
@@ -167,13 +176,6 @@ function notAppended(
   response: PartitionResponse,
 ): PartitionAppend {
   return { topic, topicId, response, appended: null };
-}
-
-/** Copies the records out of the request frame, which is valid only until the handler returns. */
-export function retainRecords(requested: readonly PartitionRecords[]): void {
-  for (const each of requested) {
-    each.records = each.rejection === ErrorCode.NONE ? each.records.slice() : NO_RECORDS;
-  }
 }
 
 /** Validates all partitions before any is appended. Throws errors that fail the whole request. */
@@ -237,7 +239,7 @@ function validatePartition(
       if (rejection === ErrorCode.UNKNOWN_SERVER_ERROR) throw error;
     }
   }
-  return { topic, topicId, index, records: records!, isTransactional, rejection };
+  return { topic, topicId, index, records: records!, isTransactional, rejection, task: null };
 }
 
 function requireOneProducer(producers: ReadonlySet<string>): void {
@@ -271,6 +273,7 @@ function resolveTopicName(
 
 function appendPartition(
   requested: PartitionRecords,
+  prepared: PreparedBatch | undefined,
   verification: Verification | undefined,
   { acks }: ProduceRequest,
   { services, clientId }: RequestContext,
@@ -295,7 +298,7 @@ function appendPartition(
     }
     if (verification !== undefined && "error" in verification) throw verification.error;
     const transaction = verification && { guard: verification.guard, markerVersion: 0 };
-    const info = partition.append(records, "client", acks, transaction);
+    const info = partition.append(records, "client", acks, transaction, prepared);
     const response: PartitionResponse = {
       index,
       baseOffset: info.firstOffset,

@@ -91,9 +91,11 @@ export class ValidatedTopics {
         "disable confluent.*.schema.validation for the topic";
       return { rejection: ErrorCode.INVALID_RECORD, message };
     }
+    // A lookup that times out outlives the buffer of its request.
+    const batch = new BatchView(records.slice());
     const lookUp = async () => {
       this.validator = await this.opening!;
-      return await this.validator.rejections(new BatchView(records), topic!, rules);
+      return await this.validator.rejections(batch, topic!, rules);
     };
     try {
       return toVerification(await awaitWithTimeout(this.options.clock, LOOKUP_MS_MAX, lookUp()));

@@ -57,8 +57,13 @@ export class RequestThrottle {
   measure<T>(work: () => T): T {
     const startMs = this.clock.monotonic();
     const result = work();
-    this.requestTimeMs = (this.requestTimeMs ?? 0) + this.clock.monotonic() - startMs;
+    this.addTime(this.clock.monotonic() - startMs);
     return result;
+  }
+
+  /** Adds the duration of work that follows a wait, or that another thread has done. */
+  addTime(ms: number): void {
+    this.requestTimeMs = (this.requestTimeMs ?? 0) + ms;
   }
 
   /** The maximum size of this fetch response in bytes, or Infinity without a quota. */

@@ -49,9 +49,9 @@ Deno.test("config check: applies --set, and warns about unknown keys in a proper
 
 Deno.test("config check: reports keys that have no effect, with the reason", async () => {
   const name = Object.entries(BROKER_CONFIGS).find(([, key]) => key.unused !== undefined)![0];
-  const { code, err } = await run("config", "check", "--set", `num.io.threads=4`);
+  const { code, err } = await run("config", "check", "--set", `num.network.threads=4`);
   assertEquals(code, 0);
-  assert(err.startsWith("num.io.threads has no effect: "), err);
+  assert(err.startsWith("num.network.threads has no effect: "), err);
   assert(name.length > 0);
 });
 

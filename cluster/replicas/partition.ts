@@ -8,6 +8,7 @@
 import { type TopicTraffic, UNREPORTED_TRAFFIC } from "../../metrics/topic_traffic.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
+import type { PreparedBatch } from "../../storage/log/log_appending.ts";
 import type { AppendInfo } from "../../storage/log/log_environment.ts";
 import type { ProducerFields, TransactionContext } from "../../storage/producer/producer_checks.ts";
 import type { AppendOrigin } from "../../storage/log/record_validator.ts";
@@ -332,6 +333,7 @@ export class Partition extends Watchable {
     origin: AppendOrigin,
     acks: number,
     transaction?: TransactionContext,
+    prepared?: PreparedBatch,
   ): AppendInfo {
     this.traffic.recordProduceRequest();
     this.requireServing(NO_LEADER_EPOCH, true);
@@ -348,7 +350,7 @@ export class Partition extends Watchable {
           `replica(s) broker.id are : Set(${this.state!.isr.join(", ")})`,
       );
     }
-    const info = this.log.appendAsLeader(bytes, this.epoch, origin, transaction);
+    const info = this.log.appendAsLeader(bytes, this.epoch, origin, transaction, prepared);
     this.traffic.recordAppend(info.lastOffset - info.firstOffset + 1, bytes.length);
     return info;
   }

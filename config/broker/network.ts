@@ -82,10 +82,10 @@ export const NETWORK_CONFIGS = {
     ...safeToIgnore(UNUSED.threads),
   }),
   "num.io.threads": int(8, {
-    doc: "Number of request handler threads in Apache Kafka.",
+    doc: "Maximum number of threads that validate, recompress and encrypt produced batches. " +
+      "Takhin starts them on demand, and at most one per core. A change applies within a minute.",
     min: 1,
     update: "cluster-wide",
-    ...safeToIgnore(UNUSED.threads),
   }),
   "background.threads": int(10, {
     doc: "Number of threads for background tasks in Apache Kafka.",

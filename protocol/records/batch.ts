@@ -93,6 +93,11 @@ export class BatchView {
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
+  /** Returns the codec of the batch that starts `bytes`, without the cost of a view. */
+  static compressionOf(bytes: Uint8Array): number {
+    return bytes[ATTRIBUTES + 1] & COMPRESSION_MASK;
+  }
+
   moveTo(at: number): this {
     this.at = at;
     return this;

@@ -14,6 +14,7 @@ import { connectionFamilies } from "./families/connections.ts";
 import { groupFamilies } from "./families/groups.ts";
 import { nodeFamilies } from "./families/node.ts";
 import { partitionFamilies } from "./families/partitions.ts";
+import { batchPoolFamilies } from "./families/batch_pool.ts";
 import { requestFamilies } from "./families/requests.ts";
 import { securityFamilies } from "./families/security.ts";
 import { telemetryFamilies } from "./families/telemetry.ts";
@@ -101,6 +102,7 @@ export class Scrapes {
       families.push(
         ...await pacer.run(nodeFamilies(view)),
         ...requestFamilies(view),
+        ...batchPoolFamilies(view),
         ...connectionFamilies(view),
         ...securityFamilies(view),
         ...telemetryFamilies(view),

@@ -49,6 +49,11 @@ interface Run {
   readonly key: Uint8Array;
 }
 
+/** The key and nonce for one batch. It must encrypt at most one. */
+export interface SealingNonce extends Run {
+  readonly counter: number;
+}
+
 export class BatchCipher {
   private keys: EncryptionKeys = NO_KEYS;
   /** The run for new batches. Null before the first batch and after the keys change. */
@@ -110,17 +115,31 @@ export class BatchCipher {
       output.set(bytes.subarray(at, at + size));
       return new BatchView(output).setStored(size, true);
     }
+    return this.sealWith(batch, this.takeNonce());
+  }
+
+  /** Consumes a nonce, even if the batch is never stored. Throws `MissingKeyError`. */
+  takeNonce(): SealingNonce {
     const { start, aead, key } = this.writing ??= this.beginRun();
+    const counter = this.written++;
+    if (this.written === RUN_BATCHES_MAX) this.writing = null;
+    return { start, aead, key, counter };
+  }
+
+  /**
+   * Like `seal`, for a batch of records and a nonce that may come from a cipher in another thread.
+   * This cipher needs no keys.
+   */
+  sealWith(batch: BatchView, { start, aead, key, counter }: SealingNonce): BatchView {
+    const { bytes, at, size } = batch;
     const recordsAt = BATCH_HEADER_BYTES + start.length + COUNTER_BYTES;
     const output = this.outputBuffer(recordsAt + size - BATCH_HEADER_BYTES + AEAD_TAG_BYTES);
     output.set(bytes.subarray(at, at + BATCH_HEADER_BYTES));
     output.set(start, BATCH_HEADER_BYTES);
     const sealed = new BatchView(output);
-    sealed.view.setUint32(recordsAt - COUNTER_BYTES, this.written);
+    sealed.view.setUint32(recordsAt - COUNTER_BYTES, counter);
     const plaintext = bytes.subarray(at + BATCH_HEADER_BYTES, at + size);
     const input = this.aeadInput(key, sealed, recordsAt);
-    // Consume the counter value even if the batch is never stored.
-    if (++this.written === RUN_BATCHES_MAX) this.writing = null;
     this.implementation().cipher.seal(aead, input, plaintext, output.subarray(recordsAt));
     return sealed.setStored(output.length, true);
   }

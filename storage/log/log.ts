@@ -7,7 +7,7 @@
  */
 import { KafkaError } from "../../protocol/errors.ts";
 import type { LeaderEpochCache } from "./leader_epoch_cache.ts";
-import { appendAssigned, appendOnce, assignBatch } from "./log_appending.ts";
+import { appendAssigned, appendOnce, assignBatch, type PreparedBatch } from "./log_appending.ts";
 import type { LogConfig } from "./log_config.ts";
 import type { AppendInfo, LogEnvironment, LogState } from "./log_environment.ts";
 import { LogHealth } from "./log_health.ts";
@@ -171,12 +171,13 @@ export class PartitionLog {
     leaderEpoch: number,
     origin: AppendOrigin,
     transaction: TransactionContext = NO_TRANSACTION,
+    prepared?: PreparedBatch,
   ): AppendInfo {
     const nowMs = this.environment.clock.now();
     const { parts, name } = this;
-    const batch = assignBatch(parts, name, bytes, { leaderEpoch, origin, nowMs });
+    const batch = assignBatch(parts, name, bytes, { leaderEpoch, origin, nowMs }, prepared);
     return this.health.guard(() => {
-      const info = appendOnce(parts, batch, origin, transaction, nowMs);
+      const info = appendOnce(parts, batch, origin, transaction, nowMs, prepared?.sealed);
       if (!info.duplicate) this.environment.onDirty(this);
       return info;
     });

@@ -1,5 +1,6 @@
 /** The append paths of a log: with validation on the leader, and verbatim on a follower. */
 import { isOutOfDescriptors } from "../../lib/fs/files.ts";
+import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView, NO_TIMESTAMP } from "../../protocol/records/batch.ts";
 import { requireFitsSegment, requireSize, requireValidBatch } from "./batch_checks.ts";
 import { KEYLESS } from "../encryption/batch_cipher.ts";
@@ -8,28 +9,42 @@ import type { LogParts } from "./log_parts.ts";
 import type { TransactionContext } from "../producer/producer_checks.ts";
 import type { ProducedBatch } from "../producer/producer_entry.ts";
 import { loadRecentBatches } from "../producer/recent_batches.ts";
-import { type AppendOrigin, validateAndAssign } from "./record_validator.ts";
+import {
+  type AppendOrigin,
+  assignOffsets,
+  type ValidatedRecords,
+  validateRecords,
+} from "./record_validator.ts";
 import { RELATIVE_OFFSET_MAX, type Segment } from "../segment/segment.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 
+/** Work that was done before the append, under the log's current config. */
+export interface PreparedBatch {
+  /** The result of `validateRecords`, or the error that it threw. */
+  readonly records: ValidatedRecords | KafkaError;
+  /** The batch, encrypted with the current key for the header that it was expected to get. */
+  readonly sealed: BatchView | null;
+}
+
 /**
- * Validates a batch and assigns its offsets, leader epoch and (for LogAppendTime) timestamp. Throws
- * `KafkaError` with Kafka's error code if the batch is invalid.
+ * Validates a batch, unless it is prepared, and assigns its offsets, leader epoch and (for
+ * LogAppendTime) timestamp. Throws `KafkaError` with Kafka's error code if the batch is invalid.
  */
 export function assignBatch(
   { segments, offsets }: LogParts,
   name: string,
   bytes: Uint8Array,
   { leaderEpoch, origin, nowMs }: { leaderEpoch: number; origin: AppendOrigin; nowMs: number },
+  prepared?: PreparedBatch,
 ): BatchView {
   const { config } = segments;
   const incoming = new BatchView(bytes);
   requireValidBatch(incoming, origin, name, config);
-  // Kafka ignores this attribute bit, but here it would mark the batch as encrypted.
-  if (incoming.isEncrypted) incoming.setStored(incoming.size, false);
-  const assigned = { config, origin, baseOffset: offsets.logEndOffset, leaderEpoch, nowMs };
-  const { batch, rebuilt } = validateAndAssign(incoming, assigned);
-  if (rebuilt) requireSize(batch, name, config);
+  const context = { config, origin, baseOffset: offsets.logEndOffset, leaderEpoch, nowMs };
+  const records = prepared?.records ?? validateRecords(incoming, context);
+  if (records instanceof KafkaError) throw records;
+  if (records.rebuilt !== null) requireSize(records.rebuilt, name, config);
+  const batch = assignOffsets(incoming, records, context);
   requireFitsSegment(batch, name, config);
   return batch;
 }
@@ -44,6 +59,7 @@ export function appendOnce(
   origin: AppendOrigin,
   transaction: TransactionContext,
   nowMs: number,
+  sealed: BatchView | null = null,
 ): AppendInfo {
   const { producerState } = parts;
   const { logStartOffset } = parts.offsets;
@@ -57,11 +73,17 @@ export function appendOnce(
     const needsVerification = batch.isControl || config.transactionPartitionVerification;
     producerState.check(batch, origin, needsVerification ? transaction : null);
   }
-  const { cipher = KEYLESS } = parts.environment;
-  appendBatch(parts, config.encrypted ? cipher.seal(batch) : batch);
+  appendBatch(parts, config.encrypted ? encrypt(parts, batch, sealed) : batch);
   const { baseOffset: firstOffset, lastOffset } = batch;
   const logAppendTimeMs = config.logAppendTime ? nowMs : NO_TIMESTAMP;
   return { firstOffset, lastOffset, logAppendTimeMs, logStartOffset, duplicate: false };
+}
+
+/** The tag authenticates the header, so `sealed` is usable only if its header was predicted exactly. */
+function encrypt({ environment }: LogParts, batch: BatchView, sealed: BatchView | null): BatchView {
+  const isUsable = sealed !== null && sealed.baseOffset === batch.baseOffset &&
+    sealed.leaderEpoch === batch.leaderEpoch && sealed.maxTimestamp === batch.maxTimestamp;
+  return isUsable ? sealed : (environment.cipher ?? KEYLESS).seal(batch);
 }
 
 function findDuplicate(parts: LogParts, batch: BatchView): ProducedBatch | undefined {

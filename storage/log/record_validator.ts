@@ -3,6 +3,8 @@
  * epoch and timestamp in place. The batch is rebuilt only if the topic uses another compression
  * codec or its inner offsets are not consecutive.
  *
+ * Validation depends only on the bytes, the config and the time, so it can run on any thread.
+ *
  * Scanning the records allocates nothing. A compressed batch is decompressed for the scan, up to a
  * size limit, and stored as received.
  */
@@ -14,7 +16,7 @@ import {
   type CompressionId,
   compressionId,
   DecompressError,
-  decompressProduced,
+  withProducedRecords,
 } from "../../protocol/records/compression/compression.ts";
 import { InvalidRecordError, RecordCursor } from "../../protocol/records/record_cursor.ts";
 import { MAX_DECOMPRESSED_BATCH_BYTES, recordsOf } from "../../protocol/records/read.ts";
@@ -44,46 +46,105 @@ export class RecordValidationError extends KafkaError {
 /** The maximum number of record errors in a response. */
 const RECORD_ERRORS_MAX = 10_000;
 
+/** The topic configs that validation depends on. */
+export type RecordRules = Pick<
+  LogConfig,
+  | "compact"
+  | "compressionLevels"
+  | "compressionType"
+  | "logAppendTime"
+  | "messageTimestampAfterMaxMs"
+  | "messageTimestampBeforeMaxMs"
+>;
+
 export interface ValidationContext {
-  readonly config: LogConfig;
+  readonly config: RecordRules;
   readonly origin: AppendOrigin;
-  /** The offset to assign to the first record. */
+  /** Unix time in milliseconds. */
+  readonly nowMs: number;
+}
+
+export interface ValidatedRecords {
+  readonly maxTimestamp: number;
+  /** The size of the records after decompression. */
+  readonly recordBytes: number;
+  /** The batch that replaces the original, or null if the original is stored. */
+  readonly rebuilt: BatchView | null;
+}
+
+export interface Assignment {
+  readonly config: Pick<RecordRules, "logAppendTime">;
+  /** The offset of the first record. */
   readonly baseOffset: number;
   readonly leaderEpoch: number;
   /** Unix time in milliseconds. */
   readonly nowMs: number;
 }
 
-export interface ValidatedBatch {
-  /** The batch to append: either the input, modified in place, or a rebuilt batch. */
-  readonly batch: BatchView;
-  readonly rebuilt: boolean;
-}
-
 const cursor = new RecordCursor();
 
+/** Returns the codec with which a topic stores a batch that arrives with `source`. */
+export function storedCompression(source: number, { compressionType }: RecordRules): CompressionId {
+  if (compressionType === "producer") return source as CompressionId;
+  return compressionId(compressionType) ?? Compression.NONE;
+}
+
 /**
- * Validates a batch and assigns its offsets. The caller has already checked the length, magic and
- * CRC. Throws `RecordValidationError` or another `KafkaError`, in which case the batch may be
- * partially modified.
+ * Validates the records of a batch without modifying it. The batch must have a complete header and
+ * a known codec. Throws `RecordValidationError` or another `KafkaError`: UNKNOWN_SERVER_ERROR if it
+ * decompresses to more than `bytesMax`.
  */
-export function validateAndAssign(batch: BatchView, context: ValidationContext): ValidatedBatch {
-  const { config, baseOffset, leaderEpoch, nowMs } = context;
+export function validateRecords(
+  batch: BatchView,
+  context: ValidationContext,
+  bytesMax = MAX_DECOMPRESSED_BATCH_BYTES,
+): ValidatedRecords {
   checkHeader(batch, context.origin);
   const source = batch.compression as CompressionId;
-  const target = config.compressionType === "producer"
-    ? source
-    : compressionId(config.compressionType) ?? Compression.NONE;
-  const data = recordsData(batch, source);
-  const scan = scanRecords(batch, data, context);
-  const inPlace = source === target && (source === Compression.NONE || scan.consecutive);
-  if (!inPlace && !(source === Compression.NONE && batch.isControl)) {
-    return { batch: rebuild(batch, data, target, context), rebuilt: true };
+  const stored = batch.bytes.subarray(batch.recordsStart, batch.end);
+  if (source === Compression.NONE) return validateData(batch, stored, context);
+  try {
+    return withProducedRecords(
+      source,
+      stored,
+      bytesMax,
+      (data) => validateData(batch, data, context),
+    );
+  } catch (error) {
+    if (!(error instanceof DecompressError)) throw error;
+    throw new KafkaError("UNKNOWN_SERVER_ERROR", error.message);
   }
+}
+
+/** `data` is the batch's decompressed records. The result has no view into it. */
+function validateData(
+  batch: BatchView,
+  data: Uint8Array,
+  context: ValidationContext,
+): ValidatedRecords {
+  const source = batch.compression;
+  const target = storedCompression(source, context.config);
+  const { maxTimestamp, consecutive } = scanRecords(batch, data, context);
+  const inPlace = source === Compression.NONE
+    ? target === source || batch.isControl
+    : target === source && consecutive;
+  const rebuilt = inPlace ? null : rebuild(batch, data, target, context);
+  return { maxTimestamp, recordBytes: data.length, rebuilt };
+}
+
+/** Writes the offsets, leader epoch and timestamp in place, and returns the batch to append. */
+export function assignOffsets(
+  original: BatchView,
+  { maxTimestamp, rebuilt }: ValidatedRecords,
+  { config, baseOffset, leaderEpoch, nowMs }: Assignment,
+): BatchView {
+  const batch = rebuilt ?? original;
+  // Kafka ignores this attribute bit, but here it would mark the batch as encrypted.
+  if (batch.isEncrypted) batch.setStored(batch.size, false);
   batch.baseOffset = baseOffset;
   batch.leaderEpoch = leaderEpoch;
-  batch.setMaxTimestamp(config.logAppendTime, config.logAppendTime ? nowMs : scan.maxTimestamp);
-  return { batch, rebuilt: false };
+  batch.setMaxTimestamp(config.logAppendTime, config.logAppendTime ? nowMs : maxTimestamp);
+  return batch;
 }
 
 function invalid(message: string): never {
@@ -107,17 +168,6 @@ function checkHeader(batch: BatchView, origin: AppendOrigin): void {
       `Invalid sequence number ${batch.baseSequence} in record batch with producerId ` +
         `${batch.producerId}`,
     );
-  }
-}
-
-/** Returns the decompressed records, or a view into the batch if it is uncompressed. */
-function recordsData(batch: BatchView, source: CompressionId): Uint8Array {
-  const stored = batch.bytes.subarray(batch.recordsStart, batch.end);
-  try {
-    return decompressProduced(source, stored, MAX_DECOMPRESSED_BATCH_BYTES);
-  } catch (error) {
-    if (!(error instanceof DecompressError)) throw error;
-    throw new KafkaError("UNKNOWN_SERVER_ERROR", error.message);
   }
 }
 
@@ -207,12 +257,10 @@ function rebuild(
   batch: BatchView,
   data: Uint8Array,
   compression: CompressionId,
-  { config, baseOffset, leaderEpoch, nowMs }: ValidationContext,
+  { config, nowMs }: ValidationContext,
 ): BatchView {
   requireBuildable(batch);
   const builder = new BatchBuilder({
-    baseOffset,
-    leaderEpoch,
     compression,
     levels: config.compressionLevels,
     logAppendTime: config.logAppendTime ? nowMs : undefined,

@@ -10,7 +10,12 @@ import {
 } from "../../protocol/records/compression/compression.ts";
 import { readRecords } from "../../protocol/records/read.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "./log_config.ts";
-import { type AppendOrigin, RecordValidationError, validateAndAssign } from "./record_validator.ts";
+import {
+  type AppendOrigin,
+  assignOffsets,
+  RecordValidationError,
+  validateRecords,
+} from "./record_validator.ts";
 import { producerBatch, TEST_TIME_MS, textRecord } from "../testing/batches.ts";
 
 const NOW_MS = TEST_TIME_MS + 1000;
@@ -22,13 +27,16 @@ function validate(
   config: Partial<LogConfig> = {},
   origin: AppendOrigin = "client",
 ) {
-  return validateAndAssign(new BatchView(bytes), {
+  const context = {
     config: { ...DEFAULT_LOG_CONFIG, ...config },
     origin,
     baseOffset: 50,
     leaderEpoch: 3,
     nowMs: NOW_MS,
-  });
+  };
+  const batch = new BatchView(bytes);
+  const records = validateRecords(batch, context);
+  return { batch: assignOffsets(batch, records, context), rebuilt: records.rebuilt !== null };
 }
 
 /** Asserts that the batch is rejected and returns the error name. */

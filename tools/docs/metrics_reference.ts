@@ -13,6 +13,7 @@ import {
   PROCESS_METRICS,
 } from "../../server/monitoring/families/node.ts";
 import { PARTITION_METRICS } from "../../server/monitoring/families/partitions.ts";
+import { BATCH_POOL_METRICS } from "../../server/monitoring/families/batch_pool.ts";
 import { REQUEST_METRICS } from "../../server/monitoring/families/requests.ts";
 import { SECURITY_METRICS } from "../../server/monitoring/families/security.ts";
 import { TELEMETRY_METRICS } from "../../server/monitoring/families/telemetry.ts";
@@ -36,6 +37,7 @@ const CATEGORIES: readonly MetricCategory[] = [
   },
   { title: "Log directories", metrics: Object.values(DIRECTORY_METRICS) },
   { title: "Requests", metrics: Object.values(REQUEST_METRICS) },
+  { title: "Batch threads", metrics: Object.values(BATCH_POOL_METRICS) },
   {
     title: "Connections",
     note: "`networkProcessor` is always 0, because a node has one event loop.",
