@@ -7,7 +7,7 @@
 import { linuxLibc } from "../os/libc.ts";
 
 /** mincore needs a mapping. It is never accessed, so it takes only address space. */
-const WINDOW_BYTES = 64 * 1024 * 1024;
+const WINDOW_BYTES = 16 * 1024 * 1024;
 
 /** Far below `vm.max_map_count`. Further files are mapped for each call, which is slower. */
 const MAPPINGS_MAX = 1024;
