@@ -128,6 +128,11 @@ export class RaftNode {
     return this.log.endOffset;
   }
 
+  /** Loads the log into the page cache, so that `committedBatches` does not wait for the disk. */
+  preloadLog(): Promise<void> {
+    return this.raftLog.preloadAll();
+  }
+
   /** Yields the committed batches from the log start offset. */
   *committedBatches(): Generator<BatchView> {
     const { raftLog: { start }, highWatermark } = this;

@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { decode } from "../../protocol/codec/codec.ts";
 import { Reader } from "../../protocol/codec/reader.ts";
@@ -37,6 +37,26 @@ class FileSlice extends Slice {
 
   sendTo(send: SendFile, from: number): number {
     return send(this.file, from, this.byteLength - from);
+  }
+}
+
+/** Records of which only the first bytes are cached. */
+class EvictedSlice extends Slice {
+  constructor(bytes: Uint8Array, private readonly cachedBytes: number, availableBytes?: number) {
+    super(bytes, availableBytes);
+  }
+
+  isCached(from: number, length: number): boolean {
+    return from + length <= this.cachedBytes;
+  }
+
+  override copyTo(target: Uint8Array, from: number): number {
+    assert(this.isCached(from, target.length), "uncached records are not copied synchronously");
+    return super.copyTo(target, from);
+  }
+
+  copyInBackground(target: Uint8Array, from: number): Promise<number> {
+    return Promise.resolve(super.copyTo(target.subarray(0, 300), from));
   }
 }
 
@@ -291,4 +311,14 @@ Deno.test("responses: interleaved connections never receive each other's records
       records.map((each) => each.map((bytes) => bytes?.toHex())),
     );
   }
+});
+
+Deno.test("responses: an in-process client gets evicted records from background reads", async () => {
+  const bytes = Uint8Array.from({ length: 1000 }, (_, i) => i % 251);
+  const slices = [new Slice(bytes), new EvictedSlice(bytes, 0), new EvictedSlice(bytes, 500)];
+  const response = ResponseStream.toBytes(fetchResponse(1, slices));
+  chunks(new ResponseStream(), [heartbeat(7)], 4096); // This overwrites the shared writer.
+  assertEquals(recordsIn(await response), slices.map(() => bytes.toHex()));
+  const truncated = fetchResponse(2, [new EvictedSlice(bytes, 0, 400)]);
+  await assertRejects(async () => await ResponseStream.toBytes(truncated), Error, "truncated");
 });

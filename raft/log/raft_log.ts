@@ -213,6 +213,15 @@ export class RaftLog {
     return loading instanceof Promise ? loading : null;
   }
 
+  /** Like `preload`, for all segments. */
+  async preloadAll(): Promise<void> {
+    const { log } = this;
+    const closedOffsets = log.segments.closed.map(({ baseOffset }) => baseOffset);
+    for (const offset of [...closedOffsets, log.activeSegmentOffset]) {
+      await this.preload(Math.max(offset, log.logStartOffset), Infinity);
+    }
+  }
+
   /** Reads a chunk of a snapshot file, or resolves to null if the snapshot does not exist. */
   async readSnapshotChunk(
     id: SnapshotId,

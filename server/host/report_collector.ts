@@ -144,6 +144,7 @@ export class ReportCollector implements ClusterReports {
       );
     }
     const { services: { pacer, raft } } = this.view;
+    await raft.preloadLog();
     return await pacer.run(topicHistory(raft, topic));
   }
 

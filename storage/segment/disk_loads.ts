@@ -1,7 +1,7 @@
 /** Limits the reads that wait for a disk on other threads (ADR 2). */
 import type { Clock } from "../../lib/async/clock.ts";
 import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
-import { parentPath } from "../../lib/fs/files.ts";
+import { joinPath, parentPath } from "../../lib/fs/files.ts";
 
 /**
  * The share of Deno's 32 blocking threads that reads may occupy. It is divided among the log
@@ -9,34 +9,48 @@ import { parentPath } from "../../lib/fs/files.ts";
  */
 export const CONCURRENT_LOADS_MAX = 8;
 
+/** The reads of one log directory. */
+export interface DirectoryLoads {
+  readonly limit: ConcurrencyLimit;
+  /** The number of reads that are queued or running. */
+  pending: number;
+  /** The bytes read so far. */
+  bytes: number;
+}
+
 export class DiskLoads {
   /** By the path of the log directory. */
-  private readonly limits = new Map<string, ConcurrencyLimit>();
-  /** The number of reads that are queued or running. */
-  pending = 0;
-  /** The bytes read so far. */
-  bytes = 0;
+  private readonly directories = new Map<string, DirectoryLoads>();
 
   constructor(private readonly clock: Clock, private readonly directoryCount = 1) {}
 
   /** Runs a read of a partition's file at `path`, which resolves to its byte count. */
   async run(path: string, read: () => Promise<number>): Promise<number> {
-    this.pending++;
+    const directory = this.ofFile(path);
+    directory.pending++;
     try {
-      const bytes = await this.limitOf(parentPath(parentPath(path))).run(read);
-      this.bytes += bytes;
+      const bytes = await directory.limit.run(read);
+      directory.bytes += bytes;
       return bytes;
     } finally {
-      this.pending--;
+      directory.pending--;
     }
   }
 
-  private limitOf(directory: string): ConcurrencyLimit {
-    let limit = this.limits.get(directory);
-    if (limit === undefined) {
+  /** Returns the reads of the log directory that contains a partition's file. */
+  ofFile(path: string): DirectoryLoads {
+    return this.of(parentPath(parentPath(path)));
+  }
+
+  /** Returns the reads of a log directory. */
+  of(path: string): DirectoryLoads {
+    const key = joinPath(path, "");
+    let directory = this.directories.get(key);
+    if (directory === undefined) {
       const loadsMax = Math.max(1, Math.floor(CONCURRENT_LOADS_MAX / this.directoryCount));
-      this.limits.set(directory, limit = new ConcurrencyLimit(loadsMax, this.clock));
+      directory = { limit: new ConcurrencyLimit(loadsMax, this.clock), pending: 0, bytes: 0 };
+      this.directories.set(key, directory);
     }
-    return limit;
+    return directory;
   }
 }

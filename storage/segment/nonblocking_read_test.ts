@@ -100,7 +100,7 @@ Deno.test("readahead: a sequential reader finds its next slices cached", async (
   assert(!isCached(1_000_000));
   first.readAhead();
   await waitUntil(() => isCached(500_000) && isCached(1_000_000));
-  assert(!isCached(2_000_000), "readahead is limited");
+  assert(!isCached(3_000_000), "readahead is limited");
 });
 
 Deno.test("duplicates: a retry whose batches are uncached times out until they are loaded", async () => {
@@ -125,8 +125,8 @@ Deno.test("disk loads: a hung log directory occupies only its share of the threa
       return hung;
     }));
   assertEquals(await loads.run("/b/t-0/0.log", () => Promise.resolve(5)), 5);
-  assertEquals([started, loads.pending], [CONCURRENT_LOADS_MAX / 2, 20]);
+  assertEquals([started, loads.of("/a").pending], [CONCURRENT_LOADS_MAX / 2, 20]);
   resolve(1);
   await Promise.all(reads);
-  assertEquals([loads.pending, loads.bytes], [0, 25]);
+  assertEquals([loads.of("/a").pending, loads.of("/a").bytes], [0, 20]);
 });

@@ -10,8 +10,11 @@ const CHUNK_BYTES = 256 * 1024;
 const QUEUED_CHUNKS_MAX = 16;
 
 /** Readahead covers this many reads of the same size, so the disk works while a client consumes. */
-const READAHEAD_FACTOR = 2;
+const READAHEAD_FACTOR = 4;
 const READAHEAD_BYTES_MAX = QUEUED_CHUNKS_MAX * CHUNK_BYTES;
+
+/** A disk with this many pending reads is busy anyway, and readahead would delay needed ones. */
+const READAHEAD_PENDING_MAX = 24;
 
 /** The target of all loads into the page cache. Nothing reads it. */
 let discarded: Uint8Array | undefined;
@@ -75,6 +78,7 @@ export class SegmentLoader implements LoadableFile {
 
   /** Starts loading the bytes that follow a read of `length` bytes that ends at `position`. */
   readAhead(position: number, length: number): void {
+    if (this.disks.ofFile(this.path).pending >= READAHEAD_PENDING_MAX) return;
     const bytes = Math.min(length * READAHEAD_FACTOR, READAHEAD_BYTES_MAX);
     this.preload(position, bytes).catch(() => {}); // The read that needs them reports the error.
   }

@@ -92,6 +92,16 @@ export const DIRECTORY_METRICS = {
     "Producer connections, follower partitions and replica moves that wait for the disk.",
     ["logDirectory"],
   ),
+  pendingReads: gauge(
+    "takhin_log_directory_pending_reads",
+    "Reads of uncached data that are queued or in progress.",
+    ["logDirectory"],
+  ),
+  readBytes: counter(
+    "takhin_log_directory_read_bytes_total",
+    "Bytes that were not in the page cache and were read in the background, including readahead.",
+    ["logDirectory"],
+  ),
   uncleanable: gauge(
     "kafka_log_logcleanermanager_uncleanable_partitions_count",
     "Number of partitions that are no longer compacted because compaction failed.",
@@ -180,6 +190,7 @@ function* directoryFamilies(view: NodeView): Steps<Family[]> {
     labels: labels({ logDirectory: each.path }),
     space: readDiskSpace(each, view),
     writeback: logs.io.writebackOf(each),
+    loads: logs.logEnvironment.loads!.of(each.path),
     each,
   }));
   const metric = (
@@ -196,6 +207,8 @@ function* directoryFamilies(view: NodeView): Steps<Family[]> {
     metric(DIRECTORY_METRICS.writebackBytes, ({ writeback }) => writeback.writtenBytes),
     metric(DIRECTORY_METRICS.writebackTime, ({ writeback }) => writeback.busyMs / 1000),
     metric(DIRECTORY_METRICS.waitingWriters, ({ writeback }) => writeback.waiterCount),
+    metric(DIRECTORY_METRICS.pendingReads, ({ loads }) => loads.pending),
+    metric(DIRECTORY_METRICS.readBytes, ({ loads }) => loads.bytes),
     metric(DIRECTORY_METRICS.uncleanable, ({ each }) => uncleanable.get(each.id) ?? 0),
   ];
 }

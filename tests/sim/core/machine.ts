@@ -369,12 +369,13 @@ export class Machine {
     if (this.running === running) await this.stop();
   }
 
-  /** Stalls asynchronous fsyncs until `until` resolves. */
+  /** Empties the page cache, and stalls asynchronous fsyncs and reads until `until` resolves. */
   async slowDisk(until: Promise<void>): Promise<void> {
     const { running, sim } = this;
     if (running === null) return;
     sim.log(`the disk of node ${this.id} stalls`);
     sim.count("disk stalled");
+    running.disk.evict();
     running.disk.diskDelay = until;
     await until;
     running.disk.diskDelay = null;
