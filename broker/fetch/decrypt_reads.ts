@@ -19,7 +19,8 @@ export function decryptReads(
   cipher: BatchCipher = KEYLESS,
 ): readonly PartitionRead[] | Promise<readonly PartitionRead[]> {
   const first = reads.find(({ info }) => info?.slice?.isEncrypted);
-  return first?.source!.log.newRead().run(() => decrypt(reads, cipher)) ?? reads;
+  if (first === undefined) return reads;
+  return first.source!.log.newRead().run(() => decrypt(reads, cipher));
 }
 
 function decrypt(reads: readonly PartitionRead[], cipher: BatchCipher): PartitionRead[] {

@@ -2,6 +2,7 @@
  * Delays a consumer's response for records that are being loaded from disk. As in Kafka, this is
  * independent of `fetch.max.wait.ms`, which applies only to records that do not exist yet.
  */
+import { ErrorCode } from "../../protocol/errors.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import type { FetchParams, FetchReads } from "./read_partitions.ts";
 import type { IdlePartitions } from "./session_partitions.ts";
@@ -27,7 +28,9 @@ export async function waitForLoads(
   let reads = first;
   while (reads.loads.length > 0 && reads.bytes === 0 && !reads.urgent) {
     const maxWaitMs = endMs - clock.monotonic();
-    if (maxWaitMs <= 0 || waitingFetches.isEnding(client) || idle?.isSuperseded) return reads;
+    if (maxWaitMs <= 0 || waitingFetches.isEnding(client) || idle?.isSuperseded) {
+      return failLoading(reads);
+    }
     const wait = waitingFetches.start({ ...params, maxWaitMs, minBytes: 1 }, idle, client);
     wait.watch(reads);
     await Promise.race([wait.completed, ...reads.loads.map(({ completed }) => completed)]);
@@ -42,4 +45,18 @@ export async function waitForLoads(
   await Promise.race([wait.completed, Promise.all(recent.map(({ completed }) => completed))]);
   wait.complete();
   return await readAgain();
+}
+
+/**
+ * Gives the partitions that are still loading a retriable error, because a client may take an empty
+ * response for the end of the records.
+ */
+function failLoading(result: FetchReads): FetchReads {
+  const logs = new Set(result.loads.map(({ log }) => log));
+  const reads = result.reads.map((read) =>
+    read.source !== null && logs.has(read.source.log)
+      ? { ...read, errorCode: ErrorCode.KAFKA_STORAGE_ERROR, info: null, source: null }
+      : read
+  );
+  return { ...result, reads };
 }

@@ -24,6 +24,9 @@ const RECENT_RANGES_MAX = 128;
 /** Adjacent accesses within this time share one range. */
 const MERGE_MS_MAX = 1000;
 
+/** If mincore sees none of this many first loads, the file system has a separate cache. */
+const UNSEEN_LOADS_MAX = 3;
+
 let mappings = 0;
 let pageBytes = 0;
 /** The result of mincore: one byte per page, whose lowest bit is set if the page is cached. */
@@ -40,8 +43,9 @@ export class CachedRanges {
   /** The address of the mapping, and its position in the file or -1 if there is none. */
   private address = 0n;
   private windowStart = -1;
-  /** Whether mincore has reported a page that was just loaded. */
+  /** Whether mincore has ever reported a cached range, and the number of loads until then. */
   private isVerified = false;
+  private unseenLoads = 0;
   private readonly recent: RecentRange[] = [];
 
   /** @param descriptor The OS descriptor, or null if mincore cannot be used. */
@@ -74,6 +78,7 @@ export class CachedRanges {
     else if (mappings > MAPPINGS_MAX) this.unmap();
     const pages = Math.ceil((to - start) / pageBytes);
     for (let i = 0; i < pages; i++) if ((pageStates[i] & 1) === 0) return false;
+    this.isVerified ||= hasSucceeded;
     return hasSucceeded;
   }
 
@@ -109,8 +114,7 @@ export class CachedRanges {
   /** Records a completed read. ZFS, for example, caches it where mincore does not see it. */
   recordLoad(position: number, length: number): void {
     if (this.descriptor !== null && !this.isVerified && length > 0) {
-      this.isVerified = this.has(position, 1);
-      if (!this.isVerified) this.close();
+      if (!this.has(position, 1) && ++this.unseenLoads >= UNSEEN_LOADS_MAX) this.close();
     }
     this.recordAccess(position, length);
   }

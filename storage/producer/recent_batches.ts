@@ -11,13 +11,23 @@ import {
   producedBatch,
   type ProducerEntry,
 } from "./producer_entry.ts";
-import type { LogParts } from "../log/log_parts.ts";
+import type { ProducerState } from "./producer_state.ts";
+import type { LogSegments } from "../segment/log_segments.ts";
 import { attempt, UncachedError } from "../segment/nonblocking_read.ts";
 import type { Segment } from "../segment/segment.ts";
 import { scanBatches, translateOffset } from "../segment/segment_scan.ts";
 
 /** How far to scan back from the oldest retained batch. The scan runs on the event loop. */
 const SCAN_BYTES_MAX = 8 * 1024 * 1024;
+
+/** The state of the log that holds the batches. */
+interface ScannedLog {
+  readonly segments: LogSegments;
+  readonly producerState: ProducerState;
+  readonly isReleased: boolean;
+  readonly hasStaleProducers: boolean;
+  readonly onFailure: (error: unknown) => void;
+}
 
 /** The entries whose batches are being loaded from disk. */
 const loading = new WeakSet<ProducerEntry>();
@@ -27,34 +37,34 @@ const loading = new WeakSet<ProducerEntry>();
  * Returns whether the log was scanned. If the batches are not cached, restores them in the
  * background and throws REQUEST_TIMED_OUT, which makes the producer retry with the same sequence.
  */
-export function loadRecentBatches(batch: BatchView, parts: LogParts): boolean {
+export function loadRecentBatches(batch: BatchView, log: ScannedLog): boolean {
   const { producerId, producerEpoch } = batch;
-  const entry = incompleteEntry(parts, producerId, producerEpoch);
+  const entry = incompleteEntry(log, producerId, producerEpoch);
   if (entry === null || batch.baseSequence === entry.batches.at(-1)!.lastSequence + 1) return false;
-  const read = parts.segments.newRead();
-  const restore = () => restoreBatches(parts, producerId, producerEpoch);
+  const read = log.segments.newRead();
+  const restore = () => restoreBatches(log, producerId, producerEpoch);
   try {
     attempt(read, restore);
     return true;
   } catch (error) {
     if (error instanceof UncachedError && !loading.has(entry)) {
       loading.add(entry);
-      read.resume(error, restore).catch(parts.onFailure).finally(() => loading.delete(entry));
+      read.resume(error, restore).catch(log.onFailure).finally(() => loading.delete(entry));
     }
     throw error;
   }
 }
 
-function incompleteEntry(parts: LogParts, producerId: number, epoch: number): ProducerEntry | null {
-  const entry = parts.producerState.entries.get(producerId);
+function incompleteEntry(log: ScannedLog, producerId: number, epoch: number): ProducerEntry | null {
+  const entry = log.producerState.entries.get(producerId);
   return entry?.epoch === epoch && isIncomplete(entry) ? entry : null;
 }
 
-function restoreBatches(parts: LogParts, producerId: number, epoch: number): void {
-  const entry = incompleteEntry(parts, producerId, epoch);
-  if (entry === null || parts.isReleased || parts.hasStaleProducers) return;
+function restoreBatches(log: ScannedLog, producerId: number, epoch: number): void {
+  const entry = incompleteEntry(log, producerId, epoch);
+  if (entry === null || log.isReleased || log.hasStaleProducers) return;
   const { batches } = entry;
-  const earlier = batchesBefore(batches[0].firstOffset, producerId, epoch, parts.segments);
+  const earlier = batchesBefore(batches[0].firstOffset, producerId, epoch, log.segments);
   entry.batches = [...earlier, ...batches].slice(-BATCHES_RETAINED);
   entry.isFromSnapshot = false;
 }

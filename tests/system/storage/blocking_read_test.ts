@@ -37,6 +37,8 @@ const VALUES = Array.from({ length: 8 }, (_, i) => `${i}`.repeat(300_000));
 const ALLOWED =
   /\b(loadLog|findLogs)\b|log_loader\.ts|(recovery|cleaning)_in_process\.ts|clean_log\.ts/;
 
+const ERRORS_AT_SHUTDOWN = ["KAFKA_STORAGE_ERROR", "NOT_LEADER_OR_FOLLOWER"];
+
 function stackTrace(): string {
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = Infinity;
@@ -191,6 +193,35 @@ Deno.test("a hung read delays neither cached partitions of the fetch nor other d
       assert(valuesIn((await response)[0].records).join() === VALUES[offset]);
       waiting[offset].close();
     }
+  }));
+
+Deno.test("a fetch whose only partition hangs gets a retriable error, not an empty response", () =>
+  Scenario.run(true, async (scenario) => {
+    await scenario.fill("t");
+    scenario.evict(1, "/t-0/");
+    const resume = scenario.stall("t");
+    using client = await scenario.cluster.connect(1);
+    const [{ errorCode }] = await fetchPartitions(client, [{ topic: "t" }], { maxWaitMs: 500 });
+    assertEquals(errorName(errorCode), "KAFKA_STORAGE_ERROR");
+    resume();
+    await scenario.assertConsumes("t");
+  }));
+
+Deno.test("a node shuts down while a fetch waits for a hung read", () =>
+  Scenario.run(true, async (scenario) => {
+    const { cluster } = scenario;
+    await scenario.fill("t");
+    scenario.evict(1, "/t-0/");
+    const resume = scenario.stall("t");
+    using client = await cluster.connect(1);
+    const response = fetchPartitions(client, [{ topic: "t" }]);
+    await cluster.sim.sleep(50);
+    await cluster.stop(1);
+    resume();
+    assert(ERRORS_AT_SHUTDOWN.includes(errorName((await response)[0].errorCode)));
+    await cluster.start(1);
+    await cluster.until("node 1 leads", () => cluster.leaderOf("t") === 1);
+    await scenario.assertConsumes("t");
   }));
 
 Deno.test("a follower's other partitions replicate while its read of one partition hangs", () =>
