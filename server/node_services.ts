@@ -106,8 +106,9 @@ export function nodeServices(parts: NodeComponents): Services {
 /** A node on a test file system uses no threads, so that it stays deterministic. */
 function createBatchPool({ config, environment, cipher }: NodeComponents): BatchPool {
   const { files, clock, areas, batchExecutor } = environment;
-  // The runtime's core count reflects the CPU affinity and the cgroup's CPU limit.
-  const threadsMax = () => Math.min(config.number("num.io.threads"), navigator.hardwareConcurrency);
+  // One core is left for the event loop. The count reflects the CPU affinity and the cgroup's limit.
+  const spareCores = () => Math.max(1, navigator.hardwareConcurrency - 1);
+  const threadsMax = () => Math.min(config.number("num.io.threads"), spareCores());
   const createDefault = () =>
     files === systemFiles
       ? new ThreadExecutor({ clock, logger: areas.of("request"), threadsMax })

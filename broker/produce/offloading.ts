@@ -15,8 +15,8 @@ import type { PartitionRecords } from "./partition_records.ts";
 import { runBatchJob } from "./pool/batch_job.ts";
 import type { BatchPool } from "./pool/batch_pool.ts";
 
-/** Work is the estimated time on the event loop, in microseconds. A handoff saves nothing below this. */
-const REQUEST_WORK_MIN = 120;
+/** Work is the estimated time on the event loop, in microseconds. A handoff costs about this much CPU. */
+const REQUEST_WORK_MIN = 200;
 
 /** The batches of a request share its thread wake-ups, so each one needs less. */
 const BATCH_WORK_MIN = 40;

@@ -3,11 +3,13 @@ import { systemClock } from "../../lib/async/clock.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { patchMethod } from "../../lib/testing/patches.ts";
-import { waitUntil } from "../../lib/testing/wait.ts";
+import { waitFor, waitUntil } from "../../lib/testing/wait.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
+import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
+import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { AlterClientQuotas } from "../../protocol/messages/49_alter_client_quotas.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
@@ -30,7 +32,7 @@ const KEY = `k=${new Uint8Array(32).toBase64()}`;
 
 /** A compressed batch that is expected to be worth a thread. */
 function large(label: string, options: BatchOptions = {}): Uint8Array {
-  const noise = crypto.getRandomValues(new Uint8Array(48 * 1024)).toHex().repeat(2);
+  const noise = crypto.getRandomValues(new Uint8Array(48 * 1024)).toHex().repeat(3);
   return batchOf([`${label} ${noise}`], { compression: Compression.LZ4, ...options });
 }
 
@@ -87,6 +89,38 @@ Deno.test("offloading: the batches of one connection run concurrently, and are a
   assertEquals((await receive(client)).map(({ baseOffset }) => baseOffset), [0, 0]);
   assertEquals((await client.receive(ListOffsets, 7)).body.topics[0].partitions[0].offset, 3);
   assertEquals([await labels(0), await labels(1)], [["a", "b", "c"], ["x"]]);
+});
+
+Deno.test("offloading: a transaction is verified before its offloaded batches are appended", async () => {
+  await using fixture = await setUp();
+  const { client } = fixture;
+  const transactionalId = "tx";
+  await client.request(FindCoordinator, 3, { key: transactionalId, keyType: 1 });
+  const { producerId, producerEpoch } = await waitFor(async () => {
+    const request = { transactionalId, transactionTimeoutMs: 60_000 };
+    const response = await client.request(InitProducerId, 4, request);
+    return response.errorCode === ErrorCode.NONE ? response : null;
+  });
+  const pipeline = async (version: number) => {
+    for (const baseSequence of [0, 1]) {
+      const options = { producerId, producerEpoch, baseSequence, transactional: true };
+      const partitionData = [{ index: 0, records: large(`${baseSequence}`, options) }];
+      const topicData = [{ name: "t", partitionData }];
+      await client.send(Produce, version, {
+        transactionalId,
+        acks: -1,
+        timeoutMs: 10_000,
+        topicData,
+      });
+    }
+    await fixture.started(2).then(fixture.complete);
+    return [...await receive(client), ...await receive(client)].map(({ errorCode }) => errorCode);
+  };
+  // Only version 12 adds the partition to the transaction.
+  const { TRANSACTION_ABORTABLE, NONE } = ErrorCode;
+  assertEquals(await pipeline(11), [TRANSACTION_ABORTABLE, TRANSACTION_ABORTABLE]);
+  assertEquals(await pipeline(12), [NONE, NONE]);
+  assertEquals(await fixture.labels(), ["0", "1"]);
 });
 
 Deno.test("offloading: a small batch stays on the event loop, unless it expands too much", async () => {

@@ -83,7 +83,7 @@ export const NETWORK_CONFIGS = {
   }),
   "num.io.threads": int(8, {
     doc: "Maximum number of threads that validate, recompress and encrypt produced batches. " +
-      "Takhin starts them on demand, and at most one per core. A change applies within a minute.",
+      "Takhin starts them on demand, and leaves one core for the event loop. A change applies within a minute.",
     min: 1,
     update: "cluster-wide",
   }),

@@ -3,7 +3,7 @@
  * its result, and a queue of the slots that wait for a thread.
  *
  * A slot belongs to the event loop until `submit`, and then to the thread that claims it, until that
- * thread posts a message with the slot's index.
+ * thread calls `complete` or posts a message with the slot's index.
  */
 import { AEAD_KEY_BYTES } from "../../../lib/crypto/aead.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
@@ -25,14 +25,14 @@ export interface ThreadStart {
   readonly stop: SharedArrayBuffer;
 }
 
-/** A message from a thread. A number is a slot that contains its result, which is the usual case. */
+/** A message from a thread. Null is the usual one, and the cheapest: slots have been completed. */
 export type ThreadMessage =
-  | number
+  | null
   | { readonly kind: "ready" }
   /** Requests a batch that is too large for its slot. */
   | { readonly kind: "input"; readonly slot: number }
   /** The result is in the slot, except for its batches, which are too large. */
-  | { readonly kind: "output"; readonly slot: number; readonly output: Uint8Array }
+  | { readonly kind: "output"; readonly slot: number; readonly output: Uint8Array<ArrayBuffer> }
   | { readonly kind: "rejected"; readonly slot: number; readonly rejection: Rejection }
   /** The job threw an unexpected error. */
   | { readonly kind: "failed"; readonly slot: number; readonly error: string };
@@ -51,8 +51,10 @@ export const SLOTS_MAX = 256;
 export const SLOT_BATCH_BYTES_MAX = 1025 * 1024;
 
 /** The indexes of the control words. Threads wait for `SIGNAL` to change. */
-const [SIGNAL, SUBMITTED, CLAIMED, QUEUE] = [0, 1, 2, 4];
-const CONTROL_BYTES = (QUEUE + SLOTS_MAX) * Int32Array.BYTES_PER_ELEMENT;
+const [SIGNAL, SUBMITTED, CLAIMED, IS_ANNOUNCED, QUEUE] = [0, 1, 2, 3, 4];
+const IS_COMPLETE = QUEUE + SLOTS_MAX;
+const CONTROL_WORDS = IS_COMPLETE + SLOTS_MAX;
+const CONTROL_BYTES = CONTROL_WORDS * Int32Array.BYTES_PER_ELEMENT;
 
 /** The indexes of a slot's numbers. */
 const Field = {
@@ -208,7 +210,7 @@ export class JobSlots {
   private readonly control: Int32Array;
 
   constructor(readonly memory: SharedArrayBuffer) {
-    this.control = new Int32Array(memory, 0, QUEUE + SLOTS_MAX);
+    this.control = new Int32Array(memory, 0, CONTROL_WORDS);
     const length = (memory.byteLength - CONTROL_BYTES) / SLOT_BYTES;
     this.slots = Array.from({ length }, (_, index) => new JobSlot(memory, index));
   }
@@ -222,6 +224,22 @@ export class JobSlots {
     Atomics.store(control, QUEUE + (control[SUBMITTED] & (SLOTS_MAX - 1)), index);
     Atomics.add(control, SUBMITTED, 1);
     this.wake(1);
+  }
+
+  /**
+   * Marks a slot as containing its result. Returns whether the thread must announce that. One
+   * message covers all results until it is handled, so a busy event loop appends them together.
+   */
+  complete({ index }: JobSlot): boolean {
+    Atomics.store(this.control, IS_COMPLETE + index, 1);
+    return Atomics.exchange(this.control, IS_ANNOUNCED, 1) === 0;
+  }
+
+  /** Handles an announcement: returns the completed slots among `indexes`, and unmarks them. */
+  takeCompleted(indexes: Iterable<number>): number[] {
+    const { control } = this;
+    Atomics.store(control, IS_ANNOUNCED, 0);
+    return [...indexes].filter((index) => Atomics.exchange(control, IS_COMPLETE + index, 0) === 1);
   }
 
   /** Wakes up to `count` threads, and keeps all others from going to sleep on an outdated check. */

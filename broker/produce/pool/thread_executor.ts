@@ -17,7 +17,7 @@ import {
 } from "./job_slots.ts";
 
 /** Queued jobs keep a thread busy while the event loop does other work, but delay new clients. */
-const JOBS_PER_THREAD = 4;
+const JOBS_PER_THREAD = 8;
 
 /** A thread exits if it was not needed during an entire period of this length. */
 export const IDLE_PERIOD_MS = 60_000;
@@ -144,7 +144,12 @@ export class ThreadExecutor implements BatchExecutor {
 
   private onMessage(message: ThreadMessage, worker: Worker): void {
     const { slots } = this.shared!;
-    if (typeof message === "number") return this.complete(message, slots[message].readResult(null));
+    if (message === null) {
+      for (const index of this.shared!.takeCompleted(this.running.keys())) {
+        this.complete(index, slots[index].readResult(null));
+      }
+      return;
+    }
     switch (message.kind) {
       case "ready":
         this.startTimer?.cancel();

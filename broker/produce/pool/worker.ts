@@ -28,6 +28,7 @@ function requestBatch({ index }: JobSlot): Promise<Uint8Array> {
   return receive();
 }
 
+/** Returns null if the slot contains the entire result. */
 function run(slot: JobSlot, largeBatch: Uint8Array | null): ThreadMessage {
   const startMs = performance.now();
   try {
@@ -36,7 +37,7 @@ function run(slot: JobSlot, largeBatch: Uint8Array | null): ThreadMessage {
       return { kind: "rejected", slot: slot.index, rejection: toRejection(records) };
     }
     const output = slot.writeResult(records, sealed);
-    return output === null ? slot.index : { kind: "output", slot: slot.index, output };
+    return output === null ? null : { kind: "output", slot: slot.index, output };
   } catch (error) {
     return { kind: "failed", slot: slot.index, error: String(error) };
   } finally {
@@ -52,8 +53,8 @@ async function serve({ memory, stop }: ThreadStart): Promise<void> {
     const slot = slots.claim(stopFlag);
     if (slot === null) return scope.close();
     const message = run(slot, slot.hasBatch ? null : await requestBatch(slot));
-    if (typeof message === "number" || message.kind !== "output") scope.postMessage(message);
-    else scope.postMessage(message, [message.output.buffer as ArrayBuffer]);
+    if (message?.kind === "output") scope.postMessage(message, [message.output.buffer]);
+    else if (message !== null || slots.complete(slot)) scope.postMessage(message);
     if (jobs % JOBS_PER_ITERATION === 0) await new Promise<void>(inNextIteration);
   }
 }
