@@ -12,6 +12,8 @@ if (problem !== null) exitWith(problem);
 // `start` skips the other commands, which would occupy memory for the lifetime of the node.
 const commands = Deno.args[0] === "start"
   ? import("./cli/commands/start.ts")
+  : Deno.args[0] === "--service-process"
+  ? import("./cli/node/service_process.ts")
   : import("./cli/mod.ts");
 const { main } = await commands.catch((error) => {
   const problem = Deno.build.standalone ? addonProblem(error) : null;

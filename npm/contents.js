@@ -17,12 +17,16 @@ export const PROGRAM = { main: "main.ts" };
  */
 export const LIBRARY = { mod: "mod.ts", embedded: "npm/embedded.ts" };
 
-/** @type {Table} */
+/**
+ * The main modules of workers and child processes.
+ * @type {Table}
+ */
 export const WORKERS = {
   batch: "broker/produce/pool/worker.ts",
   cleaner: "storage/cleaner/worker.ts",
   recovery: "storage/recovery/worker.ts",
   search: "services/console/search/worker.ts",
+  services: "server/service_process/child/entry.ts",
 };
 
 /**

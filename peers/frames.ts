@@ -42,7 +42,7 @@ export function decodeFrame<Q extends Fields, S extends Fields>(
 }
 
 /** ApiVersions responses always use header version 0 (KIP-511). */
-function responseHeaderVersion<Q extends Fields, S extends Fields>(
+export function responseHeaderVersion<Q extends Fields, S extends Fields>(
   api: Api<Q, S>,
   version: number,
 ): number {

@@ -41,6 +41,7 @@ import { createLogManager } from "./node_storage.ts";
 import { type MonitoredComponents, Monitoring } from "./monitoring/monitoring.ts";
 import { NodeQuotas } from "../broker/quotas/node_quotas.ts";
 import { nodeServices } from "./node_services.ts";
+import { ServiceRunner } from "./service_process/service_runner.ts";
 import { NodeServiceHost } from "./service_host.ts";
 import { affectsNode, applyStoredConfigs, warnIfMinIsrOverridden } from "./dynamic_configs.ts";
 import type { Environment } from "./environment.ts";
@@ -65,6 +66,7 @@ export class Broker {
   private readonly server: Server;
   /** The interface through which HTTP services use this node. */
   readonly serviceHost: NodeServiceHost;
+  private readonly serviceRunner: ServiceRunner;
   private bound: readonly BoundListener[] = [];
   private closing: Promise<void> | null = null;
   private readonly failed = Promise.withResolvers<Error>();
@@ -100,6 +102,7 @@ export class Broker {
     const process = createProcessor(services);
     const listener = localClientListener(config, specs);
     this.serviceHost = new NodeServiceHost({ services, process, peers: this.peers, listener });
+    this.serviceRunner = this.createServiceRunner();
     this.server = this.createServer(process, descriptors.connections);
     this.monitored = {
       services,
@@ -109,6 +112,7 @@ export class Broker {
       internalTopics: this.control.internalTopics,
       loader: this.metadata.loader,
       serviceHost: this.serviceHost,
+      serviceRunner: this.serviceRunner,
       httpConnections: descriptors.httpConnections,
       advertisedNames: () => this.listeners.map(({ host }) => host),
     };
@@ -216,7 +220,14 @@ export class Broker {
       quotas: this.quotas.managers,
       authorization: this.security.authorization,
       serviceHost: () => this.serviceHost,
+      serviceRunner: () => this.serviceRunner,
     });
+  }
+
+  private createServiceRunner(): ServiceRunner {
+    const { services, serviceHost: host, metadata: { loader } } = this;
+    const { mounts = [], launchers } = this.environment;
+    return new ServiceRunner({ services, host, loader, mounts, launchers });
   }
 
   private createServer(process: RequestProcessor, descriptors: number): Server {
@@ -429,6 +440,7 @@ export class Broker {
     const isAlone = !this.hasOtherBrokers;
     if (!isAlone) await this.control.lifecycle.shutDown();
     await this.monitoring.closeHttpServices();
+    this.serviceRunner.closeShared();
     this.serviceHost.close();
     await this.security.auditTopic?.finish();
     this.server.stopListening("broker");
@@ -450,6 +462,7 @@ export class Broker {
     this.server.closeAll();
     this.peers.close();
     await this.monitoring.close();
+    await this.serviceRunner.stop();
     this.release();
     if (this.failure !== null) throw this.failure;
   }
@@ -467,6 +480,7 @@ export class Broker {
   /** Releases all resources immediately, like a crash. Used by tests and after a failed start. */
   abandon(): void {
     this.closing ??= Promise.resolve();
+    void this.serviceRunner.stop();
     this.serviceHost.close();
     this.server.stopListening();
     this.security.stop();

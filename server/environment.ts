@@ -7,6 +7,7 @@ import type { Random } from "../lib/random.ts";
 import type { Connect, Listen } from "../lib/net/sockets.ts";
 import type { LogArea } from "../broker/configs/loggers.ts";
 import type { BatchExecutor } from "../broker/produce/pool/batch_job.ts";
+import type { Launcher } from "./service_process/node/launchers.ts";
 import type { HttpService, OpenSchemaValidator } from "../services/host.ts";
 
 export interface Environment {
@@ -23,6 +24,8 @@ export interface Environment {
   readonly httpAddress?: string;
   /** HTTP services in addition to metrics and health checks. */
   readonly mounts?: readonly HttpService[];
+  /** Where the services run, in order of preference (default: on the node's thread). */
+  readonly launchers?: readonly Launcher[];
   /** Opens the validator for topics that have schema validation enabled. */
   readonly openSchemaValidator?: OpenSchemaValidator;
   /** Creates the executor for CPU-heavy work on produced batches (default: worker threads). */

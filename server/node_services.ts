@@ -21,6 +21,7 @@ import { ThreadExecutor } from "../broker/produce/pool/thread_executor.ts";
 import { ValidatedTopics } from "../broker/produce/validated_topics.ts";
 import type { Services } from "../broker/dispatch/services.ts";
 import type { NodeServiceHost } from "./service_host.ts";
+import type { ServiceRunner } from "./service_process/service_runner.ts";
 import { ClientTelemetry } from "../broker/telemetry/client_telemetry.ts";
 import type { Environment } from "./environment.ts";
 
@@ -42,6 +43,7 @@ export interface NodeComponents {
   readonly authorization: NodeSecurity["authorization"];
   /** Available once the node serves clients. */
   readonly serviceHost: () => NodeServiceHost;
+  readonly serviceRunner: () => ServiceRunner;
 }
 
 export function nodeServices(parts: NodeComponents): Services {
@@ -52,7 +54,7 @@ export function nodeServices(parts: NodeComponents): Services {
   const { groups, transactions, writeMarker, txnPartitions } = parts.coordinators;
   const { clock, random, areas, openSchemaValidator } = parts.environment;
   const logger = areas.of("request");
-  const open = () => openSchemaValidator?.(parts.serviceHost()) ?? null;
+  const open = () => openSchemaValidator?.(parts.serviceRunner()) ?? null;
   const validatedTopics = new ValidatedTopics({ config, clock, open });
   loader.onImage((image, changes) => validatedTopics.onImage(image, changes));
   return {

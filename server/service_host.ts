@@ -1,5 +1,8 @@
-/** The node's implementation of `ServiceHost`. */
-import { ClusterClient } from "../client/cluster.ts";
+/**
+ * The node's implementation of `ServiceHost`, which enforces roles, ACLs and masking. The service
+ * process calls it through `service_process/node/session.ts`.
+ */
+import { type Address, ClusterClient } from "../client/cluster.ts";
 import {
   configResourceOf,
   ConfigResourceType,
@@ -9,7 +12,7 @@ import type { BrokerConfig } from "../config/broker_config.ts";
 import type { Clock } from "../lib/async/clock.ts";
 import { javaAddress } from "../lib/net/ip_address.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
-import type { Pacer } from "../lib/async/pacer.ts";
+import type { Pacer, Steps } from "../lib/async/pacer.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { AclOperation, ResourceType } from "../security/acl.ts";
 import { ANONYMOUS } from "../security/principal.ts";
@@ -19,18 +22,21 @@ import type { RequestProcessor } from "../broker/network/connection.ts";
 import { HttpAudit } from "./audit/http_audit.ts";
 import type { Services } from "../broker/dispatch/services.ts";
 import { type Caller, revocationError } from "../services/host/caller.ts";
-import { FetchGuard } from "./host/fetch_guard.ts";
+import { CallerGuard, GuardedConnection } from "./host/caller_guard.ts";
+import { describeFilter } from "./host/describe_filter.ts";
+import { FrameConnection } from "./host/frame_connection.ts";
+import { LOCAL_BOOTSTRAP, LOCAL_PORT } from "./host/local_address.ts";
 import type { ReportCollector } from "./host/report_collector.ts";
 import { LocalConnection } from "./host/local_connection.ts";
 import { RemoteConnection } from "./host/remote_connection.ts";
-import { RoleConnection } from "./host/role_connection.ts";
+import type { PeerConnection } from "../peers/peer_connections.ts";
 import type { NodePeers } from "./node_peers.ts";
-import type { ServiceHost } from "../services/host.ts";
+import type { IsolatedLeaders, RetainedCaller, ServiceHost } from "../services/host.ts";
 
-interface Address {
-  readonly host: string;
-  readonly port: number;
-}
+/** The identity of a connection: a caller, or the node itself. */
+type Identity =
+  | { readonly caller: Caller; readonly appliesMasks: boolean }
+  | { readonly clientId: string };
 
 export interface ServiceHostOptions {
   readonly services: Services;
@@ -39,9 +45,6 @@ export interface ServiceHostOptions {
   /** The listener whose endpoints in-process clients use, normally the inter-broker listener. */
   readonly listener: string;
 }
-
-/** The placeholder bootstrap address of in-process clients, which refers to this node. */
-const LOCAL_ADDRESS: Address = { host: "localhost", port: 0 };
 
 export class NodeServiceHost implements ServiceHost {
   /** Null unless HTTP is enabled. */
@@ -89,8 +92,19 @@ export class NodeServiceHost implements ServiceHost {
     return this.options.services.image.topicsByName;
   }
 
-  isIsolatedLeader(topic: string, partition: number): boolean {
-    return this.options.services.replicas.isIsolatedLeader(topic, partition);
+  async isolatedLeaders(): Promise<IsolatedLeaders> {
+    return await this.pacer.run(this.findIsolatedLeaders());
+  }
+
+  private *findIsolatedLeaders(): Steps<IsolatedLeaders> {
+    const { replicas } = this.options.services;
+    const isolated = new Map<string, Set<number>>();
+    for (const { name, partitions } of this.topics.values()) {
+      const found = new Set(partitions.keys().filter((id) => replicas.isIsolatedLeader(name, id)));
+      if (found.size > 0) isolated.set(name, found);
+      yield;
+    }
+    return isolated;
   }
 
   get topicsWithConfigs(): string[] {
@@ -98,16 +112,24 @@ export class NodeServiceHost implements ServiceHost {
       .filter(({ type }) => type === ConfigResourceType.TOPIC).map(({ name }) => name);
   }
 
-  describeFilter({ principal, host }: Caller, type: "TOPIC" | "GROUP"): (name: string) => boolean {
-    const { authorizer } = this.options.services;
-    if (authorizer === null) return () => true;
-    const permissions = authorizer.permissionsOf(principal, javaAddress(host));
-    return (name) => permissions.permits(AclOperation.DESCRIBE, ResourceType[type], name);
+  describeFilter(caller: Caller, type: "TOPIC" | "GROUP"): (name: string) => boolean {
+    return describeFilter(this.options.services.authorizer, caller, type);
   }
 
-  requireAccess(caller: Caller, topic: string | null = null): void {
+  requireAccess(caller: Caller, topic: string | null = null): Promise<void> {
     const error = this.accessError(caller, topic);
-    if (error !== null) throw error;
+    return error === null ? Promise.resolve() : Promise.reject(error);
+  }
+
+  retain(caller: Caller): RetainedCaller {
+    let current = caller;
+    const revocation = () => current.revocation?.() ?? null;
+    return {
+      caller: { ...caller, revocation },
+      isRevoked: () => revocation() !== null,
+      renew: (next) => void (current = next),
+      release() {},
+    };
   }
 
   watchAccess(
@@ -129,30 +151,21 @@ export class NodeServiceHost implements ServiceHost {
   }
 
   clientOf(caller: Caller, { appliesMasks = false } = {}): ClusterClient {
-    return this.open(
-      () => {
-        const client = new Client(caller.host, caller.port, this.options.listener, "broker");
-        client.identify(caller.principal);
-        client.clientId = caller.clientId;
-        return client;
-      },
-      caller,
-      appliesMasks,
-    );
+    return this.createClient({ caller, appliesMasks });
   }
 
-  auditOf(caller: Caller): HttpAudit {
+  auditOf(caller: Omit<Caller, "revocation">): HttpAudit {
     return new HttpAudit(this.options.services, caller);
   }
 
   internalClient(clientId: string): ClusterClient {
-    return this.open(() => {
-      const client = new Client("127.0.0.1", 0, this.options.listener, "broker");
-      client.identify(ANONYMOUS);
-      client.isNode = true;
-      client.clientId = clientId;
-      return client;
-    }, null);
+    return this.createClient({ clientId });
+  }
+
+  /** Returns a connection for a client in the service process. It connects on the first request. */
+  frameConnection(address: Address, identity: Identity): FrameConnection {
+    const open = () => this.connect(address, identity);
+    return new FrameConnection({ open, guard: this.guardOf(identity), pacer: this.pacer });
   }
 
   share(shared: { close(): void }): void {
@@ -164,30 +177,46 @@ export class NodeServiceHost implements ServiceHost {
     for (const each of this.shared.splice(0)) each.close();
   }
 
-  private open(client: () => Client, caller: Caller | null, appliesMasks = false): ClusterClient {
+  private createClient(identity: Identity): ClusterClient {
+    const guard = this.guardOf(identity);
+    const open = async (address: Address) => {
+      const connection = await this.connect(address, identity);
+      return guard === null ? connection : new GuardedConnection(connection, guard);
+    };
+    return new ClusterClient({ bootstrapServers: LOCAL_BOOTSTRAP, clock: this.clock, open });
+  }
+
+  private guardOf(identity: Identity): CallerGuard | null {
+    const { services } = this.options;
+    return "caller" in identity ? new CallerGuard({ services, ...identity }) : null;
+  }
+
+  private async connect(address: Address, identity: Identity): Promise<PeerConnection> {
     const { services, process, peers } = this.options;
-    const { clock } = services;
-    return new ClusterClient({
-      bootstrapServers: `${LOCAL_ADDRESS.host}:${LOCAL_ADDRESS.port}`,
-      clock,
-      open: async (address) => {
-        const connection = this.isLocal(address)
-          ? new LocalConnection({ process, client, clock })
-          : new RemoteConnection({
-            connection: peers.idle.take(address) ?? await peers.openBroker(address),
-            release: (connection) => peers.idle.release(address, connection),
-            client,
-            services,
-          });
-        if (caller === null) return connection;
-        const guarded = new FetchGuard(connection, { services, caller, appliesMasks });
-        return new RoleConnection(guarded, caller, (api) => this.auditOf(caller).roleDenied(api));
-      },
+    const client = () => this.brokerClient(identity);
+    if (this.isLocal(address)) return new LocalConnection({ process, client, clock: this.clock });
+    return new RemoteConnection({
+      connection: peers.idle.take(address) ?? await peers.openBroker(address),
+      release: (connection) => peers.idle.release(address, connection),
+      client,
+      services,
     });
   }
 
+  /** Returns the state that the broker would keep for a network connection with this identity. */
+  private brokerClient(identity: Identity): Client {
+    const { host, port, principal, clientId } = "caller" in identity
+      ? identity.caller
+      : { host: "127.0.0.1", port: 0, principal: ANONYMOUS, clientId: identity.clientId };
+    const client = new Client(host, port, this.options.listener, "broker");
+    client.identify(principal);
+    client.isNode = !("caller" in identity);
+    client.clientId = clientId;
+    return client;
+  }
+
   private isLocal({ host, port }: Address): boolean {
-    if (port === LOCAL_ADDRESS.port) return true;
+    if (port === LOCAL_PORT) return true;
     const { services: { image, nodeId }, listener } = this.options;
     const endpoint = image.brokers.get(nodeId)?.endpoints.find(({ name }) => name === listener);
     return endpoint?.host === host && endpoint.port === port;

@@ -19,6 +19,7 @@ import { metadataDirectoryError } from "./node_failure.ts";
 import { NodeSecurity } from "./node_security.ts";
 import { openDirectories } from "./open_directories.ts";
 import { withTemporaryData } from "./temporary_data.ts";
+import type { Launcher } from "./service_process/node/launchers.ts";
 import type { HttpService, OpenSchemaValidator } from "../services/host.ts";
 import type { BatchExecutor } from "../broker/produce/pool/batch_job.ts";
 import type { Environment } from "./environment.ts";
@@ -48,6 +49,8 @@ export interface StartOptions {
   readonly httpAddress?: string;
   /** HTTP services in addition to metrics and health checks. */
   readonly mounts?: readonly HttpService[];
+  /** Where the services run, in order of preference (default: on the node's thread). */
+  readonly launchers?: readonly Launcher[];
   /** Opens the validator for topics that have schema validation enabled. */
   readonly openSchemaValidator?: OpenSchemaValidator;
   /** Creates the executor for CPU-heavy work on produced batches (default: worker threads). */
@@ -92,6 +95,7 @@ function createEnvironment(options: StartOptions, onReleased?: () => void): Envi
     connect: options.connect,
     httpAddress: options.httpAddress,
     mounts: options.mounts,
+    launchers: options.launchers,
     openSchemaValidator: options.openSchemaValidator,
     batchExecutor: options.batchExecutor,
     onReleased,

@@ -1,16 +1,23 @@
 /** Starts a complete node: the Kafka protocol and the HTTP services. */
 import type { Broker } from "./broker.ts";
 import { startBroker, type StartOptions as BrokerOptions } from "./start_broker.ts";
-import type { HttpService } from "../services/host.ts";
-import { CONSOLE } from "../services/console/mount.ts";
-import { PROXY } from "../services/proxy/mount.ts";
-import { openSchemaValidator, REGISTRY } from "../services/registry/mount.ts";
+import { openSchemaValidator } from "../services/registry/mount.ts";
+import type { Launcher } from "./service_process/node/launchers.ts";
+import { HTTP_SERVICES } from "./service_process/services.ts";
 
-export type StartOptions = Omit<BrokerOptions, "mounts" | "openSchemaValidator">;
+export type StartOptions = Omit<BrokerOptions, "mounts" | "openSchemaValidator" | "launchers">;
 
-const HTTP_SERVICES: readonly HttpService[] = [CONSOLE, REGISTRY, PROXY];
+const loadLaunchers = () => import("./service_process/node/launchers.ts");
+
+/** A worker is the fallback for a program that may not start processes. */
+const LAUNCHERS: readonly Launcher[] = [
+  async (logger) => (await loadLaunchers()).launchProcess(logger),
+  async () => (await loadLaunchers()).launchWorker(),
+];
 
 /** Starts a node, and resolves once it serves clients. Throws the same errors as `startBroker`. */
 export function startNode(options: StartOptions = {}): Promise<Broker> {
-  return startBroker({ ...options, mounts: HTTP_SERVICES, openSchemaValidator });
+  // Another thread could not use the caller's clock.
+  const launchers = options.clock === undefined ? LAUNCHERS : undefined;
+  return startBroker({ ...options, mounts: HTTP_SERVICES, openSchemaValidator, launchers });
 }

@@ -1,11 +1,10 @@
 /**
  * The interface between a node and its HTTP services (console, schema registry, REST proxy). server/ implements
- * `ServiceHost`, and each service implements `HttpService`.
+ * `ServiceHost`, and each service implements `HttpService`. Services run in a child process of the node (ADR 26).
  *
- * A service reaches the cluster through an in-process Kafka client. It therefore never assumes that a log or a group
+ * A service reaches the cluster through a Kafka client that the node serves. It never assumes that a log or a group
  * is on this node, and its callers get the same validation, quotas and ACLs as any Kafka client.
  */
-import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 import type { ClusterClient } from "../client/cluster.ts";
 import type { TopicImage } from "../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
@@ -16,6 +15,7 @@ import type { KafkaError } from "../protocol/errors.ts";
 import type { SchemaValidator } from "../protocol/records/schema_validator.ts";
 import type { Caller } from "./host/caller.ts";
 import type { ClusterReports } from "./host/reports.ts";
+import type { SchemaListener, SchemaLookup, SchemaSource } from "./host/schema_lookup.ts";
 
 export type { PartitionImage, TopicImage } from "../cluster/image/metadata_image.ts";
 export type {
@@ -28,6 +28,10 @@ export { isInternalTopic, topicNameProblem } from "../storage/topic_partition.ts
 export { type Caller, type Role, roleIncludes, ROLES } from "./host/caller.ts";
 export { ReadDeniedError } from "./host/read_denied.ts";
 export type * from "./host/reports.ts";
+export * from "./host/schema_lookup.ts";
+
+/** Partition IDs by topic name. */
+export type IsolatedLeaders = ReadonlyMap<string, ReadonlySet<number>>;
 
 /** Everything that a service can see of its node. */
 export interface ServiceHost {
@@ -39,27 +43,30 @@ export interface ServiceHost {
   readonly pacer: Pacer;
   readonly logger: LogOutput;
   readonly reports: ClusterReports;
-  /** The number of records produced to this node since it started. */
+  /** The number of records produced to this node since it started, as of the last Kafka response. */
   readonly recordsWritten: number;
   /** All topics in this node's metadata image. The map is replaced on each change, so its identity is a cache key. */
   readonly topics: ReadonlyMap<string, TopicImage>;
   /** The names of the topics that have config overrides. */
   readonly topicsWithConfigs: string[];
 
-  /** Whether this node leads the partition in its metadata, but is too isolated to serve it. */
-  isIsolatedLeader(topic: string, partition: number): boolean;
+  /** The partitions that this node leads in its metadata, but is too isolated to serve. */
+  isolatedLeaders(): Promise<IsolatedLeaders>;
 
   /** Returns a predicate that is true for the topics or groups that the caller may describe. */
   describeFilter(caller: Caller, type: "TOPIC" | "GROUP"): (name: string) => boolean;
 
   /**
-   * Throws SASL_AUTHENTICATION_FAILED if the caller's credential is no longer valid, and TOPIC_AUTHORIZATION_FAILED
-   * if it may not read `topic` now. Call it before returning records that were fetched earlier.
+   * Rejects with SASL_AUTHENTICATION_FAILED if the caller's credential is no longer valid, and with
+   * TOPIC_AUTHORIZATION_FAILED if it may not read `topic` now. Await it before returning records that were fetched earlier.
    */
-  requireAccess(caller: Caller, topic?: string | null): void;
+  requireAccess(caller: Caller, topic?: string | null): Promise<void>;
 
-  /** Calls `onEnd` once, as soon as `requireAccess` would throw. Returns a function that cancels. */
+  /** Calls `onEnd` once, as soon as `requireAccess` would reject. Returns a function that cancels. */
   watchAccess(caller: Caller, topic: string | null, onEnd: (error: KafkaError) => void): () => void;
+
+  /** A caller is valid while its request, a client or a watch of it is open. This keeps it valid for longer. */
+  retain(caller: Caller): RetainedCaller;
 
   /**
    * Returns a client that acts as the caller. It is cheap; close it after the response. Requests that the caller's role
@@ -76,6 +83,15 @@ export interface ServiceHost {
   share(shared: { close(): void }): void;
 }
 
+export interface RetainedCaller {
+  readonly caller: Caller;
+  /** Whether the credential was invalid when the latest request of its principal arrived. */
+  isRevoked(): boolean;
+  /** Makes `caller`, and its clients and watches, depend on the credential of `next` instead. */
+  renew(next: Caller): void;
+  release(): void;
+}
+
 /** Audits the changes and denials that do not pass through a Kafka API handler. */
 export interface CallerAudit {
   /** Records a change that was, or may have been, applied. `fields` must not contain secrets. */
@@ -86,8 +102,8 @@ export interface CallerAudit {
   roleDenied(request: string): void;
 }
 
-/** Called on the first produce request to a topic that has schema validation enabled. */
-export type OpenSchemaValidator = (host: ServiceHost) => Promise<SchemaValidator>;
+/** Called in the node, on the first produce request to a topic that has schema validation enabled. */
+export type OpenSchemaValidator = (source: SchemaSource) => Promise<SchemaValidator>;
 
 /** The URL of a request, and the prefix under which the service is mounted. */
 export interface RequestLocation {
@@ -110,17 +126,26 @@ export interface HttpContext extends RequestLocation {
   readonly caller: Caller;
 }
 
+/** The parts of a WebSocket that a service can use. `data` is null for a binary message. */
+export interface ServiceSocket {
+  readonly readyState: number;
+  readonly bufferedAmount: number;
+  onmessage: ((event: { readonly data: string | null }) => void) | null;
+  onclose: (() => void) | null;
+  send(text: string): void;
+  close(code: number, reason: string): void;
+}
+
+export interface ExchangeContext extends HttpContext {
+  /** Sent after the response body, on the address of an `Http2Service` only. */
+  readonly trailers: Headers;
+  /** Replaces `Deno.upgradeWebSocket`. The handler must return `response` itself. */
+  upgradeWebSocket(): { readonly socket: ServiceSocket; readonly response: Response };
+}
+
 export interface HttpServiceHandler {
-  handle(request: Request, context: HttpContext): Response | Promise<Response>;
-  /**
-   * Returns the response for an unauthenticated request, such as a login page that calls `POST
-   * /session` (see `server/http/authentication/session_routes.ts`). If this returns null or is not
-   * defined, the request gets a 401.
-   */
-  handleUnauthenticated?(
-    request: Request,
-    location: RequestLocation,
-  ): Response | null | Promise<Response | null>;
+  /** The request has no credential headers. Its signal is aborted when the exchange has ended. */
+  handle(request: Request, context: ExchangeContext): Response | Promise<Response>;
   /** Called on shutdown. Aborts operations in progress. */
   close(): void | Promise<void>;
 }
@@ -128,17 +153,12 @@ export interface HttpServiceHandler {
 /** The config keys of the services' dedicated addresses. */
 export type ServiceAddressKey = "takhin.registry.address" | "takhin.proxy.address";
 
-/** Handles gRPC requests, which need a dedicated address. */
-export interface Http2ServiceHandler {
-  handle(request: Http2ServerRequest, response: Http2ServerResponse, caller: Caller): void;
-  close(): void | Promise<void>;
-}
-
+/** Serves gRPC, which needs trailers and therefore a dedicated address. */
 export interface Http2Service {
   /** The config key of the address. The service is disabled unless it is set. */
   readonly key: "takhin.grpc.address";
   /** Called on the first request. */
-  open(host: ServiceHost): Http2ServiceHandler | Promise<Http2ServiceHandler>;
+  open(host: ServiceHost): HttpServiceHandler | Promise<HttpServiceHandler>;
 }
 
 export interface HttpService {
@@ -168,4 +188,16 @@ export interface HttpService {
    * time nor memory.
    */
   open(host: ServiceHost): HttpServiceHandler | Promise<HttpServiceHandler>;
+  /**
+   * Returns the response for an unauthenticated request, such as a login page that calls `POST
+   * /session` (see `server/http/authentication/session_routes.ts`). If this returns null or is not
+   * defined, the request gets a 401. It runs in the node, so that such requests never reach the
+   * service process, and must not do much work.
+   */
+  handleUnauthenticated?(
+    request: Request,
+    location: RequestLocation,
+  ): Response | null | Promise<Response | null>;
+  /** Called on the first query of the `OpenSchemaValidator`. */
+  openSchemaLookup?(host: ServiceHost, listener: SchemaListener): Promise<SchemaLookup>;
 }

@@ -1,21 +1,19 @@
 /**
- * Checks the reads of HTTP and gRPC callers. Every route gets its records through a connection that is wrapped
+ * Checks the reads of HTTP and gRPC callers. Every route gets its records through a connection that is checked
  * here, whichever broker leads the partition, so a route that does not apply `takhin.mask.fields` cannot read a
  * masked topic (ADR 19).
  */
 import { SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
 import { appliesToTopic, masksForRole } from "../../config/mask_fields.ts";
-import type { PeerConnection } from "../../peers/peer_connections.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
-import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
+import type { Api, Draft } from "../../protocol/schema/schema.ts";
 import { HttpAudit } from "../audit/http_audit.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
 import type { Caller } from "../../services/host/caller.ts";
-import { explainDecryptionFailures } from "./decryption_failures.ts";
 import { ReadDeniedError } from "../../services/host/read_denied.ts";
 
 export interface FetchGuardOptions {
@@ -25,30 +23,23 @@ export interface FetchGuardOptions {
   readonly appliesMasks: boolean;
 }
 
-export class FetchGuard implements PeerConnection {
-  constructor(
-    private readonly connection: PeerConnection,
-    private readonly options: FetchGuardOptions,
-  ) {}
+/** Returns an empty name for the zero ID. */
+function nameOf(image: Services["image"], topicId: string): string {
+  const name = topicId === ZERO_UUID ? "" : image.topicsById.get(topicId)?.name;
+  // The leader may know a topic that this node's metadata does not have yet.
+  if (name === undefined) throw new KafkaError("UNKNOWN_TOPIC_ID");
+  return name;
+}
 
-  get isClosed(): boolean {
-    return this.connection.isClosed;
-  }
+export class FetchGuard {
+  constructor(private readonly options: FetchGuardOptions) {}
 
-  async request<Q extends Fields, S extends Fields>(
-    api: Api<Q, S>,
-    version: number,
-    body: Draft<Message<Q>>,
-  ): Promise<Decoded<Message<S>>> {
-    const { services, caller, appliesMasks } = this.options;
-    if (!appliesMasks && (api.key === Fetch.key || api.key === ShareFetch.key)) {
-      this.requireUnmasked(api.key, body as Draft<typeof Fetch.request>);
+  /** Throws `KafkaError` if the request could bypass masking. */
+  check({ key }: Api, body: object): void {
+    if (!this.options.appliesMasks && (key === Fetch.key || key === ShareFetch.key)) {
+      this.requireUnmasked(key, body as Draft<typeof Fetch.request>);
     }
-    if (api.key === Produce.key) {
-      this.denySchemaTopicWrites(body as Draft<typeof Produce.request>);
-    }
-    const response = await this.connection.request(api, version, body);
-    return explainDecryptionFailures(services, caller, api.key, response);
+    if (key === Produce.key) this.denySchemaTopicWrites(body as Draft<typeof Produce.request>);
   }
 
   private requireUnmasked(apiKey: number, request: Draft<typeof Fetch.request>): void {
@@ -63,10 +54,7 @@ export class FetchGuard implements PeerConnection {
     }
     // The version decides whether the name or the ID is sent, so both are checked.
     for (const { topic = "", topicId = ZERO_UUID } of request.topics ?? []) {
-      const nameOfId = topicId === ZERO_UUID ? "" : image.topicsById.get(topicId)?.name;
-      // The leader may know a topic that this node's metadata does not have yet.
-      if (nameOfId === undefined) throw new KafkaError("UNKNOWN_TOPIC_ID");
-      for (const name of [topic, nameOfId]) {
+      for (const name of [topic, nameOf(image, topicId)]) {
         if (name !== "" && masks.some((mask) => appliesToTopic(mask, name))) {
           this.logDenial("Fetch", "READ", name);
           throw ReadDeniedError.masked(`Topic ${name}`);
@@ -78,11 +66,11 @@ export class FetchGuard implements PeerConnection {
   /** A record in the registry's topic can replace a schema, and so rename a masked field. */
   private denySchemaTopicWrites({ topicData = [] }: Draft<typeof Produce.request>): void {
     const { services: { config, image }, caller } = this.options;
-    const schemasId = image.topicsByName.get(SCHEMAS_TOPIC)?.id;
-    const isTarget = topicData.some(({ name, topicId }) =>
-      name === SCHEMAS_TOPIC || (schemasId !== undefined && topicId === schemasId)
-    );
-    if (!isTarget || masksForRole(config, caller.role).length === 0) return;
+    if (masksForRole(config, caller.role).length === 0) return;
+    const names = topicData.flatMap((
+      { name = "", topicId = ZERO_UUID },
+    ) => [name, nameOf(image, topicId)]);
+    if (!names.includes(SCHEMAS_TOPIC)) return;
     this.logDenial("Produce", "WRITE", SCHEMAS_TOPIC);
     throw new ReadDeniedError(
       `Writing to ${SCHEMAS_TOPIC} could bypass takhin.mask.fields. Use the schema registry's API, ` +
@@ -95,9 +83,5 @@ export class FetchGuard implements PeerConnection {
     const resource = `Topic:${topic}`;
     new HttpAudit(services, caller)
       .denied(request, { operation, resource, rule: "takhin.mask.fields" });
-  }
-
-  close(): void {
-    this.connection.close();
   }
 }

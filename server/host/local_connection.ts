@@ -13,7 +13,7 @@ import { CloseConnectionError, type RequestProcessor } from "../../broker/networ
 import { ResponseStream } from "../../broker/network/response.ts";
 
 /** The size prefix of a request, which the processor skips. */
-const LENGTH_BYTES = 4;
+export const LENGTH_BYTES = 4;
 
 export interface LocalConnectionOptions {
   readonly process: RequestProcessor;
@@ -40,18 +40,22 @@ export class LocalConnection implements PeerConnection {
     version: number,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
-    if (this.isClosed) throw new ConnectionError("the connection is closed");
-    const { process, clock } = this.options;
     const client = this.options.client();
     const writer = new Writer();
     encodeFrame(api, version, { correlationId: 0, clientId: client.clientId }, body, writer);
-    const frame = writer.copy();
+    return decodeFrame(api, version, await this.exchange(api, writer.copy(), client));
+  }
+
+  /** Takes a request with its size prefix, and returns the response without one. Throws like `request`. */
+  async exchange(api: Api, frame: Uint8Array, client = this.options.client()): Promise<Uint8Array> {
+    if (this.isClosed) throw new ConnectionError("the connection is closed");
+    const { process, clock } = this.options;
     const startMs = clock.monotonic();
     this.waiting.add(client);
     try {
       const outcome = await process(frame, LENGTH_BYTES, frame.length, client);
       if (outcome === null) throw new ConnectionError(`no response to ${api.name}`);
-      const response = decodeFrame(api, version, await ResponseStream.toBytes(outcome));
+      const response = await ResponseStream.toBytes(outcome);
       outcome.counts?.took(clock.monotonic() - startMs);
       await waitWhileMuted(client, clock);
       return response;

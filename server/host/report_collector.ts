@@ -136,7 +136,10 @@ export class ReportCollector implements ClusterReports {
    * Returns a topic's change history. Throws TOPIC_AUTHORIZATION_FAILED unless the caller may
    * describe its configs.
    */
-  async topicHistory(caller: Caller, topic: TopicImage): Promise<TopicHistory> {
+  async topicHistory(
+    caller: Caller,
+    topic: Pick<TopicImage, "id" | "name">,
+  ): Promise<TopicHistory> {
     if (!this.permits(caller, "DESCRIBE_CONFIGS", "TOPIC", topic.name)) {
       throw new KafkaError(
         "TOPIC_AUTHORIZATION_FAILED",

@@ -34,7 +34,7 @@ import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_grou
 import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group_describe.ts";
 import { ListConfigResources } from "../../protocol/messages/74_list_config_resources.ts";
 import { DescribeTopicPartitions } from "../../protocol/messages/75_describe_topic_partitions.ts";
-import type { Api } from "../../protocol/schema/schema.ts";
+import type { Api, Draft } from "../../protocol/schema/schema.ts";
 import { type Role, roleIncludes } from "../../services/host/caller.ts";
 
 const APIS_BY_ROLE: Readonly<Record<Exclude<Role, "admin">, readonly { readonly key: number }[]>> =
@@ -83,9 +83,10 @@ const roleByApiKey = new Map(
 
 /** Returns the minimum role for a request. */
 function roleFor({ key }: Api, body: object): Role {
-  // The request may create a topic.
-  if (key === Metadata.key && "allowAutoTopicCreation" in body && body.allowAutoTopicCreation) {
-    return "write";
+  if (key === Metadata.key) {
+    const { topics, allowAutoTopicCreation = true } = body as Draft<typeof Metadata.request>;
+    // The request may create a topic.
+    if (allowAutoTopicCreation && topics?.length) return "write";
   }
   return roleByApiKey.get(key) ?? "admin";
 }

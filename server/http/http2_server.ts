@@ -12,12 +12,12 @@ import type { Clock } from "../../lib/async/clock.ts";
 import { hostPort } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { listenError } from "../../broker/network/server.ts";
-import type { Http2Service, Http2ServiceHandler, ServiceHost } from "../../services/host.ts";
+import type { ServiceRunner } from "../service_process/service_runner.ts";
 import type { HttpAuthenticator } from "./authentication/authenticator.ts";
 import { type Encrypt, HttpConnections } from "./http_connections.ts";
+import { requestBody, sendResponse } from "./http2_bodies.ts";
 import type { HttpAddress } from "./http_server.ts";
 import type { HttpPolicy } from "./http_policy.ts";
-import { LazyResource } from "./lazy_resource.ts";
 import { INNER_HOST } from "./loopback_relay.ts";
 import { type Exchange, INVALID_ORIGIN_MESSAGE, resolveRequestOrigin } from "./request_origin.ts";
 
@@ -25,8 +25,11 @@ export interface Http2ServerOptions {
   readonly address: HttpAddress;
   /** Null for plaintext. */
   readonly encrypt: Encrypt | null;
-  readonly service: Http2Service;
-  readonly serviceHost: ServiceHost;
+  /** The config key of the address, for error messages. */
+  readonly key: string;
+  /** The `HttpService.path` of the service. */
+  readonly path: string;
+  readonly runner: Pick<ServiceRunner, "handle">;
   readonly authenticator: HttpAuthenticator;
   readonly policy: HttpPolicy;
   readonly isServing: () => boolean;
@@ -60,17 +63,15 @@ export class Http2Server {
   private server: RuntimeServer | null = null;
   private readonly listener: Deno.TcpListener;
   private connections: HttpConnections | null = null;
-  private readonly handler: LazyResource<Http2ServiceHandler>;
   private isClosed = false;
 
   /** Starts listening. Throws `ListenError` if the address cannot be bound. */
   constructor(private readonly options: Http2ServerOptions) {
-    const { address, service, serviceHost } = options;
-    this.handler = new LazyResource(() => service.open(serviceHost));
+    const { address, key } = options;
     try {
       this.listener = Deno.listen({ hostname: address.host, port: address.port });
     } catch (error) {
-      throw listenError(service.key, address, error);
+      throw listenError(key, address, error);
     }
     void this.open();
   }
@@ -101,7 +102,8 @@ export class Http2Server {
     request: Http2ServerRequest,
     response: Http2ServerResponse,
   ): Promise<void> {
-    const { authenticator, policy, isServing, logger } = this.options;
+    const { authenticator, policy, isServing, runner, path, logger } = this.options;
+    const exchange = createExchange(response);
     try {
       const { remoteAddress, remotePort } = request.socket;
       const connection = this.connections?.find(remoteAddress, remotePort);
@@ -113,31 +115,31 @@ export class Http2Server {
       const headers = Object.entries(request.headers)
         .filter(([name]) => !name.startsWith(":"))
         .map(([name, value]): [string, string] => [name, String(value)]);
-      const url = URL.parse(`http://${request.authority || "localhost"}/`);
-      if (url === null) return reject(response, 400, INVALID_ORIGIN_MESSAGE);
-      const webRequest = new Request(url, { headers });
+      const root = URL.parse(`http://${request.authority || "localhost"}/`);
+      const url = root && URL.parse(root.origin + request.url);
+      if (root === null || url === null) return reject(response, 400, INVALID_ORIGIN_MESSAGE);
+      const webRequest = new Request(root, { method: "POST", headers, body: requestBody(request) });
+      // The constructor rejects some methods that clients can send.
+      Object.defineProperty(webRequest, "method", { value: request.method });
       // Browsers send Origin with every request that could have an effect here.
       if (webRequest.headers.has("origin")) {
         return reject(response, 403, "Browser requests are not allowed on this port.");
       }
       const origin = resolveRequestOrigin(webRequest, connection.peer, policy.proxies, []);
       if (origin === null) return reject(response, 400, INVALID_ORIGIN_MESSAGE);
-      const context = { ...origin, exchange: createExchange(response) };
-      const caller = await authenticator.authenticate(webRequest, context);
+      const caller = await authenticator.authenticate(webRequest, { ...origin, exchange });
       if (caller instanceof Response) return reject(response, caller.status, await caller.text());
-      (await this.handler.get()).handle(request, response, caller);
+      const trailers = new Headers();
+      const service = { path, isHttp2: true };
+      const context = { service, url, base: "", caller, trailers, ended: exchange.ended };
+      await sendResponse(response, await runner.handle(webRequest, context), trailers);
     } catch (error) {
       logger.error("gRPC request failed unexpectedly", {
         error: error instanceof Error ? error.stack : String(error),
       });
+      if (response.headersSent) return exchange.abort();
       reject(response, 500, "Internal server error. See the node's log for details.");
     }
-  }
-
-  /** Ends open streams and stops accepting connections. */
-  async close(): Promise<void> {
-    this.abandon();
-    await this.handler.close();
   }
 
   /** Closes all connections immediately. */

@@ -9,11 +9,11 @@ const file = (name: string) => testdataPath(`tls/${name}`);
 const ECHO_SERVICE: HttpService = {
   path: "",
   open: () => ({
-    handle(request, { url, caller: { principal } }) {
+    handle(request, { url, caller: { principal }, upgradeWebSocket }) {
       if (request.headers.get("upgrade") !== "websocket") {
         return new Response(`${principalText(principal)} ${url.protocol}`);
       }
-      const { socket, response } = Deno.upgradeWebSocket(request);
+      const { socket, response } = upgradeWebSocket();
       socket.onmessage = ({ data }) => socket.send(`${data} back`);
       return response;
     },

@@ -14,6 +14,7 @@ import { ConnectionLimits } from "../../broker/network/connection_limits.ts";
 import { ListenError } from "../../broker/network/server.ts";
 import type { HttpService, ServiceAddressKey } from "../../services/host.ts";
 import type { NodeServiceHost } from "../service_host.ts";
+import type { ServiceRunner } from "../service_process/service_runner.ts";
 import { ReportCollector } from "../host/report_collector.ts";
 import { HttpAuthenticator } from "./authentication/authenticator.ts";
 import { Http2Server } from "./http2_server.ts";
@@ -46,6 +47,7 @@ export interface NodeHttpOptions {
   /** Called only if at least one address is enabled. */
   readonly view: () => NodeView;
   readonly serviceHost: NodeServiceHost;
+  readonly serviceRunner: ServiceRunner;
   /** HTTP services in addition to metrics and health checks. */
   readonly mounts: readonly HttpService[];
 }
@@ -126,14 +128,17 @@ export class NodeHttp {
   }
 
   /** Starts the HTTP/2 services that have an address configured. Throws `ListenError`. */
-  private openHttp2({ state, security }: NodeView, authenticator: HttpAuthenticator): void {
-    const { config, serviceHost, clock, logger } = this.options;
-    for (const { http2: service } of this.options.mounts) {
+  private openHttp2(
+    { state, security }: NodeView,
+    authenticator: HttpAuthenticator,
+  ): void {
+    const { config, serviceRunner: runner, clock, logger } = this.options;
+    for (const { path, http2: service } of this.options.mounts) {
       const address = service && config.text(service.key);
       if (!service || !address) continue;
       const isServing = () => state.name === "running";
       const shared = {
-        serviceHost,
+        runner,
         authenticator,
         policy: this.policy,
         isServing,
@@ -145,7 +150,8 @@ export class NodeHttp {
       const server = new Http2Server({
         address: addressOf(address),
         encrypt,
-        service,
+        key: service.key,
+        path,
         ...shared,
       });
       this.http2Servers.push(server);
@@ -172,7 +178,7 @@ export class NodeHttp {
     { state, services }: NodeView,
     authenticator: HttpAuthenticator,
   ): ServiceRouter {
-    const { config, clock, mounts, serviceHost } = this.options;
+    const { config, clock, mounts, serviceRunner: runner } = this.options;
     const brokerHosts = () => {
       const endpoints = [...services.image.brokers.values()].flatMap((each) => each.endpoints);
       return [...new Set(endpoints.map(({ host }) => host))];
@@ -180,7 +186,7 @@ export class NodeHttp {
     const isBroker = config.list("process.roles").includes("broker");
     return new ServiceRouter({
       mounts,
-      serviceHost,
+      runner,
       clock,
       state,
       authenticator,
@@ -247,7 +253,7 @@ export class NodeHttp {
    * available.
    */
   async closeServices(): Promise<void> {
-    await Promise.all(this.http2Servers.map((server) => server.close()));
+    for (const server of this.http2Servers) server.abandon();
     await this.router?.close();
   }
 

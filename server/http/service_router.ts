@@ -4,10 +4,10 @@
  */
 import { awaitWithTimeout, type Clock } from "../../lib/async/clock.ts";
 import type { NodeState } from "../../broker/lifecycle/node_state.ts";
-import type { HttpService, HttpServiceHandler, ServiceHost } from "../../services/host.ts";
+import type { HttpService } from "../../services/host.ts";
+import type { ServiceRunner } from "../service_process/service_runner.ts";
 import type { HttpAuthenticator } from "./authentication/authenticator.ts";
 import type { HttpHandler, HttpRoutes } from "./http_server.ts";
-import { LazyResource } from "./lazy_resource.ts";
 import { errorResponse } from "./responses.ts";
 
 /** The `Retry-After` value while the node is not running. */
@@ -19,7 +19,7 @@ const FINISH_MS_MAX = 5_000;
 export interface ServiceRouterOptions {
   readonly mounts: readonly HttpService[];
   readonly isBroker: boolean;
-  readonly serviceHost: ServiceHost;
+  readonly runner: Pick<ServiceRunner, "handle" | "closeServices">;
   readonly state: NodeState;
   readonly authenticator: HttpAuthenticator;
   /** The hosts of the brokers, which a dedicated controller lists in its error response. */
@@ -28,16 +28,10 @@ export interface ServiceRouterOptions {
 }
 
 export class ServiceRouter {
-  private readonly opened: ReadonlyMap<HttpService, LazyResource<HttpServiceHandler>>;
   private inFlight = 0;
   private onIdle: (() => void) | null = null;
 
-  constructor(private readonly options: ServiceRouterOptions) {
-    const { mounts, serviceHost } = options;
-    this.opened = new Map(
-      mounts.map((service) => [service, new LazyResource(() => service.open(serviceHost))]),
-    );
-  }
+  constructor(private readonly options: ServiceRouterOptions) {}
 
   /** The routes of all services on the main HTTP address. */
   get routes(): HttpRoutes {
@@ -70,7 +64,7 @@ export class ServiceRouter {
   }
 
   private handler(service: HttpService, path: string): HttpHandler {
-    const lazyHandler = this.opened.get(service)!;
+    const name = { path: service.path, isHttp2: false };
     const handle: HttpHandler = async (request, origin) => {
       const unavailableResponse = this.unavailableResponse;
       if (unavailableResponse !== null) return unavailableResponse;
@@ -79,10 +73,11 @@ export class ServiceRouter {
       try {
         const caller = await this.options.authenticator.authenticate(request, origin);
         if (!(caller instanceof Response)) {
-          return await (await lazyHandler.get()).handle(request, { caller, ...location });
+          const context = { ...location, service: name, caller, ended: origin.exchange!.ended };
+          return await this.options.runner.handle(request, context);
         }
         if (caller.status !== 401) return caller;
-        return await (await lazyHandler.get()).handleUnauthenticated?.(request, location) ?? caller;
+        return await service.handleUnauthenticated?.(request, location) ?? caller;
       } finally {
         if (--this.inFlight === 0) this.onIdle?.();
       }
@@ -100,7 +95,7 @@ export class ServiceRouter {
   }
 
   private async finish(): Promise<void> {
-    await Promise.all(this.opened.values().map((each) => each.close()));
+    await this.options.runner.closeServices();
     if (this.inFlight > 0) await new Promise<void>((resolve) => this.onIdle = resolve);
   }
 }

@@ -28,7 +28,7 @@ export type Launch = (configFile: string, listener: ChildListener) => ChildNode;
 /** Longer lines are truncated to this many characters, to bound memory use. */
 const LINE_LENGTH_MAX = 1 << 20;
 
-async function readLines(
+export async function readLines(
   stream: ReadableStream<Uint8Array<ArrayBuffer>>,
   onLine: (line: string) => void,
 ): Promise<void> {

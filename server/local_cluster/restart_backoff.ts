@@ -1,7 +1,7 @@
-/** Exponential backoff for restarting a node that has exited. */
+/** Exponential backoff for restarting a process that has exited. */
 
 const FIRST_DELAY_MS = 500;
-const DELAY_MS_MAX = 30_000;
+export const DELAY_MS_MAX = 30_000;
 
 /** The backoff is reset after a node has run this long. */
 const STABLE_MS = 60_000;

@@ -11,6 +11,7 @@ import type { NodeSecurity } from "../node_security.ts";
 import { NodeState } from "../../broker/lifecycle/node_state.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
 import type { NodeServiceHost } from "../service_host.ts";
+import type { ServiceRunner } from "../service_process/service_runner.ts";
 import type { Environment } from "../environment.ts";
 import type { InternalTopicMonitor } from "../internal_topic_monitor.ts";
 
@@ -24,6 +25,7 @@ export interface MonitoredComponents {
   readonly internalTopics: Pick<InternalTopicMonitor, "problems">;
   readonly loader: MetadataLoader;
   readonly serviceHost: NodeServiceHost;
+  readonly serviceRunner: ServiceRunner;
   /** The number of HTTP connections that the file descriptor budget allows. */
   readonly httpConnections: number;
   /** The hostnames of the advertised listeners. */
@@ -48,7 +50,7 @@ export class Monitoring {
   /** Starts the HTTP servers, if any are enabled. Throws `ListenError`. */
   open(components: MonitoredComponents): void {
     const { services, brokers, server, security, loader, serviceHost } = components;
-    const { internalTopics, httpConnections, advertisedNames } = components;
+    const { internalTopics, serviceRunner, httpConnections, advertisedNames } = components;
     const { config, state, environment } = this;
     const { files, clock, random, logger, httpAddress = null, mounts = [] } = environment;
     const view = () => {
@@ -63,6 +65,7 @@ export class Monitoring {
         server,
         security,
         internalTopics,
+        serviceRunner,
         state,
         eventLoop,
         metadata,
@@ -76,6 +79,7 @@ export class Monitoring {
       advertisedNames,
       view,
       serviceHost,
+      serviceRunner,
       mounts,
       defaultAddress: httpAddress,
       connectionsMax: httpConnections,

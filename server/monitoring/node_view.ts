@@ -5,6 +5,7 @@ import type { Server } from "../../broker/network/server.ts";
 import type { NodeSecurity } from "../node_security.ts";
 import type { NodeState } from "../../broker/lifecycle/node_state.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
+import type { ProcessStatus } from "../service_process/protocol.ts";
 import type { EventLoopMonitor } from "./event_loop_monitor.ts";
 import type { MetadataMonitor } from "./metadata_monitor.ts";
 import type { InternalTopicMonitor } from "../internal_topic_monitor.ts";
@@ -17,6 +18,7 @@ export interface NodeView {
   readonly server: Server;
   readonly security: NodeSecurity;
   readonly internalTopics: Pick<InternalTopicMonitor, "problems">;
+  readonly serviceRunner: { readonly failures: number; readonly status: ProcessStatus | null };
   readonly state: NodeState;
   readonly eventLoop: EventLoopMonitor;
   readonly metadata: MetadataMonitor;

@@ -13,6 +13,7 @@ import {
 import { connectionFamilies } from "./families/connections.ts";
 import { groupFamilies } from "./families/groups.ts";
 import { nodeFamilies } from "./families/node.ts";
+import { serviceProcessFamilies } from "./families/service_process.ts";
 import { partitionFamilies } from "./families/partitions.ts";
 import { batchPoolFamilies } from "./families/batch_pool.ts";
 import { requestFamilies } from "./families/requests.ts";
@@ -101,6 +102,7 @@ export class Scrapes {
     if (topic === null && group === null) {
       families.push(
         ...await pacer.run(nodeFamilies(view)),
+        ...serviceProcessFamilies(view),
         ...requestFamilies(view),
         ...batchPoolFamilies(view),
         ...connectionFamilies(view),

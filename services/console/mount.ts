@@ -10,6 +10,12 @@ export const CONSOLE: HttpService = {
     const { openConsole } = await import("./http/app.ts");
     return openConsole(serviceHost);
   },
+  /** The page is served without authentication, because it contains the login form. */
+  async handleUnauthenticated(request, location) {
+    if (request.method !== "GET" && request.method !== "HEAD") return null;
+    const { servePage } = await import("./http/page.ts");
+    return await servePage(request, location);
+  },
   http2: {
     key: "takhin.grpc.address",
     async open(serviceHost) {

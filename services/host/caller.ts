@@ -14,7 +14,10 @@ export interface Caller {
   readonly port: number;
   /** The client ID that identifies the caller in quotas, logs and groups. */
   readonly clientId: string;
-  /** Checks the caller's credential, including its expiry. Absent if the caller presented none. */
+  /**
+   * Checks the caller's credential, including its expiry. Absent if the caller presented none. Only the
+   * node calls it; services use `ServiceHost.requireAccess`.
+   */
   readonly revocation?: RevocationCheck;
 }
 

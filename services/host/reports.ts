@@ -98,7 +98,7 @@ export interface ClusterReports {
   /** The traffic of all brokers, summed. */
   trafficHistory(caller: Caller): Promise<TrafficReport>;
   /** Throws TOPIC_AUTHORIZATION_FAILED if the caller lacks DescribeConfigs on the topic. */
-  topicHistory(caller: Caller, topic: TopicImage): Promise<TopicHistory>;
+  topicHistory(caller: Caller, topic: Pick<TopicImage, "id" | "name">): Promise<TopicHistory>;
   /** Health problems of all brokers. `nodeId` is null for a problem of the whole cluster. */
   problems(caller: Caller): Promise<(Problem & { readonly nodeId: number | null })[]>;
 }

@@ -1,6 +1,6 @@
 /** Serializes the records of an import with the registry's schemas, and checks the schema IDs that they carry. */
 import { LRUCache } from "lru-cache";
-import type { SubjectNameStrategy } from "../host.ts";
+import type { SchemaVerdict, SubjectNameStrategy } from "../host.ts";
 import {
   type ImportSchemas,
   RejectedRecordError,
@@ -10,7 +10,7 @@ import {
 import type { FileContent, FileRecord, SchemaContent } from "../../client/record_files/types.ts";
 import { concatenate } from "../../lib/bytes.ts";
 import { RegistryError } from "./core/errors.ts";
-import { type SchemaVerdict, validateSchemaUse } from "./core/schema_use.ts";
+import { validateSchemaUse } from "./core/schema_use.ts";
 import type { Registry } from "./registry.ts";
 import { type EncodeOptions, SchemaDataError } from "./schemas/parsed_schema.ts";
 import {

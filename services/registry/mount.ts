@@ -2,7 +2,7 @@
  * The schema registry service. It is served under `/registry` on the node's HTTP address, and at
  * the root of a dedicated address like Confluent Schema Registry.
  */
-import type { HttpService, SchemaValidator, ServiceHost } from "../host.ts";
+import type { HttpService, SchemaSource, SchemaValidator } from "../host.ts";
 
 export const REGISTRY: HttpService = {
   path: "/registry",
@@ -11,11 +11,15 @@ export const REGISTRY: HttpService = {
     const { openRegistryApp } = await import("./http/app.ts");
     return openRegistryApp(serviceHost);
   },
+  async openSchemaLookup(serviceHost, listener) {
+    const { RegistrySchemaLookup } = await import("./schema_lookup.ts");
+    const { sharedRegistry } = await import("./registry.ts");
+    return new RegistrySchemaLookup(sharedRegistry(serviceHost), listener);
+  },
 };
 
 /** Creates the validator for topics with schema validation enabled. */
-export async function openSchemaValidator(serviceHost: ServiceHost): Promise<SchemaValidator> {
+export async function openSchemaValidator(source: SchemaSource): Promise<SchemaValidator> {
   const { RecordSchemas } = await import("./record_schemas.ts");
-  const { sharedRegistry } = await import("./registry.ts");
-  return new RecordSchemas(sharedRegistry(serviceHost));
+  return new RecordSchemas(source);
 }

@@ -1,8 +1,18 @@
 /**
  * Validates that records use schemas that are registered for their topic
- * (`confluent.value.schema.validation`).
+ * (`confluent.value.schema.validation`). This runs in the broker. It asks the registry only about
+ * schema IDs that are not in its cache, which the registry keeps current (`schema_lookup.ts`).
  */
-import type { RejectedRecord, SchemaRules, SchemaValidator } from "../host.ts";
+import {
+  CACHED_INDEX_BYTES_MAX,
+  type RejectedRecord,
+  type SchemaQuery,
+  type SchemaRules,
+  type SchemaSource,
+  type SchemaUse,
+  type SchemaValidator,
+  type SchemaVerdict,
+} from "../host.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
 import {
@@ -13,9 +23,6 @@ import {
 } from "../../protocol/records/compression/compression.ts";
 import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";
 import { InvalidRecordError, RecordCursor } from "../../protocol/records/record_cursor.ts";
-import { RegistryError } from "./core/errors.ts";
-import { type SchemaUse, type SchemaVerdict, validateSchemaUse } from "./core/schema_use.ts";
-import type { Registry, RegistryView } from "./registry.ts";
 import { type MarkedPayload, PREFIX_BYTES, readSchemaMark } from "./schemas/payload.ts";
 
 /** The maximum number of cache entries. A topic has one for its keys and one for its values. */
@@ -24,29 +31,37 @@ const PARTS_MAX = 10_000;
 /** The maximum number of rejected records that are reported for a batch. */
 const REJECTIONS_MAX = 10_000;
 
+/** A batch gets this many lookups, each with at most `REJECTIONS_MAX` queries. Most need one or two. */
+const LOOKUPS_MAX = 8;
+
+/** Valid Protobuf message indexes are a count and at most 100 indexes, of at most 10 bytes each. */
+const INDEX_VARINTS_MAX = 101;
+const INDEX_BYTES_MAX = 10 * INDEX_VARINTS_MAX;
+
 /** The cache of valid schema IDs and GUIDs for a topic's keys or values. */
-interface Part extends SchemaUse {
+interface Part {
+  readonly use: SchemaUse;
   readonly validIds: Set<number | string>;
-  /** Protobuf schemas that are known to be valid only for records of their first message. */
-  readonly validFirstMessageIds: Set<number | string>;
+  /** For Protobuf schemas that are valid only for some of their messages, the `indexesKey` of those. */
+  readonly validIndexes: Map<number | string, Set<number>>;
 }
 
-interface Rejection extends RejectedRecord {
-  readonly isRetriable: boolean;
+/** The result of one pass over a batch. The rejections are complete only if there are no queries. */
+interface Pass {
+  readonly rejections: RejectedRecord[];
+  readonly queries: Map<string, SchemaQuery>;
 }
-
-/** The message index byte that selects a Protobuf schema's first message. */
-const FIRST_MESSAGE = 0;
 
 const decoder = new TextDecoder();
 
 export class RecordSchemas implements SchemaValidator {
   private readonly cursor = new RecordCursor();
   private readonly parts = new Map<string, Part>();
-  /** The registry's revision when `parts` was last cleared. */
-  private revision = -1;
 
-  constructor(private readonly registry: Registry) {}
+  constructor(private readonly source: SchemaSource) {
+    source.onSchemaValidity.add((query, verdict) => this.updateCache(query, verdict));
+    source.onSchemasLost.add(() => this.parts.clear());
+  }
 
   accepts(batch: BatchView, topic: string, rules: SchemaRules): boolean {
     const [key, value] = this.partsOf(topic, rules);
@@ -63,24 +78,37 @@ export class RecordSchemas implements SchemaValidator {
   ): Promise<readonly RejectedRecord[]> {
     // A corrupt batch cannot be validated. The log rejects it, and the producer retries.
     if (!batch.isValid) return [];
-    const validate = (view: RegistryView) => this.validate(view, batch, this.partsOf(topic, rules));
-    try {
-      const rejections = await this.registry.read(validate);
-      return rejections.some(({ isRetriable }) => isRetriable)
-        ? await this.registry.readLatest(validate)
-        : rejections;
-    } catch (error) {
-      if (!(error instanceof RegistryError)) throw error;
-      // This error code guarantees that nothing was appended, so producers retry.
-      throw new KafkaError("NOT_ENOUGH_REPLICAS", `Failed to read schemas: ${error.message}`);
+    const verdicts = new Map<string, SchemaVerdict>();
+    for (let lookups = 0;; lookups++) {
+      const { rejections, queries } = this.validate(batch, this.partsOf(topic, rules), verdicts);
+      if (queries.size === 0) return rejections;
+      if (lookups === LOOKUPS_MAX) {
+        throw new KafkaError("INVALID_RECORD", "The batch uses too many different schemas");
+      }
+      const asked = [...queries.values()];
+      for (const [i, verdict] of (await this.source.checkSchemas(asked)).entries()) {
+        const { isKey, marked } = asked[i];
+        verdicts.set(verdictKey(isKey, marked, false), verdict);
+        if (!verdict.isCacheable) verdicts.set(verdictKey(isKey, marked, true), verdict);
+      }
     }
   }
 
+  private updateCache(
+    { marked, ...use }: SchemaQuery,
+    { isValid, isCacheable }: SchemaVerdict,
+  ): void {
+    const { validIds, validIndexes } = this.part(use);
+    const update = isValid ? "add" : "delete";
+    const mark = valueOf(marked!);
+    if (isCacheable) return void validIds[update](mark);
+    const indexes = validIndexes.get(mark) ?? new Set();
+    indexes[update](indexesKey(marked!.data, 0, marked!.data.length));
+    if (indexes.size === 0) validIndexes.delete(mark);
+    else validIndexes.set(mark, indexes);
+  }
+
   private partsOf(topic: string, { key, value }: SchemaRules): [Part | null, Part | null] {
-    if (this.revision !== this.registry.revision || this.parts.size >= PARTS_MAX) {
-      this.parts.clear();
-      this.revision = this.registry.revision;
-    }
     return [
       key && this.part({ topic, isKey: true, strategy: key }),
       value && this.part({ topic, isKey: false, strategy: value }),
@@ -91,7 +119,8 @@ export class RecordSchemas implements SchemaValidator {
     const name = `${use.isKey} ${use.strategy} ${use.topic}`;
     let part = this.parts.get(name);
     if (part === undefined) {
-      this.parts.set(name, part = { ...use, validIds: new Set(), validFirstMessageIds: new Set() });
+      if (this.parts.size >= PARTS_MAX) this.parts.clear();
+      this.parts.set(name, part = { use, validIds: new Set(), validIndexes: new Map() });
     }
     return part;
   }
@@ -120,64 +149,92 @@ export class RecordSchemas implements SchemaValidator {
   private isKnownValid(data: Uint8Array, part: Part | null): boolean {
     if (part === null) return true;
     const { cursor } = this;
-    const length = part.isKey ? cursor.keyLength : cursor.valueLength;
+    const { isKey } = part.use;
+    const length = isKey ? cursor.keyLength : cursor.valueLength;
     if (length < 0) return true;
     if (cursor.headerCount > 0) { // A header may contain the schema ID.
-      const marked = this.marked(part);
-      return marked !== null && isCachedAsValid(part, valueOf(marked), marked.data[0]);
+      const marked = this.marked(isKey);
+      return marked !== null &&
+        isCachedAsValid(part, valueOf(marked), marked.data, 0, marked.data.length);
     }
-    const at = part.isKey ? cursor.keyStart : cursor.valueStart;
+    const at = isKey ? cursor.keyStart : cursor.valueStart;
     if (length < PREFIX_BYTES || data[at] !== 0) return false;
-    const low = data[at + 2] << 16 | data[at + 3] << 8 | data[at + 4];
-    const first = length > PREFIX_BYTES ? data[at + PREFIX_BYTES] : undefined;
-    return isCachedAsValid(part, data[at + 1] * 0x1000000 + low, first);
+    const id = data[at + 1] * 0x1000000 + (data[at + 2] << 16 | data[at + 3] << 8 | data[at + 4]);
+    return isCachedAsValid(part, id, data, at + PREFIX_BYTES, at + length);
   }
 
-  private marked({ isKey }: Part): MarkedPayload | null {
+  private marked(isKey: boolean): MarkedPayload | null {
     const { cursor } = this;
     const headers = cursor.headers().map(([name, value]) => [decoder.decode(name), value] as const);
     return readSchemaMark((isKey ? cursor.key : cursor.value)!, isKey, headers);
   }
 
   private validate(
-    view: RegistryView,
     batch: BatchView,
     parts: readonly (Part | null)[],
-  ): readonly Rejection[] {
-    const rejections: Rejection[] = [];
-    // Validation is expensive, and most rejected records have the same schema ID as the previous
-    // one.
-    const verdicts = new Map<string, SchemaVerdict>();
+    verdicts: ReadonlyMap<string, SchemaVerdict>,
+  ): Pass {
+    const { rejections, queries }: Pass = { rejections: [], queries: new Map() };
     this.walk(batch, (data, batchIndex) => {
       for (const part of parts) {
         if (part === null || this.isKnownValid(data, part)) continue;
-        const marked = this.marked(part);
-        const name = `${part.isKey} ${marked && valueOf(marked)}`;
-        const verdict = verdicts.get(name) ?? validateSchemaUse(view, marked, part);
-        if (verdict.isCacheable) verdicts.set(name, verdict);
-        if (verdict.isValid) {
-          if (verdict.isCacheable) part.validIds.add(valueOf(marked!));
-          else if (marked!.data[0] === FIRST_MESSAGE) {
-            part.validFirstMessageIds.add(valueOf(marked!));
-          }
-        } else {
-          rejections.push({ batchIndex, ...verdict });
+        const { use, use: { isKey } } = part;
+        const marked = this.marked(isKey);
+        // The first verdict for a schema shows whether the message indexes matter.
+        let key = verdictKey(isKey, marked, false);
+        if (verdicts.get(key)?.isCacheable === false) key = verdictKey(isKey, marked, true);
+        const verdict = verdicts.get(key);
+        if (verdict === undefined) {
+          if (queries.has(key)) continue;
+          queries.set(key, { ...use, marked: marked && { ...marked, data: indexesOf(marked) } });
+        } else if (!verdict.isValid) {
+          rejections.push({ batchIndex, message: verdict.message });
           break;
         }
       }
-      return rejections.length < REJECTIONS_MAX;
+      return rejections.length < REJECTIONS_MAX && queries.size < REJECTIONS_MAX;
     });
-    return rejections;
+    return { rejections, queries };
   }
 }
 
-/** `first` is the first byte of the data. */
+/** The data after the schema ID is in `bytes`, from `start` to `end`. */
 function isCachedAsValid(
-  { validIds, validFirstMessageIds }: Part,
+  { validIds, validIndexes }: Part,
   mark: number | string,
-  first?: number,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
 ): boolean {
-  return validIds.has(mark) || (first === FIRST_MESSAGE && validFirstMessageIds.has(mark));
+  return validIds.has(mark) || validIndexes.get(mark)?.has(indexesKey(bytes, start, end)) === true;
+}
+
+/** Returns the end of the bytes that can select a Protobuf message: a zigzag count and that many varints. */
+function indexesEnd(bytes: Uint8Array, start: number, end: number): number {
+  const limit = Math.min(end, start + INDEX_BYTES_MAX);
+  let varints = bytes[start] < 0x80 ? 1 + (bytes[start] >> 1) : INDEX_VARINTS_MAX;
+  let at = start;
+  while (varints > 0 && at < limit) if (bytes[at++] < 0x80) varints--;
+  return at;
+}
+
+/** Packs the message indexes into a number. Returns -1 if they are too long to be cached. */
+function indexesKey(bytes: Uint8Array, start: number, end: number): number {
+  const stop = indexesEnd(bytes, start, end);
+  if (stop - start > CACHED_INDEX_BYTES_MAX) return -1;
+  let key = 1;
+  for (let at = start; at < stop; at++) key = key * 0x100 + bytes[at];
+  return key;
+}
+
+/** Returns a copy, because the request's buffer is reused. */
+function indexesOf({ data }: MarkedPayload): Uint8Array {
+  return new Uint8Array(data.subarray(0, indexesEnd(data, 0, data.length)));
+}
+
+function verdictKey(isKey: boolean, marked: MarkedPayload | null, withIndexes: boolean): string {
+  const key = `${isKey} ${marked && valueOf(marked)}`;
+  return withIndexes ? `${key} ${marked && indexesOf(marked).toHex()}` : key;
 }
 
 function valueOf({ mark }: MarkedPayload): number | string {

@@ -1,15 +1,18 @@
 import { produceBatch, RECORD_TIME_MS } from "../../tests/support/wire_records.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
+import { Listeners } from "../../lib/async/listeners.ts";
 import { errorName } from "../../protocol/errors.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { buildBatch, type RecordInput } from "../../protocol/records/builder.ts";
 import { Compression } from "../../protocol/records/compression/compression.ts";
+import type { SchemaSource } from "../host.ts";
 import type { Candidate } from "./core/parsing.ts";
 import { Registration } from "./core/registering.ts";
 import { openSchemaValidator } from "./mount.ts";
 import { Registry, sharedRegistry } from "./registry.ts";
+import { RegistrySchemaLookup } from "./schema_lookup.ts";
 
 const VALUE = "confluent.value.schema.validation";
 const KEY = "confluent.key.schema.validation";
@@ -33,10 +36,27 @@ const register = async (registry: Registry, subject: string, candidate: Candidat
 
 const payload = (id: number, ...data: number[]) => Uint8Array.of(0, 0, 0, 0, id, ...data);
 
+/** Connects a validator directly to `registry`, and counts its lookups. */
+function sourceOf(registry: Registry): SchemaSource & { lookups: number } {
+  const onSchemaValidity: SchemaSource["onSchemaValidity"] = new Listeners();
+  const lookup = new RegistrySchemaLookup(registry, (...event) => onSchemaValidity.emit(...event));
+  return {
+    lookups: 0,
+    onSchemaValidity,
+    onSchemasLost: new Listeners(),
+    checkSchemas(queries) {
+      this.lookups++;
+      return lookup.check(queries);
+    },
+  };
+}
+
 async function start() {
-  const node = await TestBroker.start({}, { openSchemaValidator });
+  const node = await TestBroker.start({}, {
+    openSchemaValidator: () => openSchemaValidator(sourceOf(registry)),
+  });
   const client = await node.connect();
-  const registry = sharedRegistry(node.broker.serviceHost);
+  const registry: Registry = sharedRegistry(node.broker.serviceHost);
   /** Returns the error name, the error message and the indexes of the rejected records. */
   const produce = async (
     topic: string,
@@ -169,10 +189,10 @@ Deno.test("schema validation: record name strategies work for all schema types",
 
 Deno.test("schema validation: the result for a Protobuf schema's first message is cached", async () => {
   await using fixture = await start();
-  const { node: { broker }, registry } = fixture;
+  const { registry } = fixture;
   const messages = 'syntax = "proto3"; message A { int32 x = 1; } message B { int32 x = 1; }';
   const { id } = await register(registry, "A", schema("PROTOBUF", messages));
-  const validator = await openSchemaValidator(broker.serviceHost);
+  const validator = await openSchemaValidator(sourceOf(registry));
   const rules = { key: null, value: "RecordNameStrategy" } as const;
   const batchOf = (...data: number[]) =>
     new BatchView(buildBatch([{ timestamp: RECORD_TIME_MS, value: payload(id, ...data) }]));
@@ -182,6 +202,27 @@ Deno.test("schema validation: the result for a Protobuf schema's first message i
   assertEquals(validator.accepts(first, "t", rules), true);
   assertEquals(validator.accepts(second, "t", rules), false);
   assertEquals((await validator.rejections(second, "t", rules)).length, 1);
+});
+
+Deno.test("schema validation: valid messages stay cached when other schemas are registered", async () => {
+  await using fixture = await start();
+  const { registry } = fixture;
+  const messages = 'syntax = "proto3"; message A { int32 x = 1; } message B { int32 x = 1; }';
+  const { id } = await register(registry, "B", schema("PROTOBUF", messages));
+  const order = (await register(registry, "shop.Order", record("Order"))).id;
+  const source = sourceOf(registry);
+  const validator = await openSchemaValidator(source);
+  const rules = { key: null, value: "RecordNameStrategy" } as const;
+  const batchOf = (...values: Uint8Array[]) =>
+    new BatchView(buildBatch(values.map((value) => ({ timestamp: RECORD_TIME_MS, value }))));
+  const valid = [payload(id, 2, 2, 8, 1), payload(order, 4, 1), payload(order, 6, 7)];
+  const rejected = await validator.rejections(batchOf(...valid, payload(id, 0)), "t", rules);
+  assertEquals([rejected.map(({ batchIndex }) => batchIndex), source.lookups], [[3], 2]);
+  await register(registry, "shop.Item", record("Item"));
+  assertEquals(validator.accepts(batchOf(...valid, payload(id, 2, 2, 8, 9)), "t", rules), true);
+  assertEquals(validator.accepts(batchOf(payload(id, 0)), "t", rules), false);
+  source.onSchemasLost.emit();
+  assertEquals(validator.accepts(batchOf(...valid), "t", rules), false);
 });
 
 Deno.test("schema validation: a GUID in a header is accepted until the schema is deleted", async () => {

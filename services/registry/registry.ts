@@ -1,6 +1,7 @@
 /** The schema registry: an in-memory view of `_schemas`, to which any node can write. */
 import type { ServiceHost } from "../host.ts";
 import { isRetriableError } from "../../client/cluster.ts";
+import { Listeners } from "../../lib/async/listeners.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { auditChanges, type ChangeAudit } from "./audit.ts";
@@ -48,8 +49,8 @@ export class Registry implements SchemasReader {
   private isLoaded = false;
   /** Whether the topic is being tailed. False while the topic does not exist. */
   private isTailing = false;
-  /** Incremented on every state change, so that caches can detect staleness. */
-  revision = 0;
+  /** Emitted just before each state change. */
+  readonly onChange = new Listeners<[]>();
 
   constructor(private readonly options: RegistryOptions) {
     this.topic = new SchemasTopic({ ...options, reader: this });
@@ -57,7 +58,7 @@ export class Registry implements SchemasReader {
 
   /** Called by `SchemasTopic` for each record. */
   apply(record: SchemasRecord, timestampMs: number): void {
-    this.revision++;
+    this.onChange.emit();
     try {
       const change = decodeChange(record);
       if (change !== null) this.state.apply(change, timestampMs);
@@ -72,7 +73,7 @@ export class Registry implements SchemasReader {
 
   /** Called by `SchemasTopic` before it replays the log. */
   reset(): void {
-    this.revision++;
+    this.onChange.emit();
     this.state = new StateWithFirstId();
     this.cache = new SchemaCache();
     this.isTailing = false;

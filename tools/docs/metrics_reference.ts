@@ -18,6 +18,7 @@ import { REQUEST_METRICS } from "../../server/monitoring/families/requests.ts";
 import { SECURITY_METRICS } from "../../server/monitoring/families/security.ts";
 import { TELEMETRY_METRICS } from "../../server/monitoring/families/telemetry.ts";
 import { TOPIC_METRICS } from "../../server/monitoring/families/topics.ts";
+import { SERVICE_PROCESS_METRICS } from "../../server/monitoring/families/service_process.ts";
 import { SCRAPE_METRICS } from "../../server/monitoring/scrapes.ts";
 import { code, escapeText, sectionsWithContents, table } from "./markdown.ts";
 
@@ -34,6 +35,12 @@ const CATEGORIES: readonly MetricCategory[] = [
     title: "Process",
     note: "A metric is omitted if the operating system does not provide its value.",
     metrics: Object.values(PROCESS_METRICS),
+  },
+  {
+    title: "Service process",
+    note:
+      "CPU time and memory are 0 unless the console, registry and proxy run in a child process.",
+    metrics: Object.values(SERVICE_PROCESS_METRICS),
   },
   { title: "Log directories", metrics: Object.values(DIRECTORY_METRICS) },
   { title: "Requests", metrics: Object.values(REQUEST_METRICS) },

@@ -14,10 +14,10 @@ const ECHO_SERVICE: HttpService = {
   open: () => ({
     handle: (_, { caller: { principal, role } }) =>
       Response.json({ principal: principalText(principal), role }),
-    handleUnauthenticated: (_, { url }) =>
-      url.pathname === "/login" ? new Response("log in here") : null,
     close() {},
   }),
+  handleUnauthenticated: (_, { url }) =>
+    url.pathname === "/login" ? new Response("log in here") : null,
 };
 
 const START = { httpAddress: "127.0.0.1:0", mounts: [ECHO_SERVICE] };

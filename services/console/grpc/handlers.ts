@@ -2,15 +2,14 @@
  * Serves the gRPC services: over Connect and gRPC-web on the HTTP listener, and over native gRPC on
  * a dedicated listener.
  */
-import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
-import { createConnectRouter } from "@connectrpc/connect";
+import { type ConnectRouterOptions, createConnectRouter } from "@connectrpc/connect";
 import {
   type UniversalHandler,
   universalServerRequestFromFetch,
   universalServerResponseToFetch,
 } from "@connectrpc/connect/protocol";
-import { connectNodeAdapter } from "@connectrpc/connect-node";
-import type { Caller, ServiceHost } from "../../host.ts";
+import { compressionBrotli, compressionGzip } from "@connectrpc/connect-node";
+import type { Caller, ExchangeContext, HttpServiceHandler, ServiceHost } from "../../host.ts";
 import type { Operation } from "../http/operation.ts";
 import { OPERATIONS } from "../http/routes/mod.ts";
 import { contextValuesFor } from "./caller_value.ts";
@@ -19,10 +18,28 @@ import { addServices } from "./services.ts";
 /** The maximum size of a request message. */
 const READ_BYTES_MAX = 16 * 1024 * 1024;
 
-export class GrpcHandlers {
+/** Streams `first` and the rest of `body`. Calls `onEnd` just before the stream closes. */
+function resumed(
+  first: IteratorResult<Uint8Array>,
+  body: AsyncIterator<Uint8Array>,
+  onEnd: () => void,
+): ReadableStream<Uint8Array> {
+  let buffered: IteratorResult<Uint8Array> | null = first;
+  return new ReadableStream({
+    async pull(controller) {
+      const { done, value } = buffered ?? await body.next();
+      buffered = null;
+      if (!done) return controller.enqueue(value);
+      onEnd();
+      controller.close();
+    },
+    cancel: async () => void await body.return?.(),
+  }, { highWaterMark: 0 });
+}
+
+export class GrpcHandlers implements HttpServiceHandler {
   private readonly byPath: ReadonlyMap<string, UniversalHandler>;
-  private readonly native: (request: Http2ServerRequest, response: Http2ServerResponse) => void;
-  private readonly callers = new WeakMap<object, Caller>();
+  private readonly nativeByPath: ReadonlyMap<string, UniversalHandler>;
   /** Aborts open streams at shutdown. */
   private readonly shutdown = new AbortController();
 
@@ -36,14 +53,13 @@ export class GrpcHandlers {
         textDecoder: new TextDecoder("utf-8", { fatal: true }),
       },
     };
-    const router = createConnectRouter({ ...options, grpc: false });
-    addServices(router, serviceHost, operations);
-    this.byPath = new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
-    this.native = connectNodeAdapter({
-      ...options,
-      routes: (router) => addServices(router, serviceHost, operations),
-      contextValues: (request) => contextValuesFor(this.callers.get(request)!),
-    });
+    const handlersOf = (protocols: ConnectRouterOptions) => {
+      const router = createConnectRouter({ ...options, ...protocols });
+      addServices(router, serviceHost, operations);
+      return new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
+    };
+    this.byPath = handlersOf({ grpc: false });
+    this.nativeByPath = handlersOf({ acceptCompression: [compressionGzip, compressionBrotli] });
   }
 
   /** Handles a Connect or gRPC-web request. Returns null if the method is unknown. */
@@ -55,9 +71,19 @@ export class GrpcHandlers {
     return universalServerResponseToFetch(response);
   }
 
-  handle(request: Http2ServerRequest, response: Http2ServerResponse, caller: Caller): void {
-    this.callers.set(request, caller);
-    this.native(request, response);
+  /** Handles a request to the dedicated listener. */
+  async handle(request: Request, { url, caller, trailers }: ExchangeContext): Promise<Response> {
+    const handler = this.nativeByPath.get(url.pathname);
+    if (handler === undefined) return new Response(null, { status: 404 });
+    const universal = universalServerRequestFromFetch(request, { httpVersion: "2.0" });
+    const response = await handler({ ...universal, contextValues: contextValuesFor(caller) });
+    const copyTrailers = () =>
+      response.trailer?.forEach((value, name) => trailers.set(name, value));
+    const chunks = response.body?.[Symbol.asyncIterator]();
+    if (chunks === undefined) copyTrailers();
+    // The headers are complete only after the first chunk.
+    const body = chunks && resumed(await chunks.next(), chunks, copyTrailers);
+    return new Response(body, { status: response.status, headers: response.header });
   }
 
   close(): void {

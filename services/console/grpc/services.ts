@@ -64,7 +64,7 @@ function streaming<Request extends object>(serviceHost: ServiceHost, stream: Str
     const signal = AbortSignal.any([context.signal, denied.signal]);
     try {
       for await (const message of stream(serviceHost, request, { ...context, signal })) {
-        serviceHost.requireAccess(caller, topic);
+        await serviceHost.requireAccess(caller, topic);
         yield message;
       }
       denied.signal.throwIfAborted();

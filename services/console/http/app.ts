@@ -1,14 +1,13 @@
 /** The console's HTTP service: the REST API, its OpenAPI document, and the web console's files. */
 import { type Context, Hono } from "hono";
 import {
-  type HttpContext,
+  type ExchangeContext,
   type HttpServiceHandler,
   pathOf,
-  type RequestLocation,
   type ServiceHost,
 } from "../../host.ts";
 import { addOperations } from "../../http/router.ts";
-import { API_DOCS_DIRECTORY, ASSETS_DIRECTORY } from "../assets.ts";
+import { API_DOCS_DIRECTORY } from "../assets.ts";
 import { Assets } from "./assets.ts";
 import type { GrpcHandlers } from "../grpc/handlers.ts";
 import type { Live } from "../live/live.ts";
@@ -18,6 +17,7 @@ import { closeState, getClusterState } from "../state/cluster_state.ts";
 import { ApiContext } from "./context.ts";
 import { consoleDocument } from "./openapi.ts";
 import type { Operation } from "./operation.ts";
+import { servePage } from "./page.ts";
 import { errorBody, Problem, problemOrInternalError } from "./problem.ts";
 import { parseQuery, readJsonBody } from "./request.ts";
 import { OPERATIONS } from "./routes/mod.ts";
@@ -31,7 +31,7 @@ const GRPC = "/:service{(?:takhin\\.console|grpc\\.reflection)\\.[\\w.]+}/:metho
 /** API responses describe live state, so they must not be cached. */
 const CACHE_CONTROL = "no-store";
 
-type Env = { Bindings: HttpContext };
+type Env = { Bindings: ExchangeContext };
 
 export interface ConsoleOptions {
   /** Called with each response, so that tests can validate it against the declared schema. */
@@ -40,9 +40,8 @@ export interface ConsoleOptions {
 
 class ConsoleApp implements HttpServiceHandler {
   private readonly app = new Hono<Env>({
-    getPath: (_, options) => pathOf(options!.env as HttpContext),
+    getPath: (_, options) => pathOf(options!.env as ExchangeContext),
   });
-  private readonly assets = new Assets(ASSETS_DIRECTORY);
   private readonly apiDocs = new Assets(API_DOCS_DIRECTORY);
   /** Created on first use. */
   private live: Live | null = null;
@@ -69,7 +68,7 @@ class ConsoleApp implements HttpServiceHandler {
     app.get(`${API}/live`, async (c) => {
       const { connectLive, openLive } = await import("./open_live.ts");
       this.live ??= openLive(serviceHost, OPERATIONS);
-      return connectLive(this.live, c.req.raw, c.env.caller);
+      return connectLive(this.live, c.req.raw, c.env);
     });
     app.all(GRPC, async (c) => {
       const { openGrpc } = await import("../grpc/handlers.ts");
@@ -80,7 +79,7 @@ class ConsoleApp implements HttpServiceHandler {
     app.get("*", async (c, next) => {
       // Warm the slow cache of consumer groups while the page loads.
       if (c.req.path === "/") getClusterState(serviceHost).consumers.get().catch(() => {});
-      return await this.page(c.req.raw, c.env) ?? await next();
+      return await servePage(c.req.raw, c.env) ?? await next();
     });
     app.notFound((c) => this.errorResponse(c, pathNotFound(c.req.path)));
     app.onError((error, c) => this.errorResponse(c, error));
@@ -123,32 +122,8 @@ class ConsoleApp implements HttpServiceHandler {
     return c.json(errorBody(problem), problem.status as 400);
   }
 
-  /** Serves the web console or one of its files. Returns null for any other path. */
-  private async page(request: Request, location: RequestLocation): Promise<Response | null> {
-    const path = pathOf(location);
-    if (path.startsWith("/api/")) return null;
-    const response = await this.assets.serve(request, path);
-    if (response !== null || path !== "/") return response;
-    return new Response(
-      `The web console has not been built. The API is documented at ${API}/docs.\n`,
-      {
-        headers: { "content-type": "text/plain; charset=utf-8" },
-      },
-    );
-  }
-
-  /** The page is served without authentication, because it contains the login form. */
-  async handleUnauthenticated(
-    request: Request,
-    location: RequestLocation,
-  ): Promise<Response | null> {
-    return request.method === "GET" || request.method === "HEAD"
-      ? await this.page(request, location)
-      : null;
-  }
-
-  handle(request: Request, httpContext: HttpContext): Response | Promise<Response> {
-    return this.app.fetch(request, httpContext);
+  handle(request: Request, context: ExchangeContext): Response | Promise<Response> {
+    return this.app.fetch(request, context);
   }
 
   close(): void {

@@ -1,5 +1,5 @@
 /** Sets up the WebSocket `/live`, which pushes changes to REST API resources. */
-import type { Caller, ServiceHost } from "../../host.ts";
+import type { Caller, ExchangeContext, ServiceHost } from "../../host.ts";
 import type { Subscribe } from "../api/live.ts";
 import { Live } from "../live/live.ts";
 import { ApiContext } from "./context.ts";
@@ -20,7 +20,7 @@ export function openLive(serviceHost: ServiceHost, operations: readonly Operatio
 }
 
 /** Upgrades a request to the WebSocket. Throws `Problem`. */
-export function connectLive(live: Live, request: Request, caller: Caller): Response {
+export function connectLive(live: Live, request: Request, context: ExchangeContext): Response {
   if (request.headers.get("upgrade")?.toLowerCase() !== "websocket") {
     throw new Problem(
       426,
@@ -33,5 +33,5 @@ export function connectLive(live: Live, request: Request, caller: Caller): Respo
       "Too many live connections. Close some console tabs or WebSocket clients and try again.";
     throw new Problem(503, "THROTTLING_QUOTA_EXCEEDED", message);
   }
-  return live.connect(request, caller);
+  return live.connect(context);
 }

@@ -1,5 +1,5 @@
 /** Manages the live WebSocket connections and their subscriptions. */
-import type { Caller, ServiceHost } from "../../host.ts";
+import type { Caller, ExchangeContext, ServiceHost, ServiceSocket } from "../../host.ts";
 import { every, type Timer } from "../../../lib/async/clock.ts";
 import type { KafkaError } from "../../../protocol/errors.ts";
 import { LiveRequest, type Subscribe } from "../api/live.ts";
@@ -61,8 +61,8 @@ export class Live {
   }
 
   /** Upgrades a request to a WebSocket. The caller must check `isFull` first. */
-  connect(request: Request, caller: Caller): Response {
-    const { socket, response } = Deno.upgradeWebSocket(request);
+  connect({ caller, upgradeWebSocket }: ExchangeContext): Response {
+    const { socket, response } = upgradeWebSocket();
     const connection = new Connection(this.options, caller, socket);
     this.connections.add(connection);
     this.heartbeats ??= every(this.options.serviceHost.clock, HEARTBEAT_MS, () => {
@@ -76,8 +76,6 @@ export class Live {
       this.heartbeats?.cancel();
       this.heartbeats = null;
     };
-    // An error also closes the socket, so `onclose` does the cleanup.
-    socket.onerror = (event) => event.preventDefault();
     return response;
   }
 
@@ -94,7 +92,7 @@ class Connection {
   constructor(
     private readonly options: LiveOptions,
     private readonly caller: Caller,
-    socket: WebSocket,
+    socket: ServiceSocket,
   ) {
     this.outlet = new Outlet(socket, options.serviceHost.clock);
     this.unwatch = options.serviceHost.watchAccess(caller, null, (error) => this.onRevoked(error));

@@ -1,5 +1,6 @@
 /** The sending side of a WebSocket, with backpressure. */
 import { type Clock, sleep } from "../../../lib/async/clock.ts";
+import type { ServiceSocket } from "../../host.ts";
 import type { LiveMessage } from "../api/live.ts";
 
 /** Senders wait while the socket has this many bytes buffered. */
@@ -15,7 +16,7 @@ export interface Receiver {
   send(message: LiveMessage): void;
 }
 
-export type Socket = Pick<WebSocket, "bufferedAmount" | "readyState" | "send" | "close">;
+export type Socket = Pick<ServiceSocket, "bufferedAmount" | "readyState" | "send" | "close">;
 
 export class Outlet implements Receiver {
   private sentMs: number;

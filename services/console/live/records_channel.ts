@@ -53,13 +53,13 @@ export class RecordsChannel implements Channel {
     this.unavailable = await this.findUnavailable(partitions);
     const unresolved = this.unavailable.filter((partition) => resumed[partition] === undefined);
     if (unresolved.length > 0) {
-      serviceHost.requireAccess(caller, topic);
+      await serviceHost.requireAccess(caller, topic);
       throw partitionsUnavailableError(topic, unresolved);
     }
     const offsets = await startOffsets(client, topic, partitions, from);
-    if (this.closed) return;
     // The first message tells the caller that the subscription has succeeded.
-    serviceHost.requireAccess(caller, topic);
+    if (!this.closed) await serviceHost.requireAccess(caller, topic);
+    if (this.closed) return;
     // Send the start offsets, so that the client can resume every partition after a reconnect.
     this.send([], offsets, 0);
     const isolation = filter?.isolation;

@@ -1,5 +1,5 @@
 /** The running and recent imports of a node, so that a client that lost its connection can learn the outcome. */
-import type { Caller, ServiceHost } from "../../host.ts";
+import type { Caller, RetainedCaller, ServiceHost } from "../../host.ts";
 import type { RecordImport } from "../../../client/record_files/import/import.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { ImportStatus } from "../api/transfers.ts";
@@ -29,10 +29,11 @@ export interface ImportOutcome {
 
 interface Running extends ImportRun {
   readonly id: string;
+  readonly owner: RetainedCaller;
 }
 
 interface Retained {
-  readonly caller: Caller;
+  readonly owner: RetainedCaller;
   readonly status: ImportStatus;
   readonly endedMs: number;
 }
@@ -42,9 +43,9 @@ function isSamePrincipal({ principal: a }: Caller, { principal: b }: Caller): bo
 }
 
 /** An API key that was created under the name of a revoked one is not the same caller. */
-function isOwner(owner: Caller, caller: Caller): boolean {
-  if (!isSamePrincipal(owner, caller)) return false;
-  return owner.principal.type !== "ApiKey" || (owner.revocation?.() ?? null) === null;
+function isOwner(owner: RetainedCaller, caller: Caller): boolean {
+  if (!isSamePrincipal(owner.caller, caller)) return false;
+  return caller.principal.type !== "ApiKey" || !owner.isRevoked();
 }
 
 function runningStatus({ id, topic, dryRun, job }: Running): ImportStatus {
@@ -77,9 +78,8 @@ export class Imports {
 
   /** Throws only if the import cannot start. */
   async run(request: ImportRun, body: AsyncIterable<Uint8Array>): Promise<ImportOutcome> {
-    const run = { ...request, id: request.id ?? crypto.randomUUID() };
-    const { id, caller, topic, dryRun, job } = run;
-    this.admit(run);
+    const run = this.admit(request, request.id ?? crypto.randomUUID());
+    const { id, caller, owner, topic, dryRun, job } = run;
     const unwatch = this.serviceHost.watchAccess(caller, null, (error) => job.stop(error));
     let problem: Problem | null = null;
     let cause: unknown;
@@ -102,12 +102,13 @@ export class Imports {
       if (!dryRun) error.message += ` ${progressNote(status)}`;
       Object.assign(status, { state: "failed", error });
     }
-    if (!dryRun || request.id !== undefined) this.retain(caller, status);
+    if (!dryRun || request.id !== undefined) this.retain(owner, status);
+    else owner.release();
     return { status, problem };
   }
 
-  private admit(run: Running): void {
-    const { id, caller, dryRun } = run;
+  private admit(request: ImportRun, id: string): Running {
+    const { caller, dryRun } = request;
     const running = [...this.running];
     if (running.some((other) => other.id === id && isSamePrincipal(other.caller, caller))) {
       const message = `The import ${id} is still running. Wait for it, or use another ID.`;
@@ -117,26 +118,30 @@ export class Imports {
       const message = `This node is already running ${RUNNING_MAX} imports. Retry later.`;
       throw new Problem(429, "THROTTLING_QUOTA_EXCEEDED", message);
     }
-    this.retained = this.retained
-      .filter((old) => old.status.id !== id || !isSamePrincipal(old.caller, caller));
+    this.evict((old) => old.status.id === id && isSamePrincipal(old.owner.caller, caller));
+    const run = { ...request, id, owner: this.serviceHost.retain(caller) };
     this.running.add(run);
+    return run;
   }
 
-  private retain(caller: Caller, status: ImportStatus): void {
-    const { retained } = this;
-    retained.push({ caller, status, endedMs: this.serviceHost.clock.monotonic() });
-    const callerImports = retained.filter((each) => isSamePrincipal(each.caller, caller));
-    if (callerImports.length > RETAINED_PER_PRINCIPAL_MAX) {
-      retained.splice(retained.indexOf(callerImports[0]), 1);
-    }
-    if (retained.length > RETAINED_MAX) retained.shift();
+  private retain(owner: RetainedCaller, status: ImportStatus): void {
+    this.retained.push({ owner, status, endedMs: this.serviceHost.clock.monotonic() });
+    const owned = this.retained.filter((each) => isSamePrincipal(each.owner.caller, owner.caller));
+    if (owned.length > RETAINED_PER_PRINCIPAL_MAX) this.evict((each) => each === owned[0]);
+    const [oldest] = this.retained;
+    if (this.retained.length > RETAINED_MAX) this.evict((each) => each === oldest);
+  }
+
+  private evict(isEvicted: (entry: Retained) => boolean): void {
+    for (const { owner } of this.retained.filter(isEvicted)) owner.release();
+    this.retained = this.retained.filter((each) => !isEvicted(each));
   }
 
   /** The caller's imports: the running ones, then the most recent. */
   list(caller: Caller): ImportStatus[] {
     const sinceMs = this.serviceHost.clock.monotonic() - RETENTION_MS;
-    this.retained = this.retained.filter(({ endedMs }) => endedMs >= sinceMs);
-    const isCallerOwner = (entry: Running | Retained) => isOwner(entry.caller, caller);
+    this.evict(({ endedMs }) => endedMs < sinceMs);
+    const isCallerOwner = (entry: Running | Retained) => isOwner(entry.owner, caller);
     return [
       ...[...this.running].filter(isCallerOwner).map(runningStatus),
       ...this.retained.filter(isCallerOwner).map(({ status }) => status).reverse(),

@@ -91,7 +91,7 @@ async function createStream(
 ): Promise<ReadableStream<Uint8Array>> {
   const nextChunk = async () => {
     const chunk = await text.next();
-    serviceHost.requireAccess(caller, topic);
+    await serviceHost.requireAccess(caller, topic);
     return chunk;
   };
   const abort = (controller: ReadableStreamDefaultController<Uint8Array>, error: unknown) => {

@@ -69,7 +69,7 @@ export async function openScan(
     const sizeOf = format === undefined ? await fetchPartitionSizes(serviceHost, topic) : null;
     const ranges = await resolveRanges(client, topic, request, sizeOf);
     // Planning needs only DESCRIBE. A missing READ must fail here, before a response has started.
-    serviceHost.requireAccess(caller, topic);
+    await serviceHost.requireAccess(caller, topic);
     const search = yieldingToProducers(serviceHost, searchInWorker(serviceHost, worker));
     const scan = new TopicScan({ client, spec, search }, ranges, request.order ?? order);
     return { scan, client };

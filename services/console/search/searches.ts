@@ -57,11 +57,12 @@ export class Searches {
    * Returns one of the caller's searches and its request. Throws RESOURCE_NOT_FOUND, or an
    * authorization error if READ was revoked.
    */
-  find(id: string, caller: Caller): SearchEntry {
+  async find(id: string, caller: Caller): Promise<SearchEntry> {
     const found = this.searches.get(id);
     if (found !== undefined && isSameCaller(found.caller, caller)) {
-      this.serviceHost.requireAccess(caller, found.job.topic);
-      return found;
+      await this.serviceHost.requireAccess(caller, found.job.topic);
+      // The search may have been removed in the meantime.
+      if (this.searches.has(id)) return found;
     }
     const message = "The search does not exist or has expired. Start a new search.";
     throw new KafkaError("RESOURCE_NOT_FOUND", message);

@@ -1,5 +1,5 @@
 /** Which brokers and partitions are unavailable now. Every open page polls this for its banner. */
-import type { Caller, ServiceHost } from "../../host.ts";
+import type { Caller, IsolatedLeaders, ServiceHost } from "../../host.ts";
 import { ascending } from "../../../client/availability.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
@@ -32,13 +32,14 @@ export async function withFencedBrokers<T extends { readonly missingNodes: reado
 function* countUnavailable(
   serviceHost: ServiceHost,
   responding: ReadonlySet<number>,
+  isolated: IsolatedLeaders,
   isVisible: (topic: string) => boolean,
 ): Steps<number> {
   let count = 0;
   for (const { name, partitions } of serviceHost.topics.values()) {
     yield;
     const down = partitions.filter(({ leader }, index) =>
-      !responding.has(leader) || serviceHost.isIsolatedLeader(name, index)
+      !responding.has(leader) || isolated.get(name)?.has(index)
     ).length;
     if (down > 0 && isVisible(name)) {
       count += down;
@@ -52,10 +53,11 @@ export async function getAvailability(
   caller: Caller,
 ): Promise<Availability> {
   const { nodes } = getClusterState(serviceHost);
-  const [unfenced, fenced, problems, responded] = await Promise.all([
+  const [unfenced, fenced, problems, isolated, responded] = await Promise.all([
     nodes.client.nodes(),
     fencedBrokers(serviceHost),
     serviceHost.reports.localReport("problems"),
+    serviceHost.isolatedLeaders(),
     nodes.queryAll(async (node) => {
       await nodes.client.sendToNode(node, Metadata, { topics: [] });
       return [node.id];
@@ -67,7 +69,12 @@ export async function getAvailability(
     hasController: !problems.some(({ code }) => code === "noController"),
     unavailableBrokers: ascending([...fenced, ...unresponsive]),
     unavailablePartitionCount: await serviceHost.pacer.run(
-      countUnavailable(serviceHost, responding, serviceHost.describeFilter(caller, "TOPIC")),
+      countUnavailable(
+        serviceHost,
+        responding,
+        isolated,
+        serviceHost.describeFilter(caller, "TOPIC"),
+      ),
     ),
   };
 }

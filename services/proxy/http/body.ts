@@ -1,6 +1,5 @@
 /** Reads a size-limited request body and parses it as JSON. */
 import { parseExactJson } from "../../../lib/text/exact_json.ts";
-import { withBody } from "../../../lib/net/get_request_body.ts";
 import { type BodyLimit, readBody } from "../../http/body.ts";
 import { badBody, HttpError } from "./errors.ts";
 
@@ -15,7 +14,7 @@ const LIMIT: BodyLimit = {
 
 /** Reads the body, even that of a GET request. Throws an `HttpError` if it is too large. */
 export function bodyBytes(request: Request): Promise<Uint8Array> {
-  return readBody(withBody(request), LIMIT);
+  return readBody(request, LIMIT);
 }
 
 const utf8 = new TextDecoder("utf-8", { fatal: true });

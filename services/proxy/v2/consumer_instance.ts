@@ -271,8 +271,11 @@ export class ConsumerInstance implements AsyncDisposable {
       if (bytes + bytesOf(polled) >= bytesMax) break;
       try {
         // The buffer can outlive the ACL that allowed the fetch.
-        if (polled.topic !== checkedTopic) serviceHost.requireAccess(caller, polled.topic);
-        checkedTopic = polled.topic;
+        if (polled.topic !== checkedTopic) {
+          await serviceHost.requireAccess(caller, polled.topic);
+          checkedTopic = polled.topic;
+          continue; // The partition may have been revoked in the meantime.
+        }
         this.requireUnmaskedOrigin(polled);
         const result = convert(polled);
         records.push({ polled, converted: result instanceof Promise ? await result : result });

@@ -2,7 +2,7 @@
  * The consumer instances on this node. Each belongs to the principal that created it, and expires
  * when idle.
  */
-import { type Caller, roleIncludes, type ServiceHost } from "../../host.ts";
+import { type Caller, type RetainedCaller, roleIncludes, type ServiceHost } from "../../host.ts";
 import { every, type Timer } from "../../../lib/async/clock.ts";
 import { HttpError } from "../http/errors.ts";
 import { ConsumerInstance, type InstanceSettings } from "./consumer_instance.ts";
@@ -30,7 +30,7 @@ function keyOf({ principal: { type, name } }: Caller, group: string, instance: s
 interface Entry {
   readonly instance: ConsumerInstance;
   /** The instance depends on the credential that used it last, so that a client can refresh its token. */
-  lastCaller: Caller;
+  readonly owner: RetainedCaller;
   readonly unwatch: () => void;
 }
 
@@ -59,11 +59,15 @@ export class ConsumerInstances implements AsyncDisposable {
       );
     }
     const { serviceHost } = this;
-    const owner: Caller = { ...caller, revocation: () => entry.lastCaller.revocation?.() ?? null };
+    const owner = serviceHost.retain(caller);
     const entry: Entry = {
-      instance: new ConsumerInstance({ serviceHost, caller: owner, groupId, settings }),
-      lastCaller: caller,
-      unwatch: serviceHost.watchAccess(owner, null, () => this.logFailure(this.remove(key, entry))),
+      instance: new ConsumerInstance({ serviceHost, caller: owner.caller, groupId, settings }),
+      owner,
+      unwatch: serviceHost.watchAccess(
+        owner.caller,
+        null,
+        () => this.logFailure(this.remove(key, entry)),
+      ),
     };
     this.instances.set(key, entry);
     this.idleTimer ??= every(serviceHost.clock, IDLE_CHECK_MS, () => this.closeIdle());
@@ -77,7 +81,7 @@ export class ConsumerInstances implements AsyncDisposable {
   private entryOf(caller: Caller, group: string, name: string): Entry {
     const entry = this.instances.get(keyOf(caller, group, name));
     // A key that is created again under the same name does not inherit the revoked key's instances.
-    if (entry === undefined || entry.lastCaller.revocation?.()) throw instanceNotFound();
+    if (entry === undefined || entry.owner.isRevoked()) throw instanceNotFound();
     const { instance } = entry;
     if (!roleIncludes(caller.role, instance.caller.role)) {
       throw new HttpError(
@@ -88,7 +92,7 @@ export class ConsumerInstances implements AsyncDisposable {
       );
     }
     instance.lastUsedMs = this.serviceHost.clock.monotonic();
-    entry.lastCaller = caller;
+    entry.owner.renew(caller);
     return entry;
   }
 
@@ -96,10 +100,14 @@ export class ConsumerInstances implements AsyncDisposable {
     await this.remove(keyOf(caller, group, name), this.entryOf(caller, group, name));
   }
 
-  private async remove(key: string, { instance, unwatch }: Entry): Promise<void> {
+  private async remove(key: string, { instance, owner, unwatch }: Entry): Promise<void> {
     this.instances.delete(key);
     unwatch();
-    await instance[Symbol.asyncDispose]();
+    try {
+      await instance[Symbol.asyncDispose]();
+    } finally {
+      owner.release();
+    }
   }
 
   private closeIdle(): void {

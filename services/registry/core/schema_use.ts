@@ -3,36 +3,17 @@
  * topic's subject name strategy selects. Like Confluent Server, it validates only the schema ID,
  * not the data.
  */
-import type { SubjectNameStrategy } from "../../host.ts";
+import type { SchemaUse, SchemaVerdict } from "../../host.ts";
 import type { MarkedPayload, SchemaMark } from "../schemas/payload.ts";
 import type { SchemaParser } from "./parsing.ts";
 import { idsOfGuid, resolveAlias } from "./queries.ts";
 import type { ContextId, RegistryState, StoredSchema } from "./state.ts";
 import { contextOf, DEFAULT_CONTEXT, prefixOf } from "./subjects.ts";
 
-export interface SchemaUse {
-  readonly topic: string;
-  readonly isKey: boolean;
-  readonly strategy: SubjectNameStrategy;
-}
-
 interface View {
   readonly state: RegistryState;
   readonly parser: SchemaParser;
 }
-
-export type SchemaVerdict =
-  & {
-    /**
-     * False if the result also depends on the Protobuf message indexes at the start of the data.
-     */
-    readonly isCacheable: boolean;
-  }
-  & (
-    | { readonly isValid: true }
-    /** `isRetriable` means that a newly registered schema could change the result. */
-    | { readonly isValid: false; readonly message: string; readonly isRetriable: boolean }
-  );
 
 /**
  * `marked` is null if the data has no schema ID. Throws `RegistryError` if a stored schema cannot

@@ -12,6 +12,8 @@ import { RecordService } from "../../../services/console/grpc/generated/takhin/c
 import { addServices } from "../../../services/console/grpc/services.ts";
 import { openConsole } from "../../../services/console/http/app.ts";
 import { OPERATIONS } from "../../../services/console/http/routes/mod.ts";
+import { Pacer } from "../../../lib/async/pacer.ts";
+import { patchMethod } from "../../../lib/testing/patches.ts";
 import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { routePath } from "../../../services/http/router.ts";
 import { RestProxy } from "../../../services/proxy/proxy.ts";
@@ -367,10 +369,14 @@ Deno.test("masking: a page of large records yields to the event loop between rec
   const RECORDS = 4;
   const value = encode(JSON.stringify(Array.from({ length: 50_000 }, (_, id) => ({ id }))));
   for (let i = 0; i < RECORDS; i++) await fixture.produce("orders", { value, timestamp: 9 });
-  const { pacer } = fixture.node.broker.serviceHost;
-  const rest = pacer.rest.bind(pacer);
   let yields = 0;
-  pacer.rest = () => (yields++, rest());
+  const countYields = patchMethod(Pacer, "rest", (rest) =>
+    function () {
+      yields++;
+      return rest.call(this);
+    });
+  using patches = new DisposableStack();
+  patches.defer(countYields());
   assertEquals((await fixture.call("GET", `${TOPIC}/records`)).status, 200);
   assert(yields >= RECORDS - 1, `${yields} yields`);
 });

@@ -25,11 +25,9 @@ const encoder = new TextEncoder();
 const REVOCATION_UNAWARE_SERVICE: HttpService = {
   path: "/careless",
   open: () => ({
-    handle(request) {
+    handle(request, { upgradeWebSocket }) {
       if (request.headers.get("upgrade") === "websocket") {
-        const { socket, response } = Deno.upgradeWebSocket(request);
-        socket.onerror = (event) => event.preventDefault();
-        return response;
+        return upgradeWebSocket().response;
       }
       return new Response(new ReadableStream({ start: (c) => c.enqueue(encoder.encode("\n")) }));
     },

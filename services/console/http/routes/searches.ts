@@ -53,8 +53,8 @@ const read = operation({
   params,
   query: SearchQuery,
   response: Search,
-  run({ params: { id }, query: { after = 0 } }, context) {
-    const { job } = getSearches(context.serviceHost).find(id, context.caller);
+  async run({ params: { id }, query: { after = 0 } }, context) {
+    const { job } = await getSearches(context.serviceHost).find(id, context.caller);
     return jsonResponse(job.poll(after));
   },
 });
@@ -68,9 +68,9 @@ const resume = operation({
   params,
   query: SearchQuery,
   response: Search,
-  run({ params: { id }, query: { after = 0 } }, context) {
+  async run({ params: { id }, query: { after = 0 } }, context) {
     const searches = getSearches(context.serviceHost);
-    const { job } = searches.find(id, context.caller);
+    const { job } = await searches.find(id, context.caller);
     searches.resume(job);
     return jsonResponse(job.poll(after));
   },
@@ -84,9 +84,9 @@ const cancel = operation({
   role: "read",
   params,
   response: Search,
-  run({ params: { id } }, context) {
+  async run({ params: { id } }, context) {
     const searches = getSearches(context.serviceHost);
-    const { job } = searches.find(id, context.caller);
+    const { job } = await searches.find(id, context.caller);
     searches.remove(job);
     return jsonResponse(job.poll(Infinity));
   },
@@ -127,7 +127,7 @@ const exportMatches = operation({
   contentTypes: ["application/jsonl", "text/csv"],
   response: z.string(),
   async run({ params: { id }, query }, context) {
-    const { job, request } = getSearches(context.serviceHost).find(id, context.caller);
+    const { job, request } = await getSearches(context.serviceHost).find(id, context.caller);
     const { limit: _, ...planned } = request;
     return await exportResponse(context, job.topic, planned, query);
   },

@@ -1,7 +1,9 @@
 import { createTopic } from "../../../../tests/support/test_broker.ts";
+import { ClusterClient } from "../../../../client/cluster.ts";
 import { Producer } from "../../../../client/producer/producer.ts";
 import { fetchRecords } from "../../../../client/consumer/reader.ts";
 import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
+import { patchMethod } from "../../../../lib/testing/patches.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import type { RecordInput } from "../../../../protocol/records/builder.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
@@ -131,17 +133,17 @@ Deno.test("resend: a failure reports the records that were already written", asy
   });
   await produce(api, "dead", [letter("orders"), letter("orders"), letter("full"), letter("full")]);
   await createTopic(await api.node.connect(), "full");
-  const { serviceHost } = api.node.broker;
-  const clientOf = serviceHost.clientOf.bind(serviceHost);
-  serviceHost.clientOf = (...args) => {
-    const client = clientOf(...args);
-    const sendToLeader = client.sendToLeader.bind(client);
-    client.sendToLeader = (topic, ...rest) =>
-      topic === "full"
-        ? Promise.reject(new KafkaError("POLICY_VIOLATION"))
-        : sendToLeader(topic, ...rest);
-    return client;
-  };
+  const failTopic = patchMethod(
+    ClusterClient,
+    "sendToLeader",
+    (send) =>
+      function (topic: string, ...rest: never[]) {
+        if (topic === "full") return Promise.reject(new KafkaError("POLICY_VIOLATION"));
+        return Reflect.apply(send, this, [topic, ...rest]);
+      },
+  );
+  using patches = new DisposableStack();
+  patches.defer(failTopic());
   const { status, body } = await api.request("POST", "/topics/dead/resend", {});
   assertEquals(status, 409);
   assertMatch(body.error.message, /by this request: 2 to orders,/);

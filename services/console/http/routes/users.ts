@@ -30,8 +30,8 @@ const DEFAULT_MECHANISM = "SCRAM-SHA-512";
  * Callers who change their own password revoke their credential with the first of several requests. Stopping
  * there would leave the old password valid for the other mechanism.
  */
-function irrevocableClient({ serviceHost, caller }: ApiContext): ClusterClient {
-  serviceHost.requireAccess(caller);
+async function irrevocableClient({ serviceHost, caller }: ApiContext): Promise<ClusterClient> {
+  await serviceHost.requireAccess(caller);
   return serviceHost.clientOf({ ...caller, revocation: undefined });
 }
 
@@ -90,7 +90,7 @@ const set = operation({
   run: async ({ params: { user }, query: { dryRun = false }, body }, context) => {
     const { password, mechanism = DEFAULT_MECHANISM, iterations } = body;
     if (!dryRun) {
-      using cluster = irrevocableClient(context);
+      using cluster = await irrevocableClient(context);
       await setPassword(cluster, user, password, { mechanism, iterations });
     }
     return { dryRun, warnings: [], name: user };
@@ -108,7 +108,7 @@ const remove = operation({
   response: UserChanged,
   run: async ({ params: { user }, query: { dryRun = false } }, context) => {
     if (!dryRun) {
-      using cluster = irrevocableClient(context);
+      using cluster = await irrevocableClient(context);
       await removeUser(cluster, user);
     } else if (!(await describeUsers(context.cluster)).some(({ name }) => name === user)) {
       throw userNotFound(user);

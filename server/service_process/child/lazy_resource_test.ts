@@ -1,4 +1,4 @@
-import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { LazyResource } from "./lazy_resource.ts";
 
 Deno.test("LazyResource: all callers share one instance, which is closed only if it was opened", async () => {

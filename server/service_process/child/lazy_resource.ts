@@ -1,11 +1,8 @@
 /** A resource that is opened on first use. If opening fails, the next use retries. */
 
-interface Closable {
-  close(): void | Promise<void>;
-}
-
-export class LazyResource<T extends Closable> {
+export class LazyResource<T extends { close(): void | Promise<void> }> {
   private opening: Promise<T> | null = null;
+  private closing: Promise<void> | null = null;
 
   constructor(private readonly open: () => T | Promise<T>) {}
 
@@ -17,10 +14,10 @@ export class LazyResource<T extends Closable> {
     return this.opening;
   }
 
-  /** Closes the resource if it was opened. */
+  /** Closes the resource once, if it was opened. */
   async close(): Promise<void> {
     // An error from opening has already been reported to the caller of `get`.
     const opened = await this.opening?.catch(() => null);
-    await opened?.close();
+    if (opened) await (this.closing ??= Promise.resolve(opened.close()));
   }
 }

@@ -1,0 +1,86 @@
+/**
+ * Checks the Kafka requests of an HTTP or gRPC caller: each needs a valid credential and a sufficient
+ * role, and must not bypass field masking.
+ */
+import type { PeerConnection } from "../../peers/peer_connections.ts";
+import { Fetch } from "../../protocol/messages/01_fetch.ts";
+import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
+import { LeaveGroup } from "../../protocol/messages/13_leave_group.ts";
+import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_group_heartbeat.ts";
+import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
+import { revocationError } from "../../services/host/caller.ts";
+import { HttpAudit } from "../audit/http_audit.ts";
+import { explainDecryptionFailures } from "./decryption_failures.ts";
+import { FetchGuard, type FetchGuardOptions } from "./fetch_guard.ts";
+import { requireRole } from "./roles.ts";
+
+const LEAVE_EPOCH = -1;
+
+/** A revoked consumer may still leave its group, so that its partitions are reassigned immediately. */
+function leavesGroup({ key }: Api, body: object): boolean {
+  if (key === LeaveGroup.key) return true;
+  return key === ConsumerGroupHeartbeat.key && "memberEpoch" in body &&
+    body.memberEpoch === LEAVE_EPOCH;
+}
+
+export class CallerGuard {
+  private readonly fetchGuard: FetchGuard;
+
+  constructor(private readonly options: FetchGuardOptions) {
+    this.fetchGuard = new FetchGuard(options);
+  }
+
+  /** Throws `KafkaError` if the request must not be sent. */
+  checkRequest(api: Api, body: object): void {
+    const { services, caller } = this.options;
+    if (!leavesGroup(api, body)) this.requireValidCredential();
+    try {
+      requireRole(caller.role, api, body);
+    } catch (error) {
+      new HttpAudit(services, caller).roleDenied(api.name);
+      throw error;
+    }
+    this.fetchGuard.check(api, body);
+  }
+
+  /** Whether responses of this API need `checkResponse`. */
+  checksResponse({ key }: Api): boolean {
+    return key === Fetch.key || key === ListOffsets.key;
+  }
+
+  /** Returns the response, or a copy without the partitions that cannot be decrypted. Throws `KafkaError`. */
+  checkResponse<R>({ key }: Api, response: R): R {
+    const { services, caller } = this.options;
+    const explained = explainDecryptionFailures(services, caller, key, response);
+    // A fetch that waited may contain records that were produced after the revocation.
+    if (key === Fetch.key) this.requireValidCredential();
+    return explained;
+  }
+
+  private requireValidCredential(): void {
+    const error = revocationError(this.options.caller);
+    if (error !== null) throw error;
+  }
+}
+
+/** A caller's connection for a client on the node's thread. */
+export class GuardedConnection implements PeerConnection {
+  constructor(private readonly connection: PeerConnection, private readonly guard: CallerGuard) {}
+
+  get isClosed(): boolean {
+    return this.connection.isClosed;
+  }
+
+  async request<Q extends Fields, S extends Fields>(
+    api: Api<Q, S>,
+    version: number,
+    body: Draft<Message<Q>>,
+  ): Promise<Decoded<Message<S>>> {
+    this.guard.checkRequest(api, body);
+    return this.guard.checkResponse(api, await this.connection.request(api, version, body));
+  }
+
+  close(): void {
+    this.connection.close();
+  }
+}
