@@ -49,7 +49,7 @@ export const slowReads: Part = async (context) => {
     await warmUp(context, brokers);
     for (const broker of brokers) {
       await broker.createTopic(TOPIC, 1, { "retention.ms": "-1" });
-      await fillTopic(broker, TOPIC, 1, 2 * seconds * DISK_BYTES_PER_SECOND + UNREAD_BYTES);
+      await fillTopic(broker, TOPIC, 1, seconds * DISK_BYTES_PER_SECOND + UNREAD_BYTES);
     }
     await inRounds(context, brokers, async (broker, _round, isMeasured) => {
       await evict(broker);

@@ -7,6 +7,7 @@ const RECORD_BYTES = 1000;
 /** About 16 KiB, the size of a full producer batch. */
 const RECORDS_PER_BATCH = 16;
 const PARTITIONS_PER_REQUEST = 100;
+const IN_FLIGHT_MAX = 5;
 const ACKS_LEADER = 1;
 const TIMEOUT_MS = 30_000;
 
@@ -28,17 +29,20 @@ export async function fillTopic(
         index: first + i,
         records: batch,
       }));
-      for (let written = 0; written < bytesEach; written += batch.length) {
+      const send = async () => {
         const { responses } = await client.sendToLeader(topic, first, Produce, {
           acks: ACKS_LEADER,
           timeoutMs: TIMEOUT_MS,
           topicData: [{ name: topic, topicId, partitionData }],
         });
         const failed = responses[0].partitionResponses.find(({ errorCode }) => errorCode !== 0);
-        if (failed === undefined) continue;
+        if (failed === undefined) return;
         throw new Error(
           `failed to produce to ${topic}-${failed.index}: error code ${failed.errorCode}`,
         );
+      };
+      for (let left = Math.ceil(bytesEach / batch.length); left > 0; left -= IN_FLIGHT_MAX) {
+        await Promise.all(Array.from({ length: Math.min(left, IN_FLIGHT_MAX) }, send));
       }
     }
   });

@@ -44,7 +44,7 @@ const LOWER_IS_BETTER: readonly Headline[] = [
     unit: "µs",
   },
   {
-    label: "producer p99 with a lagging consumer on a slow disk",
+    label: "producer p99, lagging consumer, slow disk",
     section: "Slow disk: reads",
     row: "producer p99, with the consumer",
     isOptional: true,

@@ -9,7 +9,8 @@ const METHOD = `
 - **Warm-up.** Throughput and latency are measured after unmeasured load, so that the JVM has compiled Kafka's code. Sections
   about startup, memory and administration use new processes. Kafka has the heap size and JVM options of its start script.
 - **CPU** is the user and system time of all threads and child processes of the broker, from \`/proc\`. Memory includes child
-  processes too. Neither includes the clients or the kernel's writeback threads.
+  processes too. Neither includes the clients or the kernel's writeback threads. Takhin starts writeback itself under
+  sustained load, so it is charged for work that the kernel does for Kafka.
 - **Event loop CPU** is the time of Takhin's main thread alone. It limits a node on a machine with many cores: at 2 s/GiB, a node
   cannot exceed 0.5 GiB/s. Kafka has no such thread.
 - **One small machine.** Clients and brokers share its cores and talk over loopback. The client often limits throughput, so CPU

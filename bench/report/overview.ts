@@ -26,7 +26,7 @@ interface Bar {
 function barOf(section: string, row: Row): Bar | null {
   const ratio = ratioOf(row, KAFKA);
   const target = row.target?.ratio;
-  const isDrawn = ratio !== null && ratio > 0 && Number.isFinite(ratio);
+  const isDrawn = ratio !== null && ratio > 0;
   if (!isDrawn || target === undefined) return null;
   const above = target.side === "above";
   return {

@@ -18,10 +18,11 @@ export function sectionMarkdown(section: Section | TextSection, { targets = true
   ].join("");
 }
 
-/** Returns Takhin's median divided by the reference's median, or null if either is missing. */
+/** Returns Takhin's median divided by the reference's median, or null if that is undefined. */
 export function ratioOf({ values }: Row, reference: string): number | null {
   if (values[TAKHIN] === undefined || values[reference] === undefined) return null;
-  return median(values[TAKHIN]) / median(values[reference]);
+  const ratio = median(values[TAKHIN]) / median(values[reference]);
+  return Number.isFinite(ratio) ? ratio : null;
 }
 
 function tableOf({ reference, brokers, rows }: Section, targets: boolean): string {
