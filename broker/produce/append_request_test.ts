@@ -84,7 +84,8 @@ Deno.test("produce: an invalid acks value is rejected", async () => {
 Deno.test("produce: a decompression failure is returned and logged", async () => {
   await using fixture = await nodeWithTopic();
   const batch = new BatchView(batchOf(["a"], { compression: Compression.LZ4 }));
-  batch.bytes[batch.recordsStart + 4] &= ~0x20; // Clear the LZ4 block independence flag.
+  // An LZ4 frame descriptor without the block independence flag, and its checksum.
+  batch.bytes.set([0x40, 0x40, 0xc0], batch.recordsStart + 4);
   batch.updateCrc();
   const response = await produceBatch(fixture.client, "t", batch.bytes);
   assertEquals(response.errorCode, ErrorCode.UNKNOWN_SERVER_ERROR);
