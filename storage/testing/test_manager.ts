@@ -86,7 +86,7 @@ export class TestManager {
       defer: (run) => void this.deferred.push(run),
       openFilesMax,
       tailBytesMax: environment.tailBytesMax ?? TAIL_BYTES_MAX,
-      writebackBacklogMs: 2000,
+      writebackBacklogMs: 15_000,
       checkpointIntervalMs: CHECKPOINT_MS,
       startCheckpointIntervalMs: START_CHECKPOINT_MS,
       highWatermarkIntervalMs: HIGH_WATERMARK_MS,

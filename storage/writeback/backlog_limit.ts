@@ -20,16 +20,27 @@ const ROUND_BYTES_MAX = 32 * MIB;
 /** Keeps a disk that has stalled once from being written in small pieces. */
 const BACKLOG_BYTES_MIN = 16 * MIB;
 
+/** Writeback starts once the disk would need this long for the backlog. */
+const START_MS = 1000;
+
+/**
+ * The share of the backlog that applies if only whole files can be written. A round can then take as
+ * long as the backlog, and all writers wait for it.
+ */
+const WHOLE_FILE_SHARE = 1 / 8;
+
 export class BacklogLimit {
   private weightedBytes = INITIAL_RATE * INITIAL_WEIGHT_MS;
   private weightedMs = INITIAL_WEIGHT_MS;
-  /** The backlog that the disk can write in `backlogMs`. */
-  targetBytes: number;
-  /** Writers wait above this backlog. It exceeds the target for a while after the disk slows down. */
-  bytesMax: number;
+  /** Assumed until the first round has shown otherwise. */
+  private writesWholeFiles = true;
+  /** Writeback runs above this backlog. */
+  startBytes = 0;
+  /** Writers wait above this backlog. It exceeds `backlogMs` for a while after the disk slows down. */
+  bytesMax = 0;
 
   constructor(private readonly backlogMs: number) {
-    this.bytesMax = this.targetBytes = this.currentTarget();
+    this.updateLimits(0);
   }
 
   /** In bytes per millisecond. */
@@ -37,8 +48,11 @@ export class BacklogLimit {
     return this.weightedBytes / this.weightedMs;
   }
 
-  private currentTarget(): number {
-    return Math.max(BACKLOG_BYTES_MIN, this.rate * this.backlogMs);
+  private updateLimits(bytesMin: number): void {
+    const backlogMs = this.backlogMs * (this.writesWholeFiles ? WHOLE_FILE_SHARE : 1);
+    const startMs = Math.min(START_MS, backlogMs / 2);
+    this.startBytes = Math.max(BACKLOG_BYTES_MIN / 2, this.rate * startMs);
+    this.bytesMax = Math.max(BACKLOG_BYTES_MIN, this.rate * backlogMs, bytesMin);
   }
 
   /** How many bytes to submit to the disk at a time. */
@@ -50,11 +64,11 @@ export class BacklogLimit {
    * Records that `bytes` of a backlog of `backlogBytes` were written in `elapsedMs`. The limit falls
    * by at most half of them, so writers keep half of the disk's rate while an excess is worked off.
    */
-  record(bytes: number, elapsedMs: number, backlogBytes: number): void {
+  record(bytes: number, elapsedMs: number, backlogBytes: number, isWholeFile: boolean): void {
     const weight = Math.exp(-elapsedMs / RATE_DECAY_MS);
     this.weightedBytes = this.weightedBytes * weight + bytes;
     this.weightedMs = this.weightedMs * weight + elapsedMs;
-    this.targetBytes = this.currentTarget();
-    this.bytesMax = Math.max(this.targetBytes, Math.min(this.bytesMax, backlogBytes) - bytes / 2);
+    this.writesWholeFiles = isWholeFile;
+    this.updateLimits(Math.min(this.bytesMax, backlogBytes) - bytes / 2);
   }
 }

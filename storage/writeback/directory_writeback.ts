@@ -3,7 +3,7 @@
  * loop in a write (docs/adr/0025-writeback-and-backpressure.md).
  *
  * There are two limits: the directory's share of the memory that the kernel allows, and the backlog
- * that its disk can write in a given time. Above half of either, segments are written back in short
+ * that its disk can write in a given time. Well before either, segments are written back in short
  * rounds. Above either, bulk writers wait in FIFO order after each write.
  */
 import { type Clock, sleep, type Timer } from "../../lib/async/clock.ts";
@@ -68,6 +68,7 @@ interface Write {
   readonly range: DirtyRange<WritebackFile>;
   /** The end of the bytes that are on disk once the write has completed. */
   end: number;
+  isWholeFile: boolean;
 }
 
 export class DirectoryWriteback {
@@ -118,7 +119,7 @@ export class DirectoryWriteback {
   }
 
   private get needsWriteback(): boolean {
-    return this.isShortOfMemory || this.dirty.backlogBytes > this.backlog.targetBytes / 2;
+    return this.isShortOfMemory || this.dirty.backlogBytes > this.backlog.startBytes;
   }
 
   /**
@@ -210,7 +211,7 @@ export class DirectoryWriteback {
     for (const range of ranges.values().take(ROUND_FILES_MAX)) {
       if (bytesLeft < Math.min(lengthOf(range), SMALL_RANGE_BYTES_MAX)) break;
       const end = writeEnd(range, bytesLeft);
-      writes.push({ range, end });
+      writes.push({ range, end, isWholeFile: false });
       bytesLeft -= end - range.start;
     }
     return writes;
@@ -228,7 +229,8 @@ export class DirectoryWriteback {
     const elapsedMs = clock.monotonic() - startMs;
     this.writtenBytes += bytes;
     this.busyMs += elapsedMs;
-    this.backlog.record(bytes, elapsedMs, this.dirty.backlogBytes);
+    const isWholeFile = writes.some((each) => each.isWholeFile);
+    this.backlog.record(bytes, elapsedMs, this.dirty.backlogBytes, isWholeFile);
     for (const [i, { range, end }] of writes.entries()) {
       if (lengths[i] > 0) this.dirty.markClean(range, end);
     }
@@ -241,8 +243,8 @@ export class DirectoryWriteback {
       const { file, start, end } = write.range;
       if (this.isStopped || start >= Math.min(end, write.end)) return 0;
       try {
-        const isWholeFile = await file.writeBack(start, write.end - start, waits);
-        if (isWholeFile) write.end = end;
+        write.isWholeFile = await file.writeBack(start, write.end - start, waits);
+        if (write.isWholeFile) write.end = end;
         return write.end - start;
       } catch (error) {
         if (isOutOfDescriptors(error)) return 0;

@@ -17,10 +17,10 @@ class Disk {
   writesWholeFiles = false;
   private busyUntilMs = 0;
 
-  constructor(public mibPerSecond: number, memoryBytesMax = 4096 * MIB) {
+  constructor(public mibPerSecond: number, memoryBytesMax = 4096 * MIB, backlogMs = 2000) {
     this.writeback = new DirectoryWriteback({
       clock: this.clock,
-      backlogMs: 2000,
+      backlogMs,
       memoryBytesMax: () => memoryBytesMax,
       callsMax: 4,
       onFailure: (error) => void this.failures.push(error),
@@ -31,7 +31,8 @@ class Disk {
     if (this.error !== null) throw this.error;
     this.writes.push({ file, position, length });
     const nowMs = this.clock.monotonic();
-    this.busyUntilMs = Math.max(nowMs, this.busyUntilMs) + length / MIB / this.mibPerSecond * 1000;
+    const bytes = this.writesWholeFiles ? file.size - position : length;
+    this.busyUntilMs = Math.max(nowMs, this.busyUntilMs) + bytes / MIB / this.mibPerSecond * 1000;
     await new Promise<void>((resolve) => this.clock.schedule(this.busyUntilMs - nowMs, resolve));
     return this.writesWholeFiles;
   }
@@ -94,6 +95,25 @@ Deno.test("writeback: a burst on a fast disk never waits", async () => {
   const file = new File(disk);
   await disk.run(2000, () => file.produce(8 * MIB));
   assertEquals(file.size, 200 * 8 * MIB);
+});
+
+Deno.test("writeback: a long backlog absorbs a burst, which is written back from its start", async () => {
+  const disk = new Disk(125, 4096 * MIB, 15_000);
+  const file = new File(disk);
+  await disk.run(2000, () => file.produce(8 * MIB));
+  assertEquals(file.size, 200 * 8 * MIB);
+  await disk.run(18_000);
+  assertBetween(disk.writeback.dirtyBytes / MIB, 0, 130);
+});
+
+Deno.test("writeback: a system that writes whole files gets a shorter backlog", async () => {
+  const disk = new Disk(40, 4096 * MIB, 15_000);
+  disk.writesWholeFiles = true;
+  const file = new File(disk);
+  await disk.run(8000, () => {
+    file.produce(10 * MIB);
+    assertBetween(disk.writeback.dirtyBytes / MIB, 0, 150);
+  });
 });
 
 Deno.test("writeback: a disk whose first writes are fast does not get a large backlog", async () => {
@@ -166,7 +186,7 @@ Deno.test("writeback: a system that writes whole files cleans the file in one ro
   const disk = new Disk(40, 8 * MIB);
   disk.writesWholeFiles = true;
   new File(disk).append(50 * MIB);
-  await disk.run(200);
+  await disk.run(1500);
   assertEquals([disk.writes.length, disk.writeback.dirtyBytes], [1, 0]);
 });
 
