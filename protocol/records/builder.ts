@@ -87,28 +87,45 @@ export class BatchBuilder {
 
   /** Returns the finished batch in a new buffer. */
   build(): Uint8Array {
-    const { options } = this;
-    const compression = options.compression ?? Compression.NONE;
-    const records = compress(compression, this.writer.finish(), options.levels ?? DEFAULT_LEVELS);
-    const bytes = new Uint8Array(BATCH_HEADER_BYTES + records.length);
-    bytes.set(records, BATCH_HEADER_BYTES);
-    writeBatchHeader(bytes, {
-      baseOffset: options.baseOffset ?? 0,
-      leaderEpoch: options.leaderEpoch ?? -1,
-      compression,
-      logAppendTime: options.logAppendTime !== undefined,
-      transactional: options.transactional ?? false,
-      control: options.control ?? false,
-      lastOffsetDelta: this.count - 1,
-      baseTimestamp: this.baseTimestamp,
-      maxTimestamp: options.logAppendTime ?? this.maxTimestamp,
-      producerId: options.producerId ?? NO_PRODUCER_ID,
-      producerEpoch: options.producerEpoch ?? NO_PRODUCER_EPOCH,
-      baseSequence: options.baseSequence ?? NO_SEQUENCE,
-      recordCount: this.count,
-    });
-    return bytes;
+    const { count, baseTimestamp, maxTimestamp } = this;
+    const data = this.writer.finish();
+    return buildEncodedBatch({ data, count, baseTimestamp, maxTimestamp }, this.options);
   }
+}
+
+/** Uncompressed records in their wire format, with consecutive offset deltas that start at 0. */
+export interface EncodedRecords {
+  readonly data: Uint8Array;
+  readonly count: number;
+  readonly baseTimestamp: number;
+  readonly maxTimestamp: number;
+}
+
+/** Compresses the records and adds a header, in a new buffer. */
+export function buildEncodedBatch(
+  { data, count, baseTimestamp, maxTimestamp }: EncodedRecords,
+  options: BatchOptions,
+): Uint8Array {
+  const compression = options.compression ?? Compression.NONE;
+  const records = compress(compression, data, options.levels ?? DEFAULT_LEVELS);
+  const bytes = new Uint8Array(BATCH_HEADER_BYTES + records.length);
+  bytes.set(records, BATCH_HEADER_BYTES);
+  writeBatchHeader(bytes, {
+    baseOffset: options.baseOffset ?? 0,
+    leaderEpoch: options.leaderEpoch ?? -1,
+    compression,
+    logAppendTime: options.logAppendTime !== undefined,
+    transactional: options.transactional ?? false,
+    control: options.control ?? false,
+    lastOffsetDelta: count - 1,
+    baseTimestamp,
+    maxTimestamp: options.logAppendTime ?? maxTimestamp,
+    producerId: options.producerId ?? NO_PRODUCER_ID,
+    producerEpoch: options.producerEpoch ?? NO_PRODUCER_EPOCH,
+    baseSequence: options.baseSequence ?? NO_SEQUENCE,
+    recordCount: count,
+  });
+  return bytes;
 }
 
 /** Builds one batch from the given records. */

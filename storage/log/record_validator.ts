@@ -10,7 +10,11 @@
  */
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView, NO_PRODUCER_ID, NO_TIMESTAMP } from "../../protocol/records/batch.ts";
-import { BatchBuilder } from "../../protocol/records/builder.ts";
+import {
+  BatchBuilder,
+  type BatchOptions,
+  buildEncodedBatch,
+} from "../../protocol/records/builder.ts";
 import {
   Compression,
   type CompressionId,
@@ -19,7 +23,7 @@ import {
   withProducedRecords,
 } from "../../protocol/records/compression/compression.ts";
 import { InvalidRecordError, RecordCursor } from "../../protocol/records/record_cursor.ts";
-import { MAX_DECOMPRESSED_BATCH_BYTES, recordsOf } from "../../protocol/records/read.ts";
+import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";
 import type { LogConfig } from "./log_config.ts";
 
 /** The source of an append, which determines the checks that apply. */
@@ -128,7 +132,7 @@ function validateData(
   const inPlace = source === Compression.NONE
     ? target === source || batch.isControl
     : target === source && consecutive;
-  const rebuilt = inPlace ? null : rebuild(batch, data, target, context);
+  const rebuilt = inPlace ? null : rebuild(batch, data, maxTimestamp, context);
   return { maxTimestamp, recordBytes: data.length, rebuilt };
 }
 
@@ -256,24 +260,44 @@ function requireBuildable(batch: BatchView): void {
 function rebuild(
   batch: BatchView,
   data: Uint8Array,
-  compression: CompressionId,
+  maxTimestamp: number,
   { config, nowMs }: ValidationContext,
 ): BatchView {
   requireBuildable(batch);
-  const builder = new BatchBuilder({
-    compression,
+  const options: BatchOptions = {
+    compression: storedCompression(batch.compression, config),
     levels: config.compressionLevels,
     logAppendTime: config.logAppendTime ? nowMs : undefined,
     transactional: batch.isTransactional,
     producerId: batch.producerId,
     producerEpoch: batch.producerEpoch,
     baseSequence: batch.baseSequence,
-  });
-  for (const record of recordsOf(batch, data)) {
-    checkTimestamp(record.timestamp);
-    builder.append(record);
+  };
+  const { baseTimestamp, recordCount: count, isLogAppendTime } = batch;
+  if (!needsEncoding(batch, data)) {
+    return new BatchView(buildEncodedBatch({ data, count, baseTimestamp, maxTimestamp }, options));
+  }
+  const builder = new BatchBuilder(options);
+  for (cursor.reset(data, 0, data.length, count); cursor.next();) {
+    const timestamp = isLogAppendTime ? batch.maxTimestamp : baseTimestamp + cursor.timestampDelta;
+    checkTimestamp(timestamp);
+    builder.append({ timestamp, key: cursor.key, value: cursor.value, headers: cursor.headers() });
   }
   return new BatchView(builder.build());
+}
+
+/** Whether a rebuilt batch needs other record fields than `data` has. Those of clients rarely do. */
+function needsEncoding(batch: BatchView, data: Uint8Array): boolean {
+  if (batch.isLogAppendTime) return true;
+  const { baseTimestamp } = batch;
+  cursor.reset(data, 0, data.length, batch.recordCount);
+  for (let index = 0; cursor.next(); index++) {
+    const { attributes, offsetDelta, timestampDelta } = cursor;
+    const hasOtherBase = index === 0 && timestampDelta !== 0;
+    if (hasOtherBase || attributes !== 0 || offsetDelta !== index) return true;
+    checkTimestamp(baseTimestamp + timestampDelta);
+  }
+  return false;
 }
 
 /** A rebuilt record needs a valid timestamp. Kafka has no more specific error code for this. */

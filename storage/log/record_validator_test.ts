@@ -356,3 +356,13 @@ Deno.test("validation: invalid producer fields are rejected if the batch must be
     assertEquals(validate(batch()).rebuilt, false);
   }
 });
+
+Deno.test("validator: a recompressed batch equals one that was built with the topic's codec", () => {
+  const options = { baseOffset: 50, leaderEpoch: 3, compression: Compression.ZSTD };
+  const plain = threeRecords().subarray(BATCH_HEADER_BYTES);
+  // The offset delta and the attributes of the first record are corrected.
+  for (const data of [plain, plain.with(3, 8), plain.with(1, 1)]) {
+    const bytes = withRecords(threeRecords(), data, Compression.LZ4);
+    assertEquals(validate(bytes, { compressionType: "zstd" }).batch.bytes, threeRecords(options));
+  }
+});
