@@ -18,6 +18,7 @@ import type { BatchCipher } from "../storage/encryption/batch_cipher.ts";
 import { BatchPool } from "../broker/produce/pool/batch_pool.ts";
 import { InProcessExecutor } from "../broker/produce/pool/in_process_executor.ts";
 import { ThreadExecutor } from "../broker/produce/pool/thread_executor.ts";
+import { threadCpuMs } from "../lib/os/process_usage.ts";
 import { ValidatedTopics } from "../broker/produce/validated_topics.ts";
 import type { Services } from "../broker/dispatch/services.ts";
 import type { NodeServiceHost } from "./service_host.ts";
@@ -113,7 +114,12 @@ function createBatchPool({ config, environment, cipher }: NodeComponents): Batch
   const threadsMax = () => Math.min(config.number("num.io.threads"), spareCores());
   const createDefault = () =>
     files === systemFiles
-      ? new ThreadExecutor({ clock, logger: areas.of("request"), threadsMax })
+      ? new ThreadExecutor({
+        clock,
+        logger: areas.of("request"),
+        threadsMax,
+        loopCpuMs: threadCpuMs,
+      })
       : new InProcessExecutor();
   return new BatchPool((batchExecutor ?? createDefault)(), cipher, clock);
 }

@@ -18,8 +18,11 @@ import type { BatchPool } from "./pool/batch_pool.ts";
 /** Work is the estimated time on the event loop, in microseconds. A handoff costs about this much CPU. */
 const REQUEST_WORK_MIN = 200;
 
+/** The event loop's share of that cost, which is all that counts if it is saturated. */
+const SATURATED_REQUEST_WORK_MIN = 50;
+
 /** The batches of a request share its thread wake-ups, so each one needs less. */
-const BATCH_WORK_MIN = 40;
+const BATCH_WORK_MIN = 25;
 
 /** The event loop abandons a batch that turns out to be more work than this. */
 const INLINE_WORK_MAX = 500;
@@ -31,7 +34,10 @@ const KIB = 1024;
 
 /** The work per KiB of decompressed records, by codec ID. */
 const VALIDATION_WORK = [0, 1.8, 1.2, 0.8, 1.2];
-const REBUILDING_WORK = 12;
+const COMPRESSION_WORK = [0.5, 20, 3, 3, 6];
+
+/** Higher levels are up to 100 times as slow, and allocate a large context even for a small batch. */
+const FAST_ZSTD_LEVEL_MAX = 3;
 
 /** The work per KiB, less that of copying the result back. OpenSSL's AES is almost as fast as that. */
 const ENCRYPTION_WORK: Record<Aead, number> = { "aes-256-gcm": 0, "chacha20-poly1305": 1 };
@@ -59,7 +65,12 @@ function usesCodec(compression: number, config: LogConfig): boolean {
 }
 
 function workPerByte({ compression }: BatchView, config: LogConfig): number {
-  if (storedCompression(compression, config) !== compression) return REBUILDING_WORK / KIB;
+  const stored = storedCompression(compression, config);
+  if (stored !== compression) {
+    const isSlow = stored === Compression.ZSTD &&
+      config.compressionLevels.zstd > FAST_ZSTD_LEVEL_MAX;
+    return isSlow ? Infinity : (VALIDATION_WORK[compression] + COMPRESSION_WORK[stored]) / KIB;
+  }
   if (compression !== Compression.NONE) return VALIDATION_WORK[compression] / KIB;
   return config.logAppendTime ? 0 : ENCRYPTION_WORK[fastestAead().aead] / KIB;
 }
@@ -89,9 +100,11 @@ export function offloadBatches(
     (chosen ??= new Map()).set(partition, each);
     totalWork += work;
   }
-  if (chosen === undefined || totalWork < REQUEST_WORK_MIN) return false;
-  if (batchPool.executor.state === "cold") batchPool.executor.warmUp();
-  if (batchPool.executor.state !== "ready") return false;
+  if (chosen === undefined || totalWork < SATURATED_REQUEST_WORK_MIN) return false;
+  const { executor } = batchPool;
+  if (totalWork < REQUEST_WORK_MIN && !executor.shouldRelieveLoop) return false;
+  if (executor.state === "cold") executor.warmUp();
+  if (executor.state !== "ready") return false;
   for (const [partition, each] of chosen) each.task = batchPool.submit(client, each, partition);
   return true;
 }

@@ -302,3 +302,25 @@ Deno.test("offloading: a thread's time counts toward the request quota", async (
   fixture.complete();
   assert((await fixture.client.receive(Produce, NAMED_VERSION)).body.throttleTimeMs > 0);
 });
+
+Deno.test("offloading: a medium batch is handed over only if the event loop needs relief", async () => {
+  await using fixture = await setUp();
+  const value = crypto.getRandomValues(new Uint8Array(48 * 1024)).toHex();
+  const medium = batchOf([value], { compression: Compression.ZSTD });
+  // The first batch is assumed to expand more than it does.
+  await send(fixture.client, [medium]);
+  await fixture.started(1).then(fixture.complete);
+  await receive(fixture.client);
+  assertEquals((await produceBatch(fixture.client, "t", medium)).baseOffset, 1);
+  fixture.executor.shouldRelieveLoop = true;
+  await send(fixture.client, [medium]);
+  await fixture.started(1).then(fixture.complete);
+  assertEquals((await receive(fixture.client))[0].baseOffset, 2);
+});
+
+Deno.test("offloading: even a small batch is compressed in a thread at a high zstd level", async () => {
+  await using fixture = await setUp({ "compression.type": "zstd", "compression.zstd.level": "9" });
+  await send(fixture.client, [batchOf(["a"])]);
+  await fixture.started(1).then(fixture.complete);
+  assertEquals((await receive(fixture.client))[0].baseOffset, 0);
+});

@@ -39,6 +39,8 @@ export interface BatchExecutor {
   readonly state: "cold" | "ready" | "unavailable";
   /** Whether `run` may be called now. */
   readonly hasCapacity: boolean;
+  /** Whether the event loop is saturated while cores are spare, so that its time matters most. */
+  readonly shouldRelieveLoop: boolean;
   /** The number of running threads. */
   readonly threadCount: number;
   /** Starts the first thread if there is none. */

@@ -5,6 +5,7 @@ const JOBS_MAX = 4;
 
 export class InProcessExecutor implements BatchExecutor {
   state: BatchExecutor["state"] = "ready";
+  shouldRelieveLoop = false;
   readonly threadCount = 0;
   private readonly running = new Set<{ readonly onDone: OnJobDone }>();
 

@@ -50,11 +50,15 @@ export const SLOTS_MAX = 256;
 /** A slot holds a batch of the default `max.message.bytes`. Pages use memory only once written. */
 export const SLOT_BATCH_BYTES_MAX = 1025 * 1024;
 
+/** V8 copies shared memory by the word only if both sides are equally aligned, and else by the byte. */
+const WORD_BYTES = 8;
+const alignToWord = (bytes: number) => Math.ceil(bytes / WORD_BYTES) * WORD_BYTES;
+
 /** The indexes of the control words. Threads wait for `SIGNAL` to change. */
-const [SIGNAL, SUBMITTED, CLAIMED, IS_ANNOUNCED, QUEUE] = [0, 1, 2, 3, 4];
+const [SIGNAL, SUBMITTED, CLAIMED, COMPLETED, IS_ANNOUNCED, QUEUE] = [0, 1, 2, 3, 4, 5];
 const IS_COMPLETE = QUEUE + SLOTS_MAX;
 const CONTROL_WORDS = IS_COMPLETE + SLOTS_MAX;
-const CONTROL_BYTES = CONTROL_WORDS * Int32Array.BYTES_PER_ELEMENT;
+const CONTROL_BYTES = alignToWord(CONTROL_WORDS * Int32Array.BYTES_PER_ELEMENT);
 
 /** The indexes of a slot's numbers. */
 const Field = {
@@ -82,12 +86,9 @@ const Field = {
 } as const;
 const FIELD_COUNT = Object.keys(Field).length;
 
-/** V8 copies shared memory by the word only if both sides are equally aligned, and else by the byte. */
-const WORD_BYTES = 8;
-
 const KEY_AT = FIELD_COUNT * Float64Array.BYTES_PER_ELEMENT;
 const ENVELOPE_AT = KEY_AT + AEAD_KEY_BYTES;
-const DATA_AT = Math.ceil((ENVELOPE_AT + ENVELOPE_BYTES_MAX) / WORD_BYTES) * WORD_BYTES;
+const DATA_AT = alignToWord(ENVELOPE_AT + ENVELOPE_BYTES_MAX);
 const SLOT_BYTES = DATA_AT + WORD_BYTES + SLOT_BATCH_BYTES_MAX;
 
 const COMPRESSION_TYPES: readonly TopicCompression[] = [
@@ -229,16 +230,24 @@ export class JobSlots {
   /**
    * Marks a slot as containing its result. Returns whether the thread must announce that. One
    * message covers all results until it is handled, so a busy event loop appends them together.
+   *
+   * While more jobs are queued than results, the announcement is left to one of those jobs. The
+   * threads are the bottleneck then, and waking the event loop for each result would only cost CPU.
    */
   complete({ index }: JobSlot): boolean {
-    Atomics.store(this.control, IS_COMPLETE + index, 1);
-    return Atomics.exchange(this.control, IS_ANNOUNCED, 1) === 0;
+    const { control } = this;
+    Atomics.store(control, IS_COMPLETE + index, 1);
+    const completed = Atomics.add(control, COMPLETED, 1) + 1;
+    // In this order of reads, every job that is counted is claimed after the result was marked.
+    const queued = (Atomics.load(control, SUBMITTED) - Atomics.load(control, CLAIMED)) | 0;
+    return completed >= queued && Atomics.exchange(control, IS_ANNOUNCED, 1) === 0;
   }
 
-  /** Handles an announcement: returns the completed slots among `indexes`, and unmarks them. */
+  /** Handles any message: returns the completed slots among `indexes`, and unmarks them. */
   takeCompleted(indexes: Iterable<number>): number[] {
     const { control } = this;
     Atomics.store(control, IS_ANNOUNCED, 0);
+    Atomics.store(control, COMPLETED, 0);
     return [...indexes].filter((index) => Atomics.exchange(control, IS_COMPLETE + index, 0) === 1);
   }
 

@@ -27,10 +27,16 @@ export const FAILURE_BACKOFF_MS = 30_000;
 
 const START_MS_MAX = 10_000;
 
+/** The event loop is saturated if it was this busy during a period of at least this length. */
+const SATURATED_RATIO = 0.7;
+export const LOAD_PERIOD_MS = 100;
+
 export interface ThreadExecutorOptions {
   readonly clock: Clock;
   readonly logger: LogOutput;
   readonly threadsMax: () => number;
+  /** The CPU time that the event loop's thread has used. */
+  readonly loopCpuMs: () => number;
   /** Defaults to `worker.ts`. */
   readonly module?: URL;
 }
@@ -61,6 +67,7 @@ export class ThreadExecutor implements BatchExecutor {
   private isClosed = false;
   /** The most threads that were needed at the same time in this idle period. */
   private peakDemand = 0;
+  private load = { atMs: -Infinity, cpuMs: 0, isSaturated: false };
   private readonly jobFailure: RateLimitedWarning;
 
   constructor(private readonly options: ThreadExecutorOptions) {
@@ -81,6 +88,19 @@ export class ThreadExecutor implements BatchExecutor {
     if (this.shared === null) return true;
     return this.free.length > 0 &&
       this.running.size < Math.max(1, this.threadCount) * JOBS_PER_THREAD;
+  }
+
+  /** A single thread shares two cores with the event loop and the kernel, so none is spare. */
+  get shouldRelieveLoop(): boolean {
+    const { clock, loopCpuMs, threadsMax } = this.options;
+    const { load } = this;
+    const atMs = clock.monotonic();
+    if (atMs - load.atMs >= LOAD_PERIOD_MS) {
+      const cpuMs = loopCpuMs();
+      const isSaturated = cpuMs - load.cpuMs >= SATURATED_RATIO * (atMs - load.atMs);
+      this.load = { atMs, cpuMs, isSaturated: isSaturated && threadsMax() > 1 };
+    }
+    return this.load.isSaturated && this.hasCapacity;
   }
 
   warmUp(): void {
@@ -144,13 +164,10 @@ export class ThreadExecutor implements BatchExecutor {
 
   private onMessage(message: ThreadMessage, worker: Worker): void {
     const { slots } = this.shared!;
-    if (message === null) {
-      for (const index of this.shared!.takeCompleted(this.running.keys())) {
-        this.complete(index, slots[index].readResult(null));
-      }
-      return;
+    for (const index of this.shared!.takeCompleted(this.running.keys())) {
+      this.complete(index, slots[index].readResult(null));
     }
-    switch (message.kind) {
+    switch (message?.kind) {
       case "ready":
         this.startTimer?.cancel();
         this.startTimer = null;

@@ -15,17 +15,29 @@ import { BatchCipher } from "../../../storage/encryption/batch_cipher.ts";
 import type { PreparedBatch } from "../../../storage/log/log_appending.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../../storage/log/log_config.ts";
 import { type BatchJob, runBatchJob } from "./batch_job.ts";
-import { SLOT_BATCH_BYTES_MAX } from "./job_slots.ts";
-import { FAILURE_BACKOFF_MS, IDLE_PERIOD_MS, ThreadExecutor } from "./thread_executor.ts";
+import { JobSlots, SLOT_BATCH_BYTES_MAX } from "./job_slots.ts";
+import {
+  FAILURE_BACKOFF_MS,
+  IDLE_PERIOD_MS,
+  LOAD_PERIOD_MS,
+  ThreadExecutor,
+} from "./thread_executor.ts";
 
 const NOW_MS = 1_700_000_000_000;
 
 function setUp(module?: URL) {
   const [clock, logger] = [new ManualClock(), new LogRecorder()];
-  const executor = new ThreadExecutor({ clock, logger, threadsMax: () => 2, module });
+  const machine = { threadsMax: 2, loopCpuMs: 0 };
+  const executor = new ThreadExecutor({
+    clock,
+    logger,
+    threadsMax: () => machine.threadsMax,
+    loopCpuMs: () => machine.loopCpuMs,
+    module,
+  });
   const run = (job: BatchJob) =>
     new Promise<Outcome>((resolve) => executor.run(job, (result) => resolve(outcomeOf(result))));
-  return { clock, logger, executor, run, [Symbol.dispose]: () => executor.close() };
+  return { clock, logger, machine, executor, run, [Symbol.dispose]: () => executor.close() };
 }
 
 type Outcome = Record<string, unknown> | null;
@@ -139,4 +151,35 @@ Deno.test("batch threads: close() returns the jobs that are in flight", async ()
   fixture.executor.close();
   assertEquals(await outcome, null);
   assertEquals(fixture.executor.state, "unavailable");
+});
+
+Deno.test("batch threads: they relieve the event loop only if it is saturated and cores are spare", () => {
+  using fixture = setUp();
+  const { executor, clock, machine } = fixture;
+  const after = (busyRatio: number) => {
+    clock.advance(LOAD_PERIOD_MS);
+    machine.loopCpuMs += busyRatio * LOAD_PERIOD_MS;
+    return executor.shouldRelieveLoop;
+  };
+  assertEquals([0, 0.5, 0.9, 0.2].map(after), [false, false, true, false]);
+  machine.threadsMax = 1;
+  assertEquals(after(1), false);
+});
+
+Deno.test("batch threads: with a backlog, results are announced in groups, including the last", () => {
+  const shared = JobSlots.allocate(8);
+  for (const slot of shared.slots) shared.submit(slot);
+  const groups = [];
+  for (const _ of shared.slots) {
+    const isAnnounced = shared.complete(shared.claim(new Int32Array(1))!);
+    if (isAnnounced) groups.push(shared.takeCompleted(shared.slots.keys()));
+  }
+  assertEquals(groups, [[0, 1, 2, 3], [4, 5], [6], [7]]);
+});
+
+Deno.test("batch threads: a result is delivered if only rejected batches follow it", async () => {
+  using fixture = setUp();
+  const keyless = { ...simpleJob(), config: { ...DEFAULT_LOG_CONFIG, compact: true } };
+  const jobs = [simpleJob(), keyless, keyless, keyless];
+  assertEquals(await Promise.all(jobs.map(fixture.run)), jobs.map(inline));
 });
