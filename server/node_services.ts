@@ -56,7 +56,8 @@ export function nodeServices(parts: NodeComponents): Services {
   const { clock, random, areas, openSchemaValidator } = parts.environment;
   const logger = areas.of("request");
   const open = () => openSchemaValidator?.(parts.serviceRunner()) ?? null;
-  const validatedTopics = new ValidatedTopics({ config, clock, open });
+  const batchPool = createBatchPool(parts);
+  const validatedTopics = new ValidatedTopics({ config, clock, pacer, batchPool, open });
   loader.onImage((image, changes) => validatedTopics.onImage(image, changes));
   return {
     reports: {
@@ -92,7 +93,7 @@ export function nodeServices(parts: NodeComponents): Services {
     producerIds,
     autoTopics: new AutoTopicCreator({ controllerChannel, config, logger }),
     validatedTopics,
-    batchPool: createBatchPool(parts),
+    batchPool,
     quotas,
     ...parts.authorization,
     counts,

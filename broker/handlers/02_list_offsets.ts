@@ -15,8 +15,10 @@ import {
   type NonblockingRead,
   UncachedError,
 } from "../../storage/segment/nonblocking_read.ts";
+import type { BatchSearch } from "../../storage/segment/segment_scan.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inSteps } from "../dispatch/incremental.ts";
+import { nonblockingSearch, SearchPendingError } from "./shared/batch_search.ts";
 import { isUnknownPartition } from "./shared/unknown_partition.ts";
 
 /** Special timestamps. `VERSION_OF_TIMESTAMP` has the first version that supports each. */
@@ -67,12 +69,13 @@ function isolationOf({ replicaId, isolationLevel }: ListOffsetsRequest): Isolati
   return isolationLevel === 1 ? "committed" : "highWatermark";
 }
 
-/** The state of one partition's lookup, which is repeated after each load from disk. */
+/** The state of one partition's lookup, which is repeated after each wait for the disk or a thread. */
 interface Lookup {
   read?: NonblockingRead;
+  readonly search: BatchSearch;
 }
 
-/** Throws `UncachedError` instead of waiting for the disk. */
+/** Throws `UncachedError` or `SearchPendingError` instead of waiting. */
 function find(
   partition: Partition,
   requested: RequestedPartition,
@@ -112,8 +115,8 @@ function find(
     lookup.read ??= log.newRead(),
     () =>
       timestamp === Timestamp.MAX_TIMESTAMP
-        ? log.findMaxTimestamp()
-        : log.findByTimestamp(timestamp),
+        ? log.findMaxTimestamp(lookup.search)
+        : log.findByTimestamp(timestamp, lookup.search),
   );
   if (found !== null && found.offset < partition.upperOffset(isolation)) return found;
   requireCurrentWatermark();
@@ -129,7 +132,7 @@ function listOffset(
   requested: RequestedPartition,
   request: ListOffsetsRequest,
   context: RequestContext,
-  lookup: Lookup = {},
+  lookup: Lookup = { search: nonblockingSearch(context.services) },
 ): PartitionResponse | Promise<PartitionResponse> {
   const { services, version } = context;
   const { partitionIndex, timestamp } = requested;
@@ -151,9 +154,9 @@ function listOffset(
     const result = { partitionIndex, timestamp: found.timestamp, offset };
     return version >= LEADER_EPOCH_VERSION ? { ...result, leaderEpoch } : result;
   } catch (error) {
-    if (error instanceof UncachedError) {
-      return error.load().then(() => listOffset(topic, requested, request, context, lookup));
-    }
+    const retry = () => listOffset(topic, requested, request, context, lookup);
+    if (error instanceof UncachedError) return error.load().then(retry);
+    if (error instanceof SearchPendingError) return error.done.then(retry);
     if (!(error instanceof KafkaError)) {
       services.logger.error("failed to look up offset", { topic, error: String(error) });
     }

@@ -9,11 +9,12 @@ import { Produce } from "../../protocol/messages/00_produce.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
+import { DeleteRecords } from "../../protocol/messages/21_delete_records.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { AlterClientQuotas } from "../../protocol/messages/49_alter_client_quotas.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
-import type { BatchOptions } from "../../protocol/records/builder.ts";
+import { type BatchOptions, buildBatch } from "../../protocol/records/builder.ts";
 import { Compression } from "../../protocol/records/compression/compression.ts";
 import { BatchCipher } from "../../storage/encryption/batch_cipher.ts";
 import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
@@ -25,6 +26,7 @@ import {
   produceBatch,
   readValues,
 } from "../../tests/support/wire_records.ts";
+import { INLINE_READ_BYTES_MAX } from "./pool/batch_pool.ts";
 import { InProcessExecutor } from "./pool/in_process_executor.ts";
 import { RecordBuffers } from "./pool/record_buffers.ts";
 
@@ -323,4 +325,34 @@ Deno.test("offloading: even a small batch is compressed in a thread at a high zs
   await send(fixture.client, [batchOf(["a"])]);
   await fixture.started(1).then(fixture.complete);
   assertEquals((await receive(fixture.client))[0].baseOffset, 0);
+});
+
+Deno.test("offloading: a timestamp lookup decompresses a large batch in a thread", async () => {
+  await using fixture = await setUp();
+  const { client, other } = fixture;
+  const timestamp = Date.now();
+  const value = new Uint8Array(INLINE_READ_BYTES_MAX / 2);
+  const records = [0, 2, 1].map((delta) => ({ timestamp: timestamp + delta, value }));
+  await send(client, [buildBatch(records, { compression: Compression.ZSTD })]);
+  await fixture.started(1).then(fixture.complete);
+  await receive(client);
+  const offsetAt = async (timestamp: number, meanwhile?: () => Promise<unknown>) => {
+    const topics = [{ name: "t", partitions: [{ partitionIndex: 0, timestamp }] }];
+    await client.send(ListOffsets, 7, { replicaId: -1, topics });
+    await fixture.started(1);
+    if (meanwhile !== undefined) {
+      await meanwhile().then(fixture.complete);
+      await fixture.started(1);
+    }
+    fixture.complete();
+    return (await client.receive(ListOffsets, 7)).body.topics[0].partitions[0].offset;
+  };
+  assertEquals([await offsetAt(timestamp), await offsetAt(timestamp + 1), await offsetAt(-3)], [
+    0,
+    1,
+    1,
+  ]);
+  const topics = [{ name: "t", partitions: [{ partitionIndex: 0, offset: 2 }] }];
+  const deleteRecords = () => other.request(DeleteRecords, 2, { topics, timeoutMs: 10_000 });
+  assertEquals(await offsetAt(timestamp, deleteRecords), 2);
 });

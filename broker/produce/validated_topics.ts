@@ -12,17 +12,20 @@ import {
 } from "../../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
-import { awaitWithTimeout, type Clock } from "../../lib/async/clock.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import type { Pacer } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { RecordValidationError } from "../../storage/log/record_validator.ts";
 import type {
   RejectedRecord,
+  RunSteps,
   SchemaRules,
   SchemaValidator,
   SubjectNameStrategy,
 } from "../../protocol/records/schema_validator.ts";
 import type { PartitionRecords, Verification } from "./partition_records.ts";
+import { type BatchPool, decompressIfSmall, INLINE_READ_BYTES_MAX } from "./pool/batch_pool.ts";
 
 /** How long records wait for schema lookups. */
 const LOOKUP_MS_MAX = 10_000;
@@ -30,6 +33,8 @@ const LOOKUP_MS_MAX = 10_000;
 export interface ValidatedTopicsOptions {
   readonly config: BrokerConfig;
   readonly clock: Clock;
+  readonly pacer: Pacer;
+  readonly batchPool: BatchPool;
   /** Called on first use. Returns null if the node has no schema registry. */
   readonly open: () => Promise<SchemaValidator> | null;
 }
@@ -52,16 +57,26 @@ export class ValidatedTopics {
     }
   }
 
-  /** Whether any of the records need an asynchronous schema lookup. */
+  /**
+   * Whether the records need `verify`, because their schemas are not known to be valid, or because
+   * they are too large to check in one step.
+   */
   needsLookup(requested: readonly PartitionRecords[]): boolean {
-    return this.rules.size > 0 && requested.some((each) => this.rulesFor(each) !== null);
+    if (this.rules.size === 0) return false;
+    let bytesLeft = INLINE_READ_BYTES_MAX;
+    for (const each of requested) {
+      const rules = this.rulesFor(each);
+      if (rules === null) continue;
+      if (this.validator === null) return true;
+      const batch = decompressIfSmall(new BatchView(each.records), bytesLeft);
+      if (batch === null || !this.validator.accepts(batch, each.topic!, rules)) return true;
+      bytesLeft -= batch.size;
+    }
+    return false;
   }
 
-  /** Returns null if these records need no further validation. */
-  private rulesFor({ topic, records, rejection }: PartitionRecords): SchemaRules | null {
-    const rules = rejection === ErrorCode.NONE ? this.rules.get(topic!) : undefined;
-    if (rules === undefined) return null;
-    return this.validator?.accepts(new BatchView(records), topic!, rules) ? null : rules;
+  private rulesFor({ topic, rejection }: PartitionRecords): SchemaRules | null {
+    return rejection === ErrorCode.NONE ? this.rules.get(topic!) ?? null : null;
   }
 
   /** Returns the errors for the partitions whose records fail validation. */
@@ -93,15 +108,32 @@ export class ValidatedTopics {
     }
     // A lookup that times out outlives the buffer of its request.
     const batch = new BatchView(records.slice());
-    const lookUp = async () => {
+    // A corrupt batch cannot be validated. The log rejects it, and the producer retries.
+    if (!batch.isValid) return null;
+    const { clock, pacer, batchPool } = this.options;
+    const timeout = Promise.withResolvers<null>();
+    const timer = clock.schedule(LOOKUP_MS_MAX, () => timeout.resolve(null));
+    let isDone = false;
+    const lookUp = async (decompressed: BatchView) => {
+      if (isDone) return null;
       this.validator = await this.opening!;
-      return await this.validator.rejections(batch, topic!, rules);
+      const run: RunSteps = (steps) => pacer.runLater(steps);
+      return await this.validator.rejections(decompressed, topic!, rules, run);
     };
+    // The timeout covers the wait for other reads, and also keeps this read from delaying them.
+    const inTime = <T>(work: Promise<T>) => Promise.race([work, timeout.promise]);
     try {
-      return toVerification(await awaitWithTimeout(this.options.clock, LOOKUP_MS_MAX, lookUp()));
+      const reading = batchPool.withDecompressed(batch, (read) => inTime(lookUp(read)));
+      return toVerification(await inTime(reading));
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
+      // As in the log, a batch with a valid CRC that cannot be decompressed must not be retried.
+      const isCorrupt = error.errorName === "CORRUPT_MESSAGE";
+      if (isCorrupt) return { error: new KafkaError("UNKNOWN_SERVER_ERROR", error.detail!) };
       return { rejection: codeOf(error), message: error.message };
+    } finally {
+      isDone = true;
+      timer.cancel();
     }
   }
 }

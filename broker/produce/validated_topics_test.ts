@@ -4,15 +4,19 @@ import {
   EMPTY_IMAGE,
 } from "../../cluster/image/metadata_image.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
+import { Pacer } from "../../lib/async/pacer.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
+import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
 import { batchOf, NAMED_VERSION } from "../../tests/support/wire_records.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import type { PartitionRecords } from "./partition_records.ts";
+import { BatchPool } from "./pool/batch_pool.ts";
+import { InProcessExecutor } from "./pool/in_process_executor.ts";
 import { ValidatedTopics } from "./validated_topics.ts";
 
 Deno.test("schema validation: the lookup timeout applies once per request, not per partition", async () => {
@@ -21,6 +25,8 @@ Deno.test("schema validation: the lookup timeout applies once per request, not p
   const topics = new ValidatedTopics({
     config: new BrokerConfig(new Map()),
     clock,
+    pacer: new Pacer(clock, queueMicrotask),
+    batchPool: new BatchPool(new InProcessExecutor(), KEYLESS, clock),
     open: () => Promise.resolve({ accepts: () => false, rejections: () => never }),
   });
   const key = configResourceKey(ConfigResourceType.TOPIC, "t");
@@ -34,6 +40,7 @@ Deno.test("schema validation: the lookup timeout applies once per request, not p
     records,
     isTransactional: false,
     rejection: ErrorCode.NONE,
+    task: null,
   }));
   assertEquals(topics.needsLookup(requested), true);
 

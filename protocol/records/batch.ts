@@ -228,6 +228,13 @@ export class BatchView {
     return this;
   }
 
+  /** Sets the length and clears the codec, but does not update the CRC. */
+  setUncompressed(size: number): this {
+    this.view.setInt32(this.at + LENGTH, size - LOG_OVERHEAD_BYTES);
+    this.bytes[this.at + ATTRIBUTES + 1] &= ~COMPRESSION_MASK;
+    return this;
+  }
+
   private setEncryptedFlag(isEncrypted: boolean): void {
     if (isEncrypted) this.bytes[this.at + ATTRIBUTES] |= ENCRYPTED;
     else this.bytes[this.at + ATTRIBUTES] &= ~ENCRYPTED;

@@ -2,8 +2,13 @@
  * Decodes batches into record objects, for the metadata log, tools and clients. The broker's hot
  * path uses `BatchView` and `RecordCursor` instead.
  */
-import { BatchView } from "./batch.ts";
-import { type CompressionId, decompress } from "./compression/compression.ts";
+import { BATCH_HEADER_BYTES, BatchView } from "./batch.ts";
+import {
+  Compression,
+  type CompressionId,
+  decompress,
+  withStoredRecords,
+} from "./compression/compression.ts";
 import { RecordCursor } from "./record_cursor.ts";
 
 /** The maximum decompressed size of one batch, in bytes. */
@@ -29,6 +34,25 @@ export function readRecords(
   const stored = batch.bytes.subarray(batch.recordsStart, batch.end);
   const data = decompress(batch.compression as CompressionId, stored, bytesMax);
   return recordsOf(batch, data);
+}
+
+/**
+ * Returns the batch if it is uncompressed, and otherwise a copy whose records can be read in place.
+ * The copy is only for reading: its CRC is not valid. Throws like `decompress`.
+ */
+export function decompressBatch(
+  batch: BatchView,
+  bytesMax = MAX_DECOMPRESSED_BATCH_BYTES,
+): BatchView {
+  const { bytes, at, recordsStart, end, compression } = batch;
+  if (compression === Compression.NONE) return batch;
+  const stored = bytes.subarray(recordsStart, end);
+  return withStoredRecords(compression as CompressionId, stored, bytesMax, (data) => {
+    const copy = new Uint8Array(BATCH_HEADER_BYTES + data.length);
+    copy.set(bytes.subarray(at, recordsStart));
+    copy.set(data, BATCH_HEADER_BYTES);
+    return new BatchView(copy).setUncompressed(copy.length);
+  });
 }
 
 /** Returns the records of a batch from its already decompressed data. */

@@ -3,6 +3,7 @@
  * the ID of a schema registered for their topic. The broker does not depend on the schema registry;
  * the server injects an implementation.
  */
+import type { Steps } from "../../lib/async/pacer.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
 
 /** Determines the subject under which a record's schema must be registered. */
@@ -23,7 +24,12 @@ export interface RejectedRecord {
   readonly message: string;
 }
 
-/** Corrupt batches pass, so that the log rejects them with the correct error. */
+export type RunSteps = <R>(steps: Steps<R>) => R | Promise<R>;
+
+/**
+ * Batches must be uncompressed. Malformed records pass, so that the log rejects them with the
+ * correct error.
+ */
 export interface SchemaValidator {
   /**
    * The synchronous fast path: returns true if all records of the batch are already known to be
@@ -32,11 +38,12 @@ export interface SchemaValidator {
   accepts(batch: BatchView, topic: string, rules: SchemaRules): boolean;
   /**
    * Returns the records that are invalid according to the latest registry state. Throws
-   * `KafkaError` if that state cannot be read.
+   * `KafkaError` if that state cannot be read. Each pass over the records is given to `run`.
    */
   rejections(
     batch: BatchView,
     topic: string,
     rules: SchemaRules,
+    run: RunSteps,
   ): Promise<readonly RejectedRecord[]>;
 }

@@ -13,16 +13,11 @@ import {
   type SchemaValidator,
   type SchemaVerdict,
 } from "../host.ts";
+import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
-import {
-  type CompressionId,
-  DecompressError,
-  decompressProduced,
-  MAX_COMPRESSION_ID,
-} from "../../protocol/records/compression/compression.ts";
-import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";
 import { InvalidRecordError, RecordCursor } from "../../protocol/records/record_cursor.ts";
+import type { RunSteps } from "../../protocol/records/schema_validator.ts";
 import { type MarkedPayload, PREFIX_BYTES, readSchemaMark } from "./schemas/payload.ts";
 
 /** The maximum number of cache entries. A topic has one for its keys and one for its values. */
@@ -33,6 +28,8 @@ const REJECTIONS_MAX = 10_000;
 
 /** A batch gets this many lookups, each with at most `REJECTIONS_MAX` queries. Most need one or two. */
 const LOOKUPS_MAX = 8;
+
+const RECORDS_PER_STEP = 256;
 
 /** Valid Protobuf message indexes are a count and at most 100 indexes, of at most 10 bytes each. */
 const INDEX_VARINTS_MAX = 101;
@@ -55,7 +52,6 @@ interface Pass {
 const decoder = new TextDecoder();
 
 export class RecordSchemas implements SchemaValidator {
-  private readonly cursor = new RecordCursor();
   private readonly parts = new Map<string, Part>();
 
   constructor(private readonly source: SchemaSource) {
@@ -65,9 +61,12 @@ export class RecordSchemas implements SchemaValidator {
 
   accepts(batch: BatchView, topic: string, rules: SchemaRules): boolean {
     const [key, value] = this.partsOf(topic, rules);
-    return this.walk(
-      batch,
-      (data) => this.isKnownValid(data, key) && this.isKnownValid(data, value),
+    const { bytes } = batch;
+    return runToCompletion(
+      walk(
+        batch,
+        (cursor) => isKnownValid(cursor, bytes, key) && isKnownValid(cursor, bytes, value),
+      ),
     );
   }
 
@@ -75,12 +74,13 @@ export class RecordSchemas implements SchemaValidator {
     batch: BatchView,
     topic: string,
     rules: SchemaRules,
+    run: RunSteps,
   ): Promise<readonly RejectedRecord[]> {
-    // A corrupt batch cannot be validated. The log rejects it, and the producer retries.
-    if (!batch.isValid) return [];
     const verdicts = new Map<string, SchemaVerdict>();
     for (let lookups = 0;; lookups++) {
-      const { rejections, queries } = this.validate(batch, this.partsOf(topic, rules), verdicts);
+      const { rejections, queries } = await run(
+        validate(batch, this.partsOf(topic, rules), verdicts),
+      );
       if (queries.size === 0) return rejections;
       if (lookups === LOOKUPS_MAX) {
         throw new KafkaError("INVALID_RECORD", "The batch uses too many different schemas");
@@ -124,78 +124,76 @@ export class RecordSchemas implements SchemaValidator {
     }
     return part;
   }
+}
 
-  /**
-   * Calls `visit` with the cursor on each record, and returns false as soon as `visit` does.
-   * Returns true for a corrupt batch, which the log then rejects with a more specific error.
-   */
-  private walk(batch: BatchView, visit: (data: Uint8Array, index: number) => boolean): boolean {
-    const { cursor } = this;
-    const { compression, bytes, recordsStart, end, recordCount } = batch;
-    if (compression > MAX_COMPRESSION_ID) return true;
-    try {
-      const stored = bytes.subarray(recordsStart, end);
-      const codec = compression as CompressionId;
-      const data = decompressProduced(codec, stored, MAX_DECOMPRESSED_BATCH_BYTES);
-      cursor.reset(data, 0, data.length, recordCount);
-      for (let index = 0; cursor.next(); index++) if (!visit(data, index)) return false;
-    } catch (error) {
-      if (!(error instanceof InvalidRecordError || error instanceof DecompressError)) throw error;
+/**
+ * Calls `visit` with a cursor on each record, and returns false as soon as `visit` does. Returns
+ * true for malformed records, which the log then rejects with a more specific error.
+ */
+function* walk(
+  { bytes, recordsStart, end, recordCount }: BatchView,
+  visit: (cursor: RecordCursor, index: number) => boolean,
+): Steps<boolean> {
+  try {
+    const cursor = new RecordCursor().reset(bytes, recordsStart, end, recordCount);
+    for (let index = 0; cursor.next();) {
+      if (!visit(cursor, index)) return false;
+      if (++index % RECORDS_PER_STEP === 0) yield;
     }
-    return true;
+  } catch (error) {
+    if (!(error instanceof InvalidRecordError)) throw error;
   }
+  return true;
+}
 
-  /** Whether the cache shows that the current record's key or value is valid. */
-  private isKnownValid(data: Uint8Array, part: Part | null): boolean {
-    if (part === null) return true;
-    const { cursor } = this;
-    const { isKey } = part.use;
-    const length = isKey ? cursor.keyLength : cursor.valueLength;
-    if (length < 0) return true;
-    if (cursor.headerCount > 0) { // A header may contain the schema ID.
-      const marked = this.marked(isKey);
-      return marked !== null &&
-        isCachedAsValid(part, valueOf(marked), marked.data, 0, marked.data.length);
-    }
-    const at = isKey ? cursor.keyStart : cursor.valueStart;
-    if (length < PREFIX_BYTES || data[at] !== 0) return false;
-    const id = data[at + 1] * 0x1000000 + (data[at + 2] << 16 | data[at + 3] << 8 | data[at + 4]);
-    return isCachedAsValid(part, id, data, at + PREFIX_BYTES, at + length);
+/** Whether the cache shows that the current record's key or value is valid. */
+function isKnownValid(cursor: RecordCursor, data: Uint8Array, part: Part | null): boolean {
+  if (part === null) return true;
+  const { isKey } = part.use;
+  const length = isKey ? cursor.keyLength : cursor.valueLength;
+  if (length < 0) return true;
+  if (cursor.headerCount > 0) { // A header may contain the schema ID.
+    const marked = markOf(cursor, isKey);
+    return marked !== null &&
+      isCachedAsValid(part, valueOf(marked), marked.data, 0, marked.data.length);
   }
+  const at = isKey ? cursor.keyStart : cursor.valueStart;
+  if (length < PREFIX_BYTES || data[at] !== 0) return false;
+  const id = data[at + 1] * 0x1000000 + (data[at + 2] << 16 | data[at + 3] << 8 | data[at + 4]);
+  return isCachedAsValid(part, id, data, at + PREFIX_BYTES, at + length);
+}
 
-  private marked(isKey: boolean): MarkedPayload | null {
-    const { cursor } = this;
-    const headers = cursor.headers().map(([name, value]) => [decoder.decode(name), value] as const);
-    return readSchemaMark((isKey ? cursor.key : cursor.value)!, isKey, headers);
-  }
+function markOf(cursor: RecordCursor, isKey: boolean): MarkedPayload | null {
+  const headers = cursor.headers().map(([name, value]) => [decoder.decode(name), value] as const);
+  return readSchemaMark((isKey ? cursor.key : cursor.value)!, isKey, headers);
+}
 
-  private validate(
-    batch: BatchView,
-    parts: readonly (Part | null)[],
-    verdicts: ReadonlyMap<string, SchemaVerdict>,
-  ): Pass {
-    const { rejections, queries }: Pass = { rejections: [], queries: new Map() };
-    this.walk(batch, (data, batchIndex) => {
-      for (const part of parts) {
-        if (part === null || this.isKnownValid(data, part)) continue;
-        const { use, use: { isKey } } = part;
-        const marked = this.marked(isKey);
-        // The first verdict for a schema shows whether the message indexes matter.
-        let key = verdictKey(isKey, marked, false);
-        if (verdicts.get(key)?.isCacheable === false) key = verdictKey(isKey, marked, true);
-        const verdict = verdicts.get(key);
-        if (verdict === undefined) {
-          if (queries.has(key)) continue;
-          queries.set(key, { ...use, marked: marked && { ...marked, data: indexesOf(marked) } });
-        } else if (!verdict.isValid) {
-          rejections.push({ batchIndex, message: verdict.message });
-          break;
-        }
+function* validate(
+  batch: BatchView,
+  parts: readonly (Part | null)[],
+  verdicts: ReadonlyMap<string, SchemaVerdict>,
+): Steps<Pass> {
+  const { rejections, queries }: Pass = { rejections: [], queries: new Map() };
+  yield* walk(batch, (cursor, batchIndex) => {
+    for (const part of parts) {
+      if (part === null || isKnownValid(cursor, batch.bytes, part)) continue;
+      const { use, use: { isKey } } = part;
+      const marked = markOf(cursor, isKey);
+      // The first verdict for a schema shows whether the message indexes matter.
+      let key = verdictKey(isKey, marked, false);
+      if (verdicts.get(key)?.isCacheable === false) key = verdictKey(isKey, marked, true);
+      const verdict = verdicts.get(key);
+      if (verdict === undefined) {
+        if (queries.has(key)) continue;
+        queries.set(key, { ...use, marked: marked && { ...marked, data: indexesOf(marked) } });
+      } else if (!verdict.isValid) {
+        rejections.push({ batchIndex, message: verdict.message });
+        break;
       }
-      return rejections.length < REJECTIONS_MAX && queries.size < REJECTIONS_MAX;
-    });
-    return { rejections, queries };
-  }
+    }
+    return rejections.length < REJECTIONS_MAX && queries.size < REJECTIONS_MAX;
+  });
+  return { rejections, queries };
 }
 
 /** The data after the schema ID is in `bytes`, from `start` to `end`. */

@@ -1,3 +1,7 @@
+import type { BatchJob, OnJobDone } from "../../broker/produce/pool/batch_job.ts";
+import { ThreadExecutor } from "../../broker/produce/pool/thread_executor.ts";
+import { patchMethod } from "../../lib/testing/patches.ts";
+import { runToCompletion } from "../../lib/async/pacer.ts";
 import { produceBatch, RECORD_TIME_MS } from "../../tests/support/wire_records.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
@@ -198,10 +202,10 @@ Deno.test("schema validation: the result for a Protobuf schema's first message i
     new BatchView(buildBatch([{ timestamp: RECORD_TIME_MS, value: payload(id, ...data) }]));
   const [first, second] = [batchOf(0, 8, 1), batchOf(2, 2, 8, 1)];
   assertEquals(validator.accepts(first, "t", rules), false);
-  assertEquals(await validator.rejections(first, "t", rules), []);
+  assertEquals(await validator.rejections(first, "t", rules, runToCompletion), []);
   assertEquals(validator.accepts(first, "t", rules), true);
   assertEquals(validator.accepts(second, "t", rules), false);
-  assertEquals((await validator.rejections(second, "t", rules)).length, 1);
+  assertEquals((await validator.rejections(second, "t", rules, runToCompletion)).length, 1);
 });
 
 Deno.test("schema validation: valid messages stay cached when other schemas are registered", async () => {
@@ -216,7 +220,12 @@ Deno.test("schema validation: valid messages stay cached when other schemas are 
   const batchOf = (...values: Uint8Array[]) =>
     new BatchView(buildBatch(values.map((value) => ({ timestamp: RECORD_TIME_MS, value }))));
   const valid = [payload(id, 2, 2, 8, 1), payload(order, 4, 1), payload(order, 6, 7)];
-  const rejected = await validator.rejections(batchOf(...valid, payload(id, 0)), "t", rules);
+  const rejected = await validator.rejections(
+    batchOf(...valid, payload(id, 0)),
+    "t",
+    rules,
+    runToCompletion,
+  );
   assertEquals([rejected.map(({ batchIndex }) => batchIndex), source.lookups], [[3], 2]);
   await register(registry, "shop.Item", record("Item"));
   assertEquals(validator.accepts(batchOf(...valid, payload(id, 2, 2, 8, 9)), "t", rules), true);
@@ -254,4 +263,36 @@ Deno.test("schema validation: without a registry, records are rejected with an a
   const { errorCode, errorMessage } = await produceBatch(client, "orders", batch);
   assertEquals(errorName(errorCode), "INVALID_RECORD");
   assertStringIncludes(errorMessage!, "disable confluent.*.schema.validation for the topic");
+});
+
+Deno.test("schema validation: a batch that expands greatly is not decompressed in one step", async () => {
+  await using fixture = await start();
+  const { client, registry, produce } = fixture;
+  const { id } = await register(registry, "big-value", record("Order"));
+  await createTopic(client, "big", { configs: { "confluent.value.schema.validation": "true" } });
+  const value = new Uint8Array(4096);
+  value.set(payload(id));
+  const valid = Array.from({ length: 1000 }, () => ({ value }));
+  let reads = 0;
+  const undo = patchMethod(
+    ThreadExecutor,
+    "run",
+    (run) =>
+      function (job: BatchJob, onDone: OnJobDone) {
+        if (job.config === null) reads++;
+        run.call(this, job, onDone);
+      },
+  )();
+  try {
+    assertEquals((await produce("big", [{ value }], Compression.ZSTD))[0], "NONE");
+    assertEquals((await produce("big", valid, Compression.ZSTD))[0], "NONE");
+    const [error, , indexes] = await produce(
+      "big",
+      [...valid, { value: payload(99) }],
+      Compression.ZSTD,
+    );
+    assertEquals([error, indexes, reads], ["INVALID_RECORD", [1000], 2]);
+  } finally {
+    undo();
+  }
 });

@@ -24,7 +24,7 @@ import type { AppendOrigin } from "./record_validator.ts";
 import type { NonblockingRead } from "../segment/nonblocking_read.ts";
 import type { LogSegments } from "../segment/log_segments.ts";
 import type { Segment } from "../segment/segment.ts";
-import type { TimestampedOffset } from "../segment/segment_scan.ts";
+import type { BatchSearch, TimestampedOffset } from "../segment/segment_scan.ts";
 import { partitionDirectoryName, type TopicPartition } from "../topic_partition.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 import type { VerificationGuard } from "../producer/transaction_verification.ts";
@@ -271,14 +271,16 @@ export class PartitionLog {
   }
 
   /** Returns the first record at or after `timestamp`, or null if there is none. */
-  findByTimestamp(timestamp: number): TimestampedOffset | null {
+  findByTimestamp(timestamp: number, search?: BatchSearch): TimestampedOffset | null {
     const { segments } = this.parts;
-    return this.health.guard(() => segments.findByTimestamp(timestamp, this.logStartOffset));
+    return this.health.guard(() =>
+      segments.findByTimestamp(timestamp, this.logStartOffset, search)
+    );
   }
 
   /** Returns the first record with the largest timestamp, or null if there is none. */
-  findMaxTimestamp(): TimestampedOffset | null {
-    return this.health.guard(() => this.parts.segments.findMaxTimestamp());
+  findMaxTimestamp(search?: BatchSearch): TimestampedOffset | null {
+    return this.health.guard(() => this.parts.segments.findMaxTimestamp(search));
   }
 
   /**

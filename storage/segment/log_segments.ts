@@ -13,6 +13,7 @@ import type { OpenFiles } from "./open_files.ts";
 import { Segment } from "./segment.ts";
 import { CLEANED_SUFFIX, DELETED_SUFFIX, segmentPaths, SWAP_SUFFIX } from "./file_names.ts";
 import {
+  type BatchSearch,
   findByTimestamp,
   findMaxTimestamp,
   type TimestampedOffset,
@@ -231,24 +232,34 @@ export class LogSegments {
   }
 
   /** Returns the first record at or after both `timestamp` and `startOffset`, or null. */
-  findByTimestamp(timestamp: number, startOffset: number): TimestampedOffset | null {
+  findByTimestamp(
+    timestamp: number,
+    startOffset: number,
+    search?: BatchSearch,
+  ): TimestampedOffset | null {
     for (const segment of this.segments) {
       if (segment.indexes.largestTime.timestamp < timestamp) continue;
       // Kafka stops at this segment, even if its matches are all below the log start offset.
-      const found = findByTimestamp(segment, timestamp, startOffset, this.environment.cipher);
+      const found = findByTimestamp(
+        segment,
+        timestamp,
+        startOffset,
+        this.environment.cipher,
+        search,
+      );
       if (found !== null) return found;
     }
     return null;
   }
 
   /** Returns the first record with the largest timestamp, or null if there is none. */
-  findMaxTimestamp(): TimestampedOffset | null {
+  findMaxTimestamp(search?: BatchSearch): TimestampedOffset | null {
     let best = this.segments[0];
     for (const segment of this.segments) {
       const isLater = segment.indexes.largestTime.timestamp > best.indexes.largestTime.timestamp;
       if (isLater) best = segment;
     }
-    return findMaxTimestamp(best, this.environment.cipher);
+    return findMaxTimestamp(best, this.environment.cipher, search);
   }
 
   /**

@@ -1,11 +1,13 @@
 /** Scans the batches of a segment, reading either only the headers or entire batches. */
+import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import {
   BATCH_HEADER_BYTES,
   BatchView,
   CorruptBatchError,
   LOG_OVERHEAD_BYTES,
 } from "../../protocol/records/batch.ts";
-import { readRecords } from "../../protocol/records/read.ts";
+import { decompressBatch } from "../../protocol/records/read.ts";
+import { RecordCursor } from "../../protocol/records/record_cursor.ts";
 import { type BatchCipher, KEYLESS } from "../encryption/batch_cipher.ts";
 import type { Segment } from "./segment.ts";
 
@@ -162,6 +164,30 @@ export interface TimestampedOffset {
   readonly leaderEpoch: number;
 }
 
+export type RecordTest = (timestamp: number, offset: number) => boolean;
+
+/** Returns the first record of a decrypted batch that passes the test, or null. */
+export type BatchSearch = (batch: BatchView, test: RecordTest) => TimestampedOffset | null;
+
+const RECORDS_PER_STEP = 1024;
+
+/** Like a `BatchSearch`, for an uncompressed batch. Throws `InvalidRecordError`. */
+export function* findRecord(batch: BatchView, test: RecordTest): Steps<TimestampedOffset | null> {
+  const { baseOffset, baseTimestamp, isLogAppendTime, maxTimestamp, leaderEpoch } = batch;
+  const { bytes, recordsStart, end, recordCount } = batch;
+  const cursor = new RecordCursor().reset(bytes, recordsStart, end, recordCount);
+  for (let count = 1; cursor.next(); count++) {
+    const timestamp = isLogAppendTime ? maxTimestamp : baseTimestamp + cursor.timestampDelta;
+    const offset = baseOffset + cursor.offsetDelta;
+    if (test(timestamp, offset)) return { timestamp, offset, leaderEpoch };
+    if (count % RECORDS_PER_STEP === 0) yield;
+  }
+  return null;
+}
+
+const searchInline: BatchSearch = (batch, test) =>
+  runToCompletion(findRecord(decompressBatch(batch), test));
+
 /**
  * Returns the first record at or after both `timestamp` and `startOffset`, or null. Throws
  * `CorruptBatchError` if a scanned batch is corrupt, and `MissingKeyError` if its encryption key is
@@ -172,20 +198,17 @@ export function findByTimestamp(
   timestamp: number,
   startOffset: number,
   cipher: BatchCipher = KEYLESS,
+  search: BatchSearch = searchInline,
 ): TimestampedOffset | null {
   const indexed = segment.indexes.lookupTime(timestamp);
   const from = segment.indexes.lookup(Math.max(indexed.offset, startOffset)).position;
   for (const { batch } of scanBatches(segment, from, LOOKUP_SCAN_BYTES)) {
     if (batch.maxTimestamp < timestamp) continue;
-    for (const record of readRecords(cipher.decrypted(batch))) {
-      if (record.timestamp >= timestamp && record.offset >= startOffset) {
-        return {
-          timestamp: record.timestamp,
-          offset: record.offset,
-          leaderEpoch: batch.leaderEpoch,
-        };
-      }
-    }
+    const found = search(
+      cipher.decrypted(batch),
+      (time, offset) => time >= timestamp && offset >= startOffset,
+    );
+    if (found !== null) return found;
   }
   return null;
 }
@@ -194,16 +217,14 @@ export function findByTimestamp(
 export function findMaxTimestamp(
   segment: Segment,
   cipher: BatchCipher = KEYLESS,
+  search: BatchSearch = searchInline,
 ): TimestampedOffset | null {
   const { timestamp, offset } = segment.indexes.largestTime;
   const from = segment.indexes.lookup(offset).position;
   for (const { batch } of scanBatches(segment, from, LOOKUP_SCAN_BYTES)) {
     if (batch.maxTimestamp !== timestamp) continue;
-    const record = readRecords(cipher.decrypted(batch))
-      .find((found) => found.timestamp === timestamp);
-    if (record !== undefined) {
-      return { timestamp, offset: record.offset, leaderEpoch: batch.leaderEpoch };
-    }
+    const found = search(cipher.decrypted(batch), (time) => time === timestamp);
+    if (found !== null) return found;
   }
   return null;
 }

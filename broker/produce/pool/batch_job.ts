@@ -1,6 +1,8 @@
 /** The CPU-heavy part of an append, which needs no state of the log and can run on any thread. */
 import { KafkaError } from "../../../protocol/errors.ts";
 import { BATCH_HEADER_BYTES, BatchView } from "../../../protocol/records/batch.ts";
+import { DecompressError } from "../../../protocol/records/compression/compression.ts";
+import { decompressBatch } from "../../../protocol/records/read.ts";
 import { KEYLESS, type SealingNonce } from "../../../storage/encryption/batch_cipher.ts";
 import type { PreparedBatch } from "../../../storage/log/log_appending.ts";
 import {
@@ -13,7 +15,8 @@ import {
 export interface BatchJob {
   /** One batch with a complete header and a known codec. Its CRC is checked at the append. */
   readonly bytes: Uint8Array;
-  readonly config: RecordRules & { readonly maxMessageBytes: number };
+  /** Null if the job only decompresses. Its `rebuilt` batch is then that of `decompressBatch`. */
+  readonly config: RecordRules & { readonly maxMessageBytes: number } | null;
   /** Unix time in milliseconds. */
   readonly nowMs: number;
   /** Null if the job does not encrypt. */
@@ -28,8 +31,8 @@ export interface Sealing {
 }
 
 /**
- * Receives the result of a job, whose bytes are valid only during the call. It is null if the job
- * could not be run, in which case the log does the work.
+ * Receives the result of a job, whose bytes are valid only during the call if they are encrypted or
+ * in shared memory. It is null if the job could not be run, in which case the caller does the work.
  */
 export type OnJobDone = (prepared: PreparedBatch | null, workMs: number) => void;
 
@@ -58,6 +61,7 @@ export interface BatchExecutor {
 export function runBatchJob(job: BatchJob, bytesMax?: number): PreparedBatch {
   const { config, nowMs, sealing } = job;
   const batch = new BatchView(job.bytes);
+  if (config === null) return { records: decompressRecords(batch), sealed: null };
   let records: ValidatedRecords;
   try {
     records = validateRecords(batch, { config, origin: "client", nowMs }, bytesMax);
@@ -74,6 +78,17 @@ export function runBatchJob(job: BatchJob, bytesMax?: number): PreparedBatch {
   const { nonce, baseOffset, leaderEpoch } = sealing;
   const assigned = assignOffsets(batch, records, { config, baseOffset, leaderEpoch, nowMs });
   return { records, sealed: KEYLESS.sealWith(assigned, nonce) };
+}
+
+function decompressRecords(batch: BatchView): PreparedBatch["records"] {
+  try {
+    const rebuilt = decompressBatch(batch);
+    const recordBytes = rebuilt.size - BATCH_HEADER_BYTES;
+    return { maxTimestamp: batch.maxTimestamp, recordBytes, rebuilt };
+  } catch (error) {
+    if (!(error instanceof DecompressError)) throw error;
+    return new KafkaError("CORRUPT_MESSAGE", error.message);
+  }
 }
 
 /** The total size of the batches that a job has produced. */

@@ -3,13 +3,24 @@
  * result until its append (ADR 27).
  */
 import type { Clock } from "../../../lib/async/clock.ts";
+import { ConcurrencyLimit } from "../../../lib/async/concurrency_limit.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
+import { Compression, DecompressError } from "../../../protocol/records/compression/compression.ts";
+import { decompressBatch } from "../../../protocol/records/read.ts";
 import type { BatchCipher } from "../../../storage/encryption/batch_cipher.ts";
 import type { EncryptionKeys } from "../../../storage/encryption/encryption_keys.ts";
 import type { PreparedBatch } from "../../../storage/log/log_appending.ts";
 import type { LogConfig } from "../../../storage/log/log_config.ts";
-import { type BatchExecutor, copyOutput, outputBytesOf, type Sealing } from "./batch_job.ts";
+import {
+  type BatchExecutor,
+  type BatchJob,
+  copyOutput,
+  type OnJobDone,
+  outputBytesOf,
+  runBatchJob,
+  type Sealing,
+} from "./batch_job.ts";
 import { RecordBuffers } from "./record_buffers.ts";
 
 const MIB = 1024 * 1024;
@@ -24,6 +35,26 @@ const CLIENT_INPUT_BYTES_MAX = 8 * MIB;
  */
 const OUTPUT_BYTES_MAX = 32 * MIB;
 export const CLIENT_OUTPUT_BYTES_MAX = 8 * MIB;
+
+/** The event loop reads this many bytes of records in one step, which takes a few milliseconds. */
+export const INLINE_READ_BYTES_MAX = 2 * MIB;
+
+/** The number of decompressed batches that are read at a time. Each may have 256 MiB. */
+const READS_MAX = 2;
+
+/** Like `decompressBatch`, but returns null if the batch is too large, or cannot be decompressed. */
+export function decompressIfSmall(
+  batch: BatchView,
+  bytesMax = INLINE_READ_BYTES_MAX,
+): BatchView | null {
+  if (batch.size > bytesMax) return null;
+  try {
+    return decompressBatch(batch, bytesMax);
+  } catch (error) {
+    if (!(error instanceof DecompressError)) throw error;
+    return null;
+  }
+}
 
 /** The partition that a batch will be appended to. */
 export interface Destination {
@@ -79,6 +110,9 @@ export class BatchPool {
   /** The number of offsets that started tasks will take in each encrypted partition. */
   private readonly expectedOffsets = new Map<Destination, number>();
   private readonly expansions = new WeakMap<Destination, number>();
+  private readonly reads: ConcurrencyLimit;
+  /** Each starts the job of a read. They go first, because there are at most `READS_MAX`. */
+  private readonly queuedReads: (() => void)[] = [];
   /** Totals for metrics. */
   readonly counts = { batches: 0, workMs: 0, queued: 0 };
 
@@ -87,6 +121,7 @@ export class BatchPool {
     private readonly cipher: BatchCipher,
     private readonly clock: Clock,
   ) {
+    this.reads = new ConcurrencyLimit(READS_MAX, clock);
     this.inputs = new RecordBuffers(clock, INPUT_BYTES_MAX, CLIENT_INPUT_BYTES_MAX);
     this.outputs = new RecordBuffers(clock, OUTPUT_BYTES_MAX, CLIENT_OUTPUT_BYTES_MAX);
   }
@@ -138,6 +173,31 @@ export class BatchPool {
     };
   }
 
+  /**
+   * Calls `read` with the result of `decompressBatch`, which runs in a thread if the batch is large.
+   * Rejects with CORRUPT_MESSAGE if that fails. `read` delays other reads until it settles.
+   */
+  withDecompressed<T>(batch: BatchView, read: (batch: BatchView) => Promise<T>): Promise<T> {
+    if (batch.compression === Compression.NONE) return read(batch);
+    return this.reads.run(async () =>
+      await read(decompressIfSmall(batch) ?? await this.decompress(batch))
+    );
+  }
+
+  private async decompress({ bytes, at, end }: BatchView): Promise<BatchView> {
+    const job = { bytes: bytes.subarray(at, end), config: null, nowMs: 0, sealing: null };
+    const prepared = await new Promise<PreparedBatch | null>((resolve) => {
+      this.queuedReads.push(() => {
+        if (this.executor.state === "unavailable") return resolve(null);
+        this.run(job, (result) => resolve(result && outOfSharedMemory(result)));
+      });
+      this.dispatch();
+    });
+    const { records } = prepared ?? runBatchJob(job);
+    if (records instanceof KafkaError) throw records;
+    return records.rebuilt!;
+  }
+
   private wait(task: Task): Promise<void> | null {
     if (task.state === "queued") {
       this.queues.get(task.client)!.awaited = task;
@@ -175,6 +235,10 @@ export class BatchPool {
   private dispatch(): void {
     const { executor } = this;
     while (executor.state === "unavailable" || executor.hasCapacity) {
+      if (this.queuedReads.length > 0) {
+        this.queuedReads.shift()!();
+        continue;
+      }
       const task = this.takeNext();
       if (task === null) return;
       if (executor.state === "unavailable") this.complete(task, null, 0);
@@ -201,10 +265,14 @@ export class BatchPool {
     const sealing = this.planSealing(task, batch);
     task.state = "running";
     const job = { bytes, config: task.config, nowMs: this.clock.now(), sealing };
+    this.run(job, (prepared, workMs) => this.complete(task, prepared, workMs));
+  }
+
+  private run(job: BatchJob, onDone: OnJobDone): void {
     this.executor.run(job, (prepared, workMs) => {
       this.counts.batches++;
       this.counts.workMs += workMs;
-      this.complete(task, prepared, workMs);
+      onDone(prepared, workMs);
       this.dispatch();
     });
   }
@@ -246,4 +314,11 @@ export class BatchPool {
     this.inputs.close();
     this.outputs.close();
   }
+}
+
+function outOfSharedMemory(prepared: PreparedBatch): PreparedBatch {
+  const { records } = prepared;
+  const isShared = !(records instanceof KafkaError) &&
+    records.rebuilt?.bytes.buffer instanceof SharedArrayBuffer;
+  return isShared ? copyOutput(prepared, new Uint8Array(outputBytesOf(prepared))) : prepared;
 }

@@ -83,6 +83,7 @@ const Field = {
   recordBytes: 17,
   rebuiltBytes: 18,
   sealedBytes: 19,
+  hasConfig: 20,
 } as const;
 const FIELD_COUNT = Object.keys(Field).length;
 
@@ -129,6 +130,9 @@ export class JobSlot {
     fields[Field.batchBytes] = bytes.length;
     if (this.hasBatch) this.bytes.set(bytes, fields[Field.batchAt]);
     fields[Field.nowMs] = nowMs;
+    fields[Field.hasConfig] = Number(config !== null);
+    fields[Field.envelopeBytes] = sealing?.nonce.start.length ?? 0;
+    if (config === null) return;
     fields[Field.compact] = Number(config.compact);
     fields[Field.logAppendTime] = Number(config.logAppendTime);
     fields[Field.beforeMaxMs] = config.messageTimestampBeforeMaxMs;
@@ -137,7 +141,6 @@ export class JobSlot {
     fields[Field.gzipLevel] = config.compressionLevels.gzip;
     fields[Field.zstdLevel] = config.compressionLevels.zstd;
     fields[Field.maxMessageBytes] = config.maxMessageBytes;
-    fields[Field.envelopeBytes] = sealing?.nonce.start.length ?? 0;
     if (sealing === null) return;
     this.bytes.set(sealing.nonce.key, KEY_AT);
     this.bytes.set(sealing.nonce.start, ENVELOPE_AT);
@@ -152,7 +155,7 @@ export class JobSlot {
     const at = fields[Field.batchAt];
     return {
       bytes: largeBatch ?? this.bytes.subarray(at, at + fields[Field.batchBytes]),
-      config: {
+      config: fields[Field.hasConfig] === 0 ? null : {
         compact: fields[Field.compact] === 1,
         logAppendTime: fields[Field.logAppendTime] === 1,
         messageTimestampBeforeMaxMs: fields[Field.beforeMaxMs],

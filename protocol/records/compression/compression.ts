@@ -117,6 +117,16 @@ export function withProducedRecords<T>(
   return withOutputBuffer(bytesMax, (output) => use(decode(id, bytes, output, true, "fastest")));
 }
 
+/** Like `withProducedRecords`, but accepts what `decompress` does. */
+export function withStoredRecords<T>(
+  id: CompressionId,
+  bytes: Uint8Array,
+  bytesMax: number,
+  use: (data: Uint8Array) => T,
+): T {
+  return withOutputBuffer(bytesMax, (output) => use(decode(id, bytes, output, false, "fastest")));
+}
+
 /** Returns a view of `output`, or new memory if the library allocates its own. */
 function decode(
   id: CompressionId,
