@@ -22,6 +22,11 @@ function describe({ instancePath, message, params, keyword }: ErrorObject): stri
 }
 
 function createAjv(patterns: Patterns, useDefaults: boolean): Ajv2020 {
+  // Ajv treats patterns with the same `toString()` as one.
+  const regExp = (source: string) => {
+    const pattern = patterns.get(source);
+    return { test: (text: string) => pattern.test(text), toString: () => source };
+  };
   const ajv = new Ajv2020({
     strict: false,
     inlineRefs: false,
@@ -35,7 +40,7 @@ function createAjv(patterns: Patterns, useDefaults: boolean): Ajv2020 {
     code: {
       // This pass slows down compilation, and V8 optimizes the code anyway.
       optimize: false,
-      regExp: Object.assign((source: string) => patterns.get(source), { code: "" }) as never,
+      regExp: Object.assign(regExp, { code: "" }),
     },
   });
   addFormats.default(ajv);

@@ -43,3 +43,11 @@ Deno.test("JSON Schema: unevaluatedProperties sees the properties of a definitio
   validate({ closed: { a: 1 } });
   assertThrows(() => validate({ closed: { a: 1, b: 1 } }), SchemaDataError, '/closed has "b"');
 });
+
+Deno.test("JSON Schema: different patterns with lookaheads are not confused", () => {
+  const validate = validatorOf({
+    properties: { a: { pattern: "^(?!a)" }, b: { pattern: "^(?!b)" } },
+  });
+  validate({ a: "b", b: "a" });
+  assertThrows(() => validate({ b: "b" }), SchemaDataError, "/b must match pattern");
+});
