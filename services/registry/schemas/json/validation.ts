@@ -1,5 +1,12 @@
 /** Validates data against a schema. This is the only module that imports `ajv`. */
-import { Ajv2020, type ErrorObject, type ValidateFunction } from "ajv/dist/2020.js";
+import {
+  _,
+  Ajv2020,
+  type CodeKeywordDefinition,
+  type ErrorObject,
+  Name,
+  type ValidateFunction,
+} from "ajv/dist/2020.js";
 import addFormats from "ajv-formats";
 import { SchemaDataError } from "../parsed_schema.ts";
 import type { SchemaDocuments } from "./documents.ts";
@@ -44,7 +51,25 @@ function createAjv(patterns: Patterns, useDefaults: boolean): Ajv2020 {
     },
   });
   addFormats.default(ajv);
+  patchPatternProperties(ajv);
   return ajv;
+}
+
+/**
+ * Ajv 8.20 leaves its set of evaluated properties undefined after a failed branch of `anyOf`, `oneOf` or `if`,
+ * and `patternProperties` then throws a `TypeError` when it adds to that set.
+ */
+function patchPatternProperties(ajv: Ajv2020): void {
+  const builtIn = ajv.getKeyword("patternProperties") as CodeKeywordDefinition;
+  ajv.removeKeyword("patternProperties").addKeyword({
+    ...builtIn,
+    before: "dependentRequired",
+    code(context) {
+      const { props } = context.it;
+      if (props instanceof Name) context.gen.assign(props, _`${props} || {}`);
+      builtIn.code(context);
+    },
+  });
 }
 
 /** Throws `SchemaDataError` if `compile` overflows the stack. */

@@ -51,3 +51,16 @@ Deno.test("JSON Schema: different patterns with lookaheads are not confused", ()
   validate({ a: "b", b: "a" });
   assertThrows(() => validate({ b: "b" }), SchemaDataError, "/b must match pattern");
 });
+
+Deno.test("JSON Schema: patternProperties works after a branch with properties has failed", () => {
+  for (const rest of [{}, { unevaluatedProperties: false }]) {
+    const validate = validatorOf({
+      $schema: "https://json-schema.org/draft/2020-12/schema",
+      anyOf: [{ required: ["a"], properties: { a: true } }, { required: ["b"] }],
+      patternProperties: { "^b": { type: "number" } },
+      ...rest,
+    });
+    validate({ b: 1 });
+    assertThrows(() => validate({ b: "" }), SchemaDataError, "/b must be number");
+  }
+});
