@@ -161,6 +161,8 @@ class Writer {
         written[keyword] = [...(written[keyword] as Schema[] | undefined ?? []), ...schemas];
       }
     }
+    // The validator cannot compile an empty enum.
+    if (Array.isArray(written.enum) && written.enum.length === 0) return false;
     const format = raw.get("format");
     if (typeof format === "string" && formatsOf(draft).includes(format)) written.format = format;
     translate(raw, draft, written, convertChild);

@@ -64,3 +64,9 @@ Deno.test("JSON Schema: patternProperties works after a branch with properties h
     assertThrows(() => validate({ b: "" }), SchemaDataError, "/b must be number");
   }
 });
+
+Deno.test("JSON Schema: an empty enum matches nothing", () => {
+  const validate = validatorOf({ properties: { a: { enum: [] }, b: { not: { enum: [] } } } });
+  validate({ b: 1 });
+  assertThrows(() => validate({ a: 1 }), SchemaDataError, "/a");
+});
