@@ -325,22 +325,31 @@ export class ClusterClient {
    * there can be one caller per partition. Throws UNKNOWN_TOPIC_OR_PARTITION.
    */
   async topic(name: string): Promise<TopicMetadata> {
-    const cached = this.topics.get(name) ?? this.loadingTopics.get(name);
+    const cached = this.topics.get(name);
     if (cached !== undefined) return cached;
-    const loading = this.loadTopic(name);
-    this.loadingTopics.set(name, loading);
+    const earlier = this.loadingTopics.get(name);
+    if (earlier === undefined) return await this.loadTopic(name);
     try {
-      return await loading;
-    } finally {
-      if (this.loadingTopics.get(name) === loading) this.loadingTopics.delete(name);
+      return await earlier;
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error;
+      // The request predates this call, so the topic may have been created since.
+      return await (this.loadingTopics.get(name) ?? this.loadTopic(name));
     }
   }
 
-  private async loadTopic(name: string): Promise<TopicMetadata> {
-    const [topic] = (await this.metadata([name])).topics;
-    requireNoError(topic.errorCode, `topic ${name}: ${errorMessage(topic.errorCode)}`);
-    this.topics.set(name, topic);
-    return topic;
+  private loadTopic(name: string): Promise<TopicMetadata> {
+    const isCurrent = () => this.loadingTopics.get(name) === loading;
+    const loading: Promise<TopicMetadata> = this.metadata([name]).then(({ topics: [topic] }) => {
+      requireNoError(topic.errorCode, `topic ${name}: ${errorMessage(topic.errorCode)}`);
+      // A response that was requested before an invalidation may name the old leaders.
+      if (isCurrent()) this.topics.set(name, topic);
+      return topic;
+    }).finally(() => {
+      if (isCurrent()) this.loadingTopics.delete(name);
+    });
+    this.loadingTopics.set(name, loading);
+    return loading;
   }
 
   /** Evicts a topic's cached metadata after an error. */

@@ -64,6 +64,27 @@ Deno.test("cluster: concurrent lookups of a topic share one request, unless it w
   assertEquals(broker.received.length, 3);
 });
 
+Deno.test("cluster: a response that predates an invalidation is not cached", async () => {
+  await using broker = FakeBroker.listen();
+  broker.on(Metadata, () => metadataOf([broker], [0]));
+  using client = clientOf(broker);
+  const stale = client.topic("t");
+  client.invalidateTopic("t");
+  await stale;
+  await client.topic("t");
+  assertEquals(broker.received.length, 2);
+});
+
+Deno.test("cluster: a lookup does not fail because an earlier request found no topic", async () => {
+  await using broker = FakeBroker.listen();
+  const missing = { topics: [{ name: "t", errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }] };
+  broker.on(Metadata, () => broker.received.length === 1 ? missing : metadataOf([broker], [0]));
+  using client = clientOf(broker);
+  const results = await Promise.allSettled([0, 1, 2].map(() => client.topic("t")));
+  assertEquals(results.map(({ status }) => status), ["rejected", "fulfilled", "fulfilled"]);
+  assertEquals(broker.received.length, 2);
+});
+
 Deno.test("cluster: an API that the broker does not support causes UNSUPPORTED_VERSION", async () => {
   await using broker = FakeBroker.listen().on(Heartbeat, () => ({}), { min: 5, max: 9 });
   using client = clientOf(broker);
