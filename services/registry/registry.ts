@@ -43,7 +43,7 @@ export type RegistryOptions = Omit<SchemasTopicOptions, "reader">;
 
 export class Registry implements SchemasReader {
   private state = new StateWithFirstId();
-  private cache = new SchemaCache();
+  private cache = new SchemaCache(this.state);
   private readonly topic: SchemasTopic;
   private readonly changes = new SerialQueue();
   private isLoaded = false;
@@ -75,7 +75,7 @@ export class Registry implements SchemasReader {
   reset(): void {
     this.onChange.emit();
     this.state = new StateWithFirstId();
-    this.cache = new SchemaCache();
+    this.cache = new SchemaCache(this.state);
     this.isTailing = false;
   }
 

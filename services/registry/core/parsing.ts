@@ -68,11 +68,12 @@ interface Submitted {
  */
 export class SchemaParser {
   private readonly submitted: Submitted[] = [];
+  private readonly submittedHashes = new Map<ParsedSchema, string | null>();
 
   constructor(
     private readonly state: RegistryState,
     private readonly parserOf: (type: SchemaType) => ParseSchema,
-    private readonly cache = new SchemaCache(),
+    private readonly cache = new SchemaCache(state),
     readonly scans = new VersionScans(),
   ) {}
 
@@ -155,9 +156,8 @@ export class SchemaParser {
   /** Whether both have the same `resolved()` text. Throws `RegistryError`. */
   resolvesEqually(parsed: ParsedSchema, stored: StoredSchema): boolean {
     if (parsed.resolved === undefined) return false;
-    const { resolvedHashes } = this.cache;
-    return resolvedHashes.getOrInsertComputed(parsed, () => resolvedHash(parsed)) ===
-      resolvedHashes.getOrInsertComputed(stored, () => resolvedHash(this.scanned(stored)));
+    return this.submittedHashes.getOrInsertComputed(parsed, () => resolvedHash(parsed)) ===
+      this.cache.resolvedHash(stored, () => resolvedHash(this.scanned(stored)));
   }
 
   /**

@@ -1,7 +1,7 @@
 /** Caches what is derived from stored schemas, for all operations on one registry state. */
 import { LRUCache } from "lru-cache";
 import type { ParsedSchema } from "../schemas/parsed_schema.ts";
-import type { RegisteredSchema } from "./state.ts";
+import type { RegisteredSchema, RegistryState } from "./state.ts";
 import { contextOf } from "./subjects.ts";
 
 /** The capacities of the two segments, in characters of schema text including references. */
@@ -24,38 +24,54 @@ interface Scanned {
   readonly subject: string;
 }
 
-/** The ID distinguishes a schema that was registered again after its references were replaced. */
-function keyOf({ type, guid, id, subject }: RegisteredSchema): string {
-  return `${type} ${guid} ${id} ${contextOf(subject)}`;
-}
-
 /**
  * Schemas that were parsed for a scan of a subject's versions have a separate segment, so that a scan
  * never evicts the schemas that records use.
  */
 export class SchemaCache {
   /** Hashes of `ParsedSchema.resolved()`. They are small, so each lives as long as its version. */
-  readonly resolvedHashes = new WeakMap<RegisteredSchema | ParsedSchema, string | null>();
+  private readonly hashes = new WeakMap<
+    RegisteredSchema,
+    { revision: number; hash: string | null }
+  >();
   private readonly used: LRUCache<string, ParsedSchema>;
   private readonly scanned: LRUCache<string, Scanned>;
 
-  constructor(limits: CacheLimits = LIMITS) {
+  constructor(private readonly state: RegistryState, limits: CacheLimits = LIMITS) {
     this.used = new LRUCache({ maxSize: limits.usedCharactersMax });
     this.scanned = new LRUCache({ maxSize: limits.scannedCharactersMax });
   }
 
+  /** Changes if the schema's references may have been replaced. */
+  private revisionOf({ references }: RegisteredSchema): number {
+    return references.length === 0 ? 0 : this.state.discardedVersions;
+  }
+
+  private keyOf(schema: RegisteredSchema): string {
+    return `${schema.type} ${schema.guid} ${this.revisionOf(schema)} ${contextOf(schema.subject)}`;
+  }
+
+  resolvedHash(schema: RegisteredSchema, compute: () => string | null): string | null {
+    const revision = this.revisionOf(schema);
+    let entry = this.hashes.get(schema);
+    if (entry?.revision !== revision) {
+      this.hashes.set(schema, entry = { revision, hash: compute() });
+    }
+    return entry.hash;
+  }
+
   get(schema: RegisteredSchema): ParsedSchema | undefined {
-    return this.used.get(keyOf(schema));
+    return this.used.get(this.keyOf(schema));
   }
 
   /** Caches even a schema that exceeds the capacity, or it would be parsed for every record. */
   set(schema: RegisteredSchema, parsed: ParsedSchema, characters: number): void {
     const size = Math.min(Math.max(characters, ENTRY_CHARACTERS_MIN), this.used.maxSize);
-    this.used.set(keyOf(schema), parsed, { size });
+    this.used.set(this.keyOf(schema), parsed, { size });
   }
 
   getScanned(schema: RegisteredSchema): ParsedSchema | undefined {
-    const key = keyOf(schema);
+    const key = this.keyOf(schema);
     return this.used.peek(key) ?? this.scanned.get(key)?.parsed;
   }
 
@@ -73,6 +89,6 @@ export class SchemaCache {
       if ((oldest as Scanned).subject === subject) return;
       scanned.pop();
     }
-    scanned.set(keyOf(schema), { parsed, subject }, { size });
+    scanned.set(this.keyOf(schema), { parsed, subject }, { size });
   }
 }

@@ -52,13 +52,16 @@ export class RegistryState {
   /** The schemas that reference each version. The inner key is `context id`. */
   private readonly referrers = new Map<string, Map<string, ContextId>>();
   private sorted: readonly string[] | null = null;
+  /** Counts the versions that were permanently deleted or overwritten. References may then resolve differently. */
+  discardedVersions = 0;
 
   apply(change: Change, timestampMs: number): void {
     switch (change.kind) {
       case "SCHEMA": {
         const { subject, version, value } = change;
-        this.remove(subject, version);
-        if (value !== null) this.add({ ...value, guid: computeGuid(value), timestampMs });
+        const stored = value && { ...value, guid: computeGuid(value), timestampMs };
+        this.remove(subject, version, stored?.guid);
+        if (stored !== null) this.add(stored);
         return;
       }
       case "CONFIG":
@@ -120,10 +123,11 @@ export class RegistryState {
     }
   }
 
-  private remove(subject: string, version: number): void {
+  private remove(subject: string, version: number, replacementGuid?: string): void {
     const versions = this.schemas.get(subject);
     const schema = versions?.get(version);
     if (versions === undefined || schema === undefined) return;
+    if (schema.guid !== replacementGuid) this.discardedVersions++;
     versions.delete(version);
     if (versions.size === 0) {
       this.schemas.delete(subject);

@@ -9,9 +9,9 @@ import type { SchemaType } from "../schemas/parsed_schema.ts";
 import { parseProtobufSchema } from "../schemas/protobuf/mod.ts";
 import { RegistryError } from "./errors.ts";
 import { SchemaParser } from "./parsing.ts";
-import type { Change } from "./records.ts";
+import type { Change, SchemaVersion } from "./records.ts";
 import { Registration, type SchemaRequest } from "./registering.ts";
-import { SchemaCache } from "./schema_cache.ts";
+import { type CacheLimits, SchemaCache } from "./schema_cache.ts";
 import { RegistryState } from "./state.ts";
 
 const PARSERS = { AVRO: parseAvroSchema, JSON: parseJsonSchema, PROTOBUF: parseProtobufSchema };
@@ -43,8 +43,10 @@ function history(subject: string, type: SchemaType, count: number, firstId = 1):
 /** A registry state that counts the parses of each operation. */
 class Counted {
   readonly state = new RegistryState();
+  private readonly cache: SchemaCache;
 
-  constructor(changes: readonly Change[], private readonly cache = new SchemaCache()) {
+  constructor(changes: readonly Change[], limits?: CacheLimits) {
+    this.cache = new SchemaCache(this.state, limits);
     for (const change of changes) this.state.apply(change, 0);
   }
 
@@ -67,8 +69,7 @@ class Counted {
 }
 
 /** Each segment holds ten small schemas. */
-const smallCache = () =>
-  new SchemaCache({ usedCharactersMax: 20_480, scannedCharactersMax: 20_480 });
+const SMALL_CACHE = { usedCharactersMax: 20_480, scannedCharactersMax: 20_480 };
 
 Deno.test("registry: a registration parses the new schema and each earlier version once", () => {
   for (const type of ["AVRO", "JSON", "PROTOBUF"] as const) {
@@ -82,7 +83,7 @@ Deno.test("registry: a registration parses the new schema and each earlier versi
 
 Deno.test("registry: a lookup without a match parses Avro versions once, and other versions never", () => {
   for (const type of ["AVRO", "JSON", "PROTOBUF"] as const) {
-    const counted = new Counted(history("s", type, 30), smallCache());
+    const counted = new Counted(history("s", type, 30), SMALL_CACHE);
     const lookUp = (number: number) =>
       counted.parses((each) =>
         assertEquals(each.lookUp("s", request(type, number), false, false), null)
@@ -93,7 +94,7 @@ Deno.test("registry: a lookup without a match parses Avro versions once, and oth
 
 Deno.test("registry: a scan that exceeds the cache evicts neither itself nor schemas in use", () => {
   const changes = [...history("s", "JSON", 30), ...history("t", "JSON", 5, 101)];
-  const counted = new Counted(changes, smallCache());
+  const counted = new Counted(changes, SMALL_CACHE);
   const use = () => counted.parses((_, parser) => parser.stored(counted.state.latest("t")!));
   assertEquals(use(), 1);
   assertEquals(counted.register("s", request("JSON", 51)), 1 + 30);
@@ -105,14 +106,37 @@ Deno.test("registry: a scan that exceeds the cache evicts neither itself nor sch
 });
 
 Deno.test("registry: the cache is bounded by size, but retains one schema of any size", () => {
-  const counted = new Counted([], smallCache());
+  const counted = new Counted([], SMALL_CACHE);
   const use = (id: number, characters: number) => {
     const text = TEXTS.JSON("a".repeat(characters));
-    const schema = { ...request("JSON", 0), text, subject: "s", version: id, id, guid: "" };
+    const schema = { ...request("JSON", 0), text, subject: "s", version: id, id, guid: `${id}` };
     return counted.parses((_, parser) => parser.stored(schema));
   };
   assertEquals([1, 2, 1, 3, 1, 2].map((id) => use(id, 8000)), [1, 1, 0, 1, 0, 1]);
   assertEquals([use(4, 50_000), use(4, 50_000)], [1, 0]);
+});
+
+Deno.test("registry: a schema is parsed again if an import replaces a version that it references", () => {
+  const imported = (subject: string, id: number, fields: Partial<SchemaVersion>): Change => {
+    const value = { ...request("AVRO", 1), ...fields, subject, version: 1, id, isDeleted: false };
+    return { kind: "SCHEMA", subject, version: 1, value };
+  };
+  const references = [{ name: "A", subject: "a", version: 1 }];
+  const referrer = imported("b", 2, { text: '["A"]', references });
+  const counted = new Counted([imported("a", 1, {}), referrer]);
+  const use = () => counted.parses((_, parser) => parser.stored(counted.state.latest("b")!));
+  assertEquals([use(), use()], [1, 0]);
+  counted.state.apply(imported("a", 1, {}), 0);
+  assertEquals(use(), 0);
+  for (const subject of ["b", "a"]) {
+    counted.state.apply({ kind: "SCHEMA", subject, version: 1, value: null }, 0);
+  }
+  for (const change of [imported("a", 1, request("AVRO", 2)), referrer]) {
+    counted.state.apply(change, 0);
+  }
+  assertEquals([use(), use()], [1, 0]);
+  counted.state.apply(imported("a", 3, request("AVRO", 3)), 0);
+  assertEquals(use(), 1);
 });
 
 Deno.test("registry: an oversized schema is rejected without parsing, unless it is only padded", () => {
