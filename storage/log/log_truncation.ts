@@ -83,7 +83,7 @@ export class LogTruncation {
   /** A small truncation completes synchronously, before the first `await`. */
   private async run(task: TruncationTask): Promise<void> {
     this.inProgress = task;
-    const read = this.parts.segments.newRead();
+    let read = this.parts.segments.newRead();
     for (let steps = task(read); this.inProgress === task;) {
       const outcome = this.health.guard(() => this.runSlice(steps));
       if (outcome === "done") this.inProgress = null;
@@ -92,7 +92,8 @@ export class LogTruncation {
         if (!this.parts.isInUse) throw new KafkaError("KAFKA_STORAGE_ERROR", "The log is closed");
         steps = task(read);
       } else {
-        if (outcome === "outOfDescriptors") steps = task(read);
+        // The old read may retain the error of a load.
+        if (outcome === "outOfDescriptors") steps = task(read = this.parts.segments.newRead());
         await sleep(
           this.parts.environment.clock,
           outcome === "outOfDescriptors" ? DESCRIPTOR_BACKOFF_MS : 0,

@@ -288,6 +288,20 @@ for (const fully of [false, true]) {
   });
 }
 
+Deno.test("truncation: a load that fails for lack of file descriptors is repeated", async () => {
+  const test = logOf(5, { indexIntervalBytes: 0 });
+  await test.reopen();
+  test.files.evict();
+  test.files.readDelay = (path) => Promise.reject(new FileSystemError("EMFILE", path));
+  const truncation = test.log.truncateTo(4);
+  await settle();
+  test.files.readDelay = () => null;
+  test.clock.advance(100);
+  await settle();
+  assertEquals([test.log.logEndOffset, test.log.isOffline], [4, false]);
+  await truncation;
+});
+
 Deno.test("truncation: records restored by a power failure are not attributed to a later epoch", async () => {
   const test = logOf(4);
   await test.log.sync();
