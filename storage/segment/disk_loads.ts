@@ -12,6 +12,8 @@ export const CONCURRENT_LOADS_MAX = 8;
 /** The reads of one log directory. */
 export interface DirectoryLoads {
   readonly limit: ConcurrencyLimit;
+  /** Bulk reads pass this limit first, so only a few of them are ever ahead of another read. */
+  readonly bulkLimit: ConcurrencyLimit;
   /** The number of reads that are queued or running. */
   pending: number;
   /** The bytes read so far. */
@@ -25,11 +27,12 @@ export class DiskLoads {
   constructor(private readonly clock: Clock, private readonly directoryCount = 1) {}
 
   /** Runs a read of a partition's file at `path`, which resolves to its byte count. */
-  async run(path: string, read: () => Promise<number>): Promise<number> {
+  async run(path: string, read: () => Promise<number>, { isBulk = false } = {}): Promise<number> {
     const directory = this.ofFile(path);
+    const limited = () => directory.limit.run(read);
     directory.pending++;
     try {
-      const bytes = await directory.limit.run(read);
+      const bytes = await (isBulk ? directory.bulkLimit.run(limited) : limited());
       directory.bytes += bytes;
       return bytes;
     } finally {
@@ -48,7 +51,8 @@ export class DiskLoads {
     let directory = this.directories.get(key);
     if (directory === undefined) {
       const loadsMax = Math.max(1, Math.floor(CONCURRENT_LOADS_MAX / this.directoryCount));
-      directory = { limit: new ConcurrencyLimit(loadsMax, this.clock), pending: 0, bytes: 0 };
+      const newLimit = () => new ConcurrencyLimit(loadsMax, this.clock);
+      directory = { limit: newLimit(), bulkLimit: newLimit(), pending: 0, bytes: 0 };
       this.directories.set(key, directory);
     }
     return directory;

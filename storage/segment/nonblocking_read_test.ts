@@ -3,6 +3,7 @@ import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
 import type { LogConfig } from "../log/log_config.ts";
 import { producerBatch, TEST_TIME_MS } from "../testing/batches.ts";
+import { settle } from "../testing/settle.ts";
 import { TestLog, valuesIn } from "../testing/test_log.ts";
 import { CONCURRENT_LOADS_MAX, DiskLoads } from "./disk_loads.ts";
 import { attempt, UncachedError } from "./nonblocking_read.ts";
@@ -101,6 +102,26 @@ Deno.test("readahead: a sequential reader finds its next slices cached", async (
   first.readAhead();
   await waitUntil(() => isCached(500_000) && isCached(1_000_000));
   assert(!isCached(3_000_000), "readahead is limited");
+});
+
+Deno.test("disk loads: a lookup does not wait for the queued records of other readers", async () => {
+  const test = await ColdLog.of({}, (log) => {
+    for (let i = 0; i < 120; i++) log.append(LARGE);
+  });
+  const { first } = test.log.segments;
+  const loads: (() => void)[] = [];
+  test.files.readDelay = () => new Promise((resolve) => loads.push(resolve));
+  for (const position of [0, 4_000_000, 8_000_000]) {
+    const read = test.log.newRead();
+    void read.run(() => first.requireCached(position, 3_900_000));
+  }
+  let hasFound = false;
+  void Promise.resolve(test.run(() => first.readInto(new Uint8Array(1), 12_000_000))).then(() =>
+    hasFound = true
+  );
+  let completed = 0;
+  for (await settle(); !hasFound; await settle()) loads[completed++]();
+  assert(completed <= CONCURRENT_LOADS_MAX + 1, `the lookup ended after ${completed} reads`);
 });
 
 Deno.test("duplicates: a retry whose batches are uncached times out until they are loaded", async () => {

@@ -89,7 +89,8 @@ export class SegmentLoader implements LoadableFile {
       const length = Math.min(CHUNK_BYTES, this.size - position);
       if (length <= 0 || (this.file()?.isCached(position, length) ?? true)) return;
       const target = (discarded ??= new Uint8Array(CHUNK_BYTES)).subarray(0, length);
-      loading = this.disks.run(this.path, () => this.readInBackground(target, position))
+      const read = () => this.readInBackground(target, position);
+      loading = this.disks.run(this.path, read, { isBulk: true })
         .finally(() => this.chunks.delete(position));
       this.chunks.set(position, loading);
     }
