@@ -5,6 +5,7 @@
 import type { Partition } from "../../cluster/replicas/partition.ts";
 import type { ReadInfo, ReadOptions } from "../../cluster/replicas/partition_reading.ts";
 import type { Clock } from "../../lib/async/clock.ts";
+import { parentPath } from "../../lib/fs/files.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import {
@@ -33,12 +34,36 @@ export class FetchLoad {
   ) {}
 }
 
-/** The limits on the loads that one pass over the partitions of a fetch starts. */
-export interface LoadBudget {
-  /** The bytes that new loads may still request. Null for a probe, whose result is not sent. */
-  remainingBytes: number | null;
-  /** The running loads that the pass has encountered or started. */
-  readonly loads: FetchLoad[];
+/**
+ * The running loads of one fetch. It starts no more than one response's worth on each disk, so that
+ * a client with thousands of partitions does not fill the disk's queue.
+ */
+export class LoadBudget {
+  readonly loads: FetchLoad[] = [];
+  /** By log directory. Created with the first load. */
+  private bytesByDisk: Map<string, number> | null = null;
+
+  constructor(private readonly bytesMax: number) {}
+
+  allows({ directory }: PartitionLog): boolean {
+    const bytes = this.bytesByDisk?.get(parentPath(directory));
+    return bytes === undefined || bytes < this.bytesMax;
+  }
+
+  add(load: FetchLoad, bytes: number): void {
+    if (this.loads.includes(load)) return;
+    this.loads.push(load);
+    const disk = parentPath(load.log.directory);
+    this.bytesByDisk ??= new Map();
+    this.bytesByDisk.set(disk, (this.bytesByDisk.get(disk) ?? 0) + bytes);
+  }
+}
+
+/** One pass over the partitions of a fetch. */
+export interface LoadPass {
+  readonly budget: LoadBudget;
+  /** Whether the pass only checks for records, which are not sent. */
+  readonly isProbe: boolean;
 }
 
 export class FetchLoads {
@@ -58,26 +83,25 @@ export class FetchLoads {
     partition: Partition,
     options: ReadOptions,
     loadBytes: number,
-    budget: LoadBudget,
+    { budget, isProbe }: LoadPass,
   ): ReadInfo {
     const { log } = partition;
     let load = this.loads.size === 0 ? undefined : this.loads.get(log)?.get(options.offset);
     if (load === undefined || this.completed.has(load)) {
-      const isSent = budget.remainingBytes !== null;
       const read = load?.read ?? log.newRead();
       try {
         const info = attempt(read, () => readCached(partition, options));
-        if (isSent) info.slice?.readAhead();
+        if (!isProbe) info.slice?.readAhead();
         return info;
       } catch (error) {
         const isMiss = error instanceof UncachedError;
-        if (load !== undefined && (isMiss || isSent)) this.remove(load);
+        if (load !== undefined && (isMiss || !isProbe)) this.remove(load);
         if (!isMiss) throw error;
         const wanted = { ...options, bytesMax: loadBytes, minOneBatch: true };
-        load = this.start(partition, wanted, read, error, budget);
+        load = budget.allows(log) ? this.start(partition, wanted, read, error) : undefined;
       }
     }
-    if (load !== undefined) budget.loads.push(load);
+    if (load !== undefined) budget.add(load, loadBytes);
     return partition.read({ ...options, bytesMax: 0, minOneBatch: false });
   }
 
@@ -90,19 +114,14 @@ export class FetchLoads {
     }
   }
 
-  /** Returns the load to wait for, or undefined if the pass has started enough. */
+  /** Returns the load to wait for. */
   private start(
     partition: Partition,
     options: ReadOptions,
     read: NonblockingRead,
     miss: UncachedError,
-    budget: LoadBudget,
-  ): FetchLoad | undefined {
+  ): FetchLoad {
     const { log } = partition;
-    if (budget.remainingBytes !== null) {
-      if (budget.remainingBytes <= 0 && budget.loads.length > 0) return undefined;
-      budget.remainingBytes -= options.bytesMax;
-    }
     const byOffset = this.loads.get(log) ?? new Map<number, FetchLoad>();
     if (byOffset.size >= LOADS_PER_LOG_MAX) {
       const [oldest] = byOffset.values();

@@ -26,19 +26,19 @@ export async function waitForLoads(
 ): Promise<FetchReads> {
   const endMs = clock.monotonic() + LOAD_WAIT_MS_MAX;
   let reads = first;
-  while (reads.loads.length > 0 && reads.bytes === 0 && !reads.urgent) {
+  while (reads.budget.loads.length > 0 && reads.bytes === 0 && !reads.urgent) {
     const maxWaitMs = endMs - clock.monotonic();
     if (maxWaitMs <= 0 || waitingFetches.isEnding(client) || idle?.isSuperseded) {
       return failLoading(reads);
     }
     const wait = waitingFetches.start({ ...params, maxWaitMs, minBytes: 1 }, idle, client);
     wait.watch(reads);
-    await Promise.race([wait.completed, ...reads.loads.map(({ completed }) => completed)]);
+    await Promise.race([wait, ...reads.budget.loads].map(({ completed }) => completed));
     wait.complete();
     reads = await readAgain();
   }
   const nowMs = clock.monotonic();
-  const recent = reads.loads.filter(({ startedMs }) => startedMs + LOAD_GRACE_MS > nowMs);
+  const recent = reads.budget.loads.filter(({ startedMs }) => startedMs + LOAD_GRACE_MS > nowMs);
   if (recent.length === 0) return reads;
   const maxWaitMs = recent[0].startedMs + LOAD_GRACE_MS - nowMs;
   const wait = waitingFetches.start({ ...params, maxWaitMs }, null, client);
@@ -52,7 +52,7 @@ export async function waitForLoads(
  * response for the end of the records.
  */
 function failLoading(result: FetchReads): FetchReads {
-  const logs = new Set(result.loads.map(({ log }) => log));
+  const logs = new Set(result.budget.loads.map(({ log }) => log));
   const reads = result.reads.map((read) =>
     read.source !== null && logs.has(read.source.log)
       ? { ...read, errorCode: ErrorCode.KAFKA_STORAGE_ERROR, info: null, source: null }

@@ -9,7 +9,7 @@ import type { Partition } from "../../cluster/replicas/partition.ts";
 import type { Isolation, ReadInfo, ReadOptions } from "../../cluster/replicas/partition_reading.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { ReplicationThrottle } from "../../cluster/replication/replication_throttle.ts";
-import type { FetchLoad, FetchLoads, LoadBudget } from "./fetch_loads.ts";
+import { type FetchLoads, LoadBudget, type LoadPass } from "./fetch_loads.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
 import { NO_PREFERRED_REPLICA } from "./replica_selector.ts";
 import type { IdlePartitions } from "./session_partitions.ts";
@@ -56,8 +56,8 @@ export interface FetchReads {
    * available records.
    */
   readonly urgent: boolean;
-  /** The loads of partitions that returned no records because those are not cached. */
-  readonly loads: readonly FetchLoad[];
+  /** Has the loads of partitions that returned no records because those are not cached. */
+  readonly budget: LoadBudget;
 }
 
 /** Reports unexpected errors, which a client cannot cause. */
@@ -73,7 +73,7 @@ export interface ReadContext {
 }
 
 /** The state of one pass over the partitions. */
-interface ReadPass extends LoadBudget {
+interface ReadPass extends LoadPass {
   readonly report: ReportError;
   readonly isFirstRead: boolean;
 }
@@ -90,15 +90,15 @@ export function* readPartitions(
   let remainingBytes = params.maxBytes;
   let bytes = 0;
   let urgent = false;
-  const pass: ReadPass = { report, isFirstRead, remainingBytes, loads: [] };
-  const { loads } = pass;
+  const budget = new LoadBudget(params.maxBytes);
+  const pass: ReadPass = { report, isFirstRead, budget, isProbe: false };
   for (const partition of partitions) {
     if (reads.length > 0) {
       yield;
       if (isOverdue?.()) {
         if (idle !== null) {
           for (const read of reads) idle.moveToEnd(read.partition);
-          return { reads, bytes, urgent: true, loads };
+          return { reads, bytes, urgent: true, budget };
         }
         // A full response must list every partition, but reading no records is cheap.
         if (bytes > 0) remainingBytes = 0;
@@ -116,7 +116,7 @@ export function* readPartitions(
     }
     reads.push(read);
   }
-  return { reads, bytes, urgent, loads };
+  return { reads, bytes, urgent, budget };
 }
 
 /** Checks what one partition has for a waiting fetch. Errors are reported by the read that follows the wait. */
@@ -124,9 +124,10 @@ export function probePartition(
   replicas: ReplicaManager,
   partition: FetchPartition,
   params: FetchParams,
+  budget: LoadBudget,
 ): Pick<FetchReads, "bytes" | "urgent"> {
   const limits = { bytesMax: Math.min(partition.bytesMax, params.maxBytes), minOneBatch: true };
-  const pass = { report: () => {}, isFirstRead: false, remainingBytes: null, loads: [] };
+  const pass = { report: () => {}, isFirstRead: false, budget, isProbe: true };
   const read = readPartition(replicas, partition, params, limits, pass);
   return { bytes: read.info?.slice?.byteLength ?? 0, urgent: isUrgent(read) };
 }

@@ -6,7 +6,7 @@ import type { Clock } from "../../lib/async/clock.ts";
 import type { Partition, PartitionWatcher } from "../../cluster/replicas/partition.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { Client, DelayedOperation } from "../network/client.ts";
-import { FetchLoads } from "./fetch_loads.ts";
+import { FetchLoads, type LoadBudget } from "./fetch_loads.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
 import { type FetchParams, type FetchReads, probePartition } from "./read_partitions.ts";
 import type { ActivationListener, IdlePartitions } from "./session_partitions.ts";
@@ -74,6 +74,8 @@ class WaitingFetch implements FetchWait, PartitionWatcher, ActivationListener, D
   private readonly watched = new Map<Partition, WatchedPartition>();
   private bytes = 0;
   private done = false;
+  /** That of the first read. Set by `watch`. */
+  private budget: LoadBudget | null = null;
 
   constructor(
     private readonly replicas: ReplicaManager,
@@ -90,8 +92,9 @@ class WaitingFetch implements FetchWait, PartitionWatcher, ActivationListener, D
     return this.params.replicaId >= 0;
   }
 
-  watch({ reads }: FetchReads): void {
+  watch({ reads, budget }: FetchReads): void {
     const { idle } = this;
+    this.budget = budget;
     if (idle?.isSuperseded) this.complete();
     for (const { partition, source, changeCount, info } of reads) {
       if (this.done) return;
@@ -126,7 +129,8 @@ class WaitingFetch implements FetchWait, PartitionWatcher, ActivationListener, D
   partitionChanged(source: Partition): void {
     const watched = this.watched.get(source);
     if (watched === undefined || this.done) return;
-    const { bytes, urgent } = probePartition(this.replicas, watched.partition, this.params);
+    const { replicas, params, budget } = this;
+    const { bytes, urgent } = probePartition(replicas, watched.partition, params, budget!);
     this.bytes += bytes - watched.bytes;
     watched.bytes = bytes;
     if (urgent || this.bytes >= this.params.minBytes) this.complete();

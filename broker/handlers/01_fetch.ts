@@ -174,7 +174,7 @@ async function read(
   context: RequestContext,
 ): Promise<FetchReads> {
   const first = await readOrWait(readable, idle, params, context);
-  if (first?.loads.length === 0) return first;
+  if (first?.budget.loads.length === 0) return first;
   const failedCount = failed.length;
   const again = () => {
     failed.length = failedCount;
@@ -182,7 +182,7 @@ async function read(
   };
   const reads = first ?? await again();
   // A follower gets uncached records with a later response, so its other partitions are not delayed.
-  if (reads.loads.length === 0 || params.replicaId >= 0) return reads;
+  if (reads.budget.loads.length === 0 || params.replicaId >= 0) return reads;
   return await waitForLoads(reads, again, idle, params, context);
 }
 

@@ -8,6 +8,7 @@ import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { AlterReplicaLogDirs } from "../../../protocol/messages/34_alter_replica_log_dirs.ts";
+import { parentPath } from "../../../lib/fs/files.ts";
 import { FileSystemError } from "../../../lib/testing/memory_files.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { textBatch } from "../../../storage/testing/batches.ts";
@@ -193,6 +194,33 @@ Deno.test("a hung read delays neither cached partitions of the fetch nor other d
       assert(valuesIn((await response)[0].records).join() === VALUES[offset]);
       waiting[offset].close();
     }
+  }));
+
+Deno.test("fetches of many uncached partitions queue only one response's worth per disk", () =>
+  Scenario.run(true, async (scenario) => {
+    const { cluster } = scenario;
+    const topics = ["a", "b", "c", "d", "e", "f"];
+    for (const topic of topics) {
+      await cluster.createTopic(topic, [1]);
+      await cluster.produce(topic, [VALUES[0]]);
+    }
+    scenario.evict();
+    const { disk } = cluster.node(1);
+    const { promise: stalled, resolve: resume } = Promise.withResolvers<void>();
+    const loaded = new Set<string>();
+    const { readDelay } = disk;
+    disk.readDelay = (path) => {
+      loaded.add(parentPath(path));
+      return stalled.then(() => readDelay(path)!);
+    };
+    using client = await cluster.connect(1);
+    const targets = topics.map((topic) => ({ topic, bytesMax: 400_000 }));
+    const response = fetchPartitions(client, targets, { maxWaitMs: 500, maxBytes: 400_000 });
+    for (const topic of topics) await cluster.produce(topic, ["wakes the fetch"]);
+    await cluster.sim.sleep(1000);
+    assertEquals([...loaded].map(parentPath).sort(), DIRECTORIES);
+    resume();
+    assert(valuesIn((await response)[0].records)[0] === VALUES[0]);
   }));
 
 Deno.test("a fetch whose only partition hangs gets a retriable error, not an empty response", () =>
