@@ -71,6 +71,8 @@ export class FetchLoads {
   private readonly loads = new Map<PartitionLog, Map<number, FetchLoad>>();
   /** In order of completion. */
   private readonly completed = new Set<FetchLoad>();
+  /** The offset of each log's last miss that started no load. Repeating a miss is expensive. */
+  private readonly deferred = new WeakMap<PartitionLog, number>();
 
   constructor(private readonly clock: Clock) {}
 
@@ -87,7 +89,8 @@ export class FetchLoads {
   ): ReadInfo {
     const { log } = partition;
     let load = this.loads.size === 0 ? undefined : this.loads.get(log)?.get(options.offset);
-    if (load === undefined || this.completed.has(load)) {
+    const isDeferred = !budget.allows(log) && this.deferred.get(log) === options.offset;
+    if (load === undefined ? !isDeferred : this.completed.has(load)) {
       const read = load?.read ?? log.newRead();
       try {
         const info = attempt(read, () => readCached(partition, options));
@@ -99,6 +102,7 @@ export class FetchLoads {
         if (!isMiss) throw error;
         const wanted = { ...options, bytesMax: loadBytes, minOneBatch: true };
         load = budget.allows(log) ? this.start(partition, wanted, read, error) : undefined;
+        if (load === undefined) this.deferred.set(log, options.offset);
       }
     }
     if (load !== undefined) budget.add(load, loadBytes);
