@@ -5,6 +5,7 @@ import type { Pacer } from "../lib/async/pacer.ts";
 import type { QuotaManagers } from "../quota/quota_managers.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
 import { advertisedApis } from "../broker/dispatch/api_table.ts";
+import { BurstLimiter } from "../broker/network/burst_limiter.ts";
 import { AutoTopicCreator } from "../broker/handlers/shared/auto_topic_creation.ts";
 import { FetchSessions } from "../broker/fetch/fetch_sessions.ts";
 import type { WaitingFetches } from "../broker/fetch/waiting_fetch.ts";
@@ -91,6 +92,7 @@ export function nodeServices(parts: NodeComponents): Services {
     }),
     waitingFetches,
     producerIds,
+    metadataBursts: new BurstLimiter(clock),
     autoTopics: new AutoTopicCreator({ controllerChannel, config, logger }),
     validatedTopics,
     batchPool,

@@ -22,6 +22,7 @@ import type { LogArea } from "../configs/loggers.ts";
 import type { NodeReports } from "../configs/node_reports.ts";
 import type { FetchSessions } from "../fetch/fetch_sessions.ts";
 import type { WaitingFetches } from "../fetch/waiting_fetch.ts";
+import type { BurstLimiter } from "../network/burst_limiter.ts";
 import type { NodeCounters } from "../metrics/node_counters.ts";
 import type { DenialLog } from "../authorization/denial_log.ts";
 import type { AuditLog } from "../audit/audit_log.ts";
@@ -45,6 +46,8 @@ export interface Services {
   readonly clock: Clock;
   /** Runs long operations incrementally. */
   readonly pacer: Pacer;
+  /** Spreads large Metadata responses over several event loop iterations. */
+  readonly metadataBursts: BurstLimiter;
   readonly logger: LogOutput;
   readonly logAreas: LogAreas<LogArea>;
   /** The committed metadata that this node has applied. */

@@ -44,6 +44,9 @@ const CLUSTER_OPERATIONS_VERSION_MAX = 10;
 /** The maximum number of topics that one request may auto-create (`MAX_PARTITIONS_PER_BATCH`). */
 const AUTO_CREATED_TOPICS_MAX = 10_000;
 
+/** A response with this many topics and partitions costs several times as much as an ordinary request. */
+const LARGE_RESPONSE_ITEMS = 100;
+
 type TopicResponse = NonNullable<MetadataResponse["topics"]>[number];
 type PartitionResponse = NonNullable<TopicResponse["partitions"]>[number];
 
@@ -244,11 +247,34 @@ function* buildResponse(
   };
 }
 
+function hasLargeResponse(
+  request: MetadataRequest,
+  { services, version }: RequestContext,
+): boolean {
+  const { topicsByName, topicsById } = services.image;
+  const topics = isAllTopics(request, version)
+    ? topicsByName.values()
+    : request.topics!.values().map(({ name, topicId }) =>
+      topicsById.get(topicId) ?? topicsByName.get(name ?? "")
+    );
+  let items = 0;
+  for (const topic of topics) {
+    items += 1 + (topic?.partitions.length ?? 0);
+    if (items >= LARGE_RESPONSE_ITEMS) return true;
+  }
+  return false;
+}
+
 export const metadata = apiHandler({
   api: Metadata,
   handle(request, context) {
     checkRequest(request, context.version);
-    return inSteps(context, buildResponse(request, context));
+    const { services, throttle } = context;
+    const respond = () => inSteps(context, buildResponse(request, context));
+    // In a rebalance, all members ask at once, and each response alone is too short to be interrupted.
+    const delay = hasLargeResponse(request, context) ? services.metadataBursts.wait() : null;
+    if (delay === null) return respond();
+    return delay.then(() => throttle === null ? respond() : throttle.measure(respond));
   },
   failed({ code }, request) {
     const topics = (request.topics ?? []).map(({ name, topicId }) => ({

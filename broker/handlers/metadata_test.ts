@@ -1,4 +1,6 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { type Clock, systemClock } from "../../lib/async/clock.ts";
+import { STEP_MS_MAX } from "../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
@@ -211,4 +213,44 @@ Deno.test("DescribeTopicPartitions: rejects an invalid cursor", async () => {
   assertEquals(elsewhere, [ErrorCode.INVALID_REQUEST]);
   const negative = await errorCodesOf({ topicName: "a", partitionIndex: -1 });
   assertEquals(negative, [ErrorCode.INVALID_REQUEST]);
+});
+
+/** A clock that can hold back the work that is scheduled for the next event loop iteration. */
+class HoldingClock implements Clock {
+  readonly now = systemClock.now;
+  held: (() => void)[] | null = null;
+  extraMs = 0;
+  private readonly startMs = systemClock.monotonic();
+
+  monotonic(): number {
+    return this.startMs + this.extraMs;
+  }
+
+  schedule(delayMs: number, run: () => void) {
+    if (delayMs > 0 || this.held === null) return systemClock.schedule(delayMs, run);
+    this.held.push(run);
+    return { cancel: () => {} };
+  }
+}
+
+Deno.test("Metadata: in a burst, large responses wait for the next iteration and small ones do not", async () => {
+  const clock = new HoldingClock();
+  await using node = await TestBroker.start({}, { clock });
+  const [first, second] = [await node.connect(), await node.connect()];
+  const topics = Array.from({ length: 100 }, (_, i) => ({ name: `t${i}` }));
+  const request = (client: WireClient, count: number) =>
+    client.request(Metadata, VERSION, {
+      topics: topics.slice(0, count),
+      allowAutoTopicCreation: false,
+    });
+  const held: (() => void)[] = clock.held = [];
+  await request(first, 100);
+  clock.extraMs += STEP_MS_MAX;
+  const order: number[] = [];
+  const large = request(first, 100).then(({ topics }) => order.push(topics.length));
+  for (const count of [1, 2]) order.push((await request(second, count)).topics.length);
+  clock.held = null;
+  for (const run of held) run();
+  await large;
+  assertEquals(order, [1, 2, 100]);
 });
