@@ -12,6 +12,7 @@ import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 import type { Simulation } from "./simulation.ts";
 import { SimulatedProcess } from "./simulated_process.ts";
 import type { Host, Network } from "./network.ts";
+import { saturateDisk } from "./saturated_disk.ts";
 import { delayLogLoading } from "./slow_startup.ts";
 
 /** The nodes of a standard simulated cluster. Each is a broker and a controller. */
@@ -369,7 +370,7 @@ export class Machine {
     if (this.running === running) await this.stop();
   }
 
-  /** Empties the page cache, and stalls asynchronous fsyncs and reads until `until` resolves. */
+  /** Empties the page cache, and stalls fsyncs, reads and bulk writers until `until` resolves. */
   async slowDisk(until: Promise<void>): Promise<void> {
     const { running, sim } = this;
     if (running === null) return;
@@ -377,6 +378,8 @@ export class Machine {
     sim.count("disk stalled");
     running.disk.evict();
     running.disk.diskDelay = until;
+    running.disk.dirtyBytesMax = 0;
+    if (running.broker !== null) saturateDisk(running.broker, sim.chance(50), until);
     await until;
     running.disk.diskDelay = null;
   }
