@@ -9,7 +9,8 @@ import { sleep } from "../time.ts";
 import { Throttle } from "./throttle.ts";
 
 const DISK_MB_PER_SECOND = 40;
-const OFFERED_MB_PER_SECOND = 120;
+/** Enough to fill the backlog that Takhin allows within the first half of a round. */
+const OFFERED_MB_PER_SECOND = 240;
 const SECONDS = 8;
 const WARMUP_SECONDS = 2;
 /** Lets the controller log a fencing, and the backlog drain before the next round. */
