@@ -1,17 +1,13 @@
 /**
  * Remote procedure calls in both directions over a pipe. Calls start in the order in which they were
- * sent, and complete in any order. Arguments and results are cloned.
+ * sent, and complete in any order. Arguments and results must be plain values (`values.ts`).
  */
-import { afterIoPoll, systemClock } from "../async/clock.ts";
+import { afterIoPoll, inNextIteration, systemClock } from "../async/clock.ts";
 import { encodeFrame, type Frame, FrameDecoder } from "./frames.ts";
 import type { Pipe } from "./pipe.ts";
 
-/** Incoming messages yield to the event loop after this time or number, whichever comes first. */
-const SLICE_MS_MAX = 2;
-const SLICE_MESSAGES_MAX = 64;
-
-/** If the pipe was empty for this long, the event loop has polled its sockets in the meantime. */
-const IDLE_MS_MIN = 1;
+/** A paced channel lets the event loop poll its sockets after this much work. */
+const SLICE_MS_MAX = 1;
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -20,7 +16,7 @@ export class ChannelClosedError extends Error {
   override name = "ChannelClosedError";
 }
 
-/** Converts thrown values to cloneable ones and back. */
+/** Converts thrown values to plain ones and back. */
 export interface ErrorCodec {
   encode(error: unknown): unknown;
   decode(encoded: unknown): unknown;
@@ -90,29 +86,33 @@ export class Channel<Remote extends Methods<Remote>> {
 
   /**
    * Serves the other side's calls until the channel closes. Closes it and rejects if the stream is
-   * corrupt or a notification throws.
+   * corrupt or a notification throws. With `isPaced`, a burst of messages does not block other I/O.
    */
-  async serve<Local extends Methods<Local>>(methods: Local): Promise<void> {
+  async serve<Local extends Methods<Local>>(
+    methods: Local,
+    { isPaced = false } = {},
+  ): Promise<void> {
     // The pipe is real even if the program's clock is simulated.
     const clock = systemClock;
     const decoder = new FrameDecoder();
-    let sliceStartMs = 0;
-    let sliceMessages = 0;
-    let idleSinceMs = -Infinity;
-    const startSlice = () => {
-      sliceStartMs = clock.monotonic();
-      sliceMessages = 0;
-    };
+    let busyMs = 0;
+    let idleSinceMs = 0;
     try {
       for await (const chunk of this.pipe.incoming) {
-        if (clock.monotonic() - idleSinceMs >= IDLE_MS_MIN) startSlice();
+        // The event loop was free while the pipe was empty.
+        busyMs = Math.max(0, busyMs - (clock.monotonic() - idleSinceMs));
         for (const frame of decoder.decode(chunk)) {
+          if (busyMs >= SLICE_MS_MAX) {
+            await new Promise<void>((resolve) => afterIoPoll(clock, resolve));
+            busyMs = 0;
+          }
           if (this.isClosed) return;
+          const startMs = clock.monotonic();
           this.dispatch(toMessage(frame), methods);
-          const isDue = clock.monotonic() - sliceStartMs >= SLICE_MS_MAX;
-          if (++sliceMessages < SLICE_MESSAGES_MAX && !isDue) continue;
-          await new Promise<void>((resolve) => afterIoPoll(clock, resolve));
-          startSlice();
+          if (!isPaced) continue;
+          // Most of a message's work runs in microtasks, which must be counted too.
+          await new Promise<void>(inNextIteration);
+          busyMs += clock.monotonic() - startMs;
         }
         idleSinceMs = clock.monotonic();
       }

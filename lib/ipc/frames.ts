@@ -1,8 +1,8 @@
 /**
- * The framing of a channel: two little-endian uint32 sizes, a value in V8's serialization format, and
+ * The framing of a channel: two little-endian uint32 sizes, a serialized value, and
  * raw bytes. Bulk data travels in the raw part, which the sender does not copy.
  */
-import { deserialize, serialize } from "node:v8";
+import { deserialize, serialize } from "./values.ts";
 
 const PREFIX_BYTES = 8;
 
@@ -24,7 +24,7 @@ function requireSizes(valueBytes: number, rawBytes: number): void {
   throw new RangeError(`a message of ${size} bytes exceeds the limit of ${PART_BYTES_MAX}`);
 }
 
-/** Returns the chunks to write. Throws if the value cannot be cloned or the frame is too large. */
+/** Returns the chunks to write. Throws if the value is circular or the frame is too large. */
 export function encodeFrame({ value, bytes }: Frame): Uint8Array[] {
   const serialized = serialize(value);
   requireSizes(serialized.length, bytes.length);

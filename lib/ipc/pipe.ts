@@ -1,5 +1,9 @@
 /** Two-way byte streams between processes, threads, or two parts of one thread. */
 import { inNextIteration } from "../async/clock.ts";
+import { concatenate } from "../bytes.ts";
+
+/** Small writes that queue up are joined to at most this size, which is the capacity of a Linux pipe. */
+const JOINED_BYTES_MAX = 64 * 1024;
 
 export interface Pipe {
   /** Ends when either side closes the pipe. */
@@ -46,6 +50,42 @@ export function memoryPipes(): [Pipe, Pipe] {
   });
   const [a, b] = [new ChunkQueue(), new ChunkQueue()];
   return [end(a, b), end(b, a)];
+}
+
+/** Removes the first chunk, joined with as many of the following ones as fit. */
+function takeJoined(queue: Uint8Array[]): Uint8Array {
+  let count = 1;
+  for (let bytes = queue[0].length; count < queue.length; count++) {
+    if ((bytes += queue[count].length) > JOINED_BYTES_MAX) break;
+  }
+  return count === 1 ? queue.shift()! : concatenate(queue.splice(0, count));
+}
+
+/** Returns the pipe to a child process. Writes are dropped once it has exited, which ends `incoming`. */
+export function streamPipe(
+  incoming: ReadableStream<Uint8Array>,
+  outgoing: WritableStream<Uint8Array>,
+): Pipe {
+  const writer = outgoing.getWriter();
+  const queue: Uint8Array[] = [];
+  const ignore = () => {};
+  let isWriting = false;
+  const flush = async () => {
+    isWriting = true;
+    while (queue.length > 0) await writer.write(takeJoined(queue)).catch(ignore);
+    isWriting = false;
+  };
+  return {
+    incoming,
+    write(bytes) {
+      queue.push(bytes);
+      if (!isWriting) void flush();
+    },
+    close() {
+      queue.length = 0;
+      writer.abort().catch(ignore);
+    },
+  };
 }
 
 /** A worker, or the global scope inside one. */

@@ -23,6 +23,9 @@ const ACCEPT_BACKOFF_MS = 100;
 /** How often idle connections are checked for. */
 const IDLE_CHECK_MS = 1_000;
 
+/** The time per event loop iteration in which authenticated requests start without a delay. */
+const AUTHENTICATED_SLICE_MS = 1;
+
 /** How much an unauthenticated HTTP/1 connection may send per request. The rest stays in the socket until it authenticates. */
 const UNAUTHENTICATED_BYTES_MAX = 128 * 1024;
 
@@ -62,6 +65,8 @@ export class HttpConnections {
   private readonly acceptFailed: RateLimitedWarning;
   /** Paces accepts and unauthenticated HTTP/1 requests together, so that accepts cannot outrun the requests. */
   private readonly bursts: BurstLimiter;
+  /** Paces the other requests, so that a burst of them does not delay Kafka clients. */
+  private readonly authenticatedBursts: BurstLimiter;
   private readonly http2Budget: ReadBudget;
   private isClosed = false;
 
@@ -73,6 +78,7 @@ export class HttpConnections {
       clock,
     );
     this.bursts = new BurstLimiter(clock);
+    this.authenticatedBursts = new BurstLimiter(clock, AUTHENTICATED_SLICE_MS);
     this.http2Budget = new ReadBudget(clock);
     this.idleCheck = every(clock, IDLE_CHECK_MS, () => this.closeIdle());
     void this.acceptAll();
@@ -147,7 +153,7 @@ export class HttpConnections {
       this.peers.set(innerPort, {
         peer: { host, port, isEncrypted: encrypt !== null, principal, onAuthenticated },
         requestStarted: () => {
-          if (isAuthenticated) return null;
+          if (isAuthenticated) return this.authenticatedBursts.wait();
           pending.extend();
           relay.allow(UNAUTHENTICATED_BYTES_MAX);
           return relay.isHttp2 ? null : this.bursts.wait();

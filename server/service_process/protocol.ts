@@ -118,7 +118,7 @@ export type CallerReport = {
 
 /** What the node serves. */
 export interface NodeCalls {
-  log(level: keyof LogOutput, message: string, fields?: LogFields): void;
+  log(level: keyof LogOutput, message: string, fields: LogFields): void;
   audit(caller: CallerRef, kind: keyof CallerAudit, request: string, fields: LogFields): void;
 
   connect(connection: number, address: Address, identity: ConnectionIdentity): void;

@@ -35,7 +35,7 @@ class HoldingClient extends ClusterClient {
 }
 
 function remoteLogger(channel: Channel<NodeCalls>): LogOutput {
-  const at = (level: keyof LogOutput) => (message: string, fields?: LogFields) =>
+  const at = (level: keyof LogOutput) => (message: string, fields: LogFields = {}) =>
     channel.notify("log", level, message, fields);
   return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
 }

@@ -2,7 +2,7 @@
 import { getPriority, setPriority } from "node:os";
 import { fileURLToPath } from "node:url";
 import { getHeapStatistics } from "node:v8";
-import { memoryPipes, messagePipe, type Pipe } from "../../../lib/ipc/pipe.ts";
+import { memoryPipes, messagePipe, type Pipe, streamPipe } from "../../../lib/ipc/pipe.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { denoFlags } from "../../../lib/os/deno_flags.ts";
@@ -75,17 +75,6 @@ function lowerPriority(pid: number, logger: LogOutput): void {
   }
 }
 
-function childPipe({ stdin, stdout }: Deno.ChildProcess): Pipe {
-  const writer = stdin.getWriter();
-  // Writes fail once the process has exited, which its status reports.
-  const ignore = () => {};
-  return {
-    incoming: stdout,
-    write: (bytes) => void writer.write(bytes as Uint8Array<ArrayBuffer>).catch(ignore),
-    close: () => void writer.abort().catch(ignore),
-  };
-}
-
 /** `entry` and `heapMb` are for tests. */
 export function launchProcess(
   logger: LogOutput,
@@ -123,7 +112,7 @@ export function launchProcess(
       if (!(error instanceof TypeError)) throw error;
     }
   };
-  return { pipe: childPipe(child), pid, exited, kill };
+  return { pipe: streamPipe(child.stdout, child.stdin), pid, exited, kill };
 }
 
 /** A worker isolates the node from long computations and uncaught errors, but not from heap exhaustion. */

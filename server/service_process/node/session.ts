@@ -43,7 +43,10 @@ export class Session {
     });
     this.mirror = new StateMirror(channel, services);
     this.exchanges = new NodeExchanges({ channel, credentials: this.credentials, clock, logger });
-    this.ended = channel.serve(this.calls()).then(() => null, (error: Error) => error)
+    this.ended = channel.serve(this.calls(), { isPaced: true }).then(
+      () => null,
+      (error: Error) => error,
+    )
       .finally(() => this.release());
   }
 

@@ -16,7 +16,7 @@ import { type Channel, ignoreClosed } from "../../../lib/ipc/channel.ts";
 import type { ChildCalls, StateChange } from "../protocol.ts";
 
 /** Serializing a message of this size takes less than a millisecond. */
-const CHANGES_PER_MESSAGE = 200;
+const CHANGES_PER_MESSAGE = 100;
 
 /** An unknown key may hold a secret. */
 export function withoutSecrets(values: ConfigValues): ConfigValues {
