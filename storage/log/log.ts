@@ -204,6 +204,17 @@ export class PartitionLog {
     );
   }
 
+  /** The number of bytes that the next `flush` writes. */
+  get unwrittenBytes(): number {
+    const { size, writtenSize } = this.parts.segments.active;
+    return size - writtenSize;
+  }
+
+  /** See `Segment.loadLastPage`. */
+  loadLastPage(): Promise<unknown> | null {
+    return this.health.guard(() => this.parts.segments.active.loadLastPage());
+  }
+
   /** Writes appended records to the file. They stay in the tail cache if `keepsTail` is true. */
   flush(keepsTail = true): void {
     const { segments } = this.parts;

@@ -11,6 +11,12 @@ import type { PartitionLog } from "../log/log.ts";
 /** Delay before a failed write is retried. */
 const RETRY_MS = 100;
 
+/** A log that was written within this time is assumed to have its last page in the page cache. */
+const IDLE_MS_MIN = 1000;
+
+/** A log with more unwritten bytes stops waiting for its last page, and the write blocks. */
+const WAITING_BYTES_MAX = 1024 * 1024;
+
 export class LogFlusher {
   private dirty = new Set<PartitionLog>();
   private afterFlush: (() => void)[] = [];
@@ -20,6 +26,10 @@ export class LogFlusher {
   /** Logs whose write ran out of file descriptors and will be retried. */
   private readonly postponed = new Set<PartitionLog>();
   private readonly postponedWarning: RateLimitedWarning;
+  /** Logs whose write waits until their last page is loaded. */
+  private readonly loading = new Set<PartitionLog>();
+  /** When each log's last page was last known to be cached, on the monotonic clock. */
+  private readonly cachedAtMs = new WeakMap<PartitionLog, number>();
 
   /**
    * @param defer Runs a callback at the end of the current event loop iteration.
@@ -45,7 +55,8 @@ export class LogFlusher {
   }
 
   /**
-   * Runs `callback` once all appends of this event loop iteration are written to the page cache.
+   * Runs `callback` once the appends of this event loop iteration are written to the page cache,
+   * except those that are postponed or wait for the disk.
    */
   whenFlushed(callback: () => void): void {
     this.afterFlush.push(callback);
@@ -64,9 +75,11 @@ export class LogFlusher {
     const { dirty, afterFlush } = this;
     this.dirty = new Set();
     this.afterFlush = [];
+    const nowMs = this.clock.monotonic();
     for (const log of dirty) {
       if (log.isOffline) continue;
       try {
+        if (this.waitsForLastPage(log, nowMs)) continue;
         log.flush();
       } catch (error) {
         if (!log.isOffline) this.postpone(log, error);
@@ -76,6 +89,23 @@ export class LogFlusher {
       else this.onFlushed(log, log.logEndOffset);
     }
     for (const callback of afterFlush) callback();
+  }
+
+  /** Starts loading the last page of a log that was idle, if the write would have to read it. */
+  private waitsForLastPage(log: PartitionLog, nowMs: number): boolean {
+    if (!this.loading.has(log)) {
+      const isIdle = nowMs - (this.cachedAtMs.get(log) ?? -Infinity) >= IDLE_MS_MIN;
+      this.cachedAtMs.set(log, nowMs);
+      const load = isIdle ? log.loadLastPage() : null;
+      if (load === null) return false;
+      this.loading.add(log);
+      const resume = () => {
+        this.cachedAtMs.set(log, this.clock.monotonic());
+        if (this.loading.delete(log) && log.isInUse) this.markDirty(log);
+      };
+      load.then(resume, resume); // The write repeats a failed read, and reports the error.
+    }
+    return log.unwrittenBytes <= WAITING_BYTES_MAX;
   }
 
   /**
@@ -123,12 +153,14 @@ export class LogFlusher {
   remove(log: PartitionLog): void {
     this.dirty.delete(log);
     this.postponed.delete(log);
+    this.loading.delete(log);
   }
 
   /** Drops all pending writes and callbacks. */
   abandon(): void {
     this.dirty.clear();
     this.postponed.clear();
+    this.loading.clear();
     this.afterFlush = [];
   }
 }

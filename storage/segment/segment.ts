@@ -236,6 +236,17 @@ export class Segment {
     this.markWritten();
   }
 
+  /**
+   * A write to an uncached page first reads the rest of it. Loads the page that the next `flush`
+   * starts in, or returns null if that is not necessary.
+   */
+  loadLastPage(): Promise<unknown> | null {
+    const position = this.writtenSize - 1;
+    if (position < 0 || this.writtenSize === this.size) return null;
+    if (this.file().isCached(position, 1)) return null;
+    return this.readInBackground(new Uint8Array(1), position);
+  }
+
   /** See `FileHandle.writeBack`. */
   async writeBack(position: number, length: number, waits: boolean): Promise<boolean> {
     const { openFiles } = this.options;
@@ -332,7 +343,7 @@ export class Segment {
    * has ever been uncached.
    */
   readAhead(position: number, length: number): void {
-    this.loaderIfAny?.readAhead(position, length);
+    if (position < this.writtenSize) this.loaderIfAny?.readAhead(position, length);
   }
 
   /**

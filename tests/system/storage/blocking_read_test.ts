@@ -223,6 +223,31 @@ Deno.test("fetches of many uncached partitions queue only one response's worth p
     assert(valuesIn((await response)[0].records)[0] === VALUES[0]);
   }));
 
+Deno.test("an append to an idle log waits for its uncached last page, even at shutdown", () =>
+  Scenario.run(true, async (scenario) => {
+    const { cluster } = scenario;
+    await cluster.createTopic("t", [1]);
+    await cluster.produce("t", ["a"]);
+    using client = await cluster.connect(1);
+    const appendWhenIdle = async (value: string, acks: number) => {
+      await cluster.sim.sleep(2000);
+      scenario.evict(1, "/t-0/");
+      const resume = scenario.stall("t");
+      const { errorCode } = await produceBatch(client, "t", batchOf([value]), {
+        acks,
+        timeoutMs: 500,
+      });
+      assertEquals(errorName(errorCode), "REQUEST_TIMED_OUT");
+      return resume;
+    };
+    (await appendWhenIdle("b", 1))();
+    await cluster.until("b is committed", () => cluster.replicaOn(1, "t")!.log.highWatermark === 2);
+    const resume = await appendWhenIdle("c", -1);
+    await scenario.restart("t");
+    resume();
+    assertEquals(cluster.valuesOn(1, "t"), ["a", "b", "c"]);
+  }));
+
 Deno.test("a fetch whose only partition hangs gets a retriable error, not an empty response", () =>
   Scenario.run(true, async (scenario) => {
     await scenario.fill("t");
