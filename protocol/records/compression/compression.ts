@@ -141,7 +141,7 @@ function decode(
         gunzipInto(bytes, output, implementation);
         return output.view();
       case Compression.SNAPPY:
-        return snappyDecompress(bytes, output.bytesMax);
+        return snappyDecompress(bytes, output);
       case Compression.LZ4:
         return lz4DecompressFrame(bytes, output, isProduced, implementation);
       case Compression.ZSTD:

@@ -4,8 +4,7 @@
  * blocks that each have an int32 length and raw Snappy data. Streams can be concatenated, each with
  * its own header.
  */
-import { concatenate } from "../../../lib/bytes.ts";
-import { OutputLimitError } from "../../../lib/compression/output_buffer.ts";
+import type { OutputBuffer } from "../../../lib/compression/output_buffer.ts";
 import { snappyCompress, snappyLength, snappyUncompress } from "../../../lib/compression/snappy.ts";
 import { DecompressError } from "./error.ts";
 
@@ -36,11 +35,10 @@ export function snappyCompressXerial(bytes: Uint8Array): Uint8Array {
   return framed;
 }
 
-export function snappyDecompress(bytes: Uint8Array, bytesMax: number): Uint8Array {
-  if (!hasMagic(bytes, 0)) return uncompress(bytes, bytesMax);
+/** Returns a view of `output` or new memory. */
+export function snappyDecompress(bytes: Uint8Array, output: OutputBuffer): Uint8Array {
+  if (!hasMagic(bytes, 0)) return uncompress(bytes, output);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const parts: Uint8Array[] = [];
-  let left = bytesMax;
   let at = HEADER_BYTES;
   // The Java library ignores trailing bytes that are too short for another block.
   while (at + 4 <= bytes.length) {
@@ -58,21 +56,19 @@ export function snappyDecompress(bytes: Uint8Array, bytesMax: number): Uint8Arra
     if (length < 0 || length > bytes.length - at - 4) {
       throw new DecompressError("Cannot decompress snappy: a block is truncated");
     }
-    const part = uncompress(bytes.subarray(at + 4, at + 4 + length), left);
-    left -= part.length;
-    parts.push(part);
+    output.append(uncompress(bytes.subarray(at + 4, at + 4 + length), output));
     at += 4 + length;
   }
-  return concatenate(parts);
+  return output.view();
 }
 
 function hasMagic(bytes: Uint8Array, at: number): boolean {
   return bytes.length - at >= HEADER_BYTES && MAGIC.every((byte, i) => bytes[at + i] === byte);
 }
 
-function uncompress(raw: Uint8Array, bytesMax: number): Uint8Array {
+function uncompress(raw: Uint8Array, output: OutputBuffer): Uint8Array {
   const length = snappyLength(raw);
   if (length < 0) throw new DecompressError("Cannot decompress snappy: invalid length prefix");
-  if (length > bytesMax) throw new OutputLimitError(length, bytesMax);
+  output.checkLimit(length);
   return snappyUncompress(raw);
 }
