@@ -34,7 +34,7 @@ const KIB = 1024;
 
 /** The work per KiB of decompressed records, by codec ID. */
 const VALIDATION_WORK = [0, 1.8, 1.2, 0.8, 1.2];
-const COMPRESSION_WORK = [0.5, 20, 3, 3, 6];
+const COMPRESSION_WORK = [0.5, 20, 3, 3, 12];
 
 /** Higher levels are up to 100 times as slow, and allocate a large context even for a small batch. */
 const FAST_ZSTD_LEVEL_MAX = 3;
