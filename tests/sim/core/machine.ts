@@ -1,4 +1,5 @@
 /** A simulated machine that runs one real node. Its disk persists across processes. */
+import { InProcessExecutor } from "../../../broker/produce/pool/in_process_executor.ts";
 import { JobAbortedError } from "../../../lib/async/jobs.ts";
 import {
   type DiskOperation,
@@ -17,6 +18,9 @@ import { delayLogLoading } from "./slow_startup.ts";
 
 /** The nodes of a standard simulated cluster. Each is a broker and a controller. */
 export const NODE_IDS = [1, 2, 3];
+
+/** How long a batch thread may take for a job. */
+const JOB_MS_MAX = 100;
 
 export const CLIENT_PORT = 9092;
 export const CONTROLLER_PORT = 9093;
@@ -209,6 +213,8 @@ export class Machine {
       listen: network.listen(host),
       connect: network.connect(host),
       lock: () => ({ release() {} }),
+      batchExecutor: () =>
+        new InProcessExecutor((complete) => process.schedule(sim.between(0, JOB_MS_MAX), complete)),
       signal: abortController.signal,
     }).then((broker) => {
       if (process.isAlive) sim.log(`node ${id} is ready`);
