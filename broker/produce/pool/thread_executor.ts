@@ -17,7 +17,7 @@ import {
 } from "./job_slots.ts";
 
 /** Queued jobs keep a thread busy while the event loop does other work, but delay new clients. */
-const JOBS_PER_THREAD = 8;
+const JOBS_PER_THREAD = 16;
 
 /** A thread exits if it was not needed during an entire period of this length. */
 export const IDLE_PERIOD_MS = 60_000;
