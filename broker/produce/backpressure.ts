@@ -11,6 +11,7 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import type { ProduceRequest, ProduceResponse } from "../../protocol/messages/00_produce.ts";
 import type { DirectoryWriteback } from "../../storage/writeback/directory_writeback.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
+import { CloseConnectionError } from "../network/connection.ts";
 import type { PartitionRecords } from "./partition_records.ts";
 
 /** A paused connection is not read, so this also limits how long a disconnect goes unnoticed. */
@@ -25,10 +26,7 @@ type Append = (
   context: RequestContext,
 ) => Promise<ProduceResponse | null> | null;
 
-/**
- * Calls `append` and applies backpressure if the request writes to a congested directory. Records
- * for an overloaded directory are rejected with REQUEST_TIMED_OUT, which clients retry.
- */
+/** Calls `append`, and applies backpressure if the request writes to a congested directory. */
 export function appendWithBackpressure(
   requested: readonly PartitionRecords[],
   request: ProduceRequest,
@@ -37,15 +35,14 @@ export function appendWithBackpressure(
 ): ReturnType<Append> {
   const { logs, clock } = context.services;
   const congested = new Map<DirectoryWriteback, number>();
-  const admitted = requested.map((each) => {
-    const { topic, index: partition, rejection, records } = each;
+  for (const { topic, index: partition, rejection, records } of requested) {
     const log = rejection === ErrorCode.NONE ? logs.get({ topic: topic!, partition }) : undefined;
     const writeback = log && logs.writebackOf(log);
-    if (!writeback?.isCongested) return each;
+    if (!writeback?.isCongested) continue;
     congested.set(writeback, (congested.get(writeback) ?? 0) + records.length);
-    return writeback.isOverloaded ? { ...each, rejection: ErrorCode.REQUEST_TIMED_OUT } : each;
-  });
-  const response = append(admitted, request, context);
+  }
+  if (congested.keys().some(({ isOverloaded }) => isOverloaded)) return refuse(congested, context);
+  const response = append(requested, request, context);
   if (congested.size === 0) return response;
   const delay = awaitWithTimeout(
     clock,
@@ -53,6 +50,21 @@ export function appendWithBackpressure(
     pause(congested, context),
   );
   return Promise.all([response, delay]).then(([result]) => result);
+}
+
+/**
+ * Drops the request, and closes the connection when it is the client's turn. The client then sends
+ * all unacknowledged requests again, in order. After an error response, the next pipelined request
+ * could be appended before the retry.
+ */
+async function refuse(
+  congested: ReadonlyMap<DirectoryWriteback, number>,
+  context: RequestContext,
+): Promise<never> {
+  const closing = new CloseConnectionError("a log directory is too far behind to accept records");
+  context.client.appending = Promise.resolve(closing);
+  await pause(congested, context);
+  throw closing;
 }
 
 /** Pauses the client until each directory has capacity for the given number of bytes. */

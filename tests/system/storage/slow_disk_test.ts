@@ -83,22 +83,38 @@ for (const acks of [0, 1]) {
     }));
 }
 
-Deno.test("slow disk: a response comes before the timeout, and an overloaded directory rejects records", () =>
+Deno.test("slow disk: a response comes before the request's timeout", () =>
   ScriptedCluster.run(CONFIG, async (cluster) => {
-    const { logOf } = await stallDisk(cluster, 1);
+    await stallDisk(cluster, 1);
     await produce(cluster, "slow", RECORDS_WITHIN_LIMIT);
-    const produceOnce = async () => {
-      using client = await cluster.connect(1);
-      const startMs = cluster.sim.nowMs;
-      const response = await produceBatch(client, "slow", record(0), { acks: 1, timeoutMs: 2000 });
-      return [errorName(response.errorCode), Math.floor((cluster.sim.nowMs - startMs) / 1000)];
-    };
-    assertEquals(await produceOnce(), ["NONE", 1]);
+    using client = await cluster.connect(1);
+    const startMs = cluster.sim.nowMs;
+    const response = await produceBatch(client, "slow", record(0), { acks: 1, timeoutMs: 2000 });
+    assertEquals(errorName(response.errorCode), "NONE");
+    assertEquals(Math.floor((cluster.sim.nowMs - startMs) / 1000), 1);
+  }));
+
+Deno.test("slow disk: no pipelined request overtakes one that an overloaded directory refused", () =>
+  ScriptedCluster.run(CONFIG, async (cluster) => {
+    const { logOf, resume } = await stallDisk(cluster, 1);
     const { logs } = internalsOf(cluster.node(1).broker!);
-    const otherFile = { writeBack: () => Promise.resolve(false) };
-    logs.writebackOf(logOf("slow"))!.recordWrite(otherFile, 0, OVERSHOOT_BYTES_MIN);
-    assertEquals(await produceOnce(), ["REQUEST_TIMED_OUT", 1]);
-    assertEquals(logOf("slow").logEndOffset, RECORDS_WITHIN_LIMIT + 1);
+    const { promise: written, resolve } = Promise.withResolvers<boolean>();
+    const otherFile = { writeBack: () => written };
+    logs.writebackOf(logOf("slow"))!.recordWrite(otherFile, 0, 2 * OVERSHOOT_BYTES_MIN);
+    using client = await cluster.connect(1);
+    for (const number of numbers(3)) {
+      const partitionData = [{ index: 0, records: batchOf([`${number}`]) }];
+      const topicData = [{ name: "slow", partitionData }];
+      await client.send(Produce, NAMED_VERSION, { acks: 1, timeoutMs: 30_000, topicData });
+    }
+    await cluster.sim.sleep(1000);
+    resume();
+    resolve(true);
+    await cluster.sim.sleep(1000);
+    assertEquals(stored(cluster, 1, "slow"), []);
+    assert(await client.isClosed());
+    await produce(cluster, "slow", 3);
+    assertEquals(stored(cluster, 1, "slow"), numbers(3));
   }));
 
 Deno.test("slow disk: a graceful shutdown responds to a waiting producer", () =>
