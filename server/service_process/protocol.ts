@@ -1,6 +1,6 @@
 /**
  * The calls between a node and its service process, which runs the console, the schema registry and
- * the REST proxy (ADR 26). `node/` and `child/` are the two sides. Both run the same version.
+ * the REST proxy (ADR 26). `node/` and `child/` are the two sides.
  *
  * Bodies are pulled one chunk per call, so neither side queues more than its peer has requested.
  */
@@ -35,6 +35,8 @@ export type ConnectionIdentity =
   | { readonly clientId: string };
 
 export interface NodeSettings {
+  /** An upgrade may have replaced the program on disk. Every version must accept and check this. */
+  readonly version: string;
   readonly nodeId: number;
   readonly clusterId: string;
   /** Without secrets. */

@@ -34,7 +34,7 @@ export interface ServiceRunnerOptions {
   readonly host: NodeServiceHost;
   readonly loader: Pick<MetadataLoader, "onImage">;
   readonly mounts: readonly HttpService[];
-  /** Tried in order. By default, the services run on the node's thread. */
+  /** Tried in order at every start. By default, the services run on the node's thread. */
   readonly launchers?: readonly Launcher[];
 }
 
@@ -62,8 +62,6 @@ export class ServiceRunner implements SchemaSource {
   status: ProcessStatus | null = null;
   private current: Run | null = null;
   private running: Promise<Run> | null = null;
-  /** The launcher that has worked before, which is then the only one. */
-  private launcher: Launcher | null = null;
   private readonly backoff = new RestartBackoff();
   private restartMs = -Infinity;
   private isClosing = false;
@@ -122,13 +120,11 @@ export class ServiceRunner implements SchemaSource {
     if (waitMs > 0) await sleep(clock, waitMs);
     const inThread: Launcher = async () =>
       (await import("./node/launchers.ts")).launchInThread(mounts, clock);
-    for (const launcher of this.launcher ? [this.launcher] : this.options.launchers ?? [inThread]) {
+    for (const launcher of this.options.launchers ?? [inThread]) {
       if (this.isClosing) break;
       try {
         const run = await this.launch(launcher);
-        if (run === null) continue;
-        this.launcher = launcher;
-        return run;
+        if (run !== null) return run;
       } catch (error) {
         if (this.isClosing) break;
         this.failures++;
@@ -148,9 +144,11 @@ export class ServiceRunner implements SchemaSource {
     const session = new Session(launched.pipe, { services, host, onSchemaValidity });
     const run = this.current = { launched, session, stopped: this.supervise(launched, session) };
     if (this.isClosing) this.stop();
-    await session.started.catch(async () => {
+    await session.started.catch(async (error) => {
+      const hasExited = session.channel.isClosed;
       launched.kill();
-      throw new Error(await run.stopped);
+      const cause = await run.stopped;
+      throw hasExited ? new Error(cause) : error;
     });
     const { pid } = launched;
     if (pid !== null) logger.info("started the service process", { pid });

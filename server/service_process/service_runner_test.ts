@@ -1,6 +1,8 @@
+import { Buffer } from "node:buffer";
 import { inNextIteration, systemClock } from "../../lib/async/clock.ts";
 import { assertEquals, assertRejects, assertStringIncludes } from "../../lib/testing/assert.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
+import { VERSION } from "../../lib/version.ts";
 import { errorName } from "../../protocol/errors.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import type { HttpService, HttpServiceHandler } from "../../services/host.ts";
@@ -80,6 +82,28 @@ Deno.test("ServiceRunner: the next launcher is used if one fails to start", asyn
   assertEquals(await (await fetch(fixture.url)).text(), "ok");
   const [{ fields }] = fixture.node.logger.of("failed to start the service process");
   assertEquals(fields.cause, "no such executable");
+});
+
+Deno.test("ServiceRunner: the next launcher takes over if an upgrade has replaced the program", async () => {
+  const service = serviceOf(() => new Response("ok"));
+  let old: Launched | undefined;
+  const upgraded = async () => {
+    const launched = await launchInThread([service], systemClock);
+    if (old === undefined) return old = launched;
+    const write = (bytes: Uint8Array) => {
+      const at = Buffer.from(bytes).indexOf(`"version":"${VERSION}"`);
+      launched.pipe.write(at < 0 ? bytes : bytes.with(at + '"version":"'.length, 0x78));
+    };
+    return { ...launched, pipe: { ...launched.pipe, write } };
+  };
+  await using fixture = await start(service, {}, [upgraded]);
+  const { url, launched, node: { logger } } = fixture;
+  assertEquals([await (await fetch(url)).text(), launched.length], ["ok", 0]);
+  old!.kill();
+  await waitUntil(() => logger.of("the service process failed").length === 1);
+  assertEquals([await (await fetch(url)).text(), launched.length], ["ok", 1]);
+  const [{ fields }] = logger.of("failed to start the service process");
+  assertStringIncludes(String(fields.cause), "restart the node");
 });
 
 Deno.test("ServiceRunner: a service gets the body but not the credentials, and its response has a length", async () => {

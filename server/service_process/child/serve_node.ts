@@ -3,6 +3,7 @@ import process from "node:process";
 import type { Clock } from "../../../lib/async/clock.ts";
 import { Channel } from "../../../lib/ipc/channel.ts";
 import type { Pipe } from "../../../lib/ipc/pipe.ts";
+import { VERSION } from "../../../lib/version.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { HttpService, HttpServiceHandler, SchemaLookup } from "../../../services/host.ts";
 import { SERVICE_ERRORS } from "../errors.ts";
@@ -59,6 +60,9 @@ export async function serveNode(
   let services!: MountedServices;
   await channel.serve<ChildCalls>({
     start(settings) {
+      if (settings.version !== VERSION) {
+        throw new Error(`the installed version is now ${VERSION}; restart the node`);
+      }
       services = new MountedServices(new RemoteHost(channel, settings, clock), channel, mounts);
     },
     stageChanges: (changes) => services.host.state.stage(changes),

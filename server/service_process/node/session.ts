@@ -2,6 +2,7 @@
 import type { Services } from "../../../broker/dispatch/services.ts";
 import { Channel } from "../../../lib/ipc/channel.ts";
 import type { Pipe } from "../../../lib/ipc/pipe.ts";
+import { VERSION } from "../../../lib/version.ts";
 import { ConnectionError } from "../../../peers/connection.ts";
 import type { SchemaListener } from "../../../services/host.ts";
 import type { FrameConnection } from "../../host/frame_connection.ts";
@@ -23,7 +24,7 @@ export class Session {
   readonly mirror: StateMirror;
   readonly exchanges: NodeExchanges;
   readonly credentials = new CredentialTable();
-  /** Rejects if the process exits before it has loaded. */
+  /** Rejects if the process exits before it has loaded, or is of another version. */
   readonly started: Promise<void>;
   /** Resolves when the channel has closed, with the protocol error that closed it, if any. */
   readonly ended: Promise<Error | null>;
@@ -36,6 +37,7 @@ export class Session {
       options;
     const channel = this.channel = new Channel<ChildCalls>(pipe, SERVICE_ERRORS);
     this.started = channel.call("start", {
+      version: VERSION,
       nodeId,
       clusterId,
       staticConfigs: withoutSecrets(config.staticConfigs),

@@ -29,6 +29,7 @@ function mirrorOf(topics: readonly TopicImage[]) {
   const [near, far] = memoryPipes();
   const channel = new Channel<ChildCalls>(near, SERVICE_ERRORS);
   const state = new MirroredState({
+    version: "",
     nodeId: 1,
     clusterId: "",
     staticConfigs: new Map(),
