@@ -14,7 +14,7 @@ import { errorResponse } from "./responses.ts";
 const RETRY_AFTER_S = 1;
 
 /** How long shutdown waits for in-flight requests. */
-const FINISH_MS_MAX = 5_000;
+export const FINISH_MS_MAX = 5_000;
 
 export interface ServiceRouterOptions {
   readonly mounts: readonly HttpService[];
@@ -73,7 +73,8 @@ export class ServiceRouter {
       try {
         const caller = await this.options.authenticator.authenticate(request, origin);
         if (!(caller instanceof Response)) {
-          const context = { ...location, service: name, caller, ended: origin.exchange!.ended };
+          const { ended, abort } = origin.exchange!;
+          const context = { ...location, service: name, caller, ended, abort };
           return await this.options.runner.handle(request, context);
         }
         if (caller.status !== 401) return caller;

@@ -24,6 +24,8 @@ export interface ForwardedContext extends HttpContext {
   readonly service: ServiceName;
   /** Resolves when the response is sent or the client disconnects. */
   readonly ended: Promise<void>;
+  /** Disconnects the client, if a failed response does not. */
+  readonly abort?: () => void;
   /** Receives the trailers before the response body ends. */
   readonly trailers?: Headers;
 }
@@ -74,20 +76,30 @@ export class NodeExchanges {
       for (const [name, value] of list) trailers?.append(name, value);
     };
     if (body === "webSocket") return this.upgrade(id, exchange);
-    if (body === "stream") return new Response(this.responseStream(id, setTrailers), head);
+    if (body === "stream") {
+      // After a failed response, the runtime keeps the connection open until the request body ends.
+      const onExit = () => {
+        if (exchange.reader !== null) context.abort?.();
+      };
+      return new Response(this.responseStream(id, setTrailers, onExit), head);
+    }
     setTrailers(head.trailers);
     return new Response(body === "none" ? null : bytes as Uint8Array<ArrayBuffer>, head);
   }
 
-  private responseStream(id: number, onEnd: (trailers: HeaderList) => void): ReadableStream {
+  private responseStream(
+    id: number,
+    onEnd: (trailers: HeaderList) => void,
+    onExit: () => void,
+  ): ReadableStream {
     const { channel } = this.options;
     return new ReadableStream<Uint8Array>({
       async pull(controller) {
         const next = await channel.call("readResponse", id).catch((error) => {
+          if (!(error instanceof ChannelClosedError)) throw error;
+          onExit();
           // The runtime prints the reason, with a stack trace if it is an Error.
-          throw error instanceof ChannelClosedError
-            ? "The service process exited; the response is incomplete."
-            : error;
+          throw "The service process exited; the response is incomplete.";
         });
         if (next instanceof Uint8Array) return controller.enqueue(next);
         onEnd(next);
