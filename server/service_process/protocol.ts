@@ -93,6 +93,8 @@ export interface ChildCalls {
   /** The changes take effect together, at the next `commitChanges`. */
   stageChanges(changes: readonly StateChange[]): void;
   commitChanges(): void;
+  /** Returns once the preceding messages have been processed. */
+  acknowledge(): void;
   /** The bytes are the body if it is complete. */
   handle(exchange: number, request: RequestHead): Promise<[ResponseHead, Uint8Array]>;
   /** Returns the next chunk, or the trailers at the end. */

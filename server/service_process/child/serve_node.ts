@@ -67,6 +67,7 @@ export async function serveNode(
     },
     stageChanges: (changes) => services.host.state.stage(changes),
     commitChanges: () => services.host.state.commit(),
+    acknowledge() {},
     handle: (id, request) => services.exchanges.handle(id, request),
     readResponse: (id) => services.exchanges.readResponse(id),
     socketOpened: (id) => services.exchanges.socket(id)?.opened(),

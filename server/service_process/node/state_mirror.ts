@@ -130,6 +130,8 @@ export class StateMirror {
       yield;
     }
     channel.notify("stageChanges", batch);
-    this.acknowledged = channel.call("commitChanges").catch(ignoreClosed);
+    // An error in a notification stops the process, whose state would otherwise stay outdated.
+    channel.notify("commitChanges");
+    this.acknowledged = channel.call("acknowledge").catch(ignoreClosed);
   }
 }

@@ -44,6 +44,7 @@ function mirrorOf(topics: readonly TopicImage[]) {
     },
     commitChanges: () => state.commit(),
     status() {},
+    acknowledge() {},
   });
   const config = new BrokerConfig(new Map());
   const node = { image: imageOf(topics), config, pacer: new Pacer(systemClock, inNextIteration) };
