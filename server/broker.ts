@@ -461,8 +461,7 @@ export class Broker {
     this.server.stopListening();
     this.server.closeAll();
     this.peers.close();
-    await this.monitoring.close();
-    await this.serviceRunner.stop();
+    await this.serviceRunner.stopWith(this.monitoring.close());
     this.release();
     if (this.failure !== null) throw this.failure;
   }

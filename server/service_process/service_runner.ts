@@ -4,7 +4,7 @@
  */
 import type { Services } from "../../broker/dispatch/services.ts";
 import type { MetadataLoader } from "../../cluster/metadata/metadata_loader.ts";
-import { every, sleep } from "../../lib/async/clock.ts";
+import { awaitWithTimeout, every, sleep } from "../../lib/async/clock.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type {
@@ -28,6 +28,9 @@ export const MISSED_PROBES_MAX = 30;
 
 /** A request waits for the restart if the backoff ends within this time, and otherwise fails. */
 const BACKOFF_WAIT_MS_MAX = 1_000;
+
+/** How long responses may still take after the node has stopped serving. */
+const STOP_GRACE_MS = 1_000;
 
 export interface ServiceRunnerOptions {
   readonly services: Services;
@@ -213,6 +216,12 @@ export class ServiceRunner implements SchemaSource {
   closeShared(): void {
     this.isClosing = true;
     this.current?.session.channel.notify("closeShared");
+  }
+
+  /** Stops the process once the HTTP servers have closed, or earlier if they wait for it too long. */
+  async stopWith(httpClosed: Promise<void>): Promise<void> {
+    await awaitWithTimeout(this.options.services.clock, STOP_GRACE_MS, httpClosed);
+    await Promise.all([this.stop(), httpClosed]);
   }
 
   /** Stops the process immediately. It has no state to save. */

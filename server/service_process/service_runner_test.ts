@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { inNextIteration, systemClock } from "../../lib/async/clock.ts";
+import { type Clock, inNextIteration, systemClock } from "../../lib/async/clock.ts";
 import { assertEquals, assertRejects, assertStringIncludes } from "../../lib/testing/assert.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
 import { VERSION } from "../../lib/version.ts";
@@ -9,6 +9,7 @@ import type { HttpService, HttpServiceHandler } from "../../services/host.ts";
 import { openSchemaValidator, REGISTRY } from "../../services/registry/mount.ts";
 import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { produceBatch, RECORD_TIME_MS } from "../../tests/support/wire_records.ts";
+import { FINISH_MS_MAX } from "../http/service_router.ts";
 import { type Launched, type Launcher, launchInThread } from "./node/launchers.ts";
 
 const serviceOf = (handle: HttpServiceHandler["handle"]): HttpService => ({
@@ -74,6 +75,59 @@ Deno.test("ServiceRunner: a crash fails requests, streams and WebSockets, and th
   assertEquals(node.logger.of("the service process failed").length, 1);
   const metrics = await (await fetch(`${url}/metrics`)).text();
   assertStringIncludes(metrics, "takhin_service_process_failures_total 1\n");
+});
+
+Deno.test("ServiceRunner: a crash disconnects a client that is streaming in both directions", async () => {
+  await using fixture = await start(serviceOf(({ body }) => new Response(body)));
+  using socket = await Deno.connect({ port: Number(new URL(fixture.url).port) });
+  const head = "POST /stream HTTP/1.1\r\nhost: localhost\r\ntransfer-encoding: chunked\r\n\r\n";
+  await socket.write(Buffer.from(`${head}4\r\necho\r\n`));
+  let received = "";
+  for await (const text of socket.readable.pipeThrough(new TextDecoderStream())) {
+    if ((received += text).includes("echo")) fixture.launched[0].kill();
+  }
+  assertEquals(received.split("\r\n\r\n").slice(1), ["4\r\necho\r\n"]);
+});
+
+Deno.test("ServiceRunner: a service that fails on a config change is restarted, and spares the node", async () => {
+  await using fixture = await start({
+    path: "",
+    open({ config }) {
+      config.onChange(() => {
+        throw new Error("a bug in a service");
+      });
+      return { handle: () => new Response("ok"), close() {} };
+    },
+  });
+  const { url, node, launched } = fixture;
+  await (await fetch(url)).text();
+  const { config } = node.broker.serviceHost;
+  config.setDynamic(config.dynamicDefaults, config.dynamicPerBroker);
+  await waitUntil(() => node.logger.of("the service process failed").length === 1);
+  assertEquals([await (await fetch(url)).text(), launched.length], ["ok", 2]);
+});
+
+Deno.test("ServiceRunner: shutdown does not wait for a request that never completes", async () => {
+  const received = Promise.withResolvers<void>();
+  const isFinishTimeout = (delayMs: number) => delayMs === FINISH_MS_MAX;
+  const clock: Clock = {
+    ...systemClock,
+    schedule: (delayMs, run) => systemClock.schedule(isFinishTimeout(delayMs) ? 1 : delayMs, run),
+  };
+  const service = serviceOf(() => {
+    received.resolve();
+    return new Promise(() => {});
+  });
+  await using node = await TestBroker.start({}, {
+    clock,
+    httpAddress: "127.0.0.1:0",
+    mounts: [service],
+  });
+  // The connection may close before the 503 is sent.
+  const status = fetch(node.broker.httpUrl!, { method: "HEAD" }).then((r) => r.status, () => 503);
+  await received.promise;
+  await node.broker.close();
+  assertEquals(await status, 503);
 });
 
 Deno.test("ServiceRunner: the next launcher is used if one fails to start", async () => {
