@@ -52,6 +52,7 @@ function loadLinux(path: string) {
     // For `/proc`, which the runtime blocks without `--allow-all`.
     open: { parameters: ["buffer", "i32"], result: "i32" },
     read: { parameters: ["i32", "buffer", "usize"], result: "isize" },
+    write: { parameters: ["i32", "buffer", "usize"], result: "isize" },
   });
 }
 

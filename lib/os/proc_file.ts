@@ -1,4 +1,4 @@
-/** Reads files in `/proc`, which the runtime blocks without `--allow-all`. */
+/** Reads and writes files in `/proc`, which the runtime blocks without `--allow-all`. */
 import { concatenate } from "../bytes.ts";
 import { libc, linuxLibc } from "./libc.ts";
 
@@ -6,6 +6,7 @@ import { libc, linuxLibc } from "./libc.ts";
 const READ_BYTES = 4096;
 const READ_BYTES_MAX = 256 * 1024;
 const READ_ONLY = 0;
+const WRITE_ONLY = 1;
 
 /** `statx(2)` arguments, the size of `struct statx`, and the offset of `stx_size` in it. */
 const AT_FDCWD = -100;
@@ -29,6 +30,17 @@ export function readProcFile(path: string): string | null {
   } while (length > 0 && chunks.length * READ_BYTES < READ_BYTES_MAX);
   libc()!.close(file);
   return length < 0 ? null : new TextDecoder().decode(concatenate(chunks));
+}
+
+/** Writes a short text to a file. Returns false if that fails or the OS is not Linux. */
+export function writeProcFile(path: string, text: string): boolean {
+  const linux = linuxLibc();
+  const file = linux?.open(encoder.encode(`${path}\0`), WRITE_ONLY) ?? -1;
+  if (linux === null || file < 0) return false;
+  const bytes = encoder.encode(text);
+  const length = Number(linux.write(file, bytes, BigInt(bytes.length)));
+  libc()!.close(file);
+  return length === bytes.length;
 }
 
 /** Returns the size that the OS reports for a file or directory, or null if it is unavailable. */

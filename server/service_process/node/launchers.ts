@@ -6,6 +6,7 @@ import { memoryPipes, messagePipe, type Pipe, streamPipe } from "../../../lib/ip
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { denoFlags } from "../../../lib/os/deno_flags.ts";
+import { writeProcFile } from "../../../lib/os/proc_file.ts";
 import type { HttpService } from "../../../services/host.ts";
 import { readLines } from "../../local_cluster/child_node.ts";
 import { SERVICE_PROCESS_FLAG } from "../protocol.ts";
@@ -15,6 +16,9 @@ const ENTRY = new URL("../child/entry.ts", import.meta.url);
 /** Added to the node's `nice` value. If both are runnable, the node gets three quarters of a core. */
 const NICENESS_INCREMENT = 5;
 const NICENESS_MAX = 19;
+
+/** Makes Linux kill the child rather than the node if memory runs out, whichever is larger. */
+const OOM_SCORE_ADJUSTMENT = "1000";
 
 /** The share of the node's heap limit, which the runtime derives from the available memory. */
 const HEAP_SHARE = 0.5;
@@ -75,6 +79,12 @@ function lowerPriority(pid: number, logger: LogOutput): void {
   }
 }
 
+function raiseOomScore(pid: number, logger: LogOutput): void {
+  if (Deno.build.os !== "linux") return;
+  if (writeProcFile(`/proc/${pid}/oom_score_adj`, OOM_SCORE_ADJUSTMENT)) return;
+  logger.warn("failed to raise the OOM score of the service process", { pid });
+}
+
 /** `entry` and `heapMb` are for tests. */
 export function launchProcess(
   logger: LogOutput,
@@ -95,6 +105,7 @@ export function launchProcess(
   }).spawn();
   const { pid } = child;
   lowerPriority(pid, logger);
+  raiseOomScore(pid, logger);
   let isOutOfMemory = false;
   const errors = readLines(child.stderr, (line) => {
     isOutOfMemory ||= line.includes("out of memory");

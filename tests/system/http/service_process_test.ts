@@ -1,6 +1,7 @@
 /** The services in a real child process or worker. */
 import { type Clock, systemClock } from "../../../lib/async/clock.ts";
 import { processInfo } from "../../../lib/os/launcher.ts";
+import { readProcFile } from "../../../lib/os/proc_file.ts";
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 import { launchProcess, launchWorker } from "../../../server/service_process/node/launchers.ts";
@@ -36,6 +37,7 @@ Deno.test("service process: it has no secrets or network access, and its heap ex
   Deno.env.delete("SERVICE_PROCESS_TEST_SECRET");
   assertEquals([granted, configKeys.includes("listeners")], [0, true]);
   assertEquals([...configKeys, ...variables].filter((name) => /secret/i.test(name)), []);
+  if (Deno.build.os === "linux") assertEquals(readProcFile(`/proc/${pid}/oom_score_adj`), "1000\n");
   if (Deno.build.os !== "windows") Deno.kill(pid, "SIGINT");
   assertEquals((await get(node, "/")).body.pid, pid);
 
