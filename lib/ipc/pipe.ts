@@ -2,11 +2,11 @@
 import { inNextIteration } from "../async/clock.ts";
 import { concatenate } from "../bytes.ts";
 
-/** Small writes that queue up are joined to at most this size, which is the capacity of a Linux pipe. */
-const JOINED_BYTES_MAX = 64 * 1024;
+/** The capacity of a Linux pipe. It limits reads, and the size to which queued writes are joined. */
+const PIPE_BYTES = 64 * 1024;
 
 export interface Pipe {
-  /** Ends when either side closes the pipe. */
+  /** Ends when either side closes the pipe. A chunk is valid until the next one is requested. */
   readonly incoming: AsyncIterable<Uint8Array>;
   /** Queues bytes, which must not change afterward. The protocol on top must bound the queue. */
   write(bytes: Uint8Array): void;
@@ -56,9 +56,27 @@ export function memoryPipes(): [Pipe, Pipe] {
 function takeJoined(queue: Uint8Array[]): Uint8Array {
   let count = 1;
   for (let bytes = queue[0].length; count < queue.length; count++) {
-    if ((bytes += queue[count].length) > JOINED_BYTES_MAX) break;
+    if ((bytes += queue[count].length) > PIPE_BYTES) break;
   }
   return count === 1 ? queue.shift()! : concatenate(queue.splice(0, count));
+}
+
+/**
+ * Reads a byte stream into one buffer. The stream's own iterator allocates 64 KiB for every read,
+ * however short, which causes a full garbage collection every thousand reads.
+ */
+export async function* readInPlace(stream: ReadableStream<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const reader = stream.getReader({ mode: "byob" });
+  try {
+    for (let buffer = new ArrayBuffer(PIPE_BYTES);;) {
+      const { done, value } = await reader.read(new Uint8Array(buffer));
+      if (done) return;
+      yield value;
+      buffer = value.buffer;
+    }
+  } finally {
+    await reader.cancel();
+  }
 }
 
 /** Returns the pipe to a child process. Writes are dropped once it has exited, which ends `incoming`. */
@@ -76,7 +94,7 @@ export function streamPipe(
     isWriting = false;
   };
   return {
-    incoming,
+    incoming: readInPlace(incoming),
     write(bytes) {
       queue.push(bytes);
       if (!isWriting) void flush();

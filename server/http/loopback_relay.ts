@@ -160,10 +160,8 @@ export class LoopbackRelay {
       if (length === null) return;
       this.activeMs = this.clock.monotonic();
       await writeAll(to, buffer.subarray(0, length));
-      if (length === buffer.length) buffer = new Uint8Array(BUSY_BYTES);
-      else if (length < IDLE_BYTES && buffer.length > IDLE_BYTES) {
-        buffer = new Uint8Array(IDLE_BYTES);
-      }
+      const size = length < IDLE_BYTES ? IDLE_BYTES : BUSY_BYTES;
+      if (size !== buffer.length) buffer = new Uint8Array(size);
     }
   }
 

@@ -1,6 +1,6 @@
 /** Connects the services to their node: over stdin and stdout, or through a worker's messages. */
 import { systemClock } from "../../../lib/async/clock.ts";
-import { messagePipe, type MessageTarget, type Pipe } from "../../../lib/ipc/pipe.ts";
+import { messagePipe, type MessageTarget, type Pipe, readInPlace } from "../../../lib/ipc/pipe.ts";
 import { dieWithParent } from "../../../lib/os/parent_death.ts";
 import { lowerThreadPriority } from "../../../lib/os/thread_priority.ts";
 import { HTTP_SERVICES } from "../services.ts";
@@ -14,7 +14,7 @@ const IGNORED_SIGNALS: readonly Deno.Signal[] = Deno.build.os === "windows"
 /** Writes block, so that a response or a log line leaves before the next long computation or a crash. */
 function standardPipe(): Pipe {
   return {
-    incoming: Deno.stdin.readable,
+    incoming: readInPlace(Deno.stdin.readable),
     write(bytes) {
       try {
         for (let at = 0; at < bytes.length;) at += Deno.stdout.writeSync(bytes.subarray(at));
