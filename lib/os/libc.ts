@@ -21,6 +21,7 @@ function load(path: string) {
 function loadLinux(path: string) {
   const address = { parameters: ["i32", "buffer", "buffer"], result: "i32" } as const;
   return lazySymbols(path, {
+    sched_setscheduler: { parameters: ["i32", "i32", "buffer"], result: "i32" },
     getsockname: address,
     getpeername: address,
     poll: { parameters: ["buffer", "usize", "i32"], result: "i32" },

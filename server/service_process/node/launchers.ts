@@ -7,6 +7,7 @@ import type { Clock } from "../../../lib/async/clock.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { denoFlags } from "../../../lib/os/deno_flags.ts";
 import { writeProcFile } from "../../../lib/os/proc_file.ts";
+import { scheduleAsBatch } from "../../../lib/os/thread_priority.ts";
 import type { HttpService } from "../../../services/host.ts";
 import { readLines } from "../../local_cluster/child_node.ts";
 import { SERVICE_PROCESS_FLAG } from "../protocol.ts";
@@ -74,6 +75,8 @@ function lowerPriority(pid: number, logger: LogOutput): void {
   try {
     if (Deno.permissions.querySync({ name: "sys" }).state !== "granted") return;
     setPriority(pid, Math.min(getPriority() + NICENESS_INCREMENT, NICENESS_MAX));
+    // Otherwise the child, woken by a message, would often take the core from the node that sent it.
+    if (Deno.build.os === "linux" && !scheduleAsBatch(pid)) throw new Error("SCHED_BATCH failed");
   } catch (error) {
     logger.warn("failed to lower the priority of the service process", { error: String(error) });
   }

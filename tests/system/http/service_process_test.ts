@@ -38,6 +38,10 @@ Deno.test("service process: it has no secrets or network access, and its heap ex
   assertEquals([granted, configKeys.includes("listeners")], [0, true]);
   assertEquals([...configKeys, ...variables].filter((name) => /secret/i.test(name)), []);
   if (Deno.build.os === "linux") assertEquals(readProcFile(`/proc/${pid}/oom_score_adj`), "1000\n");
+  // Field 41 is the scheduling policy, and 3 is SCHED_BATCH.
+  if (Deno.build.os === "linux") {
+    assertEquals(readProcFile(`/proc/${pid}/stat`)?.split(" ")[40], "3");
+  }
   if (Deno.build.os !== "windows") Deno.kill(pid, "SIGINT");
   assertEquals((await get(node, "/")).body.pid, pid);
 
