@@ -22,12 +22,6 @@ import { PRODUCE_BATCH_RESPONSE, PRODUCE_RESPONSE } from "./schemas.ts";
 
 const LINE_END = "\r\n";
 
-/**
- * How long a stream may block the event loop. It does so in every iteration, and a concurrent
- * producer needs several iterations to get an acknowledgment.
- */
-const SLICE_MS_MAX = 1;
-
 const CHARSETS = ["utf-8", "iso-8859-1"];
 
 const decoder = new TextDecoder();
@@ -148,7 +142,7 @@ async function* responseLines(services: Services, call: Call): AsyncGenerator<Ui
   const lines = new OrderedLines();
   const encoder = new TextEncoder();
   const reader = request.body!.getReader();
-  const yielder = new EventLoopYielder(services.serviceHost, SLICE_MS_MAX);
+  const yielder = new EventLoopYielder(services.serviceHost);
   const producing = produceAll(readChunks(reader), producer, lines, yielder).finally(() =>
     lines.end()
   );
