@@ -11,13 +11,12 @@ export class BurstLimiter {
   /** When the first caller of this iteration arrived; null if there was none. */
   private startMs: number | null = null;
 
-  /** Callers are delayed once `sliceMs` have passed since the first of an iteration. */
-  constructor(private readonly clock: Clock, private readonly sliceMs = STEP_MS_MAX) {}
+  constructor(private readonly clock: Clock) {}
 
   /** Null if the caller may continue now. */
   wait(): Promise<void> | null {
     const startMs = this.startMs ?? this.start();
-    if (this.delayed.length === 0 && this.clock.monotonic() - startMs < this.sliceMs) return null;
+    if (this.delayed.length === 0 && this.clock.monotonic() - startMs < STEP_MS_MAX) return null;
     return new Promise((resolve) => this.delayed.push(resolve));
   }
 

@@ -46,6 +46,19 @@ export function afterIoPoll(clock: Clock, run: () => void): void {
   clock.schedule(0, run);
 }
 
+/** The runtime polls its sockets after this many ticks, even if it is busy. */
+export const TICKS_PER_IO_POLL = 61;
+
+/**
+ * Like `afterIoPoll`, but takes only about 0.4 ms, because it keeps the event loop running until
+ * the poll is due. That time is CPU time, so use it only between slices that are as short.
+ */
+export function afterForcedIoPoll(run: () => void): void {
+  let ticks = TICKS_PER_IO_POLL;
+  const tick = () => --ticks > 0 ? inNextIteration(tick) : run();
+  inNextIteration(tick);
+}
+
 /** Resolves after `ms` milliseconds. */
 export function sleep(clock: Clock, ms: number): Promise<void> {
   return new Promise((resolve) => void clock.schedule(ms, resolve));

@@ -2,12 +2,10 @@
  * Remote procedure calls in both directions over a pipe. Calls start in the order in which they were
  * sent, and complete in any order. Arguments and results must be plain values (`values.ts`).
  */
-import { afterIoPoll, inNextIteration, systemClock } from "../async/clock.ts";
+import { systemClock } from "../async/clock.ts";
+import { TimeSlicer } from "../async/time_slicer.ts";
 import { encodeFrame, type Frame, FrameDecoder } from "./frames.ts";
 import type { Pipe } from "./pipe.ts";
-
-/** A paced channel lets the event loop poll its sockets after this much work. */
-const SLICE_MS_MAX = 1;
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -93,28 +91,15 @@ export class Channel<Remote extends Methods<Remote>> {
     { isPaced = false } = {},
   ): Promise<void> {
     // The pipe is real even if the program's clock is simulated.
-    const clock = systemClock;
+    const slicer = isPaced ? new TimeSlicer(systemClock) : null;
     const decoder = new FrameDecoder();
-    let busyMs = 0;
-    let idleSinceMs = 0;
     try {
       for await (const chunk of this.pipe.incoming) {
-        // The event loop was free while the pipe was empty.
-        busyMs = Math.max(0, busyMs - (clock.monotonic() - idleSinceMs));
         for (const frame of decoder.decode(chunk)) {
-          if (busyMs >= SLICE_MS_MAX) {
-            await new Promise<void>((resolve) => afterIoPoll(clock, resolve));
-            busyMs = 0;
-          }
+          if (slicer !== null) await slicer.turn();
           if (this.isClosed) return;
-          const startMs = clock.monotonic();
           this.dispatch(toMessage(frame), methods);
-          if (!isPaced) continue;
-          // Most of a message's work runs in microtasks, which must be counted too.
-          await new Promise<void>(inNextIteration);
-          busyMs += clock.monotonic() - startMs;
         }
-        idleSinceMs = clock.monotonic();
       }
     } finally {
       this.close();

@@ -4,11 +4,11 @@
  * connection is relayed to it.
  */
 import { type Clock, every, sleep, type Timer } from "../../lib/async/clock.ts";
+import { TimeSlicer } from "../../lib/async/time_slicer.ts";
 import { withoutMapping } from "../../lib/net/ip_address.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { ANONYMOUS } from "../../security/principal.ts";
-import { BurstLimiter } from "../../broker/network/burst_limiter.ts";
 import { Client } from "../../broker/network/client.ts";
 import type { Transport } from "../../broker/network/connection.ts";
 import type { ConnectionLimits } from "../../broker/network/connection_limits.ts";
@@ -22,9 +22,6 @@ const ACCEPT_BACKOFF_MS = 100;
 
 /** How often idle connections are checked for. */
 const IDLE_CHECK_MS = 1_000;
-
-/** The time per event loop iteration in which authenticated requests start without a delay. */
-const AUTHENTICATED_SLICE_MS = 1;
 
 /** How much an unauthenticated HTTP/1 connection may send per request. The rest stays in the socket until it authenticates. */
 const UNAUTHENTICATED_BYTES_MAX = 128 * 1024;
@@ -64,9 +61,9 @@ export class HttpConnections {
   private readonly idleCheck: Timer;
   private readonly acceptFailed: RateLimitedWarning;
   /** Paces accepts and unauthenticated HTTP/1 requests together, so that accepts cannot outrun the requests. */
-  private readonly bursts: BurstLimiter;
+  private readonly bursts: TimeSlicer;
   /** Paces the other requests, so that a burst of them does not delay Kafka clients. */
-  private readonly authenticatedBursts: BurstLimiter;
+  private readonly authenticatedBursts: TimeSlicer;
   private readonly http2Budget: ReadBudget;
   private isClosed = false;
 
@@ -77,8 +74,8 @@ export class HttpConnections {
       logger,
       clock,
     );
-    this.bursts = new BurstLimiter(clock);
-    this.authenticatedBursts = new BurstLimiter(clock, AUTHENTICATED_SLICE_MS);
+    this.bursts = new TimeSlicer(clock);
+    this.authenticatedBursts = new TimeSlicer(clock);
     this.http2Budget = new ReadBudget(clock);
     this.idleCheck = every(clock, IDLE_CHECK_MS, () => this.closeIdle());
     void this.acceptAll();
@@ -100,7 +97,7 @@ export class HttpConnections {
       }
       try {
         const socket = await listener.accept();
-        await this.bursts.wait();
+        await this.bursts.turn();
         const host = withoutMapping(socket.remoteAddr.hostname);
         // A connection that will be rejected must not evict another.
         while (!this.isClosed && limits.rejectionReason(host) === null) {
@@ -153,10 +150,10 @@ export class HttpConnections {
       this.peers.set(innerPort, {
         peer: { host, port, isEncrypted: encrypt !== null, principal, onAuthenticated },
         requestStarted: () => {
-          if (isAuthenticated) return this.authenticatedBursts.wait();
+          if (isAuthenticated) return this.authenticatedBursts.turn();
           pending.extend();
           relay.allow(UNAUTHENTICATED_BYTES_MAX);
-          return relay.isHttp2 ? null : this.bursts.wait();
+          return relay.isHttp2 ? null : this.bursts.turn();
         },
         allowBody: () => relay.allow(Infinity),
         closed: closed.promise,

@@ -1,7 +1,7 @@
 import { connect as connectHttp2 } from "node:http2";
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import type { Clock } from "../../lib/async/clock.ts";
+import { type Clock, inNextIteration, TICKS_PER_IO_POLL } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { ConnectionLimits } from "../../broker/network/connection_limits.ts";
 import { UnauthenticatedConnections } from "../../broker/network/unauthenticated.ts";
@@ -173,21 +173,20 @@ Deno.test("http: a local process cannot use the identity of a connection with th
   assertEquals((await handleRequest.call(fixture.server, request, info)).status, 403);
 });
 
-Deno.test("http overload: pipelined requests yield to the event loop until one is authenticated", async () => {
-  await using fixture = new Fixture();
-  fixture.rejection.resolve();
-  fixture.requestMs = 1;
-  await fixture.connect(post("wrong", 0).repeat(40) + post("right", 0).repeat(40));
-  await waitUntil(() => fixture.requests > 0);
-  for (let i = 0; i < 20; i++) await nextIteration();
-  assert(fixture.requests < 20);
-  await waitUntil(() => {
-    if (fixture.requests > 40) return true;
-    fixture.clock.advance(0);
-    return false;
-  }, "the rejected requests to be handled");
-  await waitUntil(() => fixture.requests === 80);
-});
+for (const password of ["wrong", "right"]) {
+  Deno.test(`http overload: pipelined requests with the ${password} password yield to the event loop`, async () => {
+    await using fixture = new Fixture();
+    fixture.rejection.resolve();
+    fixture.requestMs = 1;
+    await fixture.connect(post(password, 0).repeat(40));
+    let ticks = 0;
+    while (fixture.requests < 40) {
+      await new Promise<void>(inNextIteration);
+      if (fixture.requests > 1) ticks++;
+    }
+    assert(ticks >= 36 * TICKS_PER_IO_POLL, `${ticks} ticks`);
+  });
+}
 
 Deno.test("http overload: unauthenticated HTTP/2 connections open a bounded number of streams per iteration", async () => {
   await using fixture = new Fixture();
