@@ -7,8 +7,11 @@ import { HEAVY_LOADS, longHistories } from "./heavy_requests.ts";
 import { withHttpNodes } from "./http_node.ts";
 import { versionTag, writeVersions } from "./schema_texts.ts";
 
-/** The duration of each baseline, and the minimum duration of each workload. */
-const SECONDS = 2.5;
+/**
+ * The duration of each baseline, and the minimum duration of each workload. At 2,500 samples, one
+ * garbage collection does not decide the p99.
+ */
+const SECONDS = 5;
 /** Higher than the number of any stored version. */
 const FIRST_TAG = 1_000_000;
 
@@ -41,6 +44,7 @@ export const isolation: Part = async (context) => {
         do await step(versionTag(tag++)); while (performance.now() < endMs);
       });
       results.record(BASELINE, broker, alone.p99Ms);
+      results.record({ ...BASELINE, name: `${name}: p99` }, broker, p99Ms);
       results.record({ name: `${name}: p99 / alone`, ...RATIO }, broker, p99Ms / alone.p99Ms);
       results.record({ name: `${name}: max`, ...LONGEST }, broker, maxMs);
     }
