@@ -70,6 +70,8 @@ export class ReplicaFetcher implements PartitionWatcher {
   private isStopped = false;
   /** Partitions with appends that may not have reached their required durability. */
   private readonly unflushed = new Set<Partition>();
+  /** Partitions that have left the session because their write is postponed. */
+  private readonly unwritten = new Set<FollowedPartition>();
   /** Delays the next request after a request fails. */
   private readonly leaderBackoff: Backoff;
   /** Partitions that are backing off after an error or because they are throttled. */
@@ -98,6 +100,7 @@ export class ReplicaFetcher implements PartitionWatcher {
     this.remove(partition);
     const followed = new FollowedPartition(partition, leaderEpoch);
     this.followed.set(partition, followed);
+    if (partition.log.unwrittenBytes > 0) this.unflushed.add(partition);
     if (partition.truncation === null) this.fetch(followed);
     else partition.truncation.then(() => this.fetch(followed));
   }
@@ -107,6 +110,7 @@ export class ReplicaFetcher implements PartitionWatcher {
     if (followed === undefined) return;
     this.followed.delete(partition);
     this.delayed.delete(followed);
+    this.unwritten.delete(followed);
     this.paused.get(followed)?.cancel();
     this.paused.delete(followed);
     this.session.remove(followed);
@@ -142,14 +146,32 @@ export class ReplicaFetcher implements PartitionWatcher {
 
   /**
    * Returns true while any append is not durable yet. A fetch offset acknowledges the records
-   * before it, so it must not be sent earlier.
+   * before it, so it must not be sent earlier. A partition whose write is postponed leaves the
+   * session instead, so that its disk does not delay the others.
    */
   private isAwaitingFlush(): boolean {
+    let isAwaiting = false;
     for (const partition of this.unflushed) {
       if (partition.isFlushed || partition.log.isOffline) this.unflushed.delete(partition);
-      else partition.watch(this);
+      else {
+        partition.watch(this);
+        if (partition.log.unwrittenBytes > 0) this.leaveUntilFlushed(partition);
+        else isAwaiting = true;
+      }
     }
-    return this.unflushed.size > 0;
+    for (const followed of this.unwritten) {
+      if (this.unflushed.has(followed.partition)) continue;
+      this.unwritten.delete(followed);
+      if (this.isFollowing(followed)) this.session.put(followed);
+    }
+    return isAwaiting;
+  }
+
+  private leaveUntilFlushed({ topicId, index }: Partition): void {
+    const followed = this.session.find(topicId, index);
+    if (followed === undefined) return;
+    this.session.remove(followed);
+    this.unwritten.add(followed);
   }
 
   partitionChanged(partition: Partition): void {

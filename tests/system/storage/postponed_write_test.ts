@@ -1,0 +1,75 @@
+/** An append to an idle log is written once the log's last page has been loaded (ADR 2). */
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { errorName } from "../../../protocol/errors.ts";
+import { AlterReplicaLogDirs } from "../../../protocol/messages/34_alter_replica_log_dirs.ts";
+import { DEFAULT_TIMEOUTS, ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
+import { batchOf, produceBatch } from "../../support/wire_records.ts";
+
+const CONFIG = {
+  ...DEFAULT_TIMEOUTS,
+  "metadata.log.dir": "/metadata",
+  "log.dirs": "/a,/b",
+  "min.insync.replicas": "1",
+};
+
+/** Evicts the topics from a node's page cache. Their reads hang until the result is called. */
+async function stallIdleLogs(cluster: ScriptedCluster, id: number, prefix: string) {
+  await cluster.sim.sleep(2000);
+  const { disk } = cluster.node(id);
+  const { promise, resolve } = Promise.withResolvers<void>();
+  disk.evict(`/${prefix}`);
+  disk.readDelay = (path) => path.includes(`/${prefix}`) ? promise : null;
+  return resolve;
+}
+
+async function produce(cluster: ScriptedCluster, topic: string, value: string, acks = -1) {
+  using client = await cluster.connect(cluster.leaderOf(topic)!);
+  const response = await produceBatch(client, topic, batchOf([value]), { acks, timeoutMs: 3000 });
+  return errorName(response.errorCode);
+}
+
+Deno.test("postponed write: a follower keeps replicating its other partitions", () =>
+  ScriptedCluster.run(CONFIG, async (cluster) => {
+    for (const topic of ["cold", "warm"]) {
+      await cluster.createTopic(topic, [1, 2]);
+      await cluster.produce(topic, ["a"]);
+    }
+    const resume = await stallIdleLogs(cluster, 2, "cold");
+    assertEquals(await produce(cluster, "cold", "b"), "REQUEST_TIMED_OUT");
+    assertEquals(await produce(cluster, "warm", "b"), "NONE");
+    assertEquals(cluster.replicaOn(1, "cold")!.log.highWatermark, 1);
+    resume();
+    assertEquals(await produce(cluster, "cold", "c"), "NONE");
+    assertEquals(cluster.valuesOn(2, "cold"), ["a", "b", "c"]);
+  }));
+
+Deno.test("postponed write: a follower does not acknowledge it to a new leader", () =>
+  ScriptedCluster.run(CONFIG, async (cluster) => {
+    await cluster.createTopic("cold", [1, 2, 3]);
+    await cluster.produce("cold", ["a"]);
+    const resume = await stallIdleLogs(cluster, 3, "cold");
+    assertEquals(await produce(cluster, "cold", "b"), "REQUEST_TIMED_OUT");
+    await cluster.stop(1);
+    await cluster.until("node 2 leads", () => cluster.leaderOf("cold") === 2);
+    await cluster.sim.sleep(2000);
+    const { log } = cluster.replicaOn(2, "cold")!;
+    assert(cluster.replicaOn(3, "cold")!.log.unwrittenBytes > 0);
+    assertEquals(log.highWatermark, 1);
+    resume();
+    await cluster.until("b is committed", () => log.highWatermark === 2);
+  }));
+
+Deno.test("postponed write: it is acknowledged if its log moves to another directory", () =>
+  ScriptedCluster.run(CONFIG, async (cluster) => {
+    await cluster.createTopic("cold", [1]);
+    await cluster.produce("cold", ["a"]);
+    const { log } = cluster.replicaOn(1, "cold")!;
+    const resume = await stallIdleLogs(cluster, 1, `${log.directory.slice(1)}/`);
+    const produced = produce(cluster, "cold", "b");
+    await cluster.until("b is appended", () => log.unwrittenBytes > 0);
+    const path = log.directory.startsWith("/a") ? "/b" : "/a";
+    const dirs = [{ path, topics: [{ name: "cold", partitions: [0] }] }];
+    await cluster.request(AlterReplicaLogDirs, 2, { dirs });
+    assertEquals(await produced, "NONE");
+    resume();
+  }));
