@@ -17,6 +17,9 @@ const IDLE_MS_MIN = 1000;
 /** A log with more unwritten bytes stops waiting for its last page, and the write blocks. */
 const WAITING_BYTES_MAX = 1024 * 1024;
 
+/** The same limit for all logs together. Their bytes cannot be evicted from the tail cache. */
+export const TOTAL_WAITING_BYTES_MAX = 32 * 1024 * 1024;
+
 export class LogFlusher {
   private dirty = new Set<PartitionLog>();
   private afterFlush: (() => void)[] = [];
@@ -26,8 +29,9 @@ export class LogFlusher {
   /** Logs whose write ran out of file descriptors and will be retried. */
   private readonly postponed = new Set<PartitionLog>();
   private readonly postponedWarning: RateLimitedWarning;
-  /** Logs whose write waits until their last page is loaded. */
-  private readonly loading = new Set<PartitionLog>();
+  /** Logs whose last page is being loaded, with the number of bytes that wait for it. */
+  private readonly loading = new Map<PartitionLog, number>();
+  private waitingBytes = 0;
   /** When each log's last page was last known to be cached, on the monotonic clock. */
   private readonly cachedAtMs = new WeakMap<PartitionLog, number>();
 
@@ -98,14 +102,27 @@ export class LogFlusher {
       this.cachedAtMs.set(log, nowMs);
       const load = isIdle ? log.loadLastPage() : null;
       if (load === null) return false;
-      this.loading.add(log);
       const resume = () => {
         this.cachedAtMs.set(log, this.clock.monotonic());
-        if (this.loading.delete(log) && log.isInUse) this.markDirty(log);
+        if (this.stopWaiting(log) && log.isInUse) this.markDirty(log);
       };
       load.then(resume, resume); // The write repeats a failed read, and reports the error.
     }
-    return log.unwrittenBytes <= WAITING_BYTES_MAX;
+    this.stopWaiting(log);
+    const bytes = log.unwrittenBytes;
+    const bytesMax = Math.min(WAITING_BYTES_MAX, TOTAL_WAITING_BYTES_MAX - this.waitingBytes);
+    const waits = bytes > 0 && bytes <= bytesMax;
+    if (waits) {
+      this.loading.set(log, bytes);
+      this.waitingBytes += bytes;
+    }
+    return waits;
+  }
+
+  /** Returns whether the log was waiting. */
+  private stopWaiting(log: PartitionLog): boolean {
+    this.waitingBytes -= this.loading.get(log) ?? 0;
+    return this.loading.delete(log);
   }
 
   /**
@@ -153,7 +170,7 @@ export class LogFlusher {
   remove(log: PartitionLog): void {
     this.dirty.delete(log);
     this.postponed.delete(log);
-    this.loading.delete(log);
+    this.stopWaiting(log);
   }
 
   /** Drops all pending writes and callbacks. */
@@ -161,6 +178,7 @@ export class LogFlusher {
     this.dirty.clear();
     this.postponed.clear();
     this.loading.clear();
+    this.waitingBytes = 0;
     this.afterFlush = [];
   }
 }

@@ -14,6 +14,7 @@ import {
   START_CHECKPOINT_MS,
   TestManager,
 } from "../testing/test_manager.ts";
+import { TOTAL_WAITING_BYTES_MAX } from "./log_flusher.ts";
 
 const OTHER_TOPIC_ID = "5L6g3nShT-eMCtK--X86sw";
 
@@ -80,6 +81,22 @@ Deno.test("flush: the appends of one event loop iteration take one write per fil
   assertEquals(flushed, ["a-0", "b-0", ...Array(4).fill("responded")]);
   node.endIteration();
   assertEquals(writes, 2);
+});
+
+Deno.test("flush: the bytes that wait for uncached last pages are limited in total", () => {
+  const node = new TestManager();
+  const logs = Array.from({ length: 200 }, (_, i) => node.open(`t${i}`));
+  for (const log of logs) {
+    log.appendAsLeader(textBatch(["x"]), 0, "client");
+    log.flush();
+  }
+  node.files.evict();
+  node.files.readDelay = () => new Promise(() => {});
+  const batch = textBatch(["x".repeat(200_000)]);
+  for (const log of logs) log.appendAsLeader(batch.slice(), 0, "client");
+  node.endIteration();
+  const waiting = logs.filter(({ unwrittenBytes }) => unwrittenBytes > 0);
+  assertEquals(waiting.length, Math.floor(TOTAL_WAITING_BYTES_MAX / batch.length));
 });
 
 Deno.test("flush: whenFlushed runs its callback even if nothing was appended", () => {
