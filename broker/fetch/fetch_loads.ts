@@ -8,6 +8,7 @@ import type { Clock } from "../../lib/async/clock.ts";
 import { parentPath } from "../../lib/fs/files.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
+import type { DiskClient } from "../../storage/segment/disk_loads.ts";
 import {
   attempt,
   type NonblockingRead,
@@ -62,6 +63,7 @@ export class LoadBudget {
 /** One pass over the partitions of a fetch. */
 export interface LoadPass {
   readonly budget: LoadBudget;
+  readonly client: DiskClient;
   /** Whether the pass only checks for records, which are not sent. */
   readonly isProbe: boolean;
 }
@@ -85,16 +87,16 @@ export class FetchLoads {
     partition: Partition,
     options: ReadOptions,
     loadBytes: number,
-    { budget, isProbe }: LoadPass,
+    { budget, client, isProbe }: LoadPass,
   ): ReadInfo {
     const { log } = partition;
     let load = this.loads.size === 0 ? undefined : this.loads.get(log)?.get(options.offset);
     const isDeferred = !budget.allows(log) && this.deferred.get(log) === options.offset;
     if (load === undefined ? !isDeferred : this.completed.has(load)) {
-      const read = load?.read ?? log.newRead();
+      const read = load?.read ?? log.newRead(client);
       try {
         const info = attempt(read, () => readCached(partition, options));
-        if (!isProbe) info.slice?.readAhead();
+        if (!isProbe) info.slice?.readAhead(client);
         return info;
       } catch (error) {
         const isMiss = error instanceof UncachedError;
@@ -149,7 +151,7 @@ export class FetchLoads {
       const info = await load.read.resume(miss, () => {
         return isCurrent() ? readCached(partition, options) : null;
       });
-      info?.slice?.readAhead();
+      info?.slice?.readAhead(load.read.client);
     } catch (error) {
       // The fetch repeats the read, and responds with this error.
       if (!(error instanceof KafkaError)) throw error;

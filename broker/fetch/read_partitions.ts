@@ -9,6 +9,7 @@ import type { Partition } from "../../cluster/replicas/partition.ts";
 import type { Isolation, ReadInfo, ReadOptions } from "../../cluster/replicas/partition_reading.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { ReplicationThrottle } from "../../cluster/replication/replication_throttle.ts";
+import type { DiskClient } from "../../storage/segment/disk_loads.ts";
 import { type FetchLoads, LoadBudget, type LoadPass } from "./fetch_loads.ts";
 import type { FetchPartition } from "./fetch_partition.ts";
 import { NO_PREFERRED_REPLICA } from "./replica_selector.ts";
@@ -28,6 +29,7 @@ export interface FetchParams {
   readonly isolation: Isolation;
   readonly leaderOnly: boolean;
   readonly loads: FetchLoads;
+  readonly client: DiskClient;
   /** The replication throttle. Null for consumers, or if no throttle is set. */
   readonly throttle: ReplicationThrottle | null;
   /** Returns a consumer's preferred read replica, or -1. Null if no replica selector applies. */
@@ -91,7 +93,7 @@ export function* readPartitions(
   let bytes = 0;
   let urgent = false;
   const budget = new LoadBudget(params.maxBytes);
-  const pass: ReadPass = { report, isFirstRead, budget, isProbe: false };
+  const pass: ReadPass = { report, isFirstRead, budget, client: params.client, isProbe: false };
   for (const partition of partitions) {
     if (reads.length > 0) {
       yield;
@@ -127,7 +129,8 @@ export function probePartition(
   budget: LoadBudget,
 ): Pick<FetchReads, "bytes" | "urgent"> {
   const limits = { bytesMax: Math.min(partition.bytesMax, params.maxBytes), minOneBatch: true };
-  const pass = { report: () => {}, isFirstRead: false, budget, isProbe: true };
+  const { client } = params;
+  const pass = { report: () => {}, isFirstRead: false, budget, client, isProbe: true };
   const read = readPartition(replicas, partition, params, limits, pass);
   return { bytes: read.info?.slice?.byteLength ?? 0, urgent: isUrgent(read) };
 }

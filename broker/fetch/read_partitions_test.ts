@@ -220,6 +220,7 @@ Deno.test("fetch: an unexpected error is reported", () => {
     isolation: "highWatermark",
     leaderOnly: true,
     loads: new FetchLoads(new ManualClock()),
+    client: {},
     throttle: null,
     preferredReplica: null,
   } as const;

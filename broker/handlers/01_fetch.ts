@@ -92,6 +92,7 @@ function toFetchParams(request: FetchRequest, context: RequestContext): FetchPar
     isolation: isolationOf(request, replicaId),
     leaderOnly: replicaId >= 0 || (isConsumer && version < FOLLOWER_FETCH_VERSION),
     loads: services.waitingFetches.loads,
+    client: context.client,
     throttle: replicaId >= 0 && replicas.leaderThrottle.isActive ? replicas.leaderThrottle : null,
     preferredReplica: isConsumer ? createReplicaSelector(request, context) : null,
   };

@@ -21,6 +21,7 @@ import type { ProducerFields, TransactionContext } from "../producer/producer_ch
 import type { ProducerState } from "../producer/producer_state.ts";
 import type { ExpiredSegments } from "./retention.ts";
 import type { AppendOrigin } from "./record_validator.ts";
+import type { DiskClient } from "../segment/disk_loads.ts";
 import type { NonblockingRead } from "../segment/nonblocking_read.ts";
 import type { LogSegments } from "../segment/log_segments.ts";
 import type { Segment } from "../segment/segment.ts";
@@ -272,8 +273,8 @@ export class PartitionLog {
    * Creates the state of one operation that reads this log without waiting for the disk. An attempt
    * that follows a load must first check `isInUse`.
    */
-  newRead(): NonblockingRead {
-    return this.parts.segments.newRead();
+  newRead(client?: DiskClient): NonblockingRead {
+    return this.parts.segments.newRead(client);
   }
 
   /** During a `NonblockingRead`, throws `UncachedError` if the slice should be loaded first. */

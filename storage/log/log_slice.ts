@@ -1,5 +1,6 @@
 /** A byte range of a segment, sent without decoding. The last batch may be partial. */
 import type { RecordsSource, SendFile } from "../../protocol/schema/schema.ts";
+import type { DiskClient } from "../segment/disk_loads.ts";
 import type { Segment } from "../segment/segment.ts";
 
 /** The most that one sendfile call sends, so that other connections are served in between. */
@@ -53,8 +54,8 @@ export class LogSlice implements RecordsSource {
   }
 
   /** Starts loading what a sequential reader requests next, unless the segment is cached. */
-  readAhead(): void {
-    this.segment.readAhead(this.position + this.byteLength, this.byteLength);
+  readAhead(client?: DiskClient): void {
+    this.segment.readAhead(this.position + this.byteLength, this.byteLength, client);
   }
 
   /** Sends cached, flushed bytes directly from the file and returns how many were sent. */

@@ -9,11 +9,16 @@ import { joinPath, parentPath } from "../../lib/fs/files.ts";
  */
 export const CONCURRENT_LOADS_MAX = 8;
 
+/** Identifies a client, for its share of a disk. The node's own tasks share `undefined`. */
+export type DiskClient = object | undefined;
+
 /** The reads of one log directory. */
 export interface DirectoryLoads {
   readonly limit: ConcurrencyLimit;
   /** Bulk reads pass this limit first, so only a few of them are ever ahead of another read. */
   readonly bulkLimit: ConcurrencyLimit;
+  /** The number of bulk reads that are queued or running, for each client that has any. */
+  readonly bulkCounts: Map<DiskClient, number>;
   /** The number of reads that are queued or running. */
   pending: number;
   /** The bytes read so far. */
@@ -27,12 +32,29 @@ export class DiskLoads {
   constructor(private readonly clock: Clock, private readonly directoryCount = 1) {}
 
   /** Runs a read of a partition's file at `path`, which resolves to its byte count. */
-  async run(path: string, read: () => Promise<number>, { isBulk = false } = {}): Promise<number> {
+  async run(path: string, read: () => Promise<number>): Promise<number> {
     const directory = this.ofFile(path);
-    const limited = () => directory.limit.run(read);
+    return await this.count(directory, directory.limit.run(read));
+  }
+
+  /** Like `run`, for a chunk of records. Clients take turns, and other reads go first. */
+  async runBulk(path: string, read: () => Promise<number>, client: DiskClient): Promise<number> {
+    const directory = this.ofFile(path);
+    const { limit, bulkLimit, bulkCounts } = directory;
+    bulkCounts.set(client, (bulkCounts.get(client) ?? 0) + 1);
+    try {
+      return await this.count(directory, bulkLimit.run(() => limit.run(read), client));
+    } finally {
+      const remaining = bulkCounts.get(client)! - 1;
+      if (remaining === 0) bulkCounts.delete(client);
+      else bulkCounts.set(client, remaining);
+    }
+  }
+
+  private async count(directory: DirectoryLoads, reading: Promise<number>): Promise<number> {
     directory.pending++;
     try {
-      const bytes = await (isBulk ? directory.bulkLimit.run(limited) : limited());
+      const bytes = await reading;
       directory.bytes += bytes;
       return bytes;
     } finally {
@@ -52,7 +74,13 @@ export class DiskLoads {
     if (directory === undefined) {
       const loadsMax = Math.max(1, Math.floor(CONCURRENT_LOADS_MAX / this.directoryCount));
       const newLimit = () => new ConcurrencyLimit(loadsMax, this.clock);
-      directory = { limit: newLimit(), bulkLimit: newLimit(), pending: 0, bytes: 0 };
+      directory = {
+        limit: newLimit(),
+        bulkLimit: newLimit(),
+        bulkCounts: new Map(),
+        pending: 0,
+        bytes: 0,
+      };
       this.directories.set(key, directory);
     }
     return directory;

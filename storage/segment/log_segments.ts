@@ -7,7 +7,7 @@ import type { BatchView } from "../../protocol/records/batch.ts";
 import type { BatchCipher } from "../encryption/batch_cipher.ts";
 import { type LogConfig, maxSegmentMs } from "../log/log_config.ts";
 import { LogSlice } from "../log/log_slice.ts";
-import { DiskLoads } from "./disk_loads.ts";
+import { type DiskClient, DiskLoads } from "./disk_loads.ts";
 import { NonblockingRead } from "./nonblocking_read.ts";
 import type { OpenFiles } from "./open_files.ts";
 import { Segment } from "./segment.ts";
@@ -61,8 +61,8 @@ export class LogSegments {
   }
 
   /** Creates the state of one operation that reads these segments without blocking. */
-  newRead(): NonblockingRead {
-    return new NonblockingRead(this.loads);
+  newRead(client?: DiskClient): NonblockingRead {
+    return new NonblockingRead(this.loads, client);
   }
 
   /** Sets the owning log's handler for failures outside its own calls. May be called only once. */

@@ -7,7 +7,7 @@
  * therefore read before it modifies anything. Outside an attempt, reads block.
  */
 import { KafkaError } from "../../protocol/errors.ts";
-import type { DiskLoads } from "./disk_loads.ts";
+import type { DiskClient, DiskLoads } from "./disk_loads.ts";
 
 /** A miss loads at least this much, which covers the header scan between two index entries. */
 const BLOCK_BYTES_MIN = 16 * 1024;
@@ -36,7 +36,7 @@ export interface LoadableFile {
   /** Reads on another thread. */
   readInBackground(target: Uint8Array, position: number): Promise<number>;
   /** Loads a range into the page cache. */
-  preload?(position: number, length: number): Promise<void>;
+  preload?(position: number, length: number, client: DiskClient): Promise<void>;
 }
 
 /** A completed load. */
@@ -83,7 +83,7 @@ export class NonblockingRead {
   private loads: Load[] | null = null;
   private loadCounts: Map<unknown, number> | null = null;
 
-  constructor(private readonly disks: DiskLoads) {}
+  constructor(private readonly disks: DiskLoads, readonly client?: DiskClient) {}
 
   /** Attempts `work` until it completes. Returns synchronously if everything is cached. */
   run<T>(work: () => T): T | Promise<T> {
@@ -133,7 +133,7 @@ export class NonblockingRead {
     if (load !== undefined) return;
     throw new UncachedError(file.path, () =>
       this.record(file, position, length, async () => {
-        await file.preload?.(position, length);
+        await file.preload?.(position, length, this.client);
         return null;
       }));
   }
@@ -155,7 +155,7 @@ export class NonblockingRead {
         file.path,
         () => file.readInBackground(bytes = new Uint8Array(length), position),
       );
-      if (scannedBytes > 0) await file.preload?.(position + length, scannedBytes);
+      if (scannedBytes > 0) await file.preload?.(position + length, scannedBytes, this.client);
       return bytes.subarray(0, count);
     });
   }

@@ -124,6 +124,29 @@ Deno.test("disk loads: a lookup does not wait for the queued records of other re
   assert(completed <= CONCURRENT_LOADS_MAX + 1, `the lookup ended after ${completed} reads`);
 });
 
+Deno.test("disk loads: readers take turns, and one with a short queue still reads ahead", async () => {
+  const test = await ColdLog.of({}, (log) => {
+    for (let i = 0; i < 160; i++) log.append(LARGE);
+  });
+  const { first } = test.log.segments;
+  const loads: (() => void)[] = [];
+  test.files.readDelay = () => new Promise((resolve) => loads.push(resolve));
+  const [greedy, modest] = [{}, {}];
+  for (const position of [0, 4_000_000, 8_000_000]) {
+    void test.log.newRead(greedy).run(() => first.requireCached(position, 3_900_000));
+  }
+  const chunkBytes = 256 * 1024;
+  const position = 50 * chunkBytes;
+  void test.log.newRead(modest).run(() => first.requireCached(position, chunkBytes));
+  first.readAhead(position + chunkBytes, chunkBytes, modest);
+  for (let i = 0; i < CONCURRENT_LOADS_MAX + 2 * 5; i++) {
+    await settle();
+    loads[i]();
+  }
+  await settle();
+  assert(first.isCached(position, 5 * chunkBytes));
+});
+
 Deno.test("duplicates: a retry whose batches are uncached times out until they are loaded", async () => {
   const batch = (sequence: number) => producerBatch(9, 0, sequence).bytes;
   const test = await ColdLog.of({}, (log) => [0, 1, 2].forEach((i) => log.appendBatch(batch(i))));

@@ -7,7 +7,7 @@
 import type { FileHandle, FileSystem } from "../../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES, BatchView, NO_TIMESTAMP } from "../../protocol/records/batch.ts";
 import type { SendFile } from "../../protocol/schema/schema.ts";
-import type { DiskLoads } from "./disk_loads.ts";
+import type { DiskClient, DiskLoads } from "./disk_loads.ts";
 import { segmentPaths } from "./file_names.ts";
 import { currentRead } from "./nonblocking_read.ts";
 import { SegmentLoader } from "./segment_loader.ts";
@@ -342,8 +342,8 @@ export class Segment {
    * Starts loading the bytes after a read of `length` bytes that ends at `position`, if the segment
    * has ever been uncached.
    */
-  readAhead(position: number, length: number): void {
-    if (position < this.writtenSize) this.loaderIfAny?.readAhead(position, length);
+  readAhead(position: number, length: number, client?: DiskClient): void {
+    if (position < this.writtenSize) this.loaderIfAny?.readAhead(position, length, client);
   }
 
   /**

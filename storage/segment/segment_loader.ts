@@ -1,6 +1,6 @@
 /** Loads the log file of one segment on other threads. It exists once a read has missed the cache. */
 import type { FileHandle } from "../../lib/fs/files.ts";
-import type { DiskLoads } from "./disk_loads.ts";
+import type { DiskClient, DiskLoads } from "./disk_loads.ts";
 import type { LoadableFile } from "./nonblocking_read.ts";
 
 /** The unit of loading. Other reads of the disk get their turn between chunks. */
@@ -13,7 +13,10 @@ const QUEUED_CHUNKS_MAX = 16;
 const READAHEAD_FACTOR = 4;
 const READAHEAD_BYTES_MAX = QUEUED_CHUNKS_MAX * CHUNK_BYTES;
 
-/** A disk with this many pending reads is busy anyway, and readahead would delay needed ones. */
+/**
+ * The clients of a disk share this many pending chunks. One that has used its share keeps the disk
+ * busy anyway, and readahead would delay the chunks that it needs.
+ */
 const READAHEAD_PENDING_MAX = 24;
 
 /** The target of all loads into the page cache. Nothing reads it. */
@@ -65,32 +68,34 @@ export class SegmentLoader implements LoadableFile {
     }
   }
 
-  async preload(position: number, length: number): Promise<void> {
+  async preload(position: number, length: number, client: DiskClient): Promise<void> {
     const end = Math.min(position + length, this.size);
     for (let at = position - position % CHUNK_BYTES; at < end;) {
       const queued: Promise<unknown>[] = [];
       for (let i = 0; i < QUEUED_CHUNKS_MAX && at < end; i++, at += CHUNK_BYTES) {
-        queued.push(this.loadChunk(at));
+        queued.push(this.loadChunk(at, client));
       }
       await Promise.all(queued);
     }
   }
 
   /** Starts loading the bytes that follow a read of `length` bytes that ends at `position`. */
-  readAhead(position: number, length: number): void {
-    if (this.disks.ofFile(this.path).pending >= READAHEAD_PENDING_MAX) return;
+  readAhead(position: number, length: number, client: DiskClient): void {
+    const { bulkCounts } = this.disks.ofFile(this.path);
+    if ((bulkCounts.get(client) ?? 1) * bulkCounts.size >= READAHEAD_PENDING_MAX) return;
     const bytes = Math.min(length * READAHEAD_FACTOR, READAHEAD_BYTES_MAX);
-    this.preload(position, bytes).catch(() => {}); // The read that needs them reports the error.
+    // The read that needs them reports the error.
+    this.preload(position, bytes, client).catch(() => {});
   }
 
-  private async loadChunk(position: number): Promise<void> {
+  private async loadChunk(position: number, client: DiskClient): Promise<void> {
     let loading = this.chunks.get(position);
     if (loading === undefined) {
       const length = Math.min(CHUNK_BYTES, this.size - position);
       if (length <= 0 || (this.file()?.isCached(position, length) ?? true)) return;
       const target = (discarded ??= new Uint8Array(CHUNK_BYTES)).subarray(0, length);
       const read = () => this.readInBackground(target, position);
-      loading = this.disks.run(this.path, read, { isBulk: true })
+      loading = this.disks.runBulk(this.path, read, client)
         .finally(() => this.chunks.delete(position));
       this.chunks.set(position, loading);
     }
