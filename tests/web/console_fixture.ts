@@ -54,7 +54,12 @@ export class ConsoleFixture implements AsyncDisposable {
 
   static async open(browser: Browser, settings: Readonly<Record<string, string>> = {}) {
     const directory = await TemporaryDirectory.create();
-    const all = { "takhin.http.address": "127.0.0.1:0", ...settings };
+    const all = {
+      "takhin.http.address": "127.0.0.1:0",
+      // Some scenarios produce records with old timestamps, which retention must not delete.
+      "log.initial.task.delay.ms": "86400000",
+      ...settings,
+    };
     const node = await NodeProcess.start({ dataDirectory: directory.path, settings: all });
     return new ConsoleFixture(browser, directory, all, node);
   }
