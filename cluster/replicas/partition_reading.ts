@@ -74,7 +74,7 @@ export function readLog(log: PartitionLog, options: ReadOptions): ReadInfo {
   const divergingEpoch = divergence(log, options);
   const upperOffset = upperOffsetOf(log, options.isolation);
   const { offset, bytesMax, minOneBatch } = options;
-  // A read without room for records only validates the offset, and touches no file.
+  // A read that is limited to 0 bytes only validates the offset, and touches no file.
   const hasRoom = bytesMax !== 0 || minOneBatch;
   const slice = divergingEpoch === null
     ? log.read(offset, bytesMax, hasRoom ? upperOffset : offset, minOneBatch)

@@ -14,7 +14,7 @@ export const RECORD_OVERHEAD_BYTES = 256;
 /** The most plaintext that one buffer is taken for. */
 export const PLAINTEXT_BYTES_MAX = 256 * 1024;
 
-/** Shorter plaintext gets a buffer of its own size, so that a stalled connection holds little. */
+/** Shorter plaintext gets a buffer of matching size, so that a stalled connection holds little. */
 const POOLED_PLAINTEXT_BYTES_MIN = RECORD_BYTES / 2;
 
 /** The most free buffers of each size. With the five sizes, that is 2 MiB in total. */

@@ -26,7 +26,7 @@ const MEMORY_BYTES_MIN = 4 * MIB;
 /** How long a looked-up memory limit is used. */
 const MEMORY_LIMIT_AGE_MS_MAX = 10_000;
 
-/** Writers that have not waited yet may exceed the memory limit by itself, or by this if more. */
+/** Writes are refused once dirty bytes exceed the memory limit by 100 %, and by at least this. */
 export const OVERSHOOT_BYTES_MIN = 64 * MIB;
 
 const ROUND_FILES_MAX = 128;

@@ -10,7 +10,7 @@ import {
   toRejection,
 } from "./job_slots.ts";
 
-/** The thread's own event loop must run now and then, because it finalizes native buffers. */
+/** The thread's own event loop must run periodically, because it finalizes native buffers. */
 const JOBS_PER_ITERATION = 32;
 
 const scope = globalThis as unknown as {
