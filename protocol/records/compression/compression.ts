@@ -87,34 +87,23 @@ export function decompress(
 }
 
 /**
- * Like `decompress`, but also rejects data that some consumers cannot read. Use it for produced
- * batches. A log may already contain such data, so use `decompress` to read logs.
- */
-export function decompressProduced(
-  id: CompressionId,
-  bytes: Uint8Array,
-  bytesMax: number,
-  implementation: Implementation = "fastest",
-): Uint8Array {
-  if (id === Compression.NONE) return bytes;
-  return withOutputBuffer(
-    bytesMax,
-    (output) => output.toOwned(decode(id, bytes, output, true, implementation)),
-  );
-}
-
-/**
- * Like `decompressProduced`, but lends the records to `use` instead of allocating a copy. `data` is
- * overwritten after `use` returns, so `use` must be synchronous and keep no view into it.
+ * Like `decompress`, but also rejects data that some consumers cannot read, and lends the records
+ * to `use` instead of allocating a copy. `data` is overwritten after `use` returns, so `use` must be
+ * synchronous and keep no view into it. A log may already contain such data, so do not use this to
+ * read logs.
  */
 export function withProducedRecords<T>(
   id: CompressionId,
   bytes: Uint8Array,
   bytesMax: number,
   use: (data: Uint8Array) => T,
+  implementation: Implementation = "fastest",
 ): T {
   if (id === Compression.NONE) return use(bytes);
-  return withOutputBuffer(bytesMax, (output) => use(decode(id, bytes, output, true, "fastest")));
+  return withOutputBuffer(
+    bytesMax,
+    (output) => use(decode(id, bytes, output, true, implementation)),
+  );
 }
 
 /** Like `withProducedRecords`, but accepts what `decompress` does. */

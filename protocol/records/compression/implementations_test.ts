@@ -13,8 +13,8 @@ import {
   decompress,
   DecompressError,
   DecompressLimitError,
-  decompressProduced,
 } from "./compression.ts";
+import { decompressProduced } from "./testing/decompress_produced.ts";
 
 const { GZIP, LZ4, ZSTD } = Compression;
 const LIMIT_BYTES = 1 << 20;

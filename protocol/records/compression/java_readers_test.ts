@@ -12,8 +12,8 @@ import {
   type CompressionId,
   decompress,
   DecompressError,
-  decompressProduced,
 } from "./compression.ts";
+import { decompressProduced } from "./testing/decompress_produced.ts";
 
 const HELLO = "hello hello hello\n";
 const hello = new TextEncoder().encode(HELLO);
