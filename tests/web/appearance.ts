@@ -57,19 +57,20 @@ export const APPEARANCE: Scenarios = {
     fixture,
   ) => {
     const page = await fixture.page("topics", { locale: "zh-CN" });
-    await page.getByRole("heading", { name: "主题" }).waitFor();
-    await page.getByRole("button", { name: "中文" }).click();
-    await page.getByRole("menuitem", { name: "English" }).click();
-    await page.getByRole("heading", { name: "Topics" }).waitFor();
+    await page.getByRole("heading", { name: "主题", exact: true }).waitFor();
+    await page.getByRole("button", { name: "中文", exact: true }).click();
+    await page.getByRole("menuitem", { name: "English", exact: true }).click();
+    await page.getByRole("heading", { name: "Topics", exact: true }).waitFor();
     await page.reload();
-    await page.getByRole("heading", { name: "Topics" }).waitFor();
+    await page.getByRole("heading", { name: "Topics", exact: true }).waitFor();
   },
 
   "appearance: the time zone is shown and can be changed": async (fixture) => {
     const page = await fixture.page();
-    await page.getByRole("button", { name: "Time zone: Asia/Shanghai, UTC+08:00" }).click();
+    await page.getByRole("button", { name: "Time zone: Asia/Shanghai, UTC+08:00", exact: true })
+      .click();
     await page.getByRole("searchbox").fill("UTC");
     await page.getByRole("dialog").getByRole("button", { name: "UTC", exact: true }).click();
-    await page.getByRole("button", { name: "Time zone: UTC" }).waitFor();
+    await page.getByRole("button", { name: "Time zone: UTC", exact: true }).waitFor();
   },
 };

@@ -40,7 +40,9 @@ export const PROXIED: Scenarios = {
     const page = await fixture.page("topics/proxied", { url });
     await expectText(page, "No records yet");
     await button(page, "Produce").first().click();
-    await page.getByRole("dialog").getByRole("textbox", { name: "Value" }).fill("through it");
+    await page.getByRole("dialog").getByRole("textbox", { name: "Value", exact: true }).fill(
+      "through it",
+    );
     await button(page.getByRole("dialog"), "Produce").click();
     await expectText(page, "through it");
     await expectText(page, "1 record");
@@ -71,9 +73,9 @@ export const KEYS: Scenarios = {
       ...["--bootstrap-server", fixture.node.address],
     ]);
     const page = await fixture.page("topics");
-    await page.getByLabel("API key").fill(key.trim());
+    await page.getByLabel("API key", { exact: true }).fill(key.trim());
     await button(page, "Log in").click();
-    await page.getByRole("heading", { name: "Topics" }).waitFor();
+    await page.getByRole("heading", { name: "Topics", exact: true }).waitFor();
     assertEquals(await button(page, "Create topic").count(), 0);
     const { status } = await api(fixture, "topics", { name: "not.mine" }, {
       authorization: `Bearer ${key.trim()}`,

@@ -41,13 +41,13 @@ export const GROUPS: Scenarios = {
     await produceNumbered(fixture, "invoices", 20);
 
     const page = await fixture.page("groups");
-    await page.getByRole("link", { name: GROUP }).click();
+    await page.getByRole("link", { name: GROUP, exact: true }).click();
     await expectText(page, "Lag: 20 records");
     await expectText(page.getByRole("figure"), "Lag");
     await button(page, "Reset offsets…").click();
     await inDialog(page, async (dialog) => {
       await choose(page, "Reset to", "Shift by");
-      await dialog.getByLabel("Records").fill("-30");
+      await dialog.getByLabel("Records", { exact: true }).fill("-30");
       await dialog.getByRole("row", { name: /invoices 0 100 70 50/ }).waitFor();
       await button(dialog, "Reset").click();
     });

@@ -31,13 +31,13 @@ export const OUTAGE: Scenarios = {
       (route) => route.fulfill({ status: 503, json: { error: NO_COORDINATOR } }),
     );
     await page.reload();
-    const banner = page.getByText("Broker 3 is offline. 1 partition is unavailable");
+    const banner = page.getByText("Broker 3 is offline. 1 partition is unavailable").first();
     await banner.waitFor();
     await page.goto(`${fixture.url}/#/topics/offline`);
-    await page.getByText("Partition 0 is unavailable.").waitFor();
-    await page.getByText("Records cannot be read right now").waitFor();
+    await expectText(page, "Partition 0 is unavailable.");
+    await expectText(page, "Records cannot be read right now");
     await page.goto(`${fixture.url}/#/groups/billing`);
-    await page.getByText(NO_COORDINATOR.message).waitFor();
+    await expectText(page, NO_COORDINATOR.message);
     // A 503 from the API does not mean that this node is unreachable.
     assertEquals(await banner.isVisible(), true);
   },

@@ -89,7 +89,7 @@ async function editLogicalTypes(fixture: ConsoleFixture, page: Page): Promise<vo
     await choose(page, "Value format", "Schema");
     await button(dialog, "Produce").click();
   });
-  await page.getByRole("link", { name: "Show" }).click();
+  await page.getByRole("link", { name: "Show", exact: true }).click();
   await expectText(page.getByRole("complementary"), "90071992547409.93");
   await produceAgain(page, async (dialog) => {
     const value = field(dialog, "Value");

@@ -29,7 +29,7 @@ export const RECORDS: Scenarios = {
     await expectText(page, "here");
     await button(page, "Produce").click();
     await inDialog(page, async (dialog) => {
-      await dialog.getByRole("textbox", { name: "Key" }).fill("c-17");
+      await dialog.getByRole("textbox", { name: "Key", exact: true }).fill("c-17");
       await choose(page, "Value format", "Null (tombstone)");
       await button(dialog, "Produce tombstone").click();
     });
@@ -105,7 +105,7 @@ export const RECORDS: Scenarios = {
     const grid = page.getByRole("grid");
     await grid.focus();
     await page.keyboard.press("End");
-    await page.getByText("100,000 records loaded").waitFor({ timeout: LOAD_TIMEOUT_MS });
+    await page.getByText("100,000 records loaded").first().waitFor({ timeout: LOAD_TIMEOUT_MS });
     await expectText(grid, "number 99999");
     await page.keyboard.press("ArrowUp");
     await page.keyboard.press("Enter");

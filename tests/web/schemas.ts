@@ -10,14 +10,16 @@ export const SCHEMAS: Scenarios = {
     const page = await fixture.page("schemas");
     await button(page, "Register schema").first().click();
     await inDialog(page, async (dialog) => {
-      await dialog.getByLabel("Subject").fill("orders-value");
-      await dialog.getByRole("textbox", { name: "Schema" }).fill(JSON.stringify(FIRST));
+      await dialog.getByLabel("Subject", { exact: true }).fill("orders-value");
+      await dialog.getByRole("textbox", { name: "Schema", exact: true }).fill(
+        JSON.stringify(FIRST),
+      );
       await expectText(dialog, "The schema is compatible.");
       await button(dialog, "Register").click();
     });
     await button(page, "Register version").click();
     await inDialog(page, async (dialog) => {
-      const schema = dialog.getByRole("textbox", { name: "Schema" });
+      const schema = dialog.getByRole("textbox", { name: "Schema", exact: true });
       await schema.fill(withField(state));
       await expectText(dialog, "Incompatible with the previous version:");
       assertEquals(await button(dialog, "Register").isDisabled(), true);
@@ -25,7 +27,7 @@ export const SCHEMAS: Scenarios = {
       await expectText(dialog, "The schema is compatible.");
       await button(dialog, "Register").click();
     });
-    await expectText(page.getByRole("combobox", { name: "Version" }), "2");
+    await expectText(page.getByRole("combobox", { name: "Version", exact: true }), "2");
     await choose(page, "Compatibility", "FULL");
     await expectText(page, "Compatibility level updated.");
   },

@@ -25,18 +25,18 @@ export const TOPICS: Scenarios = {
     const page = await fixture.page("topics");
     await button(page, "Create topic").first().click();
     await inDialog(page, async (dialog) => {
-      await dialog.getByLabel("Name").fill("orders");
-      await dialog.getByLabel("Partitions").fill("3");
+      await dialog.getByLabel("Name", { exact: true }).fill("orders");
+      await dialog.getByLabel("Partitions", { exact: true }).fill("3");
       await expectText(dialog, "Creates orders with 3 partitions and replication factor 1.");
       await button(dialog, "Create").click();
     });
     await expectText(page, "3 partitions");
 
-    await page.getByRole("link", { name: "Configuration" }).last().click();
+    await page.getByRole("link", { name: "Configuration", exact: true }).last().click();
     await button(page, "Edit retention.ms").click();
     await inDialog(page, async (dialog) => {
-      await dialog.getByLabel("Value").fill("3600000");
-      await expectText(dialog.getByRole("cell", { name: "3600000" }), "3600000");
+      await dialog.getByLabel("Value", { exact: true }).fill("3600000");
+      await expectText(dialog.getByRole("cell", { name: "3600000", exact: true }), "3600000");
       await button(dialog, "Save").click();
     });
     await expectText(page, /^override$/);
@@ -68,7 +68,7 @@ export const TOPICS: Scenarios = {
     await page.keyboard.press("/");
     await page.keyboard.type(".logs");
     await expectNoText(page, "other");
-    await page.getByRole("checkbox", { name: "Select all loaded rows" }).check();
+    await page.getByRole("checkbox", { name: "Select all loaded rows", exact: true }).check();
     await expectText(page, "2 selected");
     await button(page, "Purge").click();
     await inDialog(page, async (dialog) => {
@@ -93,6 +93,6 @@ export const TOPICS: Scenarios = {
     await page.keyboard.type("invoi");
     await expectText(page.getByRole("option", { selected: true }), "payments.invoices");
     await page.keyboard.press("Enter");
-    await page.getByRole("heading", { name: "payments.invoices" }).waitFor();
+    await page.getByRole("heading", { name: "payments.invoices", exact: true }).waitFor();
   },
 };
