@@ -1,27 +1,48 @@
-/** Fills the page cache, and evicts files from it. */
+/** Keeps the state of the machine's memory from distorting measurements. */
 import { run } from "./programs.ts";
 
-/** The memory to leave free: slightly more than the kernel's reserve. */
-const RESERVED_BYTES = 512 * 1024 ** 2;
+const MIB = 1024 ** 2;
 
-const CHUNK_BYTES = 1024 ** 2;
+/** More than any workload writes in one measurement. */
+const RESERVE_BYTES = 2048 * MIB;
+
+/** How far the released memory stays ahead of the page cache's growth. */
+const HEADROOM_BYTES = 256 * MIB;
+const RELEASE_INTERVAL_MS = 50;
+
+function cachedBytes(): number {
+  return Number(/^Cached:\s+(\d+) kB$/m.exec(Deno.readTextFileSync("/proc/meminfo"))![1]) * 1024;
+}
 
 /**
- * Fills free memory with page cache, as on a server that has been up for a while. It reads a sparse
- * file in `directory`, which uses no disk space. Deleting the file frees the memory.
+ * Supplies the page cache with recently used memory until the result is disposed.
  *
- * A virtual machine returns free memory to its host, and pays to get it back: with either broker,
- * writing 1 GB to the page cache then takes 1.4 CPU seconds instead of 0.4. If the page cache
- * already holds all memory, the kernel reuses its oldest pages without involving the host.
+ * A virtual machine returns memory to its host after a few seconds without use, and pays to get it
+ * back: with either broker, writing 1 GiB to the page cache then takes up to 2 CPU seconds instead
+ * of 0.4. So this reads a sparse file in `directory` in advance, and truncates it at the rate at
+ * which the page cache grows. The kernel reuses the most recently freed pages first.
  */
-export async function fillPageCache(directory: string): Promise<void> {
-  const bytes = Deno.systemMemoryInfo().free - RESERVED_BYTES;
-  if (bytes < CHUNK_BYTES) return;
-  const path = await Deno.makeTempFile({ dir: directory, prefix: "hole-" });
-  using file = await Deno.open(path, { read: true, write: true });
-  await file.truncate(bytes);
-  const chunk = new Uint8Array(CHUNK_BYTES);
-  while (await file.read(chunk) !== null);
+export function supplyWarmMemory(directory: string): Disposable {
+  const path = Deno.makeTempFileSync({ dir: directory, prefix: "reserve-" });
+  const file = Deno.openSync(path, { read: true, write: true });
+  Deno.removeSync(path);
+  let size = Math.min(RESERVE_BYTES, Math.floor(Deno.systemMemoryInfo().available / 2));
+  file.truncateSync(size);
+  const chunk = new Uint8Array(MIB);
+  while (file.readSync(chunk) !== null);
+  let previous = 0;
+  const release = (bytes: number) => {
+    if (bytes > 0) file.truncateSync(size = Math.max(0, size - bytes));
+    previous = cachedBytes();
+  };
+  release(HEADROOM_BYTES);
+  const timer = setInterval(() => release(cachedBytes() - previous), RELEASE_INTERVAL_MS);
+  return {
+    [Symbol.dispose]() {
+      clearInterval(timer);
+      file.close();
+    },
+  };
 }
 
 /** Evicts a file from the page cache, so that the next read goes to the disk. */

@@ -3,7 +3,7 @@ import { joinPath } from "../lib/fs/files.ts";
 import { Broker, type BrokerKind } from "./brokers/broker.ts";
 import type { Kafka } from "./brokers/kafka.ts";
 import { PROJECT, takhin } from "./brokers/takhin.ts";
-import { fillPageCache } from "./page_cache.ts";
+import { supplyWarmMemory } from "./page_cache.ts";
 import { type PartEntry, PARTS } from "./parts.ts";
 import { createPreparedDirectory, type PartContext } from "./parts/part.ts";
 import { warmUp } from "./parts/warm_up.ts";
@@ -103,8 +103,8 @@ export class Runner implements AsyncDisposable {
         (await this.sharedBrokers(context)).filter((broker) =>
           brokers.some(({ name }) => name === broker.name)
         ),
-      // The first call takes longer than a whole trial run. Later calls only replace freed pages.
-      fillPageCache: () => plan.scale < 1 ? Promise.resolve() : fillPageCache(this.directory),
+      // This takes longer than a trial measurement.
+      supplyWarmMemory: () => plan.scale < 1 ? null : supplyWarmMemory(this.directory),
     };
     return context;
   }

@@ -66,6 +66,11 @@ export function mainThreadSeconds(pid: number): number {
   return Number(ns) / NS_PER_SECOND;
 }
 
+/** Returns how many bytes the process has read from disk, as opposed to the page cache. */
+export function diskReadBytes(pid: number): number {
+  return Number(/^read_bytes: (\d+)$/m.exec(Deno.readTextFileSync(`/proc/${pid}/io`))![1]);
+}
+
 /** Sums over the process and its descendants, so shared pages count once per process. */
 export function memoryUsage(pid: number): MemoryUsage {
   const statuses = processTree(pid).map((each) => readUnlessExited(`/proc/${each}/status`));

@@ -59,7 +59,7 @@ async function measure(
   round: number,
   { name, compression, configs }: CodecLoad,
 ): Promise<CpuCost & { readonly megabytesPerSecond: number }> {
-  await context.fillPageCache();
+  using _memory = context.supplyWarmMemory();
   const topic = `${name.replaceAll(" ", "-")}-${round}`;
   await broker.createTopic(topic, SHAPE.partitions, configs);
   const cpuPerGib = startCpuMeter(broker);

@@ -1,10 +1,12 @@
 /** Measures consumer throughput from files and from memory, and the broker's CPU cost. */
 import type { Broker } from "../brokers/broker.ts";
+import { diskReadBytes } from "../brokers/process_usage.ts";
 import { consumerPerformance } from "../loads/performance_tools.ts";
 import { rdkafkaConsume, rdkafkaProduce, requireRdkafka } from "../loads/rdkafka.ts";
 import { javaConsumeWindow, rdkafkaConsumeWindow } from "../loads/window.ts";
+import { ProgramError } from "../programs.ts";
 import { atLeast, atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
-import { measureTransfer, recordTransfer } from "./cpu.ts";
+import { measureTransfer, recordTransfer, type Transfer } from "./cpu.ts";
 import {
   inRounds,
   type Load,
@@ -26,6 +28,10 @@ const TAIL_PASSES = 20;
 /** The total log size, which is much larger than the tail. */
 const LOG_BYTES = 1_000_000_000;
 const LOG_BYTES_MIN = 100_000_000;
+
+/** A measurement is repeated if the broker read more than this share of the bytes from disk. */
+const UNCACHED_SHARE_MAX = 0.01;
+const ATTEMPTS_MAX = 6;
 
 interface ConsumeLoad extends Load {
   readonly program: "Java" | "librdkafka";
@@ -70,6 +76,20 @@ function read(
     : rdkafkaConsumeWindow(broker, window);
 }
 
+/** Some virtual machines evict pages that were not used for a few seconds. */
+async function measureCached(
+  broker: Broker,
+  bytes: number,
+  load: () => Promise<number>,
+): Promise<Transfer> {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const before = diskReadBytes(broker.pid);
+    const transfer = await measureTransfer(broker, bytes, load);
+    if (diskReadBytes(broker.pid) - before <= bytes * UNCACHED_SHARE_MAX) return transfer;
+  }
+  throw new ProgramError(`${broker.name}'s log does not stay in the page cache; free some memory`);
+}
+
 export const consume: Part = async (context) => {
   await requireRdkafka();
   const logBytes = Math.max(LOG_BYTES_MIN, scaled(context, LOG_BYTES));
@@ -97,7 +117,7 @@ export const consume: Part = async (context) => {
         const bytes = from === "files" ? logBytes : TAIL_BYTES * (1 + passes);
         await inRounds(context, brokers, async (broker, _round, isMeasured) => {
           const consumeAll = () => read(context, broker, topic, recordCount, load);
-          const transfer = await measureTransfer(broker, bytes, consumeAll);
+          const transfer = await measureCached(broker, bytes, consumeAll);
           if (isMeasured) recordTransfer(results, name, broker.name, transfer, TARGETS[from]);
         });
       }

@@ -26,8 +26,8 @@ export interface PartContext {
   readonly soakMinutes: number;
   /** Returns warmed-up brokers that consecutive parts share. Parts must delete their topics. */
   readonly warmBrokers: () => Promise<readonly Broker[]>;
-  /** Call this before a write-heavy measurement; see `page_cache.ts`. */
-  readonly fillPageCache: () => Promise<void>;
+  /** Use this during a write-heavy measurement; see `page_cache.ts`. */
+  readonly supplyWarmMemory: () => Disposable | null;
 }
 
 export type Part = (context: PartContext) => Promise<Results>;

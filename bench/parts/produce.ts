@@ -54,7 +54,7 @@ export const produce: Part = async (context) => {
       const bytes = recordBytes * load.recordCount;
       const rounds = load.isWarm ? withoutWarmup(context) : context;
       await inRounds(rounds, brokers, async (broker, round, isMeasured) => {
-        await context.fillPageCache();
+        using _memory = context.supplyWarmMemory();
         const topic = `produce-${i}-${round}`;
         await broker.createTopic(topic);
         const transfer = await measureTransfer(

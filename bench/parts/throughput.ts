@@ -57,7 +57,7 @@ export const throughput: Part = async (context) => {
       const selected = selectedLoads(context, loads);
       for (const load of selected) {
         await inRounds(withoutWarmup(context), brokers, async (broker, round) => {
-          await context.fillPageCache();
+          using _memory = context.supplyWarmMemory();
           const topic = `${load.name.replaceAll(" ", "-")}-${round}`;
           const shape = { ...TYPICAL_LOAD, ...load.changes };
           await broker.createTopic(topic, shape.partitions);

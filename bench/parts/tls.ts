@@ -28,7 +28,7 @@ export const tls: Part = async (context) => {
   const bytes = recordCount * RECORD_BYTES;
   await withBrokers(encrypted, async (running) => {
     await inRounds(context, running, async (broker, round, isMeasured) => {
-      await context.fillPageCache();
+      using _memory = context.supplyWarmMemory();
       const topic = `tls-${round}`;
       await broker.createTopic(topic);
       const address = `127.0.0.1:${portOf(broker)}`;
