@@ -22,6 +22,8 @@ function loadLinux(path: string) {
   const address = { parameters: ["i32", "buffer", "buffer"], result: "i32" } as const;
   return lazySymbols(path, {
     sched_setscheduler: { parameters: ["i32", "i32", "buffer"], result: "i32" },
+    // For calls that glibc has no wrapper for. Linux passes variadic integers like fixed ones.
+    syscall: { parameters: ["i64", "i64", "buffer", "i64"], result: "i64" },
     getsockname: address,
     getpeername: address,
     poll: { parameters: ["buffer", "usize", "i32"], result: "i32" },

@@ -74,9 +74,10 @@ function maySpawn(): boolean {
 function lowerPriority(pid: number, logger: LogOutput): void {
   try {
     if (Deno.permissions.querySync({ name: "sys" }).state !== "granted") return;
-    setPriority(pid, Math.min(getPriority() + NICENESS_INCREMENT, NICENESS_MAX));
+    const niceness = Math.min(getPriority() + NICENESS_INCREMENT, NICENESS_MAX);
+    if (Deno.build.os !== "linux") return setPriority(pid, niceness);
     // Otherwise the child, woken by a message, would often take the core from the node that sent it.
-    if (Deno.build.os === "linux" && !scheduleAsBatch(pid)) throw new Error("SCHED_BATCH failed");
+    if (!scheduleAsBatch(pid, niceness)) throw new Error("SCHED_BATCH failed");
   } catch (error) {
     logger.warn("failed to lower the priority of the service process", { error: String(error) });
   }
