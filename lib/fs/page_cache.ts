@@ -17,12 +17,17 @@ const PROT_NONE = 0;
 const MAP_SHARED = 1;
 const MAP_FAILED = -1n;
 
-/** The age and number of the ranges that count as cached without mincore. */
-const RECENT_MS_MAX = 30_000;
-const RECENT_RANGES_MAX = 128;
+/** Limits on the recently used ranges, which count as cached without a system call. */
+interface RecentLimits {
+  readonly ageMsMax: number;
+  readonly rangesMax: number;
+  /** Adjacent accesses within this time share one range. */
+  readonly mergeMsMax: number;
+}
 
-/** Adjacent accesses within this time share one range. */
-const MERGE_MS_MAX = 1000;
+/** mincore visits every page, and a fetch checks its range several times in quick succession. */
+const WITH_MINCORE: RecentLimits = { ageMsMax: 10, rangesMax: 4, mergeMsMax: 5 };
+const WITHOUT_MINCORE: RecentLimits = { ageMsMax: 30_000, rangesMax: 128, mergeMsMax: 1000 };
 
 /** If mincore sees none of this many first loads, the file system has a separate cache. */
 const UNSEEN_LOADS_MAX = 3;
@@ -56,18 +61,26 @@ export class CachedRanges {
 
   has(position: number, length: number): boolean {
     const end = position + length;
-    for (let at = position; at < end;) {
-      if (this.descriptor === null) return this.isRecent(position, end);
+    const nowMs = this.nowMs();
+    const start = this.endOfRecent(position, end, nowMs);
+    if (start >= end) return true;
+    if (this.descriptor === null || !this.isResident(start, end)) return false;
+    this.addRecent(start, end, nowMs);
+    return true;
+  }
+
+  private isResident(start: number, end: number): boolean {
+    for (let at = start; at < end;) {
       const windowStart = at - at % WINDOW_BYTES;
       const until = Math.min(end, windowStart + WINDOW_BYTES);
-      if (!this.isResident(windowStart, at - windowStart, until - windowStart)) return false;
+      if (!this.isResidentIn(windowStart, at - windowStart, until - windowStart)) return false;
       at = until;
     }
     return true;
   }
 
   /** Checks a range of one window. If the system call fails, mincore is not used again. */
-  private isResident(windowStart: number, from: number, to: number): boolean {
+  private isResidentIn(windowStart: number, from: number, to: number): boolean {
     const libc = linuxLibc()!;
     pageBytes ||= libc.getpagesize();
     pageStates ??= new Uint8Array(WINDOW_BYTES / PAGE_BYTES_MIN);
@@ -101,33 +114,42 @@ export class CachedRanges {
     mappings--;
   }
 
-  private isRecent(start: number, end: number): boolean {
-    const oldestMs = this.nowMs() - RECENT_MS_MAX;
-    for (let at = start; at < end;) {
+  private get limits(): RecentLimits {
+    return this.descriptor === null ? WITHOUT_MINCORE : WITH_MINCORE;
+  }
+
+  /** Returns the first position from `start` that is in no recent range, or at least `end`. */
+  private endOfRecent(start: number, end: number, nowMs: number): number {
+    const oldestMs = nowMs - this.limits.ageMsMax;
+    let at = start;
+    while (at < end) {
       const range = this.recent.findLast((each) => each.start <= at && at < each.end);
-      if (range === undefined || range.sinceMs < oldestMs) return false;
+      if (range === undefined || range.sinceMs < oldestMs) break;
       at = range.end;
     }
-    return true;
+    return at;
+  }
+
+  private addRecent(start: number, end: number, sinceMs: number): void {
+    const { recent, limits } = this;
+    const last = recent.at(-1);
+    if (last?.end === start && sinceMs - last.sinceMs < limits.mergeMsMax) last.end = end;
+    else recent.push({ start, end, sinceMs });
+    if (recent.length > limits.rangesMax) recent.shift();
   }
 
   /** Records a completed read. ZFS, for example, caches it where mincore does not see it. */
   recordLoad(position: number, length: number): void {
     if (this.descriptor !== null && !this.isVerified && length > 0) {
-      if (!this.has(position, 1) && ++this.unseenLoads >= UNSEEN_LOADS_MAX) this.close();
+      const isSeen = this.isResident(position, position + 1);
+      if (!isSeen && ++this.unseenLoads >= UNSEEN_LOADS_MAX) this.close();
     }
     this.recordAccess(position, length);
   }
 
   /** Records a range that was written or read. */
   recordAccess(position: number, length: number): void {
-    if (this.descriptor !== null) return;
-    const { recent } = this;
-    const nowMs = this.nowMs();
-    const last = recent.at(-1);
-    if (last?.end === position && nowMs - last.sinceMs < MERGE_MS_MAX) last.end += length;
-    else recent.push({ start: position, end: position + length, sinceMs: nowMs });
-    if (recent.length > RECENT_RANGES_MAX) recent.shift();
+    this.addRecent(position, position + length, this.nowMs());
   }
 
   /** Releases the mapping and stops using the descriptor. */

@@ -26,6 +26,28 @@ Deno.test("cached ranges: a failing system call selects the fallback", {
   assert(ranges.has(0, 100));
 });
 
+Deno.test("cached ranges: a result of mincore is reused only briefly", {
+  ignore: linuxLibc() === null,
+}, async () => {
+  const path = await Deno.makeTempFile();
+  const file = systemFiles.openWrite(path);
+  let nowMs = 0;
+  const ranges = new CachedRanges(file.descriptor, () => nowMs);
+  try {
+    file.writeAt(new Uint8Array(MIB), 0);
+    assert(ranges.has(0, MIB / 2));
+    file.truncate(0); // Drops the pages, as eviction does.
+    file.truncate(MIB);
+    assertEquals([ranges.has(100, 1000), ranges.has(100, MIB / 2)], [true, false]);
+    nowMs = 11;
+    assert(!ranges.has(100, 1000));
+  } finally {
+    ranges.close();
+    file.close();
+    await Deno.remove(path);
+  }
+});
+
 Deno.test("files: a range is cached once it is written, and a background read outlives close", async () => {
   const path = await Deno.makeTempFile();
   try {
