@@ -184,7 +184,9 @@ export class Partition extends Watchable {
 
   /** Whether all appended records have reached their required local durability. */
   get isFlushed(): boolean {
-    return this.flushedOffset >= this.log.logEndOffset;
+    const { logStartOffset, logEndOffset } = this.log;
+    // A truncation can move an empty log beyond the flushed offset.
+    return Math.max(this.flushedOffset, logStartOffset) >= logEndOffset;
   }
 
   /**

@@ -100,7 +100,7 @@ export class ReplicaFetcher implements PartitionWatcher {
     this.remove(partition);
     const followed = new FollowedPartition(partition, leaderEpoch);
     this.followed.set(partition, followed);
-    if (partition.log.unwrittenBytes > 0) this.unflushed.add(partition);
+    if (!partition.isFlushed) this.unflushed.add(partition);
     if (partition.truncation === null) this.fetch(followed);
     else partition.truncation.then(() => this.fetch(followed));
   }

@@ -53,6 +53,9 @@ export class MemoryFiles implements FileSystem {
    */
   diskDelay: Promise<void> | null = null;
 
+  /** Simulates the time that a background fsync of a file takes. */
+  syncDelay: (path: string) => Promise<void> | null = () => this.diskDelay;
+
   /** Simulates the time that a writeback takes. */
   writebackDelay: (path: string, bytes: number) => Promise<void> | null = () => this.diskDelay;
 
@@ -224,7 +227,8 @@ export class MemoryFiles implements FileSystem {
       syncData: async () => {
         enter("sync");
         const completeSync = file.startSync();
-        if (this.diskDelay !== null) await this.diskDelay;
+        const delay = this.syncDelay(path);
+        if (delay !== null) await delay;
         completeSync();
       },
       writeBack: async (_position, length, waits) => {

@@ -59,6 +59,24 @@ Deno.test("postponed write: a follower does not acknowledge it to a new leader",
     await cluster.until("b is committed", () => log.highWatermark === 2);
   }));
 
+Deno.test("flush.messages=1: a follower acknowledges to a new leader only what it has fsynced", () =>
+  ScriptedCluster.run(CONFIG, async (cluster) => {
+    await cluster.createTopic("synced", [1, 2, 3], { "flush.messages": "1" });
+    await cluster.produce("synced", ["a"]);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    cluster.node(3).disk.syncDelay = (path) => path.includes("/synced") ? promise : null;
+    assertEquals(await produce(cluster, "synced", "b"), "REQUEST_TIMED_OUT");
+    await cluster.stop(1);
+    await cluster.until("node 2 leads", () => cluster.leaderOf("synced") === 2);
+    await cluster.sim.sleep(2000);
+    const { log } = cluster.replicaOn(2, "synced")!;
+    const follower = cluster.replicaOn(3, "synced")!.log;
+    assertEquals([follower.logEndOffset, follower.durableOffset], [2, 1]);
+    assertEquals(log.highWatermark, 1);
+    resolve();
+    await cluster.until("b is committed", () => log.highWatermark === 2);
+  }));
+
 Deno.test("postponed write: it is acknowledged if its log moves to another directory", () =>
   ScriptedCluster.run(CONFIG, async (cluster) => {
     await cluster.createTopic("cold", [1]);
