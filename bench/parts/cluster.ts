@@ -28,7 +28,7 @@ const LATENCY_TIME = { warmupSeconds: 1, seconds: 4 };
 
 /** The delay before idle CPU is measured, and the duration of that measurement. */
 const SETTLE_MS = 5_000;
-const IDLE_MS = 5_000;
+const IDLE_MS = 10_000;
 
 const FIRST_WRITE: Figure = {
   name: "time from launch to the first acks=all write",
