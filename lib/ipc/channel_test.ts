@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects } from "../testing/assert.ts";
 import { Channel, ChannelClosedError, type ErrorCodec } from "./channel.ts";
 import { encodeFrame, FrameDecoder } from "./frames.ts";
-import { memoryPipes } from "./pipe.ts";
+import { handOver, memoryPipes, streamPipe } from "./pipe.ts";
 
 const ERRORS: ErrorCodec = { encode: String, decode: (text) => new Error(String(text)) };
 
@@ -41,6 +41,25 @@ Deno.test("Channel: calls start in order, and return results, bytes and errors",
   assertEquals(seen, numbers);
   await assertRejects(() => client.call("fail"), Error, "RangeError: no");
   client.close();
+});
+
+Deno.test("Channel: bytes that are handed over arrive intact, and only they are freed", async () => {
+  const cat = new Deno.Command(Deno.execPath(), {
+    args: ["eval", "await Deno.stdin.readable.pipeTo(Deno.stdout.writable)"],
+    stdin: "piped",
+    stdout: "piped",
+  }).spawn();
+  const original = Uint8Array.from({ length: 1_000_000 }, (_, i) => i % 251);
+  const [given, lent] = [original.slice(), original.slice()];
+  const methods = { give: () => handOver(given), lend: () => lent };
+  // The process echoes each message, so the channel serves its own calls.
+  const channel = new Channel<typeof methods>(streamPipe(cat.stdout, cat.stdin), ERRORS);
+  const served = channel.serve(methods);
+  assertEquals(await channel.call("give"), original);
+  assertEquals(await channel.call("lend"), original);
+  assertEquals([given.length, lent.length], [0, original.length]);
+  channel.close();
+  await Promise.all([served, cat.status]);
 });
 
 Deno.test("Channel: pending and later calls fail once the other side has closed", async () => {

@@ -13,6 +13,21 @@ export interface Pipe {
   close(): void;
 }
 
+const handedOver = new WeakSet<Uint8Array>();
+
+/**
+ * Lets a pipe free the entire buffer of `bytes` as soon as they are written, so nothing else may use
+ * it. Large buffers that are left to the garbage collector cause frequent full collections.
+ */
+export function handOver(bytes: Uint8Array): Uint8Array {
+  handedOver.add(bytes);
+  return bytes;
+}
+
+function freeIfHandedOver(bytes: Uint8Array): void {
+  if (handedOver.has(bytes)) (bytes.buffer as ArrayBuffer).transfer(0);
+}
+
 /** Turns pushed chunks into an iterable for one consumer. */
 class ChunkQueue implements AsyncIterable<Uint8Array> {
   private chunks: Uint8Array[] = [];
@@ -90,7 +105,11 @@ export function streamPipe(
   let isWriting = false;
   const flush = async () => {
     isWriting = true;
-    while (queue.length > 0) await writer.write(takeJoined(queue)).catch(ignore);
+    while (queue.length > 0) {
+      const bytes = takeJoined(queue);
+      await writer.write(bytes).catch(ignore);
+      freeIfHandedOver(bytes);
+    }
     isWriting = false;
   };
   return {
@@ -122,6 +141,7 @@ export function messagePipe(target: MessageTarget): Pipe {
       // Posting a view would clone its entire buffer.
       const copy = new Uint8Array(bytes);
       target.postMessage(copy, [copy.buffer]);
+      freeIfHandedOver(bytes);
     },
     close: () => incoming.end(),
   };

@@ -60,7 +60,7 @@ export class FrameConnection {
     return this.connection?.isClosed ?? true;
   }
 
-  /** Takes a request with its size prefix, and returns the response without one. */
+  /** Takes a request with its size prefix, and returns the response without one, in a new buffer. */
   async exchange(frame: Uint8Array): Promise<Uint8Array> {
     const view = new DataView(frame.buffer, frame.byteOffset + LENGTH_BYTES);
     const [{ api }, version] = [apiEntry(view.getInt16(0))!, view.getInt16(2)];

@@ -1,7 +1,7 @@
 /** The node's side of the channel to one service process. It releases what the process held when that exits. */
 import type { Services } from "../../../broker/dispatch/services.ts";
 import { Channel } from "../../../lib/ipc/channel.ts";
-import type { Pipe } from "../../../lib/ipc/pipe.ts";
+import { handOver, type Pipe } from "../../../lib/ipc/pipe.ts";
 import { VERSION } from "../../../lib/version.ts";
 import { ConnectionError } from "../../../peers/connection.ts";
 import type { SchemaListener } from "../../../services/host.ts";
@@ -92,7 +92,7 @@ export class Session {
       const response = await connection.exchange(frame);
       // The mirrored state must not be older than what the response reports.
       await this.mirror.sent;
-      return [this.options.host.recordsWritten, response];
+      return [this.options.host.recordsWritten, handOver(response)];
     } catch (error) {
       // The client negotiates versions again, because the other broker may have been replaced.
       if (connection.isBroken) this.channel.notify("disconnected", id);
