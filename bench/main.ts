@@ -23,7 +23,7 @@ import { KAFKA, RAW, TAKHIN } from "./results.ts";
 import { type Plan, Runner } from "./runner.ts";
 
 const OPTIONS = {
-  full: { summary: "Run all parts except those marked + (about 40 minutes)." },
+  full: { summary: "Run all parts except those marked + (40 to 75 minutes)." },
   rounds: {
     value: "N",
     letter: "r",
