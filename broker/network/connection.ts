@@ -96,7 +96,8 @@ export class Connection implements ResponseWriterOwner {
 
   /** Whether the client must send or read more to free memory that other connections wait for. */
   get isBlockingOthers(): boolean {
-    if (this.client.mutedUntilMs > 0 || this.client.pause !== null) return false;
+    const { mutedUntilMs, pause, frameInUse } = this.client;
+    if (mutedUntilMs > 0 || pause !== null || frameInUse !== null) return false;
     return this.isWaiting && this.writer.isWriting
       ? this.frames.holdsContendedMemory
       : this.frames.isBlockingOthers;

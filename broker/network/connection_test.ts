@@ -83,6 +83,40 @@ Deno.test("connection: requests without a response do not block later ones", asy
   await ended;
 });
 
+Deno.test("connection: requests without a response may complete out of order", async () => {
+  const { wire, dispatched, connection, ended } = connect();
+  wire.deliver(...[1, 2, 3].map((id) => request(PRODUCE, id)), request(OTHER, 4));
+  await flushMicrotasks();
+  dispatched[2].respond();
+  dispatched[1].respond(null);
+  dispatched[0].respond(null);
+  await flushMicrotasks();
+  assertEquals([wire.responses.flat(), ids(dispatched)], [[3], [1, 2, 3, 4]]);
+  connection.close();
+  await ended;
+});
+
+Deno.test("connection: a client is not slow while the broker holds its request", async () => {
+  const held = Promise.withResolvers<void>();
+  const { wire, client, inputPool, connection, ended } = connect((_id, client) => {
+    client.frameInUse = held.promise;
+    return null;
+  });
+  const size = 700_000;
+  const bytes = new Uint8Array(size + 2); // The next request has begun.
+  bytes.set(request(PRODUCE, 1));
+  new DataView(bytes.buffer).setInt32(0, size - 4);
+  wire.deliver(bytes);
+  await flushMicrotasks();
+  assert(client.frameInUse !== null);
+  for (let i = 0; i < 32; i++) void inputPool.borrow(size);
+  assert(!connection.isBlockingOthers);
+  connection.close();
+  client.frameInUse = null;
+  held.resolve();
+  await ended;
+});
+
 Deno.test("connection: at most 64 Produce requests wait for acknowledgment", async () => {
   const { wire, dispatched, connection, ended } = connect();
   wire.deliver(...Array.from({ length: 100 }, (_, id) => request(PRODUCE, id)));

@@ -102,11 +102,9 @@ export class ResponseWriter {
   private complete(request: PendingRequest, outcome: Outcome): void {
     request.outcome = outcome;
     if (this.writing || this.owner.isClosed || this.pending[0] !== request) return;
-    if (outcome === null) {
-      this.sending.push(this.pending.shift()!);
-      this.owner.progress();
-      return;
-    }
+    // Later requests may have completed before this one.
+    while (this.pending[0]?.outcome === null) this.sending.push(this.pending.shift()!);
+    if (this.pending[0]?.outcome === undefined) return this.owner.progress();
     this.writing = true;
     this.write().catch((error) => this.owner.abort(error));
   }
