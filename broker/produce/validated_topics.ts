@@ -19,7 +19,7 @@ import { BatchView } from "../../protocol/records/batch.ts";
 import { RecordValidationError } from "../../storage/log/record_validator.ts";
 import type {
   RejectedRecord,
-  RunSteps,
+  ScanBatch,
   SchemaRules,
   SchemaValidator,
   SubjectNameStrategy,
@@ -113,18 +113,16 @@ export class ValidatedTopics {
     const { clock, pacer, batchPool } = this.options;
     const timeout = Promise.withResolvers<null>();
     const timer = clock.schedule(LOOKUP_MS_MAX, () => timeout.resolve(null));
-    let isDone = false;
-    const lookUp = async (decompressed: BatchView) => {
-      if (isDone) return null;
+    const done = new AbortController();
+    // Each pass decompresses again, so that waiting for the registry does not delay other reads.
+    const scan: ScanBatch = (pass) =>
+      batchPool.withDecompressed(batch, (read) => pacer.runLater(pass(read)), done.signal);
+    const lookUp = async () => {
       this.validator = await this.opening!;
-      const run: RunSteps = (steps) => pacer.runLater(steps);
-      return await this.validator.rejections(decompressed, topic!, rules, run);
+      return await this.validator.rejections(scan, topic!, rules);
     };
-    // The timeout covers the wait for other reads, and also keeps this read from delaying them.
-    const inTime = <T>(work: Promise<T>) => Promise.race([work, timeout.promise]);
     try {
-      const reading = batchPool.withDecompressed(batch, (read) => inTime(lookUp(read)));
-      return toVerification(await inTime(reading));
+      return toVerification(await Promise.race([lookUp(), timeout.promise]));
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       // As in the log, a batch with a valid CRC that cannot be decompressed must not be retried.
@@ -132,7 +130,7 @@ export class ValidatedTopics {
       if (isCorrupt) return { error: new KafkaError("UNKNOWN_SERVER_ERROR", error.detail!) };
       return { rejection: codeOf(error), message: error.message };
     } finally {
-      isDone = true;
+      done.abort();
       timer.cancel();
     }
   }

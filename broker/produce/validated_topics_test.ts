@@ -7,10 +7,14 @@ import { BrokerConfig } from "../../config/broker_config.ts";
 import { Pacer } from "../../lib/async/pacer.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
+import { BatchView } from "../../protocol/records/batch.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
+import { Compression } from "../../protocol/records/compression/compression.ts";
+import type { SchemaValidator } from "../../protocol/records/schema_validator.ts";
 import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
 import { batchOf, NAMED_VERSION } from "../../tests/support/wire_records.ts";
 import { createTopic, TestBroker } from "../../tests/support/test_broker.ts";
@@ -19,20 +23,23 @@ import { BatchPool } from "./pool/batch_pool.ts";
 import { InProcessExecutor } from "./pool/in_process_executor.ts";
 import { ValidatedTopics } from "./validated_topics.ts";
 
-Deno.test("schema validation: the lookup timeout applies once per request, not per partition", async () => {
+/** Returns a validated topic and compressed batches for 12 of its partitions. */
+function setUp(rejections: SchemaValidator["rejections"]) {
   const clock = new ManualClock();
-  const never = new Promise<never>(() => {});
+  const batchPool = new BatchPool(new InProcessExecutor(), KEYLESS, clock);
   const topics = new ValidatedTopics({
     config: new BrokerConfig(new Map()),
     clock,
     pacer: new Pacer(clock, queueMicrotask),
-    batchPool: new BatchPool(new InProcessExecutor(), KEYLESS, clock),
-    open: () => Promise.resolve({ accepts: () => false, rejections: () => never }),
+    batchPool,
+    open: () => Promise.resolve({ accepts: () => false, rejections }),
   });
   const key = configResourceKey(ConfigResourceType.TOPIC, "t");
   const configs = new Map([[key, new Map([["confluent.value.schema.validation", "true"]])]]);
   topics.onImage({ ...EMPTY_IMAGE, configs }, { configs: new Set([key]) });
-  const records = buildBatch([{ timestamp: 0, key: null, value: Uint8Array.of(0, 0, 0, 0, 1) }]);
+  const records = buildBatch([{ timestamp: 0, key: null, value: Uint8Array.of(0, 0, 0, 0, 1) }], {
+    compression: Compression.GZIP,
+  });
   const requested = Array.from({ length: 12 }, (_, index): PartitionRecords => ({
     topic: "t",
     topicId: ZERO_UUID,
@@ -42,6 +49,37 @@ Deno.test("schema validation: the lookup timeout applies once per request, not p
     rejection: ErrorCode.NONE,
     task: null,
   }));
+  return { clock, batchPool, topics, requested };
+}
+
+Deno.test("schema validation: a batch that waits for the registry does not delay other reads", async () => {
+  const registry = Promise.withResolvers<void>();
+  let passes = 0;
+  const { clock, batchPool, topics, requested } = setUp(async (scan) => {
+    const pass = function* () {
+      passes++;
+      yield;
+    };
+    await scan(pass);
+    await registry.promise;
+    await scan(pass);
+    return [];
+  });
+  const verifying = topics.verify(requested);
+  await waitUntil(() => passes === requested.length);
+  const batch = new BatchView(requested[0].records);
+  const countRecords = () =>
+    batchPool.withDecompressed(batch, (read) => Promise.resolve(read.recordCount));
+  assertEquals(await countRecords(), 1);
+  clock.advance(10_000);
+  assertEquals((await verifying).size, requested.length);
+  registry.resolve();
+  for (const _ of requested) await countRecords();
+  assertEquals(passes, requested.length, "a lookup that has timed out does not read again");
+});
+
+Deno.test("schema validation: the lookup timeout applies once per request, not per partition", async () => {
+  const { clock, topics, requested } = setUp(() => new Promise(() => {}));
   assertEquals(topics.needsLookup(requested), true);
 
   const verifying = topics.verify(requested);

@@ -24,7 +24,8 @@ export interface RejectedRecord {
   readonly message: string;
 }
 
-export type RunSteps = <R>(steps: Steps<R>) => R | Promise<R>;
+/** Runs one pass over a batch. The batch is decompressed only for the duration of the pass. */
+export type ScanBatch = <R>(pass: (batch: BatchView) => Steps<R>) => R | Promise<R>;
 
 /**
  * Batches must be uncompressed. Malformed records pass, so that the log rejects them with the
@@ -38,12 +39,11 @@ export interface SchemaValidator {
   accepts(batch: BatchView, topic: string, rules: SchemaRules): boolean;
   /**
    * Returns the records that are invalid according to the latest registry state. Throws
-   * `KafkaError` if that state cannot be read. Each pass over the records is given to `run`.
+   * `KafkaError` if that state cannot be read.
    */
   rejections(
-    batch: BatchView,
+    scan: ScanBatch,
     topic: string,
     rules: SchemaRules,
-    run: RunSteps,
   ): Promise<readonly RejectedRecord[]>;
 }

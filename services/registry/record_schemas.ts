@@ -17,7 +17,7 @@ import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
 import { InvalidRecordError, RecordCursor } from "../../protocol/records/record_cursor.ts";
-import type { RunSteps } from "../../protocol/records/schema_validator.ts";
+import type { ScanBatch } from "../../protocol/records/schema_validator.ts";
 import { type MarkedPayload, PREFIX_BYTES, readSchemaMark } from "./schemas/payload.ts";
 
 /** The maximum number of cache entries. A topic has one for its keys and one for its values. */
@@ -71,15 +71,14 @@ export class RecordSchemas implements SchemaValidator {
   }
 
   async rejections(
-    batch: BatchView,
+    scan: ScanBatch,
     topic: string,
     rules: SchemaRules,
-    run: RunSteps,
   ): Promise<readonly RejectedRecord[]> {
     const verdicts = new Map<string, SchemaVerdict>();
     for (let lookups = 0;; lookups++) {
-      const { rejections, queries } = await run(
-        validate(batch, this.partsOf(topic, rules), verdicts),
+      const { rejections, queries } = await scan((batch) =>
+        validate(batch, this.partsOf(topic, rules), verdicts)
       );
       if (queries.size === 0) return rejections;
       if (lookups === LOOKUPS_MAX) {

@@ -10,6 +10,7 @@ import { errorName } from "../../protocol/errors.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { buildBatch, type RecordInput } from "../../protocol/records/builder.ts";
+import type { ScanBatch } from "../../protocol/records/schema_validator.ts";
 import { Compression } from "../../protocol/records/compression/compression.ts";
 import type { SchemaSource } from "../host.ts";
 import type { Candidate } from "./core/parsing.ts";
@@ -88,6 +89,8 @@ async function start() {
     [Symbol.asyncDispose]: () => node[Symbol.asyncDispose](),
   };
 }
+
+const scanOf = (batch: BatchView): ScanBatch => (pass) => runToCompletion(pass(batch));
 
 Deno.test("schema validation: a topic accepts only null values and schema IDs of its subject", async () => {
   await using fixture = await start();
@@ -202,10 +205,10 @@ Deno.test("schema validation: the result for a Protobuf schema's first message i
     new BatchView(buildBatch([{ timestamp: RECORD_TIME_MS, value: payload(id, ...data) }]));
   const [first, second] = [batchOf(0, 8, 1), batchOf(2, 2, 8, 1)];
   assertEquals(validator.accepts(first, "t", rules), false);
-  assertEquals(await validator.rejections(first, "t", rules, runToCompletion), []);
+  assertEquals(await validator.rejections(scanOf(first), "t", rules), []);
   assertEquals(validator.accepts(first, "t", rules), true);
   assertEquals(validator.accepts(second, "t", rules), false);
-  assertEquals((await validator.rejections(second, "t", rules, runToCompletion)).length, 1);
+  assertEquals((await validator.rejections(scanOf(second), "t", rules)).length, 1);
 });
 
 Deno.test("schema validation: valid messages stay cached when other schemas are registered", async () => {
@@ -221,10 +224,9 @@ Deno.test("schema validation: valid messages stay cached when other schemas are 
     new BatchView(buildBatch(values.map((value) => ({ timestamp: RECORD_TIME_MS, value }))));
   const valid = [payload(id, 2, 2, 8, 1), payload(order, 4, 1), payload(order, 6, 7)];
   const rejected = await validator.rejections(
-    batchOf(...valid, payload(id, 0)),
+    scanOf(batchOf(...valid, payload(id, 0))),
     "t",
     rules,
-    runToCompletion,
   );
   assertEquals([rejected.map(({ batchIndex }) => batchIndex), source.lookups], [[3], 2]);
   await register(registry, "shop.Item", record("Item"));
@@ -291,7 +293,8 @@ Deno.test("schema validation: a batch that expands greatly is not decompressed i
       [...valid, { value: payload(99) }],
       Compression.ZSTD,
     );
-    assertEquals([error, indexes, reads], ["INVALID_RECORD", [1000], 2]);
+    // The batch with the unknown ID is read before and after its lookup.
+    assertEquals([error, indexes, reads], ["INVALID_RECORD", [1000], 3]);
   } finally {
     undo();
   }

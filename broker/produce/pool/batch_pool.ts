@@ -175,13 +175,20 @@ export class BatchPool {
 
   /**
    * Calls `read` with the result of `decompressBatch`, which runs in a thread if the batch is large.
-   * Rejects with CORRUPT_MESSAGE if that fails. `read` delays other reads until it settles.
+   * Rejects with CORRUPT_MESSAGE if that fails. `read` delays other reads until it settles. A read
+   * whose `signal` has aborted does not start.
    */
-  withDecompressed<T>(batch: BatchView, read: (batch: BatchView) => Promise<T>): Promise<T> {
-    if (batch.compression === Compression.NONE) return read(batch);
-    return this.reads.run(async () =>
-      await read(decompressIfSmall(batch) ?? await this.decompress(batch))
-    );
+  withDecompressed<T>(
+    batch: BatchView,
+    read: (batch: BatchView) => Promise<T>,
+    signal?: AbortSignal,
+  ): Promise<T> {
+    const run = async () => {
+      signal?.throwIfAborted();
+      if (batch.compression === Compression.NONE) return await read(batch);
+      return await read(decompressIfSmall(batch) ?? await this.decompress(batch));
+    };
+    return batch.compression === Compression.NONE ? run() : this.reads.run(run);
   }
 
   private async decompress({ bytes, at, end }: BatchView): Promise<BatchView> {
