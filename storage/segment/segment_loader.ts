@@ -81,12 +81,16 @@ export class SegmentLoader implements LoadableFile {
 
   /** Starts loading the bytes that follow a read of `length` bytes that ends at `position`. */
   readAhead(position: number, length: number, client: DiskClient): void {
+    // The read that needs them reports the error.
+    this.loadAhead(position, length, client).catch(() => {});
+  }
+
+  private async loadAhead(position: number, length: number, client: DiskClient): Promise<void> {
     const bytes = Math.min(length * READAHEAD_FACTOR, READAHEAD_BYTES_MAX, this.size - position);
     if (this.chunks.size === 0 && this.file()?.isCached(position, bytes)) return;
     const { bulkCounts } = this.disks.ofFile(this.path);
     if ((bulkCounts.get(client) ?? 1) * bulkCounts.size >= READAHEAD_PENDING_MAX) return;
-    // The read that needs them reports the error.
-    this.preload(position, bytes, client).catch(() => {});
+    await this.preload(position, bytes, client);
   }
 
   private async loadChunk(position: number, client: DiskClient): Promise<void> {
