@@ -12,7 +12,7 @@ const PROGRESS_MS = 5000;
 
 /**
  * A directory with at most this many bytes to scan is recovered on the event loop, one log at a
- * time, because starting a worker takes longer (bench/RESULTS.md).
+ * time, because starting a worker takes longer.
  */
 export const IN_PROCESS_BYTES_MAX = 8 * 1024 * 1024;
 
