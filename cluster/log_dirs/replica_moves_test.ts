@@ -127,6 +127,32 @@ Deno.test("moves: a write that awaits the old log's fsync is acknowledged by the
   assertEquals([replica.log.isOffline, node.values("t")], [false, ["a", "b"]]);
 });
 
+Deno.test("moves: a write that awaits the old log's fsync also awaits the fsync of the renames", async () => {
+  const files = new SlowDirectory();
+  const node = new TestReplicas(files, DIRECTORIES).start(
+    topic("t"),
+    partitionInDirectory("/a"),
+    ...topicConfig({ "flush.messages": "1" }),
+  );
+  node.append("t", "a");
+  await node.runIteration();
+  const { promise, resolve } = Promise.withResolvers<void>();
+  files.allowed = promise;
+  const syncDirectory = files.syncDirectoryInBackground.bind(files);
+  files.syncDirectoryInBackground = async (path) => {
+    if (path === "/a") await promise;
+    await syncDirectory(path);
+  };
+  node.append("t", "b");
+  move(node, "/b");
+  await node.until(isMoved(node, "/b"));
+  for (let i = 0; i < 3; i++) await node.runIteration();
+  const replica = node.replicas.require("t", 0);
+  assertEquals(replica.localResult(2), null);
+  resolve();
+  await node.until(() => replica.localResult(2) === 0);
+});
+
 /** Captures the file system at the moment the future log replaces the current log. */
 function whenMoved(node: TestReplicas, capture: () => MemoryFiles): () => MemoryFiles {
   let captured: MemoryFiles | null = null;

@@ -72,7 +72,7 @@ export class Partition extends Watchable {
     readonly traffic: TopicTraffic = UNREPORTED_TRAFFIC,
   ) {
     super();
-    this.flushedOffset = currentLog.logEndOffset;
+    this.flushedOffset = currentLog.flushRecovered();
     currentLog.onRetention = () => this.notify();
   }
 

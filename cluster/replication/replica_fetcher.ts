@@ -100,7 +100,6 @@ export class ReplicaFetcher implements PartitionWatcher {
     this.remove(partition);
     const followed = new FollowedPartition(partition, leaderEpoch);
     this.followed.set(partition, followed);
-    if (!partition.isFlushed) this.unflushed.add(partition);
     if (partition.truncation === null) this.fetch(followed);
     else partition.truncation.then(() => this.fetch(followed));
   }
@@ -114,6 +113,9 @@ export class ReplicaFetcher implements PartitionWatcher {
     this.paused.get(followed)?.cancel();
     this.paused.delete(followed);
     this.session.remove(followed);
+    // A removed replica may never report its flush.
+    partition.unwatch(this);
+    if (this.unflushed.delete(partition)) this.schedule();
   }
 
   stop(): void {
@@ -130,6 +132,7 @@ export class ReplicaFetcher implements PartitionWatcher {
   /** Adds the partition to the next request, at its current log end offset. */
   private fetch(followed: FollowedPartition): void {
     if (!this.isFollowing(followed)) return;
+    if (!followed.partition.isFlushed) this.unflushed.add(followed.partition);
     this.session.put(followed);
     this.schedule();
   }

@@ -116,6 +116,17 @@ export class PartitionLog {
     return unsynced >= this.config.flushMessages || this.syncs.blocksAcks;
   }
 
+  /**
+   * Schedules the fsync that `flush.messages` still requires for records that survived a crash in the
+   * page cache. Returns the offset below which a newly opened log's records may be acknowledged.
+   */
+  flushRecovered(): number {
+    const { logEndOffset, durableOffset } = this;
+    if (logEndOffset - durableOffset < this.config.flushMessages) return logEndOffset;
+    this.environment.onDirty(this);
+    return durableOffset;
+  }
+
   /** Whether any record has waited at least `flush.ms` for an fsync. */
   get isSyncDue(): boolean {
     const { sinceMs } = this.parts.progress;

@@ -150,7 +150,9 @@ export class FutureLogs {
     const oldPath = this.rename(current, future);
     // If a power failure undid both renames, the old log would return without later records.
     const renamed = [current, future].map(({ directory }) => this.options.io.sync(directory));
-    future.log.syncs.delayUntil(Promise.all(renamed));
+    // Records that await the old log's fsync are already fsynced in the copy, so nothing else holds them.
+    if (log.mustSync) future.log.syncs.blockAcksUntil(Promise.all(renamed));
+    else future.log.syncs.delayUntil(Promise.all(renamed));
     this.logs.delete(log.name);
     this.options.onReplaced(current, oldPath, future);
     return future.log;

@@ -1,6 +1,7 @@
 /** An append to an idle log is written once the log's last page has been loaded (ADR 2). */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { errorName } from "../../../protocol/errors.ts";
+import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { AlterReplicaLogDirs } from "../../../protocol/messages/34_alter_replica_log_dirs.ts";
 import { DEFAULT_TIMEOUTS, ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
 import { batchOf, produceBatch } from "../../support/wire_records.ts";
@@ -75,6 +76,21 @@ Deno.test("flush.messages=1: a follower acknowledges to a new leader only what i
     assertEquals(log.highWatermark, 1);
     resolve();
     await cluster.until("b is committed", () => log.highWatermark === 2);
+  }));
+
+Deno.test("flush.messages=1: a follower keeps replicating after a topic is deleted during its fsync", () =>
+  ScriptedCluster.run(CONFIG, async (cluster) => {
+    await cluster.createTopic("synced", [1, 2], { "flush.messages": "1" });
+    await cluster.createTopic("other", [1, 2], { "min.insync.replicas": "2" });
+    await cluster.produce("synced", ["a"]);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    cluster.node(2).disk.syncDelay = (path) => path.includes("/synced") ? promise : null;
+    assertEquals(await produce(cluster, "synced", "b", 1), "NONE");
+    await cluster.until("b is fetched", () => cluster.replicaOn(2, "synced")!.log.logEndOffset > 1);
+    await cluster.request(DeleteTopics, 5, { topicNames: ["synced"], timeoutMs: 3000 });
+    await cluster.until("it is deleted", () => cluster.replicaOn(2, "synced") === undefined);
+    resolve();
+    for (const value of ["a", "b"]) assertEquals(await produce(cluster, "other", value), "NONE");
   }));
 
 Deno.test("postponed write: it is acknowledged if its log moves to another directory", () =>
