@@ -1,82 +1,92 @@
-# Explanations of missed targets, based on profiles, by section title and row name. After editing, run
-# `deno task bench --render` to update RESULTS.md. Keep the entries of rows that narrowly meet their
+# Explanations of missed targets, by section title and row name. After editing, run
+# `deno task bench --render` to update TARGETS.md. Keep the entries of rows that narrowly meet their
 # target, because a later run may miss it.
+Memory:
+  idle (VmRSS): >-
+    The cluster, security and HTTP code is loaded at startup. The runtime alone uses 34 MiB.
+Startup:
+  "2000 partitions, after kill -9: first Metadata response": >-
+    Every log is recovered and opened before the node responds. Not profiled in this version.
 Produce:
   Java, 1 KiB: >-
     The client saturates the machine: it uses 1.6 to 1.7 of the two cores, including about half a core for JIT
-    compilation. The broker uses 0.4 cores.
+    compilation.
   "Java, 1 KiB: CPU": >-
-    Each batch costs the broker the minimum of four system calls (wait, receive, write, send). They account for
-    50 % of its CPU time, the runtime for 29 %, the broker's code for 13 % and checksums for 2 %.
-  Java, 1 KiB, 3 producers: >-
-    The clients saturate the machine: they use 1.5 to 1.7 of the two cores, half of it for JIT compilation. The
-    broker uses 0.2 cores.
-  Java, 100 B: The client saturates the machine, as with 1 KiB records. The broker uses 0.2 cores.
+    Each batch costs the minimum of four system calls (wait, receive, write, send). They take a third of the CPU
+    time, the runtime 45 % and Takhin's JavaScript 18 %. No function of Takhin's takes more than 2 %. A minimal
+    program on the same runtime that only receives, writes and responds needs over half of the broker's time.
+  Java, 100 B: The client saturates the machine, as with 1 KiB records.
   "Java, 100 B: CPU": Same cause as with 1 KiB records.
-  "Java, 1 KiB, lz4: CPU": >-
-    Same cause as without compression. The broker also decompresses the records to validate them.
-  "Java, 1 KiB, zstd": >-
-    The client thread that generates and compresses records uses 77 to 95 % of a core. The broker uses 30 to 55 %.
-  "Java, 1 KiB, zstd: CPU": >-
-    The broker spends over half of its CPU time decompressing records to validate them. The rest is the same as
-    without compression.
   librdkafka, 1 KiB: >-
-    The machine is saturated and the client is the bottleneck: its two threads use one core in total and contend
-    for the lock in libc's malloc. The broker uses 0.6 cores, two thirds of it in the kernel (page cache and
-    socket). With jemalloc in the client, the ratio is 1.9, or 1.8 with acks=1.
-  librdkafka, 1 KiB, acks=1: Same cause as with acks=all.
+    The client is the bottleneck: its two threads contend for the lock in libc's malloc. Two thirds of the broker's
+    time is in the kernel (page cache and socket).
 Consume:
   tail, librdkafka, 100 B: >-
     The client is the bottleneck. One of its threads allocates each record and another frees it, so they contend
     for the lock in libc's malloc. A faster broker increases the contention, which takes 28 % of the client's time
-    with Takhin and 13 % with Kafka. With jemalloc in the client for both brokers, the throughput ratio is 1.22
-    from the tail and 1.14 from files, at 0.50 and 0.58 of Kafka's CPU time.
+    with Takhin and 13 % with Kafka.
   "tail, librdkafka, 100 B: CPU": Same cause as for throughput.
-  files, librdkafka, 100 B: Same cause as when reading the tail.
 End-to-end latency:
   20 MB/s, p50: >-
-    The load generator, the kernel and the runtime account for 290 of about 390 us. A minimal program on the same
+    The load generator, the kernel and the runtime account for three quarters of it. A minimal program on the same
     runtime that only forwards the same bytes takes that long.
   20 MB/s, p99: >-
     The virtual machine stalls for 1 to 5 ms several times per second. The broker and the load generator stall at
-    the same moments, in system calls that do not block (receiving 100 bytes). On 2026-12-18, when stalls were less
-    frequent, the same workload had a p99 of 1.5 ms vs. Kafka's 4.0 ms (0.39 x), and a p99.9 of 5.0 ms vs. 16.4 ms
-    (0.30 x).
+    the same moments, in system calls that do not block.
   20 MB/s, p99.9: Same cause as for p99.
-TLS handshakes:
-  "Metadata latency: max": >-
-    Up to 64 handshakes are in progress at a time, and their clients' replies arrive together. OpenSSL takes half
-    of such an event loop iteration. With no other broker in memory, the maximum was 10 ms (4 to 22).
+Compression and encryption:
+  "uncompressed: CPU / before": &writeback >-
+    The broker now starts writeback itself, which takes 3 % of its samples and makes the disk's work compete for the
+    two cores during the measurement. The older version leaves that work to the kernel, until after the round.
+    Their profiles are otherwise alike.
+  "lz4: CPU / before": *writeback
+  "snappy: CPU / before": >-
+    Both versions validate these batches on the event loop with the same library, which allocates its output. The
+    garbage collector's threads take a fifth of the CPU time, and that share varies widely between rounds.
+"Slow disk: reads":
+  producer p99, with the consumer: >-
+    The cgroup releases 4 MB every 100 ms. The event loop then serves four fetches in a row, and a produce request
+    waits for one of them, about 2 ms. Kafka serves the two connections on different threads.
 TLS:
-  "produce: CPU": >-
-    Without TLS, 1 GiB in the producer's 16 KiB batches takes 6.2 s, at four system calls per batch. Encryption
-    adds 2.3 s.
+  "produce: CPU": Encryption adds about a third to the cost of a plaintext batch.
   "consume: CPU": >-
     Without TLS, records are sent from the file with zero-copy. With TLS, each 16 KiB TLS record is read, encrypted
     and copied twice.
+TLS handshakes:
+  "Metadata latency: max": >-
+    Handshakes run on the event loop (ADR 28), and their clients' messages arrive together. The maximum varies by a
+    factor of five between rounds.
 Three nodes:
   memory after the run (VmRSS of all nodes): >-
-    Each of the three processes has a runtime and uses 105 MiB when idle. Of that, 45 MiB is the shared executable,
-    which VmRSS counts once per process.
-Memory:
-  idle (VmRSS): >-
-    The cluster, security and HTTP code is loaded at startup. The console, registry and proxy are loaded on their
-    first request. The runtime alone uses 34 MiB.
+    Each of the three processes has a runtime. 45 MiB of each is the shared executable, which VmRSS counts once per
+    process.
+Producer latency during HTTP requests:
+  "FULL_TRANSITIVE, 2000 versions: p99 / alone": &cores >-
+    Two cores serve the broker, the service process, its garbage collector's threads and the clients, so the event
+    loop and the producer wait in the run queue. More cores were not measured.
+  "BACKWARD and failed lookups, 2000 versions: p99 / alone": *cores
+  "next version of a 670 kB schema: p99 / alone": *cores
+  "rejected 5 MB schema: p99 / alone": *cores
+  "first record, 200 references: p99 / alone": *cores
+  "first record, complex JSON schema: p99 / alone": *cores
+  "500 proxy consumers, 500 groups: p99 / alone": &consumers >-
+    The broker itself handles the consumers' HTTP connections and Kafka requests, and the first join creates the
+    partitions of `__consumer_offsets`. That causes garbage collection pauses of 2 to 15 ms on the event loop.
+  "500 proxy consumers, one group: p99 / alone": *consumers
+  "500 proxy consumers, 500 groups: max": *consumers
+  "500 proxy consumers, one group: max": *consumers
+  "proxy stream: p99 / alone": >-
+    The stream saturates both cores, and the event loop reads its request body and appends its records.
+  "console search: p99 / alone": >-
+    The search saturates a core, and the event loop takes about 0.7 ms for each of its fetches.
 Schema registry and REST proxy:
   "lookup by ID: CPU": >-
-    Takhin's code takes 25 us. Most of the rest is system calls: each HTTP connection is proxied to the runtime's
-    HTTP server, which can neither limit connections nor reload its TLS keys.
-  producer p99 during streaming produce, relative to baseline: >-
-    An unthrottled stream saturates the node's single thread, so a producer waits for several event loop
-    iterations. With a stream of 20,000 records per second, the p99 was 2.5 ms vs. a baseline of 1.3 ms (five
-    rounds).
+    Each request crosses to the service process and back (ADR 26), which costs about four times the CPU time of a
+    lookup within one process.
 Metrics and console:
   "time to first rows: topics": >-
-    This is the first page view after startup: the node loads the console code (0.4 s) and compresses its assets,
-    and the browser has just launched. A second visit in a new window takes 0.4 s.
-  producer p99 during an open overview and a search, relative to baseline: >-
-    The browser, the search, the load generator and the node share two cores. The search allocates a new buffer for
-    each chunk, which causes occasional garbage collection pauses of 2 to 5 ms.
+    This is the first page view after startup: the node starts the service process, which loads the console and
+    compresses its assets, and the browser has just launched.
 Three nodes with many partitions:
   idle CPU of the busiest node: >-
     The measurement starts 15 s after a write to every partition. In a separate profile, most 5-second intervals
