@@ -5,6 +5,8 @@ Memory:
   idle (VmRSS): >-
     The cluster, security and HTTP code is loaded at startup. The runtime alone uses 34 MiB.
 Startup:
+  "10 partitions, empty: first Metadata response / before": >-
+    The rounds vary by more than the margin. Two other runs gave 0.98 and 1.03.
   "2000 partitions, after kill -9: first Metadata response": >-
     Every log is recovered and opened before the node responds. Not profiled in this version.
 Produce:
@@ -21,6 +23,9 @@ Produce:
     The client is the bottleneck: its two threads contend for the lock in libc's malloc. Two thirds of the broker's
     time is in the kernel (page cache and socket).
 Consume:
+  files, librdkafka, 1 KiB / before: >-
+    Each fetch now checks that its pages are cached. In ten alternating passes over one log, that cost 1 to 10 % more
+    CPU time. The rest of the difference is unexplained.
   tail, librdkafka, 100 B: >-
     The client is the bottleneck. One of its threads allocates each record and another frees it, so they contend
     for the lock in libc's malloc. A faster broker increases the contention, which takes 28 % of the client's time
@@ -31,8 +36,8 @@ End-to-end latency:
     The load generator, the kernel and the runtime account for three quarters of it. A minimal program on the same
     runtime that only forwards the same bytes takes that long.
   20 MB/s, p99: >-
-    The virtual machine stalls for 1 to 5 ms several times per second. The broker and the load generator stall at
-    the same moments, in system calls that do not block.
+    The rounds range from 4 to 70 ms, and the cause of the slow ones is unknown. Six further rounds without Kafka on
+    the machine gave 4.0 ms (2.2 to 6.1), and 2.4 ms (2.0 to 10.6) for the older version.
   20 MB/s, p99.9: Same cause as for p99.
 Compression and encryption:
   "uncompressed: CPU / before": &writeback >-
@@ -54,8 +59,8 @@ TLS:
     and copied twice.
 TLS handshakes:
   "Metadata latency: max": >-
-    Handshakes run on the event loop (ADR 28), and their clients' messages arrive together. The maximum varies by a
-    factor of five between rounds.
+    Handshakes run on the event loop (ADR 28), and their clients' messages arrive together. The maximum varies
+    widely between runs.
 Three nodes:
   memory after the run (VmRSS of all nodes): >-
     Each of the three processes has a runtime. 45 MiB of each is the shared executable, which VmRSS counts once per
