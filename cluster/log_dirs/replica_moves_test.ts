@@ -1,6 +1,5 @@
-import type { FileHandle } from "../../lib/fs/files.ts";
 import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
-import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import type { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { producerBatch, textBatch } from "../../storage/testing/batches.ts";
 import { valuesIn } from "../../storage/testing/test_log.ts";
@@ -17,10 +16,8 @@ import {
   move,
   nodeWith,
   partitionDirsOf,
-  partitionInDirectory,
-  topicConfig,
 } from "../testing/test_moves.ts";
-import { TestReplicas, topic } from "../testing/test_replicas.ts";
+import type { TestReplicas } from "../testing/test_replicas.ts";
 import { LoopDeadline } from "../../lib/testing/wait.ts";
 
 Deno.test("moves: a log moves to another directory with all of its records", async () => {
@@ -92,28 +89,18 @@ Deno.test("moves: concurrent appends are copied and acknowledged", async () => {
   }
 });
 
-/** A file system on which fsync under /a blocks until `allowed` resolves. */
-class SlowDirectory extends MemoryFiles {
-  allowed: Promise<void> | null = null;
-
-  override openExisting(path: string): FileHandle {
-    const handle = super.openExisting(path);
-    const wait = () => path.startsWith("/a/") ? this.allowed : null;
-    return { ...handle, syncData: () => Promise.resolve(wait()).then(() => handle.syncData()) };
-  }
-}
-
-Deno.test("moves: a write that awaits the old log's fsync is acknowledged by the new log", async () => {
-  const files = new SlowDirectory();
-  const node = new TestReplicas(files, DIRECTORIES).start(
-    topic("t"),
-    partitionInDirectory("/a"),
-    ...topicConfig({ "flush.messages": "1" }),
-  );
+/** Returns a node with one fsynced record. Further fsyncs of files in /a block until `resolve` is called. */
+async function nodeWithSlowFsync() {
+  const node = nodeWith({ "flush.messages": "1" });
   node.append("t", "a");
   await node.runIteration();
   const { promise, resolve } = Promise.withResolvers<void>();
-  files.allowed = promise;
+  node.files.syncDelay = (path) => path.startsWith("/a/") ? promise : null;
+  return { node, promise, resolve };
+}
+
+Deno.test("moves: a write that awaits the old log's fsync is acknowledged by the new log", async () => {
+  const { node, resolve } = await nodeWithSlowFsync();
   const replica = node.replicas.require("t", 0);
   replica.append(textBatch(["b"]), "client", 1);
   await node.runIteration();
@@ -128,16 +115,8 @@ Deno.test("moves: a write that awaits the old log's fsync is acknowledged by the
 });
 
 Deno.test("moves: a write that awaits the old log's fsync also awaits the fsync of the renames", async () => {
-  const files = new SlowDirectory();
-  const node = new TestReplicas(files, DIRECTORIES).start(
-    topic("t"),
-    partitionInDirectory("/a"),
-    ...topicConfig({ "flush.messages": "1" }),
-  );
-  node.append("t", "a");
-  await node.runIteration();
-  const { promise, resolve } = Promise.withResolvers<void>();
-  files.allowed = promise;
+  const { node, promise, resolve } = await nodeWithSlowFsync();
+  const { files } = node;
   const syncDirectory = files.syncDirectoryInBackground.bind(files);
   files.syncDirectoryInBackground = async (path) => {
     if (path === "/a") await promise;
