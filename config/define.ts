@@ -161,7 +161,7 @@ export const UNUSED = {
   scopes: "Takhin does not use a token's scope.",
   earlyStart: "Controller listeners always start first.",
   certificates: "A certificate can be replaced by any other that matches its private key.",
-  tiered: "Tiered storage is not implemented yet.",
+  remotePlugins: "Tiered storage is built in and needs no plugin; see takhin.remote.url.",
   metrics: "Takhin exports cumulative counters, from which Prometheus computes rates.",
   outgoing: "Connections to other nodes have a fixed setup timeout of 2 seconds.",
   purgatory: "Takhin has no request purgatory to purge.",

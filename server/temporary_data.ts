@@ -1,6 +1,15 @@
 /** Runs a node for a test, on a free port and with a temporary data directory. */
+import { joinPath } from "../lib/fs/files.ts";
 
 type Configs = Readonly<Record<string, string>>;
+
+/**
+ * Returns the data directory to use in a temporary directory. The default object store is next to
+ * the data directory, so with tiered storage both must be subdirectories.
+ */
+export function temporaryDataDirectory(root: string, configs: Configs): string {
+  return "remote.log.storage.system.enable" in configs ? joinPath(root, "data") : root;
+}
 
 /**
  * Calls `start` with temporary defaults, which `overrides` can replace. `start` must call
@@ -19,7 +28,7 @@ export async function withTemporaryData<T>(
     exists = false;
   };
   try {
-    return await start({ ...config, "log.dirs": path }, remove);
+    return await start({ ...config, "log.dirs": temporaryDataDirectory(path, config) }, remove);
   } catch (error) {
     remove();
     throw error;

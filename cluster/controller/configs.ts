@@ -24,6 +24,7 @@ import {
 } from "./operation.ts";
 import { internalConfigValue } from "./internal_topics.ts";
 import { minIsrChangeRecords } from "./min_isr_change.ts";
+import { checkInternalTiering } from "./topic_tiering.ts";
 
 /** An operation on one config key. */
 export type ConfigOperation =
@@ -213,6 +214,7 @@ function validateConfigs(
   switch (type) {
     case ConfigResourceType.TOPIC:
       requireTopicName(name);
+      checkInternalTiering(name, all, existing, config);
       return checkTopicConfigs(all, existing, config);
     case ConfigResourceType.BROKER:
       return requireBrokerName(name);

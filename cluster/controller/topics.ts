@@ -29,6 +29,7 @@ import { defaultDirectory } from "../directory_ids.ts";
 import { checkInternalPartitions, withInternalDefaults } from "./internal_topics.ts";
 import { placeReplicas } from "./placement.ts";
 import { resolveTopicConfigs } from "./topic_config_values.ts";
+import { isTieredByDefault, REMOTE_STORAGE } from "./topic_tiering.ts";
 import { ConfigResourceType } from "../image/metadata_image.ts";
 
 /** Maximum number of partitions that one request may create (`MAX_PARTITIONS_PER_BATCH`). */
@@ -111,6 +112,7 @@ function* createTopic(
     throw new KafkaError("INVALID_CONFIG", `Null value not supported for topic configs: ${names}`);
   }
   for (const { name, value } of topic.configs) configs.set(name, value!);
+  if (isTieredByDefault(topic.name, configs, context.config)) configs.set(REMOTE_STORAGE, "true");
   const changes = new Map([...configs].map(([name, value]) => [name, { set: value }]));
   const resource = { type: ConfigResourceType.TOPIC, name: topic.name };
   const configRecords = configChangeRecords(resource, changes, [], context, true);

@@ -8,7 +8,6 @@ import {
   MAX_LONG,
   safeToIgnore,
   string,
-  UNUSED,
 } from "../define.ts";
 
 export const LOG_CONFIGS = {
@@ -149,14 +148,12 @@ export const LOG_CONFIGS = {
       "log.retention.bytes.",
     min: -2,
     update: "cluster-wide",
-    ...safeToIgnore(UNUSED.tiered),
   }),
   "log.local.retention.ms": long(-2, {
     doc: "How long a tiered partition's local segments are retained, in milliseconds; -2 means " +
       "log.retention.ms.",
     min: -2,
     update: "cluster-wide",
-    ...safeToIgnore(UNUSED.tiered),
   }),
   "log.flush.interval.messages": long(MAX_LONG, {
     doc: "Number of records appended to a partition before its log is flushed (fsynced) to disk.",

@@ -18,6 +18,7 @@ import { ONE_NODE_DEFAULTS, SINGLE_NODE_ONLY } from "./one_node_defaults.ts";
 import { QUORUM_CONFIGS } from "./quorum.ts";
 import { QUOTA_CONFIGS } from "./quota.ts";
 import { REMOTE_STORAGE_CONFIGS } from "./remote_storage.ts";
+import { REMOTE_STORE_CONFIGS } from "./remote_store.ts";
 import { REPLICATION_CONFIGS } from "./replication.ts";
 import { REPLICATION_THROTTLE_CONFIGS } from "./replication_throttle.ts";
 import { REVOCATION_CONFIGS } from "./revocation.ts";
@@ -63,6 +64,7 @@ const ALL_CONFIGS = {
   ...AUTHORIZER_CONFIGS,
   ...ENCRYPTION_CONFIGS,
   ...HTTP_PROXY_CONFIGS,
+  ...REMOTE_STORE_CONFIGS,
   ...REPLICATION_THROTTLE_CONFIGS,
   ...REVOCATION_CONFIGS,
   ...TAKHIN_CONFIGS,

@@ -11,6 +11,7 @@ import {
   type TextType,
 } from "../define.ts";
 import { canonicalValue, ConfigError, listOf, numberOf } from "../parse.ts";
+import { checkTieringConfigs } from "./tiering_rules.ts";
 import {
   type Synonym,
   TOPIC_CONFIGS,
@@ -102,14 +103,5 @@ export function checkTopicConfigs(
       "min.compaction.lag.ms must not be larger than max.compaction.lag.ms",
     );
   }
-  if (config.boolean("remote.storage.enable")) {
-    throw new ConfigError("remote.storage.enable", "Tiered storage is disabled in the broker");
-  }
-  const wasRemote = existing.get("remote.storage.enable") === "true";
-  if (wasRemote && !config.boolean("remote.log.delete.on.disable")) {
-    throw new ConfigError(
-      "remote.storage.enable",
-      "Disabling remote storage requires remote.log.delete.on.disable=true",
-    );
-  }
+  checkTieringConfigs(config, new TopicConfig(existing, broker), broker);
 }

@@ -120,14 +120,3 @@ Deno.test("checkTopicConfigs: rejects a min.compaction.lag.ms above max.compacti
     checkTopicConfigs(entries({ "min.compaction.lag.ms": "6" }), new Map(), broker);
   assertThrows(check6, ConfigError, message);
 });
-
-Deno.test("checkTopicConfigs: rejects enabling remote storage, and disabling it without deleting the remote data", () => {
-  assertThrows(
-    () => check({ "remote.storage.enable": "true" }),
-    ConfigError,
-    "Tiered storage is disabled",
-  );
-  const wasRemote = { "remote.storage.enable": "true" };
-  assertThrows(() => check({}, wasRemote), ConfigError, "remote.log.delete.on.disable=true");
-  check({ "remote.log.delete.on.disable": "true" }, wasRemote);
-});

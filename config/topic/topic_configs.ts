@@ -10,10 +10,10 @@ import {
   MAX_LONG,
   safeToIgnore,
   string,
-  UNUSED,
 } from "../define.ts";
 import { CONFLUENT_TOPIC_CONFIGS } from "./confluent_configs.ts";
 import { ENCRYPTION_TOPIC_CONFIGS } from "./encryption_configs.ts";
+import { REMOTE_TOPIC_CONFIGS } from "./remote_configs.ts";
 import { SCHEMAS_TOPIC_CONFIGS } from "./schemas_configs.ts";
 
 function checkThrottledReplicas(value: string): string | null {
@@ -160,27 +160,22 @@ export const KAFKA_TOPIC_CONFIGS = {
   }),
   "remote.storage.enable": boolean(false, {
     doc: "Whether tiered storage is enabled for the topic.",
-    ...safeToIgnore(UNUSED.tiered),
   }),
   "remote.log.copy.disable": boolean(false, {
     doc: "Whether copying to remote storage is disabled. Segments that were already copied stay " +
       "readable.",
-    ...safeToIgnore(UNUSED.tiered),
   }),
   "remote.log.delete.on.disable": boolean(false, {
     doc: "Whether the remote segments are deleted when remote.storage.enable is set to false.",
-    ...safeToIgnore(UNUSED.tiered),
   }),
   "local.retention.bytes": long(-2, {
     doc: "Maximum size of a tiered partition's local segments, in bytes; -2 means retention.bytes.",
     min: -2,
-    ...safeToIgnore(UNUSED.tiered),
   }),
   "local.retention.ms": long(-2, {
     doc: "How long a tiered partition's local segments are retained, in milliseconds; -2 means " +
       "retention.ms.",
     min: -2,
-    ...safeToIgnore(UNUSED.tiered),
   }),
   "leader.replication.throttled.replicas": list("", {
     doc: "Replicas whose replication is throttled on the leader side, as partition:broker pairs; " +
@@ -202,6 +197,7 @@ export const TOPIC_CONFIGS = {
   ...KAFKA_TOPIC_CONFIGS,
   ...CONFLUENT_TOPIC_CONFIGS,
   ...ENCRYPTION_TOPIC_CONFIGS,
+  ...REMOTE_TOPIC_CONFIGS,
   ...SCHEMAS_TOPIC_CONFIGS,
 } as const satisfies ConfigKeys;
 
@@ -265,4 +261,5 @@ export const TOPIC_SYNONYMS: { readonly [K in TopicConfigName]?: readonly Synony
   "delete.retention.ms": same("log.cleaner.delete.retention.ms"),
   "local.retention.bytes": same("log.local.retention.bytes"),
   "local.retention.ms": same("log.local.retention.ms"),
+  "takhin.remote.lag.ms": same("takhin.remote.lag.ms"),
 };

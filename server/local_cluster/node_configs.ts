@@ -7,6 +7,7 @@ import { basename } from "node:path";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import type { BrokerConfigName } from "../../config/broker/mod.ts";
 import { ConfigError, listOf } from "../../config/parse.ts";
+import { remoteStoreOf } from "../../config/remote_store.ts";
 import { joinPath, parentPath } from "../../lib/fs/files.ts";
 import {
   CONTROLLER_LISTENER,
@@ -111,6 +112,12 @@ function clusterDefaults(count: number): Configs {
   };
 }
 
+/** Gives all nodes the object store that a single node with this configuration would use. */
+function sharedStore(config: BrokerConfig): Configs {
+  const store = remoteStoreOf(config);
+  return store === null ? {} : { "takhin.remote.url": store.url };
+}
+
 export function portOf(listener: string): number {
   return Number(/:(\d+)$/.exec(listener)?.[1]);
 }
@@ -166,7 +173,7 @@ export function nodeConfigs(
   const controllers = controllerPort(ports, count);
   requirePorts([...ports, controllers], count);
   const { "log.dir": _, ...rest } = common;
-  const base: Configs = { ...rest, "log.dirs": config.logDirs.join(",") };
+  const base: Configs = { ...rest, "log.dirs": config.logDirs.join(","), ...sharedStore(config) };
   const advertised = listOf(config.canonicalText("advertised.listeners") ?? "");
   const internal = internalListeners(config, credential);
   const ids = Array.from({ length: count }, (_, i) => i + 1);

@@ -7,6 +7,7 @@ import { type ClusterPlan, planCluster } from "./cluster_plan.ts";
 import { isFree } from "./free_ports.ts";
 import { type Configs, type NodeConfigs, portOf } from "./node_configs.ts";
 import { startNode } from "../start_node.ts";
+import { temporaryDataDirectory } from "../temporary_data.ts";
 
 export interface ClusterOptions {
   /** The number of nodes (default: 3). */
@@ -158,7 +159,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   const configs = {
     ...defaults,
     ...config,
-    ...directory === null ? {} : { "log.dirs": directory },
+    ...directory === null ? {} : { "log.dirs": temporaryDataDirectory(directory, config) },
   };
   const plan = planCluster(configs, count, { files: systemFiles, random: systemRandom });
   const cluster = new Cluster(plan, logger, directory);

@@ -1,0 +1,74 @@
+/** Takhin-specific broker configs for tiered storage. */
+import {
+  endpointProblem,
+  regionProblem,
+  storeUrlProblem,
+} from "../../lib/object_store/store_url.ts";
+import { boolean, type ConfigKeys, long, string } from "../define.ts";
+
+/** The S3 storage classes whose objects cannot be read without a restore request. */
+const ARCHIVE_CLASSES: readonly string[] = ["GLACIER", "DEEP_ARCHIVE", "ARCHIVE"];
+
+/** Other stores have other classes than AWS, so any well-formed name is accepted. */
+function storageClassProblem(value: string): string | null {
+  if (ARCHIVE_CLASSES.includes(value.toUpperCase())) {
+    return "objects in this class cannot be read without a restore request; use a class with " +
+      "immediate access, such as STANDARD_IA or GLACIER_IR";
+  }
+  return /^[\w-]+$/.test(value) ? null : "expected a storage class, such as STANDARD_IA";
+}
+
+export const REMOTE_STORE_CONFIGS = {
+  "takhin.remote.url": string(null, {
+    doc: "Object store for tiered storage: s3://bucket/prefix or file:///directory. Defaults to " +
+      'a directory named "remote" next to the data directory, which all nodes share under ' +
+      "--nodes. Other multi-node clusters must set it on every node.",
+    check: storeUrlProblem,
+    internal: true,
+  }),
+  "takhin.remote.endpoint": string(null, {
+    doc: "URL of an S3-compatible server, such as http://127.0.0.1:9000. Defaults to " +
+      "AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or else AWS.",
+    check: endpointProblem,
+    internal: true,
+  }),
+  "takhin.remote.region": string(null, {
+    doc: "Region of the bucket. Defaults to AWS_REGION, or else us-east-1.",
+    check: regionProblem,
+    internal: true,
+  }),
+  "takhin.remote.storage.class": string(null, {
+    doc: "S3 storage class of large data objects, such as STANDARD_IA. Classes that need a " +
+      "restore request are rejected. Defaults to the bucket's class.",
+    check: storageClassProblem,
+    internal: true,
+  }),
+  "takhin.remote.cache.bytes": long(1_073_741_824, {
+    doc: "Maximum size of the disk cache for records read from remote storage, in bytes. The " +
+      "cache is also limited to a tenth of the free disk space.",
+    min: 1_048_576,
+    internal: true,
+  }),
+  "takhin.remote.lag.ms": long(600_000, {
+    doc: "Maximum time that a committed record of a tiered topic exists only locally, in " +
+      "milliseconds. A lower value causes more requests to the object store.",
+    min: 0,
+    update: "cluster-wide",
+    internal: true,
+  }),
+  "takhin.remote.read.only": boolean(false, {
+    doc: "Whether this cluster serves the tiered topics of another cluster from its object " +
+      "store, and never writes to that store.",
+    internal: true,
+  }),
+  "takhin.remote.new.topics": boolean(false, {
+    doc: "Whether the controller sets remote.storage.enable=true on new topics that do not set " +
+      "it. Internal topics are not affected.",
+    internal: true,
+  }),
+  "takhin.remote.abandon.kafka.segments": boolean(false, {
+    doc: "Whether to start on data that Apache Kafka has tiered. Takhin cannot read the objects " +
+      "of Kafka's plugins, so only the local segments of those topics remain available.",
+    internal: true,
+  }),
+} as const satisfies ConfigKeys;
