@@ -89,15 +89,18 @@ async function* bodyOf(response: IncomingMessage): AsyncGenerator<Uint8Array> {
   }
 }
 
-/** The runtime's `fetch` ignores key usage, and cannot be limited to a truststore (ADR 15). */
-async function sendOverTls(url: URL, request: HttpRequest, signal: AbortSignal): Promise<Response> {
-  // Loaded on first use, so that it does not slow down broker startup.
-  const { request: nodeRequest } = await import("node:http");
-  const { method = "GET", truststore = null } = request;
-  const settings = request.tls ?? { ...DEFAULT_TLS, authorities: truststore };
+/**
+ * Connects to the server of a URL. For HTTPS, it uses the proxy of the environment and verifies the
+ * server. `plain` is the TCP connection under `socket`. The signal applies only until this resolves.
+ */
+export async function connectTo(
+  url: URL,
+  settings: TlsClientSettings,
+  signal: AbortSignal,
+): Promise<{ readonly socket: Socket; readonly plain: Deno.TcpConn }> {
   const { hostname, port } = addressOf(url);
-  const headers = headersFor(url, request);
-  const proxy = proxyFor(hostname);
+  const isSecure = url.protocol === "https:";
+  const proxy = isSecure ? proxyFor(hostname) : null;
   const plain = await Deno.connect({ ...addressOf(proxy ?? url), signal });
   // Closing the connection aborts whichever step is in progress.
   const abort = () => closeSocket(plain);
@@ -109,7 +112,28 @@ async function sendOverTls(url: URL, request: HttpRequest, signal: AbortSignal):
       socket = await secureAsClient(socket, proxy.hostname, DEFAULT_TLS);
     }
     if (proxy !== null) await openTunnel(socket, proxy, `${url.hostname}:${port}`);
-    socket = await secureAsClient(socket, hostname, settings);
+    if (isSecure) socket = await secureAsClient(socket, hostname, settings);
+    return { socket, plain };
+  } catch (error) {
+    closeSocket(socket);
+    throw error;
+  } finally {
+    signal.removeEventListener("abort", abort);
+  }
+}
+
+/** The runtime's `fetch` ignores key usage, and cannot be limited to a truststore (ADR 15). */
+async function sendOverTls(url: URL, request: HttpRequest, signal: AbortSignal): Promise<Response> {
+  // Loaded on first use, so that it does not slow down broker startup.
+  const { request: nodeRequest } = await import("node:http");
+  const { method = "GET", truststore = null } = request;
+  const settings = request.tls ?? { ...DEFAULT_TLS, authorities: truststore };
+  const headers = headersFor(url, request);
+  const { socket, plain } = await connectTo(url, settings, signal);
+  const abort = () => closeSocket(plain);
+  signal.addEventListener("abort", abort);
+  try {
+    signal.throwIfAborted();
     const connection = streamOver(socket);
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const path = url.pathname + url.search;

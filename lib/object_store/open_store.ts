@@ -17,7 +17,10 @@ export async function openStore(
   if (typeof address === "string") {
     throw new StoreError("misconfigured", `invalid object store URL: ${address}`);
   }
-  if (address.kind === "s3") throw new StoreError("misconfigured", "S3 is not supported yet");
+  if (address.kind === "s3") {
+    const { S3Store } = await import("./s3/s3_store.ts");
+    return new S3Store({ ...location, ...address }, { observer });
+  }
   const { DirectoryStore } = await import("./directory_store.ts");
   return new DirectoryStore(fileURLToPath(address.url), observer);
 }

@@ -75,6 +75,7 @@ export const MANIFESTS: readonly string[] = ["deno.json", "package.json"];
 
 /** Each of these packages may be imported only by its wrapper, so that it can be replaced in one place. */
 export const WRAPPERS: Readonly<Record<string, string>> = {
+  "@aws-sdk/credential-provider-node": "lib/object_store/s3/credential_chain.ts",
   "@eslint-community/regexpp": "lib/text/bounded_regexp.ts",
   "@std/assert": "lib/testing/assert.ts",
   "@std/cli/parse-args": "lib/text/args.ts",
@@ -82,6 +83,7 @@ export const WRAPPERS: Readonly<Record<string, string>> = {
   "@mongodb-js/zstd": "lib/compression/zstd.ts",
   "@node-rs/crc32": "lib/crypto/crc32c.ts",
   "@node-rs/xxhash": "lib/crypto/xxh3.ts",
+  aws4fetch: "lib/object_store/s3/signer.ts",
   "axe-core": "tests/web/browser.ts",
   esbuild: "tools/web.ts",
   ajv: "services/registry/schemas/json/validation.ts",

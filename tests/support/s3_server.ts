@@ -1,0 +1,186 @@
+/**
+ * Runs MinIO on loopback as a real S3 server. The first use installs it from conda-forge into
+ * `.cache/`; `deno run --allow-all tests/support/s3_server.ts` only installs it.
+ */
+import { existsSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { connectTo } from "../../lib/net/http_client.ts";
+import { Signer } from "../../lib/object_store/s3/signer.ts";
+import { waitFor } from "../../lib/testing/wait.ts";
+import { TemporaryDirectory } from "./temporary_directory.ts";
+
+const MINIO_VERSION = "2025.01.20.14.49.07";
+const CACHE = fileURLToPath(new URL("../../.cache/", import.meta.url));
+const INSTALLATION = `${CACHE}minio-${MINIO_VERSION}`;
+/** Written last, so that an interrupted installation is repeated. */
+const INSTALLED_MARKER = `${INSTALLATION}/installed`;
+
+const REGION = "us-east-1";
+const BUCKET = "takhin";
+const KEYS = { accessKeyId: "made-up-key", secretAccessKey: "made-up-secret" } as const;
+
+/** Another process can take the port between its selection and the server's start. */
+const START_ATTEMPTS_MAX = 5;
+const POLL_INTERVAL_MS = 25;
+const POLL_TIMEOUT_MS = 10_000;
+
+/** The environment of a client. It is the same for all servers, so parallel tests can share it. */
+export const S3_ENV: Readonly<Record<string, string>> = {
+  AWS_ACCESS_KEY_ID: KEYS.accessKeyId,
+  AWS_SECRET_ACCESS_KEY: KEYS.secretAccessKey,
+  AWS_SESSION_TOKEN: "",
+  AWS_REGION: REGION,
+  AWS_EC2_METADATA_DISABLED: "true",
+};
+
+const hasMicromamba = () =>
+  (Deno.env.get("PATH") ?? "").split(delimiter).some((path) =>
+    existsSync(join(path, "micromamba"))
+  );
+
+const NO_MICROMAMBA = "MinIO is not installed, and installing it needs micromamba on PATH";
+
+/** Why tests that need MinIO are skipped, or null if they run. In CI they always run. */
+export const S3_SKIP_REASON: string | null =
+  Deno.env.get("CI") || existsSync(INSTALLED_MARKER) || hasMicromamba() ? null : NO_MICROMAMBA;
+
+/** Registers a test that needs MinIO. */
+export function s3Test(name: string, fn: (context: Deno.TestContext) => Promise<void>): void {
+  const ignore = S3_SKIP_REASON !== null;
+  Deno.test({ name: ignore ? `${name} (skipped: ${S3_SKIP_REASON})` : name, ignore, fn });
+}
+
+async function install(): Promise<void> {
+  if (existsSync(INSTALLED_MARKER)) return;
+  if (!hasMicromamba()) throw new Error(NO_MICROMAMBA);
+  await Deno.mkdir(CACHE, { recursive: true });
+  using lock = await Deno.open(`${CACHE}minio.lock`, { write: true, create: true });
+  await lock.lock(true);
+  if (existsSync(INSTALLED_MARKER)) return;
+  if (existsSync(INSTALLATION)) await Deno.remove(INSTALLATION, { recursive: true });
+  const source = ["--override-channels", "--channel=conda-forge", `minio-server=${MINIO_VERSION}`];
+  const args = ["create", "--yes", "--quiet", `--prefix=${INSTALLATION}`, ...source];
+  const { success, stderr } = await new Deno.Command("micromamba", { args }).output();
+  if (!success) throw new Error(`failed to install MinIO: ${new TextDecoder().decode(stderr)}`);
+  await Deno.writeTextFile(INSTALLED_MARKER, "");
+}
+
+export interface S3ServerOptions {
+  /** Serves HTTPS with this key and certificate for 127.0.0.1, which `authority` signed. All PEM. */
+  readonly tls?: { readonly key: string; readonly certificate: string; readonly authority: string };
+}
+
+export interface S3Server extends AsyncDisposable {
+  readonly endpoint: string;
+  /** An empty bucket. */
+  readonly bucket: string;
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  /** `S3_ENV`, the endpoint, and with TLS the CA bundle. */
+  readonly env: Readonly<Record<string, string>>;
+  /** Stops the server and deletes its data. */
+  close(): Promise<void>;
+}
+
+/** Returns false if the server is not ready yet. */
+async function createBucket(endpoint: string, authorities: string | null): Promise<boolean> {
+  const url = new URL(`${endpoint}/${BUCKET}`);
+  const request = { method: "PUT", url, headers: { "content-length": "0" } };
+  const headers = Object.entries(await new Signer(REGION).sign(request, KEYS, Date.now()));
+  const head = headers.map(([name, value]) => `${name}: ${value}\r\n`).join("");
+  const tls = { authorities, identity: null, checksHost: true };
+  try {
+    const { socket } = await connectTo(url, tls, AbortSignal.timeout(POLL_TIMEOUT_MS));
+    try {
+      await socket.write(new TextEncoder().encode(`PUT /${BUCKET} HTTP/1.1\r\n${head}\r\n`));
+      const response = new Uint8Array(4096);
+      await socket.read(response);
+      return /^HTTP\/1.1 200 .*x-amz-request-id/is.test(new TextDecoder().decode(response));
+    } finally {
+      socket.close();
+    }
+  } catch {
+    // A server that never becomes ready makes the caller's wait time out.
+    return false;
+  }
+}
+
+function spawn(directory: TemporaryDirectory, port: number): Deno.ChildProcess {
+  const address = `--address=127.0.0.1:${port}`;
+  const certificates = `--certs-dir=${directory.join("certs")}`;
+  return new Deno.Command(`${INSTALLATION}/bin/minio`, {
+    args: ["server", "--quiet", address, certificates, directory.join("data")],
+    clearEnv: true,
+    env: {
+      HOME: directory.path,
+      MINIO_ROOT_USER: KEYS.accessKeyId,
+      MINIO_ROOT_PASSWORD: KEYS.secretAccessKey,
+      MINIO_SITE_REGION: REGION,
+      // Without these, the server would contact its vendor and open a second port.
+      MINIO_UPDATE: "off",
+      MINIO_CALLHOME_ENABLE: "off",
+      MINIO_BROWSER: "off",
+    },
+    stdin: "null",
+    stdout: "piped",
+    stderr: "piped",
+  }).spawn();
+}
+
+/** Resolves once the bucket exists. */
+async function launch(
+  directory: TemporaryDirectory,
+  authority: string | null,
+): Promise<{ endpoint: string; stop(): Promise<void> }> {
+  let log = "";
+  for (let attempt = 0; attempt < START_ATTEMPTS_MAX; attempt++) {
+    const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+    const { port } = listener.addr;
+    listener.close();
+    const endpoint = `${authority === null ? "http" : "https"}://127.0.0.1:${port}`;
+    const child = spawn(directory, port);
+    let hasExited = false;
+    const exited = child.output().then(({ stdout, stderr }) => {
+      hasExited = true;
+      log = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes)).join("");
+    });
+    const stop = async () => {
+      if (!hasExited) child.kill("SIGKILL");
+      await exited;
+    };
+    try {
+      const poll = async () => hasExited ? false : await createBucket(endpoint, authority) || null;
+      const isReady = await waitFor(poll, "MinIO to start", { intervalMs: POLL_INTERVAL_MS });
+      if (isReady) return { endpoint, stop };
+    } catch (error) {
+      await stop();
+      throw new Error(`MinIO did not become ready: ${log}`, { cause: error });
+    }
+  }
+  throw new Error(`MinIO exited at startup: ${log}`);
+}
+
+export async function startS3Server({ tls }: S3ServerOptions = {}): Promise<S3Server> {
+  await install();
+  const directory = await TemporaryDirectory.create();
+  try {
+    await Deno.mkdir(directory.join("certs"));
+    if (tls !== undefined) {
+      await Deno.writeTextFile(directory.join("certs", "private.key"), tls.key);
+      await Deno.writeTextFile(directory.join("certs", "public.crt"), tls.certificate);
+      await Deno.writeTextFile(directory.join("ca.pem"), tls.authority);
+    }
+    const { endpoint, stop } = await launch(directory, tls?.authority ?? null);
+    const env: Record<string, string> = { ...S3_ENV, AWS_ENDPOINT_URL_S3: endpoint };
+    if (tls !== undefined) env.AWS_CA_BUNDLE = directory.join("ca.pem");
+    let closing: Promise<void> | undefined;
+    const close = () => closing ??= stop().then(() => directory[Symbol.asyncDispose]());
+    return { endpoint, bucket: BUCKET, ...KEYS, env, close, [Symbol.asyncDispose]: close };
+  } catch (error) {
+    await directory[Symbol.asyncDispose]();
+    throw error;
+  }
+}
+
+if (import.meta.main) await install();
