@@ -22,6 +22,7 @@ interface Connection {
 
 export class ConnectionPool extends Agent {
   private readonly connections = new WeakMap<Duplex, Connection>();
+  private readonly reusers = new WeakSet<ClientRequest>();
 
   constructor(
     private readonly origin: URL,
@@ -51,9 +52,19 @@ export class ConnectionPool extends Agent {
     return true;
   }
 
+  /**
+   * This clears `request.reusedSocket`. If it is set and the connection breaks, the runtime
+   * silently repeats the request, even a PUT, and without the body that was already written.
+   */
   override reuseSocket(stream: Duplex, request: ClientRequest): void {
     this.connections.get(stream)!.idleTimer?.cancel();
     super.reuseSocket(stream, request);
+    request.reusedSocket = false;
+    this.reusers.add(request);
+  }
+
+  hasReusedConnection(request: ClientRequest): boolean {
+    return this.reusers.has(request);
   }
 
   private async connect(signal: AbortSignal): Promise<Duplex> {

@@ -64,7 +64,8 @@ export class Exchange {
     this.recordProgress();
     this.watch();
     const onBroken = (error: Error) => {
-      if (!this.isSettled) this.wasConnectionStale = outgoing.reusedSocket && !this.hasResponse;
+      if (this.isSettled) return;
+      this.wasConnectionStale = agent.hasReusedConnection(outgoing) && !this.hasResponse;
       this.abort(error);
     };
     outgoing.on("error", onBroken);

@@ -1,0 +1,241 @@
+/** Tests the S3 store against a scripted server, for responses that MinIO does not produce. */
+import { systemRandom } from "../../random.ts";
+import { assert, assertEquals, assertThrows } from "../../testing/assert.ts";
+import { ManualClock } from "../../testing/manual_clock.ts";
+import { waitUntil } from "../../testing/wait.ts";
+import { closeSocket } from "../../tls/tls_stream.ts";
+import { StoreError, type StoreFailure } from "../object_store.ts";
+import { probeConditionalWrites } from "../probe.ts";
+import { GET_BYTES_MAX } from "../store_rules.ts";
+import { assertFails, streamed, utf8 } from "../testing/store_suite.ts";
+import { IDLE_TIMEOUT_MS } from "./connection_pool.ts";
+import { INACTIVITY_TIMEOUT_MS } from "./s3_client.ts";
+import { S3Store } from "./s3_store.ts";
+import { bucketSettings } from "./settings.ts";
+
+/** Raw bytes to send, or a function that takes over the connection. */
+type Reply = string | ((connection: Deno.TcpConn) => unknown);
+
+const KEYS: Record<string, string> = {
+  AWS_ACCESS_KEY_ID: "made-up-key",
+  AWS_SECRET_ACCESS_KEY: "made-up-secret",
+  AWS_EC2_METADATA_DISABLED: "true",
+};
+
+const reply = (status: number, body = "", headers = 'etag: "1"\r\n') =>
+  `HTTP/1.1 ${status} X\r\ncontent-length: ${body.length}\r\n${headers}\r\n${body}`;
+const errorXml = (code: string, more = "") => `<Error><Code>${code}</Code>${more}</Error>`;
+const hangUp: Reply = closeSocket;
+const ignore: Reply = () => {};
+const IF_ABSENT = { condition: { version: null } };
+
+class ScriptedServer implements Disposable {
+  readonly requests: string[] = [];
+  readonly connections: Deno.TcpConn[] = [];
+  readonly clock = new ManualClock();
+  readonly store: S3Store;
+  private readonly listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+
+  constructor(readonly replies: Reply[], scheme = "http") {
+    const endpoint = `${scheme}://127.0.0.1:${this.listener.addr.port}`;
+    const options = { env: (name: string) => KEYS[name], clock: this.clock };
+    this.store = new S3Store({ bucket: "logs", prefix: "p/", endpoint, region: null }, options);
+    this.accept();
+  }
+
+  private async accept(): Promise<void> {
+    for await (const connection of this.listener) {
+      this.connections.push(connection);
+      // The tests close connections from both ends at any time.
+      this.serve(connection).catch(() => closeSocket(connection));
+    }
+  }
+
+  private async serve(connection: Deno.TcpConn): Promise<void> {
+    const buffer = new Uint8Array(64 * 1024);
+    let text = "";
+    for (let read; (read = await connection.read(buffer)) !== null;) {
+      text += new TextDecoder("latin1").decode(buffer.subarray(0, read));
+      const headEnd = text.indexOf("\r\n\r\n");
+      const bodyBytes = Number(/content-length: (\d+)/i.exec(text)?.[1] ?? 0);
+      if (headEnd < 0 || text.length < headEnd + 4 + bodyBytes) continue;
+      this.requests.push(text);
+      text = "";
+      const next = this.replies.shift()!;
+      await (typeof next === "string" ? connection.write(utf8(next)) : next(connection));
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.store.close();
+    this.listener.close();
+    this.connections.forEach(closeSocket);
+  }
+}
+
+Deno.test("S3 store: a streamed PUT has a length, a checksum and no payload signature", async () => {
+  using server = new ScriptedServer([reply(200)]);
+  await server.store.put("a", streamed(utf8("123456789"), 4), { storageClass: "STANDARD_IA" });
+  const lines = server.requests[0].split("\r\n");
+  const expected = [
+    "PUT /logs/p/a HTTP/1.1",
+    "content-length: 9",
+    "x-amz-checksum-crc32c: 4waSgw==",
+    "x-amz-content-sha256: UNSIGNED-PAYLOAD",
+    "x-amz-storage-class: STANDARD_IA",
+    "123456789",
+  ];
+  assertEquals(expected.filter((line) => !lines.includes(line)), []);
+});
+
+Deno.test("S3 store: an error response is classified and explained", async () => {
+  const cases: [string, StoreFailure, string][] = [
+    [reply(403, errorXml("AccessDenied")), "misconfigured", "allow s3:GetObject"],
+    [reply(400, errorXml("ExpiredToken")), "misconfigured", "token has expired"],
+    [reply(301, "", "x-amz-bucket-region: eu-west-3\r\n"), "misconfigured", "region to eu-west-3"],
+    [reply(404, "<html>Not found</html>"), "misconfigured", "not from an S3 API"],
+    [reply(200, "<html>Welcome</html>", ""), "misconfigured", "no ETag"],
+    [reply(400, errorXml("RequestTimeout")), "unavailable", "RequestTimeout"],
+    [reply(500, errorXml("X", "<Message>made-up-key\n</Message>")), "unavailable", "[redacted]\\n"],
+    [`HTTP/1.1 200 X\r\ncontent-length: ${GET_BYTES_MAX + 1}\r\n\r\n`, "corrupt", "larger than"],
+    ["SSH-2.0\r\n\r\n", "unavailable", "check the endpoint"],
+  ];
+  for (const [response, failure, text] of cases) {
+    using server = new ScriptedServer([response]);
+    await assertFails(server.store.get("a"), failure, text);
+  }
+});
+
+Deno.test("S3 store: 404, 409 and 412 are conflicts only for a conditional PUT", async () => {
+  const replies = [reply(404, errorXml("NoSuchKey")), reply(409), reply(412), reply(409)];
+  using server = new ScriptedServer(replies);
+  for (let index = 0; index < 3; index++) {
+    await assertFails(server.store.put("a", utf8("x"), IF_ABSENT), "conflict");
+  }
+  await assertFails(server.store.put("a", utf8("x")), "unavailable");
+  assertEquals(server.connections.length, 1);
+});
+
+Deno.test("S3 store: a ranged read rejects a truncated body and any other range", async () => {
+  const range = (text: string) => `content-range: bytes ${text}\r\n`;
+  const truncated: Reply = async (connection) => {
+    await connection.write(utf8(reply(206, "2345", range("2-5/10")).slice(0, -1)));
+    connection.close();
+  };
+  const cases: [Reply, StoreFailure, string][] = [
+    [truncated, "unavailable", "incomplete"],
+    [reply(206, "0123", range("0-3/10")), "unavailable", "instead of bytes 2-5"],
+    [reply(206, "23456", range("2-5/10")), "unavailable", "instead of bytes 2-5"],
+    [reply(200, "0123456789"), "misconfigured", "ignores the Range header"],
+    [reply(200, "0123"), "missing", "shorter than 6 bytes"],
+  ];
+  for (const [response, failure, text] of cases) {
+    using server = new ScriptedServer([response]);
+    await assertFails(server.store.readRange("a", 2, new Uint8Array(4)), failure, text);
+  }
+});
+
+Deno.test("S3 store: an invalid listing or a failed key of a batch delete is an error", async () => {
+  const listing = (content: string) =>
+    reply(200, `<ListBucketResult>${content}</ListBucketResult>`);
+  using server = new ScriptedServer([
+    reply(200, "<ListBucketResult><Contents>"),
+    listing("<IsTruncated>true</IsTruncated>"),
+    listing("<Contents><Key>other/a</Key></Contents>"),
+    reply(200, `<DeleteResult>${errorXml("AccessDenied", "<Key>p/b</Key>")}</DeleteResult>`),
+    reply(200, `<DeleteResult>${errorXml("InternalError", "<Key>p/b</Key>")}</DeleteResult>`),
+    reply(200, '<DeleteResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/"/>'),
+  ]);
+  const { store } = server;
+  await assertFails(store.list(""), "misconfigured", "not from an S3 API");
+  await assertFails(store.list(""), "unavailable", "continuation token");
+  await assertFails(store.list(""), "unavailable", "outside the prefix");
+  await assertFails(store.delete(["a", "b"]), "misconfigured", "s3://logs/p/b failed: access");
+  await assertFails(store.delete(["a", "b"]), "unavailable", "InternalError");
+  await store.delete(["a", "b"]);
+});
+
+Deno.test("S3 store: the probe rejects a server that ignores conditions", async () => {
+  using server = new ScriptedServer([reply(200), reply(200), reply(200, "<DeleteResult/>")]);
+  const probe = probeConditionalWrites(server.store, systemRandom);
+  await assertFails(probe, "misconfigured", "ignores If-None-Match");
+  assert(server.requests[2].includes("<Key>p/probe/"));
+});
+
+Deno.test("S3 store: a request is retried once, only if a reused connection breaks", async () => {
+  using server = new ScriptedServer([hangUp]);
+  const { store, replies, requests } = server;
+  await assertFails(store.get("new connection"), "unavailable");
+  replies.push(reply(200), hangUp, reply(200, "x"), hangUp, reply(412));
+  await store.get("a");
+  assertEquals((await store.get("a"))?.bytes, utf8("x"));
+  await assertFails(store.put("a", utf8("x"), IF_ABSENT), "unavailable", "may have taken effect");
+  replies.push(hangUp);
+  await assertFails(store.put("a", streamed(utf8("x"))), "unavailable");
+  assertEquals(requests.length, 7);
+});
+
+Deno.test("S3 store: an idle connection is not reused after its timeout", async () => {
+  using server = new ScriptedServer([reply(200), reply(200)]);
+  await server.store.get("a");
+  server.clock.advance(IDLE_TIMEOUT_MS);
+  await server.store.put("a", streamed(utf8("x")));
+  assertEquals(server.connections.length, 2);
+});
+
+Deno.test("S3 store: a request or TLS handshake without a response times out", async () => {
+  for (const scheme of ["http", "https"]) {
+    using server = new ScriptedServer([ignore], scheme);
+    const failed = assertFails(server.store.get("a"), "unavailable", "timed out after 30000 ms");
+    await waitUntil(() => server.connections.length === 1);
+    server.clock.advance(INACTIVITY_TIMEOUT_MS);
+    await failed;
+  }
+});
+
+Deno.test("S3 store: a slow response times out only when it stops making progress", async () => {
+  using server = new ScriptedServer([reply(206, "1234").slice(0, -4)]);
+  const target = new Uint8Array(4);
+  const failed = assertFails(server.store.readRange("a", 0, target), "unavailable", "timed out");
+  await waitUntil(() => server.requests.length === 1);
+  for (let index = 0; index < 3; index++) {
+    await server.connections[0].write(Uint8Array.of(1));
+    await waitUntil(() => target[index] === 1);
+    server.clock.advance(INACTIVITY_TIMEOUT_MS - 1);
+  }
+  server.clock.advance(1);
+  await failed;
+});
+
+Deno.test("S3 store: close() aborts an upload and releases its body", async () => {
+  using server = new ScriptedServer([]);
+  let [chunks, isReleased] = [0, false];
+  async function* read() {
+    try {
+      for (;; chunks++) yield new Uint8Array(1);
+    } finally {
+      isReleased = true;
+    }
+  }
+  const upload = server.store.put("a", { size: 2 ** 30, crc32c: 0, read });
+  await waitUntil(() => chunks > 2);
+  server.store.close();
+  await assertFails(upload, "unavailable", "closed");
+  await waitUntil(() => isReleased);
+});
+
+Deno.test("S3 settings: AWS uses virtual-hosted style, and an endpoint uses path style", () => {
+  const urlOf = (
+    bucket: string,
+    variables: Record<string, string>,
+    endpoint: string | null = null,
+  ) =>
+    bucketSettings({ bucket, prefix: "", endpoint, region: null }, (name) => variables[name]).url;
+  assertEquals(urlOf("logs", {}), "https://logs.s3.us-east-1.amazonaws.com");
+  assertEquals(urlOf("a.b", { AWS_REGION: "eu-west-3" }), "https://s3.eu-west-3.amazonaws.com/a.b");
+  const both = { AWS_ENDPOINT_URL: "http://any", AWS_ENDPOINT_URL_S3: "http://s3:9000/" };
+  assertEquals(urlOf("logs", both), "http://s3:9000/logs");
+  assertEquals(urlOf("logs", both, "https://own/base"), "https://own/base/logs");
+  assertThrows(() => urlOf("logs", { AWS_REGION: "a/b" }), StoreError, "invalid S3 region");
+  assertThrows(() => urlOf("logs", {}, "s3:9000"), StoreError, "invalid S3 endpoint");
+});
