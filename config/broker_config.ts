@@ -15,6 +15,7 @@ import {
 } from "./broker/mod.ts";
 import { type ConfigKey, declaredKey } from "./define.ts";
 import { canonicalValue, ConfigError, listOf, numberOf } from "./parse.ts";
+import { isRemotePluginKey, REMOTE_PLUGIN_CONFIG } from "./remote_plugin_keys.ts";
 
 /** The source of a value, with Kafka's IDs (`DescribeConfigsResponse.ConfigSource`). */
 export const ConfigSource = {
@@ -86,6 +87,7 @@ function unprefixedKey(name: string): BrokerConfigName | undefined {
  */
 export function brokerConfigKey(name: string): ConfigKey | undefined {
   if (apiKeyNameOf(name) !== null) return API_KEY_CONFIG;
+  if (isRemotePluginKey(name)) return REMOTE_PLUGIN_CONFIG;
   return declaredKey(BROKER_CONFIGS, unprefixedKey(name) ?? name);
 }
 

@@ -35,7 +35,7 @@ const REPEATING_LISTS = new Set([
 export function canonicalValue(name: string, key: ConfigKey, text: string): string {
   const trimmed = text.trim();
   const fail = (problem: string): never => {
-    const displayValue = key.type === "password" ? "[hidden]" : text;
+    const displayValue = key.type === "password" ? "[hidden]" : key.redact?.(text) ?? text;
     throw new ConfigError(
       name,
       `Invalid value ${displayValue} for configuration ${name}: ${problem}`,

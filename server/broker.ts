@@ -25,6 +25,7 @@ import type { RequestProcessor } from "../broker/network/connection.ts";
 import { type ListenerSpec, localClientListener } from "../broker/network/listeners.ts";
 import { type BoundListener, Server } from "../broker/network/server.ts";
 import { type OpenDirectories } from "./open_directories.ts";
+import { checkTiering } from "./tiering_checks.ts";
 import { requireNoReplacedDirectory } from "./missing_directories.ts";
 import { NodeCoordinators } from "./node_coordinators.ts";
 import {
@@ -264,6 +265,7 @@ export class Broker {
     requireNoReplacedDirectory(loader.image, this.nodeId, this.logs.directories);
     this.applyConfigs(loader.image);
     warnIfMinIsrOverridden(this.config, this.environment.logger);
+    checkTiering(loader.image, this.config, this.environment.logger);
     this.quotas.applyImage(loader.image);
     const { isBroker, isController } = membershipOf(this.config, this.nodeId);
     loader.onImage((image, changes) => {

@@ -1,5 +1,6 @@
 /** Validates a node's configuration. Every way to start a node, and `config check`, calls this. */
 import { BrokerConfig, brokerConfigKey, checkBrokerConfigs } from "../../config/broker_config.ts";
+import { UNUSED } from "../../config/define.ts";
 import { type NodeSettings, nodeSettings } from "../../config/node_settings.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { isSecuritySetting } from "../../config/security_keys.ts";
@@ -51,7 +52,8 @@ export function checkNodeConfig(
     const { unused, type } = brokerConfigKey(key)!;
     if (found !== null) ignored.push({ key, reason: found.reason, isNotable: true });
     else if (unused !== undefined) {
-      ignored.push({ key, reason: unused, isNotable: type === "class" || isSecuritySetting(key) });
+      const isPlugin = type === "class" || unused === UNUSED.remotePlugins;
+      ignored.push({ key, reason: unused, isNotable: isPlugin || isSecuritySetting(key) });
     }
   }
   return { config, settings, specs, ignored };

@@ -24,7 +24,7 @@ import {
 } from "./operation.ts";
 import { internalConfigValue } from "./internal_topics.ts";
 import { minIsrChangeRecords } from "./min_isr_change.ts";
-import { checkInternalTiering } from "./topic_tiering.ts";
+import { checkDefaultPolicy, checkInternalTiering } from "./topic_tiering.ts";
 
 /** An operation on one config key. */
 export type ConfigOperation =
@@ -209,15 +209,17 @@ function validateConfigs(
   { type, name }: ConfigResource,
   all: ReadonlyMap<string, string>,
   existing: ReadonlyMap<string, string>,
-  { config }: ControllerContext,
+  context: ControllerContext,
 ): void {
+  const { config } = context;
   switch (type) {
     case ConfigResourceType.TOPIC:
       requireTopicName(name);
       checkInternalTiering(name, all, existing, config);
       return checkTopicConfigs(all, existing, config);
     case ConfigResourceType.BROKER:
-      return requireBrokerName(name);
+      requireBrokerName(name);
+      return checkDefaultPolicy(all, existing, context);
     case ConfigResourceType.CLIENT_METRICS:
       if (name === "") invalidRequest("Subscription name can't be empty");
       return checkClientMetricsConfigs(all);

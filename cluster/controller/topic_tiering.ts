@@ -1,15 +1,31 @@
-/** The controller's rules for which topics are tiered. */
+/** The controller's part in tiered storage: which topics are tiered, and the first incarnation. */
 import type { BrokerConfig, ConfigValues } from "../../config/broker_config.ts";
 import {
+  CLEANUP_POLICY,
   findInternalTopic,
   isCoordinatorTopic,
   SCHEMAS_TOPIC,
 } from "../../config/internal_topics.ts";
+import { listOf } from "../../config/parse.ts";
 import { remoteStoreOf } from "../../config/remote_store.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
+import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";
+import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { incarnationOf, incarnationRecords } from "../image/incarnation.ts";
+import { tieredTopics } from "../image/tiered_topics.ts";
+import type { ControllerContext } from "./operation.ts";
 
 export const REMOTE_STORAGE = "remote.storage.enable";
+const DEFAULT_POLICY = "log.cleanup.policy";
+
+/** Returns the records that a new active controller writes if the cluster has no incarnation yet. */
+export function firstIncarnationRecords(
+  { image, config, random }: ControllerContext,
+): MetadataRecord[] {
+  if (remoteStoreOf(config) === null || incarnationOf(image) !== null) return [];
+  return incarnationRecords({ lineage: randomUuid(random), generation: 0 });
+}
 
 /** Whether `takhin.remote.new.topics` applies to a new topic with these configs. */
 export function isTieredByDefault(
@@ -40,4 +56,25 @@ export function checkInternalTiering(
     `The internal topic ${topic} does not accept ${REMOTE_STORAGE}=true. Omit the config: with ` +
       "tiered storage, committed offsets and schemas are copied to the object store automatically.",
   );
+}
+
+/** Throws INVALID_CONFIG if a change of dynamic broker configs would make a tiered topic compacted. */
+export function checkDefaultPolicy(
+  after: ConfigValues,
+  before: ConfigValues,
+  { image, config }: ControllerContext,
+): void {
+  const policy = after.get(DEFAULT_POLICY);
+  if (policy === before.get(DEFAULT_POLICY) || config.list(DEFAULT_POLICY).includes("compact")) {
+    return;
+  }
+  if (!listOf(policy ?? config.staticConfigs.get(DEFAULT_POLICY) ?? "").includes("compact")) return;
+  for (const { name, overrides } of tieredTopics(image)) {
+    if (overrides.has(CLEANUP_POLICY)) continue;
+    throw new KafkaError(
+      "INVALID_CONFIG",
+      `Cannot add compact to ${DEFAULT_POLICY}, because the tiered topic ${name} inherits it. ` +
+        `Set ${CLEANUP_POLICY}=delete on every tiered topic first.`,
+    );
+  }
 }

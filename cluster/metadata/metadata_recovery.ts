@@ -17,6 +17,7 @@ import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { fenceBroker } from "../controller/brokers.ts";
 import { applyRecords } from "../image/apply.ts";
 import { imageRecords } from "../image/image_records.ts";
+import { incarnationOf, incarnationRecords } from "../image/incarnation.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import { readStoredImage } from "./stored_image.ts";
 
@@ -53,6 +54,14 @@ function advanceEpoch(epoch: number, gap: number): number {
   throw new DirectoryUnusableError(
     `cannot recover: epoch ${epoch} is too close to the maximum; restore a snapshot of the topics instead`,
   );
+}
+
+/** The object store may hold topics and epochs that only the lost majority knew of. */
+function withNextGeneration(image: MetadataImage): MetadataImage {
+  const incarnation = incarnationOf(image);
+  if (incarnation === null) return image;
+  const records = incarnationRecords({ ...incarnation, generation: incarnation.generation + 1 });
+  return applyRecords(image, records, image.offset, image.epoch).image;
 }
 
 /** The records of an image, with producer ids and the epochs of all partitions advanced. */
@@ -125,7 +134,10 @@ export class MetadataRecovery {
       (image, brokerId) => this.fence(image, brokerId),
       readStoredImage(this.environment.files, this.metadataLog),
     );
-    const values = Array.from(advancedRecords(image, gaps), encodeMetadataRecord);
+    const values = Array.from(
+      advancedRecords(withNextGeneration(image), gaps),
+      encodeMetadataRecord,
+    );
     const epoch = advanceEpoch(member.highestEpoch, gaps.raftEpoch);
     await member.restartAt(
       { epoch, endOffset: member.storedQuorum.endOffset + gaps.offset },

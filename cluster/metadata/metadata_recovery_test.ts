@@ -7,6 +7,7 @@ import { readElectionState, writeElectionState } from "../../raft/quorum_state.t
 import { type TestMember, TestQuorum } from "../../raft/testing/test_quorum.ts";
 import { METADATA_DIRECTORY, TestVoter } from "../../raft/testing/test_voter.ts";
 import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";
+import { incarnationOf, incarnationRecords } from "../image/incarnation.ts";
 import { recoverMetadata } from "./metadata_recovery.ts";
 import { readStoredImage } from "./stored_image.ts";
 import { CLUSTER_ID } from "../testing/test_cluster.ts";
@@ -29,10 +30,10 @@ function levelIn(files: MemoryFiles): number | undefined {
   return readStoredImage(files, METADATA_DIRECTORY).features.get(FEATURE.name);
 }
 
-/** Commits one record and stops all three members. Returns one of them. */
-async function stoppedMember(quorum: TestQuorum): Promise<TestMember> {
+/** Commits the records and stops all three members. Returns one of them. */
+async function stoppedMember(quorum: TestQuorum, records = RECORDS): Promise<TestMember> {
   const leader = await quorum.elected();
-  void leader.node!.append(RECORDS).committed;
+  void leader.node!.append(records).committed;
   await quorum.run(100);
   for (const member of quorum.members) quorum.crash(member);
   format(leader);
@@ -85,4 +86,13 @@ Deno.test("recovery of a static quorum keeps kraft.version 0 and rejects a non-v
   assertEquals([node.kraftVersionLevel, node.leaderAndEpoch.epoch], [0, 1_000_002]);
   assertEquals(levelIn(files), FEATURE.featureLevel);
   node.abandon();
+});
+
+Deno.test("recovery increments the generation of the incarnation and keeps its lineage", async () => {
+  using quorum = await TestQuorum.started(new SeededRandom(3));
+  const stored = incarnationRecords({ lineage: "a", generation: 4 }).map(encodeMetadataRecord);
+  const { files } = await stoppedMember(quorum, [...RECORDS, ...stored]);
+  await recover(files);
+  const image = readStoredImage(files, METADATA_DIRECTORY);
+  assertEquals(incarnationOf(image), { lineage: "a", generation: 5 });
 });

@@ -18,18 +18,25 @@ function storageClassProblem(value: string): string | null {
   return /^[\w-]+$/.test(value) ? null : "expected a storage class, such as STANDARD_IA";
 }
 
+/** A URL with credentials is rejected, and the error must not repeat them. */
+function redactUrl(value: string): string {
+  return /[@?]/.test(value) ? "[hidden]" : value;
+}
+
 export const REMOTE_STORE_CONFIGS = {
   "takhin.remote.url": string(null, {
     doc: "Object store for tiered storage: s3://bucket/prefix or file:///directory. Defaults to " +
       'a directory named "remote" next to the data directory, which all nodes share under ' +
       "--nodes. Other multi-node clusters must set it on every node.",
     check: storeUrlProblem,
+    redact: redactUrl,
     internal: true,
   }),
   "takhin.remote.endpoint": string(null, {
     doc: "URL of an S3-compatible server, such as http://127.0.0.1:9000. Defaults to " +
       "AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or else AWS.",
     check: endpointProblem,
+    redact: redactUrl,
     internal: true,
   }),
   "takhin.remote.region": string(null, {

@@ -110,3 +110,11 @@ Deno.test("nodeConfigs() rejects per-node keys and invalid ports, with the reaso
     assertThrows(() => nodeConfigs(common, SHAPE), ConfigError, message);
   }
 });
+
+Deno.test("nodeConfigs() gives all nodes the same object store if tiered storage is enabled", () => {
+  const key = "takhin.remote.url";
+  const common = { "log.dirs": "/a/data", "remote.log.storage.system.enable": "true" };
+  assertEquals(valuesOf(common, key), Array(3).fill("file:///a/remote"));
+  assertEquals(valuesOf({ ...common, [key]: "s3://bucket" }, key), Array(3).fill("s3://bucket"));
+  assertEquals(valuesOf({}, key), Array(3).fill(undefined));
+});
