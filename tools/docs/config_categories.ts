@@ -13,6 +13,8 @@ import { NETWORK_CONFIGS } from "../../config/broker/network.ts";
 import { NODE_CONFIGS } from "../../config/broker/node.ts";
 import { QUORUM_CONFIGS } from "../../config/broker/quorum.ts";
 import { QUOTA_CONFIGS } from "../../config/broker/quota.ts";
+import { REMOTE_STORAGE_CONFIGS } from "../../config/broker/remote_storage.ts";
+import { REMOTE_STORE_CONFIGS } from "../../config/broker/remote_store.ts";
 import { REPLICATION_CONFIGS } from "../../config/broker/replication.ts";
 import { REPLICATION_THROTTLE_CONFIGS } from "../../config/broker/replication_throttle.ts";
 import { REVOCATION_CONFIGS } from "../../config/broker/revocation.ts";
@@ -41,6 +43,11 @@ export const CATEGORIES: readonly ConfigCategory[] = [
   { title: "Log directories", declarations: [LOG_DIR_CONFIGS] },
   { title: "Segments, retention and flushing", declarations: [LOG_CONFIGS] },
   { title: "Log compaction", declarations: [CLEANER_CONFIGS] },
+  {
+    title: "Tiered storage",
+    declarations: [REMOTE_STORAGE_CONFIGS, REMOTE_STORE_CONFIGS],
+    pattern: /^log\.local\./,
+  },
   { title: "Replication", declarations: [REPLICATION_CONFIGS, REPLICATION_THROTTLE_CONFIGS] },
   { title: "Metadata quorum", declarations: [QUORUM_CONFIGS, METADATA_CONFIGS] },
   { title: "Consumer groups", declarations: [GROUP_CLASSIC_CONFIGS, GROUP_CONSUMER_CONFIGS] },
