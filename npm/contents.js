@@ -25,6 +25,7 @@ export const WORKERS = {
   batch: "broker/produce/pool/worker.ts",
   cleaner: "storage/cleaner/worker.ts",
   recovery: "storage/recovery/worker.ts",
+  remote: "storage/remote/worker.ts",
   search: "services/console/search/worker.ts",
   services: "server/service_process/child/entry.ts",
 };

@@ -97,6 +97,16 @@ export class LeaderEpochCache {
     this.entries = other.entries;
   }
 
+  /** Adds the epochs that precede the earliest one, or all of them if there is none. */
+  prepend(epochs: readonly EpochEntry[]): void {
+    const [first, ...later] = this.entries;
+    const earlier = epochs.filter(({ epoch, startOffset }) =>
+      first === undefined || (epoch <= first.epoch && startOffset < first.startOffset)
+    );
+    if (earlier.length === 0) return;
+    this.entries = [...earlier, ...earlier.at(-1)!.epoch === first?.epoch ? later : this.entries];
+  }
+
   /** Drops epochs that start at or after `endOffset`. The caller must persist the change. */
   truncateFromEnd(endOffset: number): void {
     const retained = this.entries.filter(({ startOffset }) => startOffset < endOffset);

@@ -14,7 +14,11 @@ import { LogHealth } from "./log_health.ts";
 import { LogParts } from "./log_parts.ts";
 import type { LogSlice } from "./log_slice.ts";
 import type { LogSync } from "./log_sync.ts";
-import { advanceLogStart, deleteExpired, trim } from "./log_trimming.ts";
+import { EVICTED_MARKER, setMarker } from "./remote_markers.ts";
+import { restartAfterRemote } from "./remote_restart.ts";
+import type { EpochEntry } from "../text_formats.ts";
+import type { ProducerSnapshot } from "../producer/producer_snapshots.ts";
+import { advanceLogStart, deleteBefore, deleteExpired, trim } from "./log_trimming.ts";
 import { LogTruncation } from "./log_truncation.ts";
 import type { LogOffsets } from "./log_offsets.ts";
 import type { ProducerFields, TransactionContext } from "../producer/producer_checks.ts";
@@ -35,7 +39,9 @@ const NO_TRANSACTION: TransactionContext = { guard: null, markerVersion: 0 };
 
 export class PartitionLog {
   /** For inspection only: every change to the segments goes through the log. */
-  readonly segments: Readonly<Pick<LogSegments, "first" | "closed" | "count">>;
+  readonly segments: Readonly<
+    Pick<LogSegments, "first" | "closed" | "active" | "count" | "locate" | "abortedBetween">
+  >;
   readonly leaderEpochs: LeaderEpochCache;
   readonly producerState: ProducerState;
   /** The log's background fsyncs. */
@@ -76,7 +82,22 @@ export class PartitionLog {
 
   /** A new config applies from the next append. */
   set config(config: LogConfig) {
+    const { isTiered, localStartOffset } = this;
     this.parts.segments.config = config;
+    if (!isTiered || this.isTiered || !this.isInUse) return;
+    // Disabling tiered storage drops the records that only the store has (KIP-950).
+    advanceLogStart(this.parts, localStartOffset);
+    this.setMarker(EVICTED_MARKER, false);
+  }
+
+  /** Whether the log may start before its first segment, with the earlier records in the store. */
+  get isTiered(): boolean {
+    return this.parts.isTiered;
+  }
+
+  /** The first offset on the local disk. Earlier records of a tiered log are in the store. */
+  get localStartOffset(): number {
+    return Math.max(this.offsets.logStartOffset, this.parts.segments.first.baseOffset);
   }
 
   get logStartOffset(): number {
@@ -257,7 +278,7 @@ export class PartitionLog {
    * Reads up to `bytesMax` bytes, from the batch that contains `offset` to `upperOffset`
    * (exclusive). Returns null if there is nothing to read. A first batch larger than `bytesMax` is
    * returned in full if `minOneBatch` is true, and not at all otherwise. Throws OFFSET_OUT_OF_RANGE
-   * if `offset` is outside the log.
+   * if `offset` is outside the log, and OFFSET_MOVED_TO_TIERED_STORAGE if it is not local.
    */
   read(
     offset: number,
@@ -275,6 +296,7 @@ export class PartitionLog {
       );
     }
     if (offset >= upperOffset) return null;
+    if (offset < segments.first.baseOffset) throw new KafkaError("OFFSET_MOVED_TO_TIERED_STORAGE");
     return this.health.guard(() =>
       segments.slice(offset, bytesMax, upperOffset, logEndOffset, minOneBatch)
     );
@@ -323,6 +345,42 @@ export class PartitionLog {
     if (offset <= logStartOffset) return;
     this.health.guard(() => advanceLogStart(this.parts, offset));
     if (!this.parts.isTrimming) trim(this.parts, this.health);
+  }
+
+  /**
+   * Deletes a few of the segments entirely below `offset`, whose records must be in the store.
+   * Returns whether more remain.
+   */
+  evictBefore(offset: number): boolean {
+    if ((this.parts.segments.baseOffsets[1] ?? Infinity) > offset) return false;
+    this.setMarker(EVICTED_MARKER, true);
+    return this.health.guard(() => deleteBefore(this.parts, offset));
+  }
+
+  /** Closes the active segment, unless it is empty. */
+  roll(): void {
+    if (this.segments.active.size > 0) this.health.guard(() => this.parts.roll(0));
+  }
+
+  /** Moves an empty log to the snapshot's offset. The records since its start are in the store. */
+  async restartAfterRemote(snapshot: ProducerSnapshot, epochs: readonly EpochEntry[]) {
+    this.setMarker(EVICTED_MARKER, true);
+    await this.health.guardAsync(restartAfterRemote(this.parts, snapshot, epochs));
+  }
+
+  /** Gives the copy of a tiered log, which begins at the first local record, the original's start. */
+  copyRemoteStartFrom(original: PartitionLog): void {
+    if (original.isTiered) this.offsets.extendStart(original.logStartOffset);
+    for (const marker of original.parts.markers) this.setMarker(marker, true);
+  }
+
+  hasMarker(marker: string): boolean {
+    return this.parts.markers.includes(marker);
+  }
+
+  /** Creates or removes a marker file. A disk error takes the log offline. */
+  setMarker(marker: string, isSet: boolean): void {
+    if (this.hasMarker(marker) !== isSet) setMarker(this.parts, marker, isSet);
   }
 
   /** Called once the log start offset is checkpointed, so that earlier epochs can be dropped. */
@@ -381,6 +439,8 @@ export class PartitionLog {
       this.offsets.adoptHighWatermark(original.highWatermark);
     });
     this.raiseLogStart(original.logStartOffset);
+    for (const marker of this.parts.markers) this.setMarker(marker, original.hasMarker(marker));
+    this.copyRemoteStartFrom(original);
   }
 
   /** Evicts producers that have been idle for `producer.id.expiration.ms`. */

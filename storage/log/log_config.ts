@@ -3,10 +3,23 @@
  * are the topic config names in camelCase.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
+import { remoteStoreOf } from "../../config/remote_store.ts";
 import type { TopicConfig } from "../../config/topic/topic_config.ts";
 import type { CompressionLevels } from "../../protocol/records/compression/compression.ts";
 
 export type TopicCompression = "producer" | "uncompressed" | "gzip" | "snappy" | "lz4" | "zstd";
+
+/** The config of a log that is copied to the object store. */
+export interface RemoteLogConfig {
+  /** False if `remote.log.copy.disable` is set. */
+  readonly copies: boolean;
+  /** In milliseconds; -1 for no limit. */
+  readonly localRetentionMs: number;
+  /** In bytes; -1 for no limit. */
+  readonly localRetentionBytes: number;
+  /** The maximum time that a committed record exists only locally. */
+  readonly lagMs: number;
+}
 
 export interface LogConfig {
   readonly segmentBytes: number;
@@ -49,6 +62,8 @@ export interface LogConfig {
   readonly producerIdExpirationMs: number;
   /** Whether the coordinator must verify a transaction before its first append (KIP-890). */
   readonly transactionPartitionVerification: boolean;
+  /** Null unless tiered storage is enabled. */
+  readonly remote: RemoteLogConfig | null;
 }
 
 /** Kafka's defaults. */
@@ -80,6 +95,7 @@ export const DEFAULT_LOG_CONFIG: LogConfig = {
   fileDeleteDelayMs: 60_000,
   producerIdExpirationMs: 24 * 60 * 60 * 1000,
   transactionPartitionVerification: true,
+  remote: null,
 };
 
 /** The age at which a segment rolls. `max.compaction.lag.ms` caps it for compacted logs. */
@@ -124,5 +140,24 @@ export function logConfigOf(topic: TopicConfig, broker: BrokerConfig): LogConfig
     fileDeleteDelayMs: topic.number("file.delete.delay.ms"),
     producerIdExpirationMs: broker.number("producer.id.expiration.ms"),
     transactionPartitionVerification: broker.boolean("transaction.partition.verification.enable"),
+    remote: topic.boolean("remote.storage.enable") && remoteStoreOf(broker) !== null
+      ? remoteLogConfigOf(topic)
+      : null,
+  };
+}
+
+/** The value of a local retention config that stands for the total retention. */
+const SAME_AS_TOTAL = -2;
+
+export function remoteLogConfigOf(topic: TopicConfig): RemoteLogConfig {
+  const local = (total: "retention.ms" | "retention.bytes") => {
+    const value = topic.number(`local.${total}`);
+    return value === SAME_AS_TOTAL ? topic.number(total) : value;
+  };
+  return {
+    copies: !topic.boolean("remote.log.copy.disable"),
+    localRetentionMs: local("retention.ms"),
+    localRetentionBytes: local("retention.bytes"),
+    lagMs: topic.number("takhin.remote.lag.ms"),
   };
 }

@@ -31,6 +31,8 @@ export interface LogState {
   readonly producerState: ProducerState;
   /** Whether `partition.metadata` and the log's directory entry are known to be fsynced. */
   readonly isTopicIdDurable: boolean;
+  /** The names of the marker files in the log's directory (`remote_markers.ts`), if it has any. */
+  readonly markers?: readonly string[];
 }
 
 /** The result of an append. */

@@ -23,6 +23,7 @@ import {
   writePartitionMetadata,
 } from "../text_formats.ts";
 import { removeOrphanedIndexes, requireSegments } from "./missing_segments.ts";
+import { isTiered, markersAmong } from "./remote_markers.ts";
 import { createLog } from "./new_log.ts";
 import { ProducerState } from "../producer/producer_state.ts";
 import { CorruptLogError, remedyFor } from "../recovery/corruption.ts";
@@ -130,6 +131,7 @@ interface OpenedDirectory {
   readonly unindexed: readonly number[];
   /** Whether `partition.metadata` already existed. */
   readonly hadTopicId: boolean;
+  readonly markers: readonly string[];
 }
 
 /** @param rewritten The base offsets of segments whose indexes recovery has just rebuilt. */
@@ -155,7 +157,7 @@ function openDirectory(
   }
   removeOrphanedIndexes(files, directory, names);
   const unindexed = openSegments(names, segments, options, rewritten);
-  return { segments, leaderEpochs, unindexed, hadTopicId };
+  return { segments, leaderEpochs, unindexed, hadTopicId, markers: markersAmong(names) };
 }
 
 function fileNames(files: FileSystem, directory: string): Set<string> {
@@ -320,7 +322,7 @@ function tryRead<T>(read: () => T): T | undefined {
 
 function recoveryJob(
   { clock }: LogEnvironment,
-  { segments }: OpenedDirectory,
+  { segments, markers }: OpenedDirectory,
   options: LoadOptions,
   scanned: readonly number[],
 ): RecoveryJob {
@@ -339,6 +341,7 @@ function recoveryJob(
     ),
     recoveryPoint: clean ? Infinity : recoveryPoint,
     logStartOffset,
+    isTiered: isTiered(config, markers),
     hasOtherReplicas,
     indexIntervalBytes: config.indexIntervalBytes,
     segmentIndexBytes: config.segmentIndexBytes,
@@ -350,7 +353,7 @@ function recoveryJob(
 /** Builds the state of a log whose files are known to be valid. */
 function completeState(
   { files, clock }: LogEnvironment,
-  { segments, leaderEpochs, hadTopicId }: OpenedDirectory,
+  { segments, leaderEpochs, hadTopicId, markers }: OpenedDirectory,
   options: LoadOptions,
   end?: SegmentEnd,
 ) {
@@ -368,19 +371,23 @@ function completeState(
     segments.add(segments.newSegment(options.logStartOffset).create());
     logEndOffset = options.logStartOffset;
   }
-  const logStartOffset = Math.max(options.logStartOffset, segments.first.baseOffset);
+  const localStartOffset = Math.max(options.logStartOffset, segments.first.baseOffset);
+  // If the checkpoint of a tiered log is out of date, its manifest raises the start later.
+  const logStartOffset = isTiered(config, markers) ? options.logStartOffset : localStartOffset;
   leaderEpochs.truncateFromEnd(logEndOffset);
   const hasLostEpochs = !leaderEpochs.isWritten;
   leaderEpochs.truncateFromStart(logStartOffset);
   const producerState = new ProducerState(files, directory, partitionDirectoryName(partition));
   producerState.removeStraySnapshots(new Set(segments.baseOffsets));
   producerState.reload(logStartOffset, logEndOffset, clock.now(), config.producerIdExpirationMs);
+  producerState.onLogStartIncremented(localStartOffset);
   return {
     segments,
+    markers,
     logStartOffset,
     logEndOffset,
     recoveryPoint: options.clean ? logEndOffset : Math.min(options.recoveryPoint, logEndOffset),
-    highWatermark: options.highWatermark,
+    highWatermark: Math.max(options.highWatermark, localStartOffset),
     leaderEpochs,
     producerState,
     hasLostEpochs,

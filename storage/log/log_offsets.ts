@@ -53,6 +53,11 @@ export class LogOffsets {
     this.start = Math.max(this.start, Math.min(offset, this.committed));
   }
 
+  /** Moves the log start offset back, to include records that only the object store has. */
+  extendStart(offset: number): void {
+    this.start = Math.min(this.start, offset);
+  }
+
   /** Advances the high watermark, at most to the log end offset. Returns whether it moved. */
   raiseHighWatermark(offset: number): boolean {
     const raised = Math.min(offset, this.end);

@@ -8,6 +8,7 @@ import type { LogEnvironment, LogState } from "./log_environment.ts";
 import { LogOffsets } from "./log_offsets.ts";
 import type { LogSegments } from "../segment/log_segments.ts";
 import { LogSync } from "./log_sync.ts";
+import { isTiered, NO_MARKERS } from "./remote_markers.ts";
 import type { ProducerState } from "../producer/producer_state.ts";
 
 export class LogParts {
@@ -18,6 +19,8 @@ export class LogParts {
   readonly progress: SyncProgress;
   readonly syncs: LogSync;
   readonly offsets: LogOffsets;
+  /** See `remote_markers.ts`. */
+  markers: readonly string[];
   /** Whether the producer state must be rebuilt after a truncation. */
   hasStaleProducers = false;
   /** Whether segments below the log start offset are still being deleted. */
@@ -42,6 +45,12 @@ export class LogParts {
     if (!state.isTopicIdDurable) this.progress.markTouched();
     this.syncs = new LogSync(this, state.isTopicIdDurable, onFailure);
     this.offsets = new LogOffsets(state, state.producerState);
+    this.markers = state.markers ?? NO_MARKERS;
+  }
+
+  /** Whether the log may start before its first segment, with the earlier records in the store. */
+  get isTiered(): boolean {
+    return isTiered(this.segments.config, this.markers);
   }
 
   /** Whether segments may still be deleted. */

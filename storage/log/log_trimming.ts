@@ -37,8 +37,17 @@ export function trim(
 
 /** Deletes the oldest segments entirely below the log start offset. Returns whether more remain. */
 function deleteBeforeStart(parts: LogParts, segmentsMax = SEGMENTS_PER_ITERATION): boolean {
-  const { segments, producerState, offsets } = parts;
-  const hasMore = segments.deleteBefore(offsets.logStartOffset, segmentsMax);
+  return deleteBefore(parts, parts.offsets.logStartOffset, segmentsMax);
+}
+
+/** Deletes the oldest segments entirely below `offset`. Returns whether more remain. */
+export function deleteBefore(
+  parts: LogParts,
+  offset: number,
+  segmentsMax = SEGMENTS_PER_ITERATION,
+): boolean {
+  const { segments, producerState } = parts;
+  const hasMore = segments.deleteBefore(offset, segmentsMax);
   producerState.removeSnapshotsBefore(segments.first.baseOffset, parts.onFailure);
   return hasMore;
 }
@@ -51,6 +60,8 @@ export function deleteExpired(
   const { segments, offsets, environment } = parts;
   const bounds = {
     ...segments.config,
+    // The retention of a tiered log depends on both tiers (`remote/remote_retention.ts`).
+    delete: segments.config.delete && !parts.isTiered,
     logStartOffset: offsets.logStartOffset,
     logEndOffset: offsets.logEndOffset,
     highWatermark: offsets.highWatermark,

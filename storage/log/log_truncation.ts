@@ -136,8 +136,10 @@ function* truncateInSteps(
 ): Steps<void> {
   const { segments, leaderEpochs } = parts;
   yield* dropSegments(parts, offset);
-  if (offset < segments.first.baseOffset) restartAt(parts, offset);
-  else if (offset < parts.offsets.logEndOffset) {
+  if (offset < segments.first.baseOffset) {
+    // A tiered log must keep its start: as leader, it would delete the earlier remote records.
+    restartAt(parts, parts.isTiered ? Math.min(offset, parts.offsets.logStartOffset) : offset);
+  } else if (offset < parts.offsets.logEndOffset) {
     attempt(read, () => segments.prepareTruncation(offset));
     // The batch that contains the offset is removed entirely.
     segments.truncateTo(offset);

@@ -84,7 +84,8 @@ export class DirectoryCheckpoints {
   /** Whether the log would keep its log start offset after a crash. */
   hasLogStart(log: PartitionLog): boolean {
     const durable = this.checkpoints.logStartOffsets.durableOffset(log.name);
-    return Math.max(durable, log.segments.first.baseOffset) >= log.logStartOffset;
+    return Math.max(durable, log.isTiered ? 0 : log.segments.first.baseOffset) >=
+      log.logStartOffset;
   }
 
   /** Whether a restart could read a recovery point above the log end offset. */
@@ -141,7 +142,7 @@ export class DirectoryCheckpoints {
   private entryOf(kind: CheckpointKind, log: PartitionLog): number | undefined {
     // The name of the first segment already records a log start offset that equals it.
     const isImplied = kind === "logStartOffsets" &&
-      log.logStartOffset <= log.segments.first.baseOffset;
+      log.logStartOffset <= (log.isTiered ? 0 : log.segments.first.baseOffset);
     return isImplied ? undefined : this.offsetOf(kind, log);
   }
 

@@ -13,10 +13,10 @@ import { attempt, type NonblockingRead, UncachedError } from "../segment/nonbloc
 /** Maximum chunk size. A larger batch is still copied in one chunk. */
 export const COPY_BYTES_MAX = 256 * 1024;
 
-/** Reads from `offset`, or from the log start offset if that is higher. */
+/** Reads from `offset`, or from the first local offset if that is higher. */
 function readFrom(log: PartitionLog, offset: number, bytesMax: number): LogSlice | null {
-  const { logStartOffset, logEndOffset } = log;
-  return log.read(Math.max(offset, logStartOffset), bytesMax, logEndOffset, true);
+  const { localStartOffset, logEndOffset } = log;
+  return log.read(Math.max(offset, localStartOffset), bytesMax, logEndOffset, true);
 }
 
 /**
@@ -66,7 +66,7 @@ export function copyChunk(
 ): number {
   let copied = 0;
   // A new segment lets the copy delete everything that the log has deleted meanwhile.
-  const start = copy.logEndOffset < log.logStartOffset ? attempt(read, () => copyStart(log)) : 0;
+  const start = copy.logEndOffset < log.localStartOffset ? attempt(read, () => copyStart(log)) : 0;
   if (copy.logEndOffset < start) copy.skipTo(start);
   if (copy.logEndOffset < log.logEndOffset) {
     const slice = attempt(read, () => readFrom(log, copy.logEndOffset, COPY_BYTES_MAX));
@@ -82,6 +82,11 @@ export function copyChunk(
   }
   copy.raiseHighWatermark(log.highWatermark);
   copy.raiseLogStart(Math.min(log.logStartOffset, copy.highWatermark));
+  if (log.isTiered) {
+    copy.copyRemoteStartFrom(log);
+    // The copy has a gap if it has skipped records, so all of its earlier segments must go.
+    while (copy.evictBefore(log.localStartOffset));
+  }
   return copied;
 }
 

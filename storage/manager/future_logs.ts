@@ -67,7 +67,9 @@ export class FutureLogs {
   create(log: PartitionLog, directory: LogDirectory, baseOffset: number): PartitionLog {
     const name = futureDirectoryName(log.partition, this.options.random);
     this.options.onCreate(log);
-    return this.openIn(directory, name, log, baseOffset);
+    const copy = this.openIn(directory, name, log, baseOffset);
+    copy.copyRemoteStartFrom(log);
+    return copy;
   }
 
   /** Opens a future log from an earlier run. Throws the same errors as `loadLog`. */

@@ -28,7 +28,7 @@ import {
   snapshotEntryOf,
 } from "./producer_entry.ts";
 import type { ProducerSnapshotEntry } from "./producer_snapshot.ts";
-import { ProducerSnapshots } from "./producer_snapshots.ts";
+import { type ProducerSnapshot, ProducerSnapshots } from "./producer_snapshots.ts";
 import type { AppendOrigin } from "../log/record_validator.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 import { TransactionVerifications, type VerificationGuard } from "./transaction_verification.ts";
@@ -253,8 +253,19 @@ export class ProducerState {
   takeSnapshot(): void {
     const offset = this.endOffset;
     if (offset <= this.snapshots.latestOffset) return;
-    const entries = Array.from(this.producers.all, ([id, entry]) => snapshotEntryOf(id, entry));
-    this.snapshots.write({ offset, entries });
+    this.snapshots.write({ offset, entries: this.snapshotEntries });
+  }
+
+  get snapshotEntries(): ProducerSnapshotEntry[] {
+    return Array.from(this.producers.all, ([id, entry]) => snapshotEntryOf(id, entry));
+  }
+
+  /** Replaces the state with a snapshot from elsewhere, without writing it. */
+  restore({ offset, entries }: ProducerSnapshot): void {
+    this.clear();
+    this.endOffset = offset;
+    this.restartJournal();
+    this.loadEntries(entries);
   }
 
   /**

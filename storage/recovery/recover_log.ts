@@ -190,7 +190,7 @@ class LogRecovery {
 
   /** Rebuilds the transaction indexes of the scanned segments. */
   private recoverTransactions(): void {
-    const { job, withMarkers } = this;
+    const { withMarkers } = this;
     const scanned = this.segments.filter(({ baseOffset }) => this.scanned.has(baseOffset));
     const first = scanned.find(({ baseOffset }) => withMarkers.has(baseOffset));
     for (const segment of scanned) {
@@ -198,11 +198,13 @@ class LogRecovery {
     }
     if (first === undefined) return;
     const producers = this.createProducerState();
-    producers.loadBefore(
-      first.baseOffset,
-      Math.max(job.logStartOffset, this.segments[0].baseOffset),
-    );
+    producers.loadBefore(first.baseOffset, this.logStartOffset);
     recoverTransactions(this.segments, withMarkers, producers, () => this.throwIfAborted());
+  }
+
+  private get logStartOffset(): number {
+    const { logStartOffset, isTiered } = this.job;
+    return isTiered ? logStartOffset : Math.max(logStartOffset, this.segments[0]?.baseOffset ?? 0);
   }
 
   private createProducerState(): ProducerState {
@@ -328,7 +330,7 @@ class LogRecovery {
   private recoverProducers(): RecoveryResult {
     const { job, segments } = this;
     const logEndOffset = segments.length === 0 ? 0 : readNextOffset(segments.at(-1)!);
-    const logStartOffset = Math.max(job.logStartOffset, segments[0]?.baseOffset ?? 0);
+    const { logStartOffset } = this;
     if (logEndOffset <= logStartOffset) return this.result(null);
     const producers = this.createProducerState();
     producers.removeStraySnapshots(new Set(segments.map(({ baseOffset }) => baseOffset)));

@@ -23,6 +23,8 @@ export interface RecoveryJob {
    */
   readonly recoveryPoint: number;
   readonly logStartOffset: number;
+  /** Whether the log may start before its first segment. */
+  readonly isTiered?: boolean;
   /**
    * Whether other replicas have the committed records. If so, the log is truncated at its first
    * fault, and the rest is fetched from the leader.

@@ -91,6 +91,12 @@ export class LogSegments {
     return this.segments[0];
   }
 
+  /** Returns the segment that contains `offset`, and the base offset of the next one if any. */
+  locate(offset: number): { segment: Segment; nextBaseOffset: number | undefined } {
+    const at = this.floor(offset);
+    return { segment: this.segments[at], nextBaseOffset: this.segments[at + 1]?.baseOffset };
+  }
+
   get count(): number {
     return this.segments.length;
   }
@@ -218,13 +224,22 @@ export class LogSegments {
     offset: number,
     logEndOffset: number,
   ): AbortedTransaction[] {
-    const found: AbortedTransaction[] = [];
-    let at = this.floor(slice.segment.baseOffset);
+    const at = this.floor(slice.segment.baseOffset);
     // The segment has since been deleted, so the slice returns no records either.
-    if (this.segments[at] !== slice.segment) return found;
+    if (this.segments[at] !== slice.segment) return [];
     const upperOffset = slice.segment.indexes.upperBoundOffset(
       slice.position + slice.byteLength,
     ) ?? this.segments[at + 1]?.baseOffset ?? logEndOffset;
+    return this.abortedBetween(offset, upperOffset, at);
+  }
+
+  /** Returns the aborted transactions that overlap the range from `offset` to `upperOffset`. */
+  abortedBetween(
+    offset: number,
+    upperOffset: number,
+    at = this.floor(offset),
+  ): AbortedTransaction[] {
+    const found: AbortedTransaction[] = [];
     for (; at < this.segments.length; at++) {
       if (this.segments[at].transactionIndex.collect(offset, upperOffset, found)) break;
     }

@@ -1,0 +1,39 @@
+/**
+ * Empty files in the directory of a tiered log. They are not fsynced: each only adds a safety check,
+ * and no record is deleted because one is missing.
+ */
+import { joinPath } from "../../lib/fs/files.ts";
+import type { LogConfig } from "./log_config.ts";
+import type { LogParts } from "./log_parts.ts";
+
+/** Some records exist only in the store, so a store without a manifest must be the wrong one. */
+export const EVICTED_MARKER = "remote.evicted";
+
+/** The store may have records that this log lacks, so it must not lead before they are compared. */
+export const UNVERIFIED_MARKER = "remote.unverified";
+
+export const NO_MARKERS: readonly string[] = [];
+
+export function markersAmong(names: ReadonlySet<string>): readonly string[] {
+  const markers = [EVICTED_MARKER, UNVERIFIED_MARKER].filter((marker) => names.has(marker));
+  return markers.length === 0 ? NO_MARKERS : markers;
+}
+
+/** A compacted log is entirely local, unless segments were evicted under an earlier policy. */
+export function isTiered({ remote, compact }: LogConfig, markers: readonly string[]): boolean {
+  return remote !== null && (!compact || markers.includes(EVICTED_MARKER));
+}
+
+export function setMarker(parts: LogParts, marker: string, isSet: boolean): void {
+  const others = parts.markers.filter((each) => each !== marker);
+  parts.markers = isSet ? [...others, marker] : others;
+  if (parts.isReleased) return;
+  const { files } = parts.environment;
+  const path = joinPath(parts.segments.directory, marker);
+  try {
+    if (isSet) files.writeFile(path, new Uint8Array(0));
+    else files.remove(path);
+  } catch (error) {
+    parts.onFailure(error);
+  }
+}

@@ -1,0 +1,226 @@
+/**
+ * The manifest of a partition lists its objects. The leader replaces it by compare-and-swap, and an
+ * object counts as stored only once it is listed. These functions only compute.
+ */
+import type { EpochEntry } from "../text_formats.ts";
+
+/** The number of entries in a page. */
+export const PAGE_ENTRIES = 64;
+
+/** The newest entries stay in the manifest, because an upload may still merge them. */
+export const TAIL_ENTRIES = 16;
+
+/** A run of complete batches in a data object, which is read with one request. */
+export interface Chunk {
+  /** The offset after its last batch. */
+  readonly nextOffset: number;
+  readonly position: number;
+  readonly storedBytes: number;
+  /** The size of its batches as they are in the log. */
+  readonly logBytes: number;
+  readonly maxTimestamp: number;
+  /** Of the stored bytes. */
+  readonly crc32c: number;
+}
+
+/** The properties of a range of the log that retention depends on. */
+export interface Extent {
+  readonly baseOffset: number;
+  readonly nextOffset: number;
+  readonly logBytes: number;
+  /** -1 if no record has a timestamp. */
+  readonly maxTimestamp: number;
+  /** Unix time in milliseconds. */
+  readonly uploadedMs: number;
+}
+
+/** An object, named relative to the partition's prefix. */
+export interface StoredExtent extends Extent {
+  readonly name: string;
+  readonly storedBytes: number;
+  /** The encryption keys that its records require. */
+  readonly keyIds: readonly string[];
+}
+
+/** A data object: its chunks, followed by a footer. */
+export interface Entry extends StoredExtent {
+  readonly chunks: readonly Chunk[];
+}
+
+/** The totals of a page's entries from `baseOffset` on. Its earlier entries have expired. */
+export interface PageSummary extends StoredExtent {
+  readonly count: number;
+  /** The first of those entries, so that retention need not read the page. */
+  readonly head: Extent;
+}
+
+/** An object that is no longer listed. A retired page includes its entries. */
+export interface RetiredObject {
+  readonly name: string;
+  readonly retiredMs: number;
+}
+
+export interface Writer {
+  /** See `Incarnation`. */
+  readonly generation: number;
+  readonly leaderEpoch: number;
+}
+
+export interface Manifest {
+  /** Increases with every write. */
+  readonly version: number;
+  readonly writer: Writer;
+  /** Lets a writer recognize its own write after it has lost the response. */
+  readonly writeId: string;
+  /** A metadata offset at which the topic existed. */
+  readonly metadataOffset: number;
+  /** The log start offset. */
+  readonly startOffset: number;
+  /** The offset after the last record that was uploaded, even if it has expired; 0 if none was. */
+  readonly endOffset: number;
+  readonly maxProducerId: number;
+  /** The leader epochs between the two offsets. */
+  readonly epochs: readonly EpochEntry[];
+  /** The pages and then the entries are contiguous, and end at `endOffset`. */
+  readonly pages: readonly PageSummary[];
+  readonly entries: readonly Entry[];
+  readonly retired: readonly RetiredObject[];
+  /** When a compacted log was last uploaded in full, and up to which offset it was compacted then. */
+  readonly rewrite: { readonly timeMs: number; readonly cleanedOffset: number };
+}
+
+/** The state of a partition that has no manifest. */
+export const EMPTY_MANIFEST: Manifest = {
+  version: 0,
+  writer: { generation: -1, leaderEpoch: -1 },
+  writeId: "",
+  metadataOffset: -1,
+  startOffset: 0,
+  endOffset: 0,
+  maxProducerId: -1,
+  epochs: [],
+  pages: [],
+  entries: [],
+  retired: [],
+  rewrite: { timeMs: 0, cleanedOffset: 0 },
+};
+
+/** Positive if `a` is the later writer. */
+export function compareWriters(a: Writer, b: Writer): number {
+  return a.generation - b.generation || a.leaderEpoch - b.leaderEpoch;
+}
+
+/** The offset from which the next upload continues, unless the log starts later. */
+export function continuationOffset({ startOffset, endOffset }: Manifest): number {
+  return Math.max(startOffset, endOffset);
+}
+
+/** The pages and entries, in offset order. */
+export function extentsOf({ pages, entries }: Manifest): readonly (PageSummary | Entry)[] {
+  return pages.length === 0 ? entries : [...pages, ...entries];
+}
+
+export function sumOf<T>(items: readonly T[], valueOf: (item: T) => number): number {
+  return items.reduce((sum, item) => sum + valueOf(item), 0);
+}
+
+export interface ManifestTotals {
+  readonly objects: number;
+  readonly logBytes: number;
+  readonly storedBytes: number;
+}
+
+export function totalsOf(manifest: Manifest): ManifestTotals {
+  const extents = extentsOf(manifest);
+  return {
+    objects: manifest.entries.length + sumOf(manifest.pages, ({ count }) => count),
+    logBytes: sumOf(extents, ({ logBytes }) => logBytes),
+    storedBytes: sumOf(extents, ({ storedBytes }) => storedBytes),
+  };
+}
+
+/** Summarizes the entries of a page, of which there must be at least one. */
+export function summarize(name: string, entries: readonly Entry[]): PageSummary {
+  const [{ baseOffset, nextOffset, logBytes, maxTimestamp, uploadedMs }] = entries;
+  return {
+    name,
+    baseOffset,
+    nextOffset: entries.at(-1)!.nextOffset,
+    logBytes: sumOf(entries, (each) => each.logBytes),
+    storedBytes: sumOf(entries, (each) => each.storedBytes),
+    maxTimestamp: Math.max(...entries.map((each) => each.maxTimestamp)),
+    uploadedMs: Math.max(...entries.map((each) => each.uploadedMs)),
+    keyIds: [...new Set(entries.flatMap(({ keyIds }) => keyIds))],
+    count: entries.length,
+    head: { baseOffset, nextOffset, logBytes, maxTimestamp, uploadedMs },
+  };
+}
+
+function retire(
+  { retired }: Manifest,
+  objects: readonly StoredExtent[],
+  retiredMs: number,
+): RetiredObject[] {
+  return [...retired, ...objects.map(({ name }) => ({ name, retiredMs }))];
+}
+
+/** Adds entries at the end, and retires the pages and entries that they replace. */
+export function withEntries(manifest: Manifest, added: readonly Entry[], nowMs: number): Manifest {
+  const isKept = ({ nextOffset }: Extent) => nextOffset <= added[0].baseOffset;
+  const replaced = extentsOf(manifest).filter((each) => !isKept(each));
+  return {
+    ...manifest,
+    endOffset: added.at(-1)!.nextOffset,
+    pages: manifest.pages.filter(isKept),
+    entries: [...manifest.entries.filter(isKept), ...added],
+    retired: retire(manifest, replaced, nowMs),
+  };
+}
+
+/** Replaces the oldest entries with the page that was written from them. */
+export function withPage(manifest: Manifest, page: PageSummary): Manifest {
+  const entries = manifest.entries.slice(page.count);
+  return { ...manifest, pages: [...manifest.pages, page], entries };
+}
+
+/** Returns the page that has entries both below and after `startOffset`, if any. */
+export function pageAcross({ pages }: Manifest, startOffset: number): PageSummary | undefined {
+  return pages.find(({ head, nextOffset }) =>
+    head.nextOffset <= startOffset && startOffset < nextOffset
+  );
+}
+
+/**
+ * Advances the start offset and retires the objects below it.
+ * @param pageEntries The unexpired entries of `pageAcross(manifest, startOffset)`.
+ */
+export function withStart(
+  manifest: Manifest,
+  startOffset: number,
+  pageEntries: readonly Entry[],
+  nowMs: number,
+): Manifest {
+  const isLive = ({ nextOffset }: Extent) => nextOffset > startOffset;
+  const across = pageAcross(manifest, startOffset);
+  const expired = [...extentsOf(manifest), ...pageEntries].filter((each) => !isLive(each));
+  return {
+    ...manifest,
+    startOffset,
+    pages: manifest.pages.filter(isLive)
+      .map((page) => page === across ? summarize(page.name, pageEntries.filter(isLive)) : page),
+    entries: manifest.entries.filter(isLive),
+    retired: retire(manifest, expired, nowMs),
+  };
+}
+
+/** Retires all objects, because tiered storage was disabled. */
+export function emptied(manifest: Manifest, nowMs: number): Manifest {
+  const { startOffset, maxProducerId } = manifest;
+  const retired = retire(manifest, extentsOf(manifest), nowMs);
+  return { ...EMPTY_MANIFEST, startOffset, maxProducerId, retired };
+}
+
+/** Returns the leader epoch of the record at `offset`, or -1 if it is unknown. */
+export function epochAt(epochs: readonly EpochEntry[], offset: number): number {
+  return epochs.findLast(({ startOffset }) => startOffset <= offset)?.epoch ?? -1;
+}

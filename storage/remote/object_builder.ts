@@ -1,0 +1,219 @@
+/**
+ * Builds a data object from a range of a segment. A first pass validates and compresses the batches,
+ * and the request body then streams from files, so memory use does not depend on the object's size.
+ */
+import { crc32c, crc32cAppend } from "../../lib/crypto/crc32c.ts";
+import { errorCodeOf, type FileHandle, type FileSystem } from "../../lib/fs/files.ts";
+import { BATCH_HEADER_BYTES, BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
+import { keyIdOf } from "../encryption/encrypted_batch.ts";
+import type { ProducerState } from "../producer/producer_state.ts";
+import type { ChunkBuffers } from "./chunk_buffers.ts";
+import { CHUNK_BYTES, compressBatches, encodeChunkHeader, encodeFooter } from "./data_object.ts";
+import type { Chunk } from "./manifest.ts";
+import type { UploadJob, UploadResult } from "./remote_io.ts";
+
+/** Read beyond `CHUNK_BYTES`, so that one read usually includes the batch that ends the chunk. */
+const READ_SLACK_BYTES = 256 * 1024;
+
+/** Smaller compressed chunks stay in memory. */
+const SPOOLED_BYTES_MIN = 64 * 1024;
+
+interface FileRange {
+  readonly file: FileHandle;
+  readonly position: number;
+  readonly length: number;
+}
+
+export class ObjectBuilder {
+  size = 0;
+  crc32c = 0;
+  private readonly parts: (Uint8Array | FileRange)[] = [];
+  private readonly chunks: Chunk[] = [];
+  private readonly keyIds = new Set<string>();
+  private maxProducerId = -1;
+  private readonly segment: FileHandle;
+  private spool: FileHandle | null = null;
+  private spooledBytes = 0;
+  /** False once compression has not paid off or could not be spooled. */
+  private compresses = true;
+
+  constructor(
+    private readonly job: UploadJob,
+    private readonly files: FileSystem,
+    private readonly buffers: ChunkBuffers,
+    private readonly producers: ProducerState,
+  ) {
+    this.segment = files.openRead(job.segmentPath);
+  }
+
+  /** Applies the segment's batches before the job's range to the producer state. */
+  async replayEarlier(): Promise<void> {
+    await this.forEachRun(0, this.job.position, (run) => {
+      for (const batch of batchesIn(run)) this.producers.update(batch);
+    });
+  }
+
+  /** Throws `CorruptBatchError` if the range does not consist of valid batches. */
+  async addChunks(): Promise<void> {
+    const { position, endPosition } = this.job;
+    await this.forEachRun(position, endPosition, (run, at) => this.addChunk(run, at));
+  }
+
+  private async forEachRun(
+    from: number,
+    to: number,
+    visit: (run: Uint8Array, position: number) => void,
+  ): Promise<void> {
+    for (let at = from; at < to;) {
+      at += await this.buffers.lend(async (allocate) => {
+        const run = await this.readRun(at, to, allocate);
+        visit(run, at);
+        return run.length;
+      });
+    }
+  }
+
+  /** Reads the complete batches from `position` up to the one that reaches `CHUNK_BYTES`. */
+  private async readRun(
+    position: number,
+    endPosition: number,
+    allocate: (bytes: number) => Uint8Array,
+  ): Promise<Uint8Array> {
+    const available = endPosition - position;
+    for (let wanted = CHUNK_BYTES + READ_SLACK_BYTES;;) {
+      const bytes = allocate(Math.min(wanted, available));
+      await this.readFully(this.segment, bytes, position);
+      const batch = new BatchView(bytes);
+      let end = 0;
+      while (end < Math.min(CHUNK_BYTES, available)) {
+        const size = end + BATCH_HEADER_BYTES <= bytes.length ? batch.moveTo(end).size : 0;
+        if (size < BATCH_HEADER_BYTES || end + size > available) this.fail(position + end);
+        end += size;
+      }
+      if (end <= bytes.length) return bytes.subarray(0, end);
+      wanted = end;
+    }
+  }
+
+  private async readFully(file: FileHandle, target: Uint8Array, position: number): Promise<void> {
+    if (await file.readInBackground(target, position) === target.length) return;
+    throw new CorruptBatchError(`${this.job.segmentPath} was truncated during its upload`);
+  }
+
+  private fail(position: number): never {
+    const { segmentPath } = this.job;
+    throw new CorruptBatchError(`${segmentPath} has an invalid batch at position ${position}`);
+  }
+
+  private addChunk(run: Uint8Array, runPosition: number): void {
+    const { baseOffset } = new BatchView(run);
+    let [nextOffset, maxTimestamp, plainBytes] = [this.chunks.at(-1)?.nextOffset ?? 0, -1, 0];
+    for (const batch of batchesIn(run)) {
+      const isInOrder = batch.baseOffset >= nextOffset && batch.nextOffset <= this.job.nextOffset;
+      if (!batch.isValid || !isInOrder) this.fail(runPosition + batch.at);
+      nextOffset = batch.nextOffset;
+      maxTimestamp = Math.max(maxTimestamp, batch.maxTimestamp);
+      this.maxProducerId = Math.max(this.maxProducerId, batch.producerId);
+      this.producers.update(batch);
+      const keyId = keyIdOf(batch);
+      if (keyId !== null) this.keyIds.add(keyId);
+      else if (batch.compression === 0) plainBytes += batch.size;
+    }
+    this.producers.commit(nextOffset);
+    const compressed = plainBytes * 2 > run.length ? this.compress(run) : null;
+    const aborted = this.job.aborted.filter(({ firstOffset, lastOffset }) =>
+      firstOffset < nextOffset && lastOffset >= baseOffset
+    );
+    const header = encodeChunkHeader(compressed !== null, aborted);
+    const position = this.size;
+    const range = { file: this.segment, position: runPosition, length: run.length };
+    const payload = compressed?.bytes ?? run;
+    this.addPart(header, header);
+    this.addPart(payload, compressed?.part ?? range);
+    this.chunks.push({
+      nextOffset,
+      position,
+      storedBytes: this.size - position,
+      logBytes: run.length,
+      maxTimestamp,
+      crc32c: crc32cAppend(crc32c(header), payload),
+    });
+  }
+
+  private compress(run: Uint8Array): { bytes: Uint8Array; part: Uint8Array | FileRange } | null {
+    const bytes = this.compresses ? compressBatches(run) : null;
+    const part = bytes !== null && bytes.length >= SPOOLED_BYTES_MIN ? this.toSpool(bytes) : bytes;
+    this.compresses = part !== null;
+    return bytes && part && { bytes, part };
+  }
+
+  /** Returns null on a disk error. Uploads must continue on a full disk, because they free it. */
+  private toSpool(bytes: Uint8Array): FileRange | null {
+    try {
+      const file = this.spool ??= this.files.openWrite(this.job.spoolPath);
+      file.writeAt(bytes, this.spooledBytes);
+      this.spooledBytes += bytes.length;
+      return { file, position: this.spooledBytes - bytes.length, length: bytes.length };
+    } catch (error) {
+      if (errorCodeOf(error) === "") throw error;
+      return null;
+    }
+  }
+
+  private addPart(bytes: Uint8Array, part: Uint8Array | FileRange): void {
+    this.parts.push(part);
+    this.size += bytes.length;
+    this.crc32c = crc32cAppend(this.crc32c, bytes);
+  }
+
+  /** Adds the footer and returns the object's manifest entry. */
+  finish(nowMs: number): UploadResult {
+    const { job, chunks, producers } = this;
+    const { name, baseOffset, nextOffset } = job;
+    producers.removeExpired(nowMs, job.producerIdExpirationMs);
+    const abortedProducers = job.aborted
+      .filter(({ firstOffset, lastOffset }) => firstOffset < nextOffset && lastOffset >= nextOffset)
+      .map(({ producerId }) => producerId);
+    const footer = encodeFooter({ chunks, producers: producers.snapshotEntries, abortedProducers });
+    this.addPart(footer, footer);
+    const entry = {
+      name,
+      baseOffset,
+      nextOffset,
+      logBytes: job.endPosition - job.position,
+      storedBytes: this.size,
+      maxTimestamp: Math.max(-1, ...chunks.map(({ maxTimestamp }) => maxTimestamp)),
+      uploadedMs: nowMs,
+      keyIds: [...this.keyIds],
+      chunks,
+    };
+    return { entry, maxProducerId: this.maxProducerId };
+  }
+
+  /** Yields the object's bytes. Those from files pass through `buffer`. */
+  async *read(buffer: Uint8Array): AsyncGenerator<Uint8Array> {
+    for (const part of this.parts) {
+      for (let done = 0; done < part.length; done += buffer.length) {
+        if (part instanceof Uint8Array) yield part.subarray(done, done + buffer.length);
+        else {
+          const target = buffer.subarray(0, part.length - done);
+          await this.readFully(part.file, target, part.position + done);
+          yield target;
+        }
+      }
+    }
+  }
+
+  close(): void {
+    this.segment.close();
+    if (this.spool === null) return;
+    this.spool.close();
+    this.files.remove(this.job.spoolPath);
+  }
+}
+
+/** Yields one view, which moves from batch to batch. */
+export function* batchesIn(bytes: Uint8Array): Generator<BatchView> {
+  const batch = new BatchView(bytes);
+  for (let at = 0; at < bytes.length; at = batch.end) yield batch.moveTo(at);
+}

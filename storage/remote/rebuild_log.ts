@@ -1,0 +1,103 @@
+/** Replaces the content of a local log with the state that the store has. */
+import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
+import { BatchView } from "../../protocol/records/batch.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import type { PartitionLog } from "../log/log.ts";
+import type { Footer } from "./data_object.ts";
+import { continuationOffset, type Entry, type Manifest } from "./manifest.ts";
+import type { PartitionObjects } from "./partition_objects.ts";
+import type { RemoteIo } from "./remote_io.ts";
+
+export interface Rebuild {
+  readonly log: PartitionLog;
+  readonly manifest: Manifest;
+  readonly objects: PartitionObjects;
+  readonly io: Pick<RemoteIo, "readChunk" | "readFooter">;
+  /** Empties the log at an offset, and lowers its checkpoints. */
+  readonly truncateFully: (offset: number) => Promise<void>;
+}
+
+/**
+ * Empties the log at the first object boundary at or after `offset`, with the leader epochs and
+ * producer state that it had there. The earlier records stay in the store. Returns that footer, or
+ * null if no object is left.
+ */
+export async function restartFromStore(rebuild: Rebuild, offset: number): Promise<Footer | null> {
+  const { log, manifest, objects, io } = rebuild;
+  const entry = await entryEndingAt(rebuild, Math.min(offset, manifest.endOffset));
+  const footer = entry === undefined
+    ? null
+    : await io.readFooter(objects.prefix + entry.name, entry);
+  requireInUse(log);
+  const endOffset = entry?.nextOffset ?? continuationOffset(manifest);
+  const startOffset = Math.min(Math.max(manifest.startOffset, log.logStartOffset), endOffset);
+  await rebuild.truncateFully(startOffset);
+  if (startOffset === endOffset) return null;
+  await log.restartAfterRemote({ offset: endOffset, entries: footer!.producers }, manifest.epochs);
+  return footer;
+}
+
+async function entryEndingAt(
+  { manifest, objects }: Rebuild,
+  offset: number,
+): Promise<Entry | undefined> {
+  const page = manifest.pages.find(({ nextOffset }) => nextOffset >= offset);
+  const entries = page === undefined ? manifest.entries : await objects.readPage(page);
+  return entries.find(({ nextOffset }) => nextOffset >= offset);
+}
+
+/**
+ * Rebuilds the log of a leader, which has no replica to copy from. A compacted log is downloaded.
+ * Transactions whose markers were not uploaded get new ones in `leaderEpoch`. The log is fsynced.
+ */
+export async function rebuildAsLeader(
+  rebuild: Rebuild,
+  leaderEpoch: number,
+  nowMs: number,
+): Promise<void> {
+  const { log } = rebuild;
+  const footer = log.config.compact
+    ? await download(rebuild)
+    : await restartFromStore(rebuild, Infinity);
+  requireInUse(log);
+  for (const [producerId, producer] of [...log.producerState.entries]) {
+    if (producer.currentTxnFirstOffset < 0) continue;
+    // Uploads end at the last stable offset, so each of these transactions had been completed.
+    const committed = footer?.abortedProducers.includes(producerId) === false;
+    const marker = { committed, coordinatorEpoch: producer.coordinatorEpoch, timestamp: nowMs };
+    const batch = endTxnMarkerBatch(marker, producerId, producer.epoch);
+    log.appendAsLeader(batch, leaderEpoch, "coordinator");
+  }
+  log.flush(false);
+  await log.sync();
+}
+
+async function download(rebuild: Rebuild): Promise<Footer | null> {
+  const { log, manifest, objects, io } = rebuild;
+  await rebuild.truncateFully(manifest.startOffset);
+  let last: Entry | null = null;
+  for await (const entry of objects.entries(manifest)) {
+    for (const chunk of entry.chunks) {
+      if (chunk.nextOffset <= manifest.startOffset) continue;
+      const { batches } = await io.readChunk(objects.prefix + entry.name, chunk);
+      requireInUse(log);
+      // The start offset may be inside the first chunk.
+      const { baseOffset } = new BatchView(batches);
+      if (log.size === 0 && baseOffset < log.logEndOffset) await rebuild.truncateFully(baseOffset);
+      log.appendAssigned(batches);
+      log.flush(false);
+    }
+    last = entry;
+  }
+  const footer = last && await io.readFooter(objects.prefix + last.name, last);
+  requireInUse(log);
+  const endOffset = continuationOffset(manifest);
+  if (log.logEndOffset < endOffset) log.skipTo(endOffset);
+  log.raiseHighWatermark(endOffset);
+  log.raiseLogStart(manifest.startOffset);
+  return footer;
+}
+
+function requireInUse(log: PartitionLog): void {
+  if (!log.isInUse) throw new KafkaError("KAFKA_STORAGE_ERROR", `${log.name} has been closed`);
+}
