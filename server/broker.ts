@@ -4,6 +4,9 @@ import { requireSupportedLevels } from "../cluster/features.ts";
 import { isActive, type MetadataImage } from "../cluster/image/metadata_image.ts";
 import { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import { BrokerConfig } from "../config/broker_config.ts";
+import type { Tiering } from "../cluster/tiering/tiering.ts";
+import { remoteStoreOf } from "../config/remote_store.ts";
+import type { StoreLocation } from "../lib/object_store/object_store.ts";
 import { membershipOf } from "../config/membership.ts";
 import { afterIoPoll, inNextIteration } from "../lib/async/clock.ts";
 import { descriptorLimit } from "../lib/os/descriptor_limit.ts";
@@ -68,6 +71,8 @@ export class Broker {
   /** The interface through which HTTP services use this node. */
   readonly serviceHost: NodeServiceHost;
   private readonly serviceRunner: ServiceRunner;
+  /** Null unless the broker has an object store. */
+  private tiering: Tiering | null = null;
   private bound: readonly BoundListener[] = [];
   private closing: Promise<void> | null = null;
   private readonly failed = Promise.withResolvers<Error>();
@@ -290,6 +295,8 @@ export class Broker {
     // assignments.
     await raft.waitForOffset(lifecycle.brokerEpoch + 1);
     this.monitoring.state.transitionTo("recovering");
+    const location = remoteStoreOf(this.config);
+    if (location !== null) await this.openTiering(location);
     await this.recover(signal);
     if (this.replicas.hasLostRecords) await lifecycle.withdrawCleanShutdown();
     lifecycle.requireRegistered(loader.image);
@@ -299,6 +306,7 @@ export class Broker {
       lifecycle.requireRegistered(image);
       this.replicas.applyImage(image, changes);
       this.coordinators.onImage(image, changes);
+      this.tiering?.onImage(changes);
       if (changes.brokers && image.brokers.get(this.nodeId)?.fenced) lifecycle.heartbeatNow();
     });
     await this.logs.start();
@@ -312,7 +320,24 @@ export class Broker {
       });
     }
     this.coordinators.start();
+    this.tiering?.start();
     this.server.start("broker");
+  }
+
+  private async openTiering(location: StoreLocation): Promise<void> {
+    const { nodeId, clusterId, config, environment, pacer, logs } = this;
+    const { createTiering } = await import("./node_tiering.ts");
+    this.replicas.tiering = this.tiering = createTiering({
+      nodeId,
+      clusterId,
+      config,
+      environment,
+      pacer,
+      logs,
+      location,
+      image: () => this.metadata.loader.image,
+      onHoldChanged: () => this.coordinators.onLeadershipChanged(),
+    });
   }
 
   private catchUp(signal?: AbortSignal): Promise<void> {
@@ -451,6 +476,7 @@ export class Broker {
     this.waitingFetches.stop();
     await this.coordinators.close();
     await this.server.drain("broker");
+    this.tiering?.stop();
     this.replicas.close();
     this.services.batchPool.close();
     if (isAlone) await this.control.lifecycle.shutDown(true);
@@ -490,6 +516,7 @@ export class Broker {
     this.waitingFetches.stop();
     this.coordinators.abandon();
     this.control.stop();
+    this.tiering?.stop();
     this.replicas.stop();
     this.services.batchPool.close();
     this.encryption.stop();

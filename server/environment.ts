@@ -3,6 +3,7 @@ import type { Clock } from "../lib/async/clock.ts";
 import type { FileSystem } from "../lib/fs/files.ts";
 import type { LogAreas } from "../lib/logging/log_areas.ts";
 import type { RootLog } from "../lib/logging/log_output.ts";
+import type { ObjectStore, RequestObserver } from "../lib/object_store/object_store.ts";
 import type { Random } from "../lib/random.ts";
 import type { Connect, Listen } from "../lib/net/sockets.ts";
 import type { LogArea } from "../broker/configs/loggers.ts";
@@ -30,6 +31,8 @@ export interface Environment {
   readonly openSchemaValidator?: OpenSchemaValidator;
   /** Creates the executor for CPU-heavy work on produced batches (default: worker threads). */
   readonly batchExecutor?: () => BatchExecutor;
+  /** Replaces the configured object store. Its operations then run on the node's thread. */
+  readonly objectStore?: (observe: RequestObserver) => ObjectStore;
   /** Called when the node no longer uses its data directories. */
   readonly onReleased?: () => void;
 }

@@ -37,6 +37,7 @@ export class NodeCoordinators {
   readonly writeMarker: WriteMarker;
   /** Sends AddPartitionsToTxn requests to local or remote transaction coordinators. */
   readonly txnPartitions: AddPartitionsToTxnManager;
+  private isStarted = false;
 
   constructor(options: NodeCoordinatorsOptions) {
     const { nodeId, config, environment, pacer, logs, replicas, image, producerIds, peers } =
@@ -83,8 +84,14 @@ export class NodeCoordinators {
 
   /** Starts coordinating the groups and transactions of the partitions that this node leads. */
   start(): void {
+    this.isStarted = true;
     this.groups.start();
     this.transactions.start();
+  }
+
+  /** Loads or unloads the groups of partitions that have started or stopped serving between two images. */
+  onLeadershipChanged(): void {
+    if (this.isStarted) this.groups.start();
   }
 
   /** Shuts down gracefully, after completing in-flight writes. */

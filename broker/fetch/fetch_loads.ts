@@ -173,6 +173,8 @@ export class FetchLoads {
 
 function readCached(partition: Partition, options: ReadOptions): ReadInfo {
   const info = partition.read(options);
-  if (info.slice !== null) partition.log.requireCached(info.slice);
+  // A remote read has checked its cache file itself.
+  const { log } = partition;
+  if (info.slice !== null && options.offset >= log.localStartOffset) log.requireCached(info.slice);
   return info;
 }

@@ -60,6 +60,8 @@ export interface FetchReads {
   readonly urgent: boolean;
   /** Has the loads of partitions that returned no records because those are not cached. */
   readonly budget: LoadBudget;
+  /** Whether a partition returned no records because they are being read from the object store. */
+  readonly isRemotePending: boolean;
 }
 
 /** Reports unexpected errors, which a client cannot cause. */
@@ -92,6 +94,7 @@ export function* readPartitions(
   let remainingBytes = params.maxBytes;
   let bytes = 0;
   let urgent = false;
+  let isRemotePending = false;
   const budget = new LoadBudget(params.maxBytes);
   const pass: ReadPass = { report, isFirstRead, budget, client: params.client, isProbe: false };
   for (const partition of partitions) {
@@ -100,7 +103,7 @@ export function* readPartitions(
       if (isOverdue?.()) {
         if (idle !== null) {
           for (const read of reads) idle.moveToEnd(read.partition);
-          return { reads, bytes, urgent: true, budget };
+          return { reads, bytes, urgent: true, budget, isRemotePending };
         }
         // A full response must list every partition, but reading no records is cheap.
         if (bytes > 0) remainingBytes = 0;
@@ -112,13 +115,14 @@ export function* readPartitions(
     const length = read.info?.slice?.byteLength ?? 0;
     bytes += length;
     remainingBytes = Math.max(0, remainingBytes - length);
+    if (read.info?.isRemotePending) isRemotePending = true;
     if (isUrgent(read)) urgent = true;
     else if (isFirstRead && idle !== null && isUpToDate(read, params)) {
       idle.add(partition, read.source!, read.source!.follower(params.replicaId));
     }
     reads.push(read);
   }
-  return { reads, bytes, urgent, budget };
+  return { reads, bytes, urgent, budget, isRemotePending };
 }
 
 /** Checks what one partition has for a waiting fetch. Errors are reported by the read that follows the wait. */

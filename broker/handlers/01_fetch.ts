@@ -122,7 +122,7 @@ async function readOrWait(
   params: FetchParams,
   context: RequestContext,
 ): Promise<FetchReads | null> {
-  const { services: { waitingFetches, counts }, client } = context;
+  const { services: { waitingFetches, counts, config }, client } = context;
   const mayWait = params.maxWaitMs > 0;
   const reading = readInSteps(partitions, idle, params, context, true);
   let wait = mayWait && reading instanceof Promise
@@ -131,7 +131,13 @@ async function readOrWait(
   try {
     const first = reading instanceof Promise ? await reading : reading;
     countReads(first.reads, counts.topics);
-    if (!mayWait || first.urgent || first.bytes >= params.minBytes) return first;
+    if (first.isRemotePending && !first.urgent) {
+      // As in Kafka, this wait replaces the client's. Records of other partitions do not wait.
+      if (first.bytes > 0) return first;
+      wait?.complete();
+      const maxWaitMs = config.number("remote.fetch.max.wait.ms");
+      wait = waitingFetches.start({ ...params, maxWaitMs, minBytes: 1 }, idle, client);
+    } else if (!mayWait || first.urgent || first.bytes >= params.minBytes) return first;
     wait ??= waitingFetches.start(params, idle, client);
     wait.watch(first);
     await wait.completed;

@@ -3,6 +3,8 @@
  */
 import type { Partition } from "../../cluster/replicas/partition.ts";
 import type { Isolation } from "../../cluster/replicas/partition_reading.ts";
+import { RemotePendingError } from "../../cluster/replicas/partition_tier.ts";
+import { isInternalTopic } from "../../storage/topic_partition.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
@@ -43,9 +45,6 @@ const VERSION_OF_TIMESTAMP: ReadonlyMap<number, number> = new Map([
 const CONSUMER_REPLICA_ID = -1;
 const DEBUGGING_REPLICA_ID = -2;
 
-/** How long lookups may wait for the disk if the request has no timeout (before version 10). */
-const LOAD_TIMEOUT_MS = 30_000;
-
 const LEADER_EPOCH_VERSION = 4;
 /** The first version whose clients understand OFFSET_NOT_AVAILABLE. */
 const OFFSET_NOT_AVAILABLE_VERSION = 5;
@@ -75,7 +74,7 @@ interface Lookup {
   readonly search: BatchSearch;
 }
 
-/** Throws `UncachedError` or `SearchPendingError` instead of waiting. */
+/** Throws `UncachedError`, `SearchPendingError` or `RemotePendingError` instead of waiting. */
 function find(
   partition: Partition,
   requested: RequestedPartition,
@@ -100,27 +99,50 @@ function find(
         leaderEpoch: partition.leaderEpoch,
       };
     case Timestamp.EARLIEST:
-    case Timestamp.EARLIEST_LOCAL: {
-      const { earliest } = log.leaderEpochs;
-      const hasEpoch = earliest !== undefined && earliest.startOffset <= log.logStartOffset;
-      const leaderEpoch = hasEpoch ? earliest.epoch : -1;
-      return { timestamp: -1, offset: log.logStartOffset, leaderEpoch };
-    }
+      return withEpoch(partition, log.logStartOffset);
+    case Timestamp.EARLIEST_LOCAL:
+      return withEpoch(partition, log.localStartOffset);
     case Timestamp.LATEST_TIERED:
-    case Timestamp.EARLIEST_PENDING_UPLOAD:
-      return NOT_FOUND; // Tiered storage is not supported.
+    case Timestamp.EARLIEST_PENDING_UPLOAD: {
+      // Internal topics are copied to the store, but not tiered.
+      const isTiered = log.config.remote !== null && !isInternalTopic(partition.topic);
+      if (!isTiered || partition.tier === null) return NOT_FOUND;
+      const end = partition.tier.tieredEndOffset();
+      const offset = timestamp === Timestamp.LATEST_TIERED
+        ? end - 1
+        : Math.max(end, log.logStartOffset);
+      const isReadable = offset >= 0 && offset < partition.upperOffset(isolation);
+      return isReadable ? withEpoch(partition, offset) : NOT_FOUND;
+    }
   }
   if (!log.isInUse) throw new KafkaError("NOT_LEADER_OR_FOLLOWER");
   const found = attempt(
     lookup.read ??= log.newRead(),
-    () =>
-      timestamp === Timestamp.MAX_TIMESTAMP
-        ? log.findMaxTimestamp(lookup.search)
-        : log.findByTimestamp(timestamp, lookup.search),
+    () => findByTime(partition, timestamp, lookup.search),
   );
   if (found !== null && found.offset < partition.upperOffset(isolation)) return found;
   requireCurrentWatermark();
   return NOT_FOUND;
+}
+
+function withEpoch({ log }: Partition, offset: number): TimestampAndOffset {
+  const entry = log.leaderEpochs.all.findLast(({ startOffset }) => startOffset <= offset);
+  return { timestamp: -1, offset, leaderEpoch: entry?.epoch ?? -1 };
+}
+
+/** Searches both tiers. The remote records are the earlier ones. */
+function findByTime(
+  { log, tier }: Partition,
+  timestamp: number,
+  search: BatchSearch,
+): TimestampAndOffset | null {
+  if (timestamp !== Timestamp.MAX_TIMESTAMP) {
+    return tier?.findByTimestamp(timestamp, search) ?? log.findByTimestamp(timestamp, search);
+  }
+  const local = log.findMaxTimestamp(search);
+  const remoteMax = tier?.maxTimestamp() ?? -1;
+  if (remoteMax < Math.max(0, local?.timestamp ?? 0)) return local;
+  return tier!.findByTimestamp(remoteMax, search) ?? local;
 }
 
 function failed(partitionIndex: number, errorCode: number): PartitionResponse {
@@ -156,7 +178,9 @@ function listOffset(
   } catch (error) {
     const retry = () => listOffset(topic, requested, request, context, lookup);
     if (error instanceof UncachedError) return error.load().then(retry);
-    if (error instanceof SearchPendingError) return error.done.then(retry);
+    if (error instanceof SearchPendingError || error instanceof RemotePendingError) {
+      return error.done.then(retry);
+    }
     if (!(error instanceof KafkaError)) {
       services.logger.error("failed to look up offset", { topic, error: String(error) });
     }
@@ -216,12 +240,14 @@ async function afterLoads(
   building: ListOffsetsResponse | Promise<ListOffsetsResponse>,
   loading: readonly Promise<unknown>[],
   { timeoutMs }: ListOffsetsRequest,
-  { services: { clock } }: RequestContext,
+  { services: { clock, config } }: RequestContext,
 ): Promise<ListOffsetsResponse> {
   const response = await building;
   if (loading.length === 0) return response;
   const { promise: timedOut, resolve } = Promise.withResolvers<void>();
-  const timer = clock.schedule(timeoutMs > 0 ? timeoutMs : LOAD_TIMEOUT_MS, resolve);
+  // Requests before version 10 have no timeout.
+  const defaultMs = config.number("remote.list.offsets.request.timeout.ms");
+  const timer = clock.schedule(timeoutMs > 0 ? timeoutMs : defaultMs, resolve);
   await Promise.race([Promise.all(loading), timedOut]);
   timer.cancel();
   return response;

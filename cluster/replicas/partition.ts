@@ -26,6 +26,7 @@ import {
   requireReadable,
   upperOffsetOf,
 } from "./partition_reading.ts";
+import type { PartitionTier } from "./partition_tier.ts";
 import { Watchable, type Watcher } from "./partition_watchers.ts";
 import type { Follower, FollowerFetch } from "../replication/follower.ts";
 import { appendFetched, type FetchedData } from "../replication/follower_log.ts";
@@ -62,6 +63,10 @@ export class Partition extends Watchable {
   private leadership: Leadership | null = null;
   /** The first epoch of this node's uninterrupted leadership; infinite if it is not the leader. */
   private leaderSinceEpoch = Infinity;
+  /** Null unless the partition uses tiered storage. */
+  tier: PartitionTier | null = null;
+  /** Set while a leader serves nothing, because the object store may have records that it lacks. */
+  isHeld = false;
 
   constructor(
     readonly topic: string,
@@ -125,7 +130,7 @@ export class Partition extends Watchable {
   applyImage(image: PartitionImage): void {
     if (this.log.isOffline) return this.leadership?.dropProposal();
     if (image.partitionEpoch < (this.state?.partitionEpoch ?? -1)) return;
-    if (image.leader === this.host.nodeId && !this.tryFinishTruncation()) {
+    if (image.leader === this.host.nodeId && !this.isHeld && !this.tryFinishTruncation()) {
       this.truncation!.then(() => this.applyImage(image));
       return;
     }
@@ -134,11 +139,7 @@ export class Partition extends Watchable {
     this.epoch = image.leaderEpoch;
     this.leaderSinceEpoch = this.isLeader ? Math.min(this.leaderSinceEpoch, this.epoch) : Infinity;
     if (image.replicas.length > 1) this.log.producerState.enableJournal();
-    if (this.isLeader && isNewEpoch) {
-      this.flushedOffset = Math.min(this.flushedOffset, this.log.logEndOffset);
-      this.epochStartOffset = this.log.logEndOffset;
-      this.log.leaderEpochs.assign(image.leaderEpoch, this.epochStartOffset);
-    }
+    if (this.isLeader && isNewEpoch && !this.isHeld) this.startEpoch();
     if (!this.isLeader || image.replicas.length < 2) {
       this.leadership?.dropProposal();
       this.leadership = null;
@@ -147,6 +148,22 @@ export class Partition extends Watchable {
       this.leadership ??= new Leadership(this.host);
       this.leadership.apply(image, isNew ? this.epochStartOffset : null);
     }
+    this.raiseHighWatermark();
+    this.notify();
+  }
+
+  private startEpoch(): void {
+    this.flushedOffset = Math.min(this.flushedOffset, this.log.logEndOffset);
+    this.epochStartOffset = this.log.logEndOffset;
+    this.log.leaderEpochs.assign(this.epoch, this.epochStartOffset);
+  }
+
+  /** Ends the hold. A leader starts its epoch at the end of the log as it is now. */
+  release(): void {
+    this.isHeld = false;
+    if (!this.isLeader) return;
+    this.startEpoch();
+    this.leadership?.apply(this.state!, this.epochStartOffset);
     this.raiseHighWatermark();
     this.notify();
   }
@@ -184,9 +201,9 @@ export class Partition extends Watchable {
 
   /** Whether all appended records have reached their required local durability. */
   get isFlushed(): boolean {
-    const { logStartOffset, logEndOffset } = this.log;
+    const { localStartOffset, logEndOffset } = this.log;
     // A truncation can move an empty log beyond the flushed offset.
-    return Math.max(this.flushedOffset, logStartOffset) >= logEndOffset;
+    return Math.max(this.flushedOffset, localStartOffset) >= logEndOffset;
   }
 
   /**
@@ -233,7 +250,7 @@ export class Partition extends Watchable {
 
   /** Without followers, the high watermark is the flushed offset. */
   private raiseHighWatermark(): boolean {
-    if (!this.isLeader || this.isrSize < this.minIsr) return false;
+    if (!this.isLeader || this.isHeld || this.isrSize < this.minIsr) return false;
     const { log, leadership, flushedOffset } = this;
     return log.raiseHighWatermark(
       leadership?.committedOffset(flushedOffset, log.logEndOffset) ?? flushedOffset,
@@ -317,7 +334,7 @@ export class Partition extends Watchable {
    */
   requireServing(currentLeaderEpoch: number, leaderOnly: boolean): void {
     requireReadable(this.log, this.epoch, currentLeaderEpoch);
-    if (leaderOnly && !this.isLeader) {
+    if ((leaderOnly && !this.isLeader) || this.isHeld) {
       throw new KafkaError(
         "NOT_LEADER_OR_FOLLOWER",
         `Leader not local for partition ${this.log.name} on broker ${this.host.nodeId} in ` +
@@ -395,7 +412,7 @@ export class Partition extends Watchable {
   /** Reads from the log. Throws `KafkaError` with the Fetch error code. */
   read(options: ReadOptions): ReadInfo {
     this.requireServing(options.currentLeaderEpoch, options.leaderOnly);
-    return readLog(this.log, options);
+    return readLog(this.log, options, this.tier);
   }
 
   /**

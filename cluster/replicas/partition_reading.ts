@@ -3,7 +3,8 @@ import { KafkaError } from "../../protocol/errors.ts";
 import { UNDEFINED_EPOCH, UNDEFINED_EPOCH_OFFSET } from "../../storage/log/leader_epoch_cache.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogSlice } from "../../storage/log/log_slice.ts";
-import type { AbortedTransaction } from "../../storage/segment/transaction_index.ts";
+import type { AbortedRange } from "../../storage/remote/data_object.ts";
+import type { PartitionTier } from "./partition_tier.ts";
 
 /** The upper bound of a read (`FetchIsolation`). */
 export type Isolation = "logEnd" | "highWatermark" | "committed";
@@ -36,11 +37,13 @@ export interface ReadInfo {
   /** Null if there are no records to return. */
   readonly slice: LogSlice | null;
   /** The aborted transactions in the slice, or null unless the read is read_committed. */
-  readonly abortedTransactions: readonly AbortedTransaction[] | null;
+  readonly abortedTransactions: readonly AbortedRange[] | null;
   /** True if there are records but the first batch exceeds `bytesMax`. */
   readonly tooLarge: boolean;
   /** Set if the fetcher's log has diverged from this one. */
   readonly divergingEpoch: EpochEnd | null;
+  /** True if the records are being read from the object store. */
+  readonly isRemotePending: boolean;
 }
 
 /** Returns the exclusive upper bound for reads at this isolation level. */
@@ -69,13 +72,22 @@ export function requireReadable(log: PartitionLog, epoch: number, clientEpoch: n
 }
 
 /** Reads from the log. Throws `KafkaError` with the Fetch error code. */
-export function readLog(log: PartitionLog, options: ReadOptions): ReadInfo {
+export function readLog(
+  log: PartitionLog,
+  options: ReadOptions,
+  tier: PartitionTier | null = null,
+): ReadInfo {
   const { highWatermark, lastStableOffset, logStartOffset } = log;
   const divergingEpoch = divergence(log, options);
   const upperOffset = upperOffsetOf(log, options.isolation);
   const { offset, bytesMax, minOneBatch } = options;
   // A read that is limited to 0 bytes only validates the offset, and touches no file.
   const hasRoom = bytesMax !== 0 || minOneBatch;
+  // Followers get OFFSET_MOVED_TO_TIERED_STORAGE instead.
+  const isRemote = tier !== null && hasRoom && divergingEpoch === null &&
+    options.isolation !== "logEnd" && offset >= logStartOffset &&
+    offset < Math.min(log.localStartOffset, upperOffset);
+  if (isRemote) return readRemote(log, options, tier);
   const slice = divergingEpoch === null
     ? log.read(offset, bytesMax, hasRoom ? upperOffset : offset, minOneBatch)
     : null;
@@ -94,7 +106,24 @@ export function readLog(log: PartitionLog, options: ReadOptions): ReadInfo {
     abortedTransactions,
     tooLarge,
     divergingEpoch,
+    isRemotePending: false,
   };
+}
+
+function readRemote(log: PartitionLog, options: ReadOptions, tier: PartitionTier): ReadInfo {
+  const records = tier.read(options, upperOffsetOf(log, options.isolation));
+  if (records === "local") {
+    return readLog(log, {
+      ...options,
+      offset: log.localStartOffset,
+      lastFetchedEpoch: NO_LEADER_EPOCH,
+    });
+  }
+  const empty = readLog(log, { ...options, bytesMax: 0, minOneBatch: false });
+  if (records === "pending") return { ...empty, isRemotePending: true };
+  const { slice, aborted } = records;
+  const abortedTransactions = options.isolation === "committed" ? aborted : null;
+  return { ...empty, slice, abortedTransactions, tooLarge: slice === null };
 }
 
 function divergence(log: PartitionLog, { lastFetchedEpoch, offset }: ReadOptions): EpochEnd | null {

@@ -22,6 +22,7 @@ import {
 } from "../image/metadata_image.ts";
 import { PendingLogDeletions } from "./pending_log_deletions.ts";
 import { NewReplicas } from "./new_replicas.ts";
+import type { ReplicaTiering } from "./partition_tier.ts";
 import { Partition } from "./partition.ts";
 import {
   ReplicaDirectories,
@@ -63,6 +64,8 @@ export class ReplicaManager {
   private readonly directories: ReplicaDirectories;
   private readonly replication: Replication;
   private isStopped = false;
+  /** Set before `recover` if the broker has an object store. */
+  tiering: ReplicaTiering | null = null;
 
   constructor(private readonly options: ReplicaManagerOptions) {
     const { logs, config } = options;
@@ -204,7 +207,9 @@ export class ReplicaManager {
   private applyPartition(partition: Partition, image: PartitionImage): void {
     const { image: before } = partition;
     if (before === image) return;
+    this.tiering?.prepare(partition, image);
     this.replication.applyImage(partition, image);
+    this.tiering?.update(partition);
     if (before?.directories !== image.directories) this.directories.check(partition, image);
   }
 
@@ -241,7 +246,11 @@ export class ReplicaManager {
       partitionDirectoryName({ topic: topic.name, partition: index }),
     );
     const replica = this.opener.open(topic, index, startup);
-    if (replica instanceof Partition) this.byLog.set(replica.log, replica);
+    if (!(replica instanceof Partition)) return replica;
+    this.byLog.set(replica.log, replica);
+    if (!startup?.partitionDirs.current.has(replica.log.name)) {
+      this.tiering?.onCreated(replica, topic.partitions[index]);
+    }
     return replica;
   }
 
@@ -255,6 +264,7 @@ export class ReplicaManager {
     this.directories.moves.remove(replica.log);
     this.byLog.delete(replica.log);
     this.replication.remove(replica);
+    this.tiering?.remove(replica);
     replica.notify();
   }
 
@@ -275,6 +285,7 @@ export class ReplicaManager {
       replica.log.config = config;
       const future = this.options.logs.futures.of(replica.log.partition);
       if (future !== undefined) future.log.config = config;
+      this.tiering?.update(replica);
     }
   }
 

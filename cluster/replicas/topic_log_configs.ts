@@ -1,9 +1,18 @@
 /** Caches the effective log config of each topic. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { configRepairOf, findInternalTopic } from "../../config/internal_topics.ts";
+import {
+  configRepairOf,
+  findInternalTopic,
+  GROUP_METADATA_TOPIC,
+  SCHEMAS_TOPIC,
+} from "../../config/internal_topics.ts";
+import { remoteStoreOf } from "../../config/remote_store.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
-import { type LogConfig, logConfigOf } from "../../storage/log/log_config.ts";
+import { type LogConfig, logConfigOf, type RemoteLogConfig } from "../../storage/log/log_config.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
+
+/** Group offsets are uploaded within this many task intervals. */
+const OFFSETS_LAG_INTERVALS = 2;
 
 export class TopicLogConfigs {
   private readonly configs = new Map<string, LogConfig>();
@@ -18,9 +27,24 @@ export class TopicLogConfigs {
     let cached = this.configs.get(topic);
     if (cached === undefined) {
       cached = logConfigOf(new TopicConfig(this.overridesOf(topic), this.config), this.config);
+      const remote = this.backupOf(topic);
+      if (remote !== null) cached = { ...cached, remote };
       this.configs.set(topic, cached);
     }
     return cached;
+  }
+
+  /** Group offsets and schemas are always copied to the store, because a restore needs them. */
+  private backupOf(topic: string): RemoteLogConfig | null {
+    const { config } = this;
+    const isCopied = (topic === GROUP_METADATA_TOPIC || topic === SCHEMAS_TOPIC) &&
+      remoteStoreOf(config) !== null && !config.boolean("takhin.remote.read.only");
+    if (!isCopied) return null;
+    const intervalMs = config.number("remote.log.manager.task.interval.ms");
+    // Stored records may need a schema, so schemas do not wait.
+    const intervals = topic === SCHEMAS_TOPIC ? 0 : OFFSETS_LAG_INTERVALS;
+    const lagMs = Math.min(config.number("takhin.remote.lag.ms"), intervals * intervalMs);
+    return { copies: true, localRetentionMs: -1, localRetentionBytes: -1, lagMs };
   }
 
   /** The log of an internal topic never applies an unsafe config, even before its repair is committed. */

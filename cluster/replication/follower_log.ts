@@ -3,6 +3,7 @@ import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView, CorruptBatchError, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import { UNDEFINED_EPOCH_OFFSET } from "../../storage/log/leader_epoch_cache.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
+import { UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
 import type { EpochEnd } from "../replicas/partition_reading.ts";
 
 /** One partition's data in a fetch response. */
@@ -22,6 +23,8 @@ export function appendFetched(log: PartitionLog, data: FetchedData, leaderEpoch:
   const length = records === null ? 0 : validLength(log, records, leaderEpoch);
   if (length > 0) log.appendAssigned(records!.subarray(0, length));
   log.raiseHighWatermark(data.highWatermark);
+  // A follower that has all committed records also has all that were uploaded.
+  if (log.logEndOffset >= data.highWatermark) log.setMarker(UNVERIFIED_MARKER, false);
   const start = Math.min(data.logStartOffset, log.highWatermark);
   if (start > log.logStartOffset) log.raiseLogStart(start);
   return length;

@@ -1,12 +1,13 @@
-/** Fetches the leader's start and end offsets after a follower gets OFFSET_OUT_OF_RANGE. */
+/** Fetches the leader's offsets after a follower has requested one that the leader cannot serve. */
 import { ErrorCode } from "../../protocol/errors.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import type { FollowedPartition } from "./followed_partition.ts";
 import type { SendToLeader } from "./replica_fetcher.ts";
 
-/** ListOffsets timestamps for the log end and log start offsets. */
+/** ListOffsets timestamps for the log end, log start and local start offsets. */
 const LATEST = -1;
 const EARLIEST = -2;
+const EARLIEST_LOCAL = -4;
 
 export interface LeaderRange {
   readonly startOffset: number;
@@ -35,6 +36,15 @@ export async function findRanges(
     ranges.set(followed, { startOffset, endOffset });
   }
   return ranges;
+}
+
+/** Returns the leader's first local offsets, by partition key. Rejects if the request fails. */
+export function findLocalStarts(
+  send: SendToLeader,
+  replicaId: number,
+  all: readonly FollowedPartition[],
+): Promise<Map<string, number>> {
+  return findOffsets(send, replicaId, all, EARLIEST_LOCAL);
 }
 
 async function findOffsets(

@@ -24,7 +24,7 @@ import { FollowedPartition } from "./followed_partition.ts";
 import { earlierStartOffset, truncationOffset } from "./follower_log.ts";
 import { FollowerSession } from "./follower_session.ts";
 import type { ReplicationThrottle } from "./replication_throttle.ts";
-import { findRanges, type LeaderRange } from "./leader_range.ts";
+import { findLocalStarts, findRanges, type LeaderRange } from "./leader_range.ts";
 
 /** Maximum requests in flight: one delayed at the leader and one with new partitions. */
 const REQUESTS_MAX = 2;
@@ -239,7 +239,9 @@ export class ReplicaFetcher implements PartitionWatcher {
     this.leaderBackoff.succeed();
     this.session.onSessionId(response.sessionId);
     const outOfRange: FollowedPartition[] = [];
-    await this.options.pacer.run(this.processPartitions(response, request, outOfRange));
+    const moved: FollowedPartition[] = [];
+    await this.options.pacer.run(this.processPartitions(response, request, outOfRange, moved));
+    if (moved.length > 0) this.handleMoved(moved);
     if (outOfRange.length > 0) this.handleOutOfRange(outOfRange);
   }
 
@@ -247,6 +249,7 @@ export class ReplicaFetcher implements PartitionWatcher {
     { responses }: Response,
     request: number,
     outOfRange: FollowedPartition[],
+    moved: FollowedPartition[],
   ): Steps<void> {
     for (const { topicId, partitions } of responses) {
       for (const data of partitions) {
@@ -254,6 +257,7 @@ export class ReplicaFetcher implements PartitionWatcher {
         const followed = this.session.find(topicId, data.partitionIndex);
         if (followed?.isResponseCurrent(request) !== true) continue;
         if (data.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) outOfRange.push(followed);
+        else if (data.errorCode === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE) moved.push(followed);
         else this.processPartition(followed, data);
         yield;
       }
@@ -337,6 +341,25 @@ export class ReplicaFetcher implements PartitionWatcher {
       () => this.fetch(followed),
       (error) => this.fail(followed, error),
     );
+  }
+
+  /** Handles OFFSET_MOVED_TO_TIERED_STORAGE by skipping the records that only the store has. */
+  private async handleMoved(all: readonly FollowedPartition[]): Promise<void> {
+    for (const followed of all) this.session.remove(followed);
+    const starts = findLocalStarts(this.options.send, this.options.nodeId, all);
+    await Promise.all(all.map(async (followed) => {
+      try {
+        const offset = (await starts).get(followed.key);
+        const { tier, log } = followed.partition;
+        // This broker may not have seen yet that the topic is tiered.
+        const isReady = offset !== undefined && tier !== null && this.isFollowing(followed);
+        if (!isReady || this.isStopped) return this.delay(followed);
+        if (offset > log.logEndOffset) await tier.rebuildFollower(offset);
+        this.fetch(followed);
+      } catch (error) {
+        this.fail(followed, error);
+      }
+    }));
   }
 
   /** Handles OFFSET_OUT_OF_RANGE by resetting the logs to the leader's offset range. */

@@ -52,6 +52,7 @@ export interface CoordinatorLog {
 /** Returns the log of a coordinator partition, or undefined if this broker is not its leader. */
 export function leaderLog(partition: Partition | undefined): CoordinatorLog | undefined {
   if (partition === undefined || !partition.isLeader || partition.log.isOffline) return undefined;
+  if (partition.isHeld) return undefined;
   return new LeaderLog(partition);
 }
 

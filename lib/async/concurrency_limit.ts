@@ -14,7 +14,12 @@ export class ConcurrencyLimit {
   private sliceStartMs = 0;
   private yielding: Promise<void> | null = null;
 
-  constructor(private readonly tasksMax: number, private readonly clock: Clock) {}
+  /** @param limit A function if the limit can change. */
+  constructor(private readonly limit: number | (() => number), private readonly clock: Clock) {}
+
+  private get tasksMax(): number {
+    return typeof this.limit === "number" ? this.limit : this.limit();
+  }
 
   /** Settles as `task` does. The task starts immediately if a slot is free. */
   async run<T>(task: () => Promise<T>, owner?: object): Promise<T> {
@@ -48,7 +53,7 @@ export class ConcurrencyLimit {
 
   /** The slot passes directly to the next task, so that a new caller cannot overtake it. */
   private releaseSlot(): void {
-    if (this.waiting.size === 0) {
+    if (this.waiting.size === 0 || this.running > this.tasksMax) {
       this.running--;
       return;
     }

@@ -149,7 +149,7 @@ export function logConfigOf(topic: TopicConfig, broker: BrokerConfig): LogConfig
 /** The value of a local retention config that stands for the total retention. */
 const SAME_AS_TOTAL = -2;
 
-export function remoteLogConfigOf(topic: TopicConfig): RemoteLogConfig {
+function remoteLogConfigOf(topic: TopicConfig): RemoteLogConfig {
   const local = (total: "retention.ms" | "retention.bytes") => {
     const value = topic.number(`local.${total}`);
     return value === SAME_AS_TOTAL ? topic.number(total) : value;

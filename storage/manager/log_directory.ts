@@ -75,8 +75,8 @@ export function listPartitionDirectories(files: FileSystem, path: string): strin
  */
 export type SubdirectoryKind = "partition" | "delete" | "stray" | "future" | "foreign" | "unknown";
 
-/** Kafka's tiered storage cache (`RemoteIndexCache`), which is not a partition. */
-const REMOTE_INDEX_CACHE = "remote-log-index-cache";
+/** The cache of tiered storage (`RemoteIndexCache` in Kafka), which is not a partition. */
+export const REMOTE_INDEX_CACHE = "remote-log-index-cache";
 
 function subdirectoryKind(name: string): SubdirectoryKind {
   if (name === REMOTE_INDEX_CACHE || name.startsWith(`${CLUSTER_METADATA_TOPIC}-`)) {

@@ -1,6 +1,6 @@
 /** Runs store operations on the calling thread: in a worker, a command or a simulation. */
 import { type Clock, sleep } from "../../lib/async/clock.ts";
-import { errorCodeOf, type FileSystem } from "../../lib/fs/files.ts";
+import { errorCodeOf, type FileSystem, parentPath } from "../../lib/fs/files.ts";
 import {
   isStoreError,
   type ListOptions,
@@ -150,15 +150,20 @@ export class DirectIo implements RemoteIo {
 
   download(key: string, chunk: Chunk, path: string): Promise<ChunkIndex> {
     const scratch = (bytes: number) =>
-      this.scratch.length >= bytes ? this.scratch : this.scratch = new Uint8Array(bytes * 1.25);
+      this.scratch.length >= bytes ? this.scratch : this.scratch = new Uint8Array(2 * bytes);
     return this.downloadBuffers.lend((allocate) =>
       this.withChunk(key, chunk, allocate(chunk.storedBytes), (stored) => {
         const { batches, aborted } = decodeChunk(key, chunk, stored, scratch);
         // The directory may already belong to another process.
-        if (!this.isClosed) this.options.files.writeFile(path, batches);
+        if (!this.isClosed) this.writeFile(path, batches);
         return { ...indexOf(batches), aborted };
       })
     );
+  }
+
+  private writeFile(path: string, bytes: Uint8Array): void {
+    this.options.files.createDirectory(parentPath(path));
+    this.options.files.writeFile(path, bytes);
   }
 
   readChunk(key: string, chunk: Chunk): Promise<DecodedChunk> {

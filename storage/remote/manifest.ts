@@ -57,6 +57,7 @@ export interface PageSummary extends StoredExtent {
 /** An object that is no longer listed. A retired page includes its entries. */
 export interface RetiredObject {
   readonly name: string;
+  readonly logBytes: number;
   readonly retiredMs: number;
 }
 
@@ -161,15 +162,26 @@ function retire(
   objects: readonly StoredExtent[],
   retiredMs: number,
 ): RetiredObject[] {
-  return [...retired, ...objects.map(({ name }) => ({ name, retiredMs }))];
+  return [...retired, ...objects.map(({ name, logBytes }) => ({ name, logBytes, retiredMs }))];
 }
 
-/** Adds entries at the end, and retires the pages and entries that they replace. */
-export function withEntries(manifest: Manifest, added: readonly Entry[], nowMs: number): Manifest {
-  const isKept = ({ nextOffset }: Extent) => nextOffset <= added[0].baseOffset;
+/**
+ * Adds entries at the end, and retires the objects that they overlap. If they follow a gap, whose
+ * records have expired, all earlier objects are retired too.
+ */
+export function withEntries(
+  manifest: Manifest,
+  added: readonly Entry[],
+  nowMs: number,
+  replacesAll = false,
+): Manifest {
+  const [{ baseOffset }] = added;
+  const isFirst = replacesAll || baseOffset > manifest.endOffset;
+  const isKept = ({ nextOffset }: Extent) => !isFirst && nextOffset <= baseOffset;
   const replaced = extentsOf(manifest).filter((each) => !isKept(each));
   return {
     ...manifest,
+    startOffset: isFirst ? baseOffset : manifest.startOffset,
     endOffset: added.at(-1)!.nextOffset,
     pages: manifest.pages.filter(isKept),
     entries: [...manifest.entries.filter(isKept), ...added],

@@ -3,7 +3,7 @@
  * and the request body then streams from files, so memory use does not depend on the object's size.
  */
 import { crc32c, crc32cAppend } from "../../lib/crypto/crc32c.ts";
-import { errorCodeOf, type FileHandle, type FileSystem } from "../../lib/fs/files.ts";
+import { errorCodeOf, type FileHandle, type FileSystem, parentPath } from "../../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES, BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
 import { keyIdOf } from "../encryption/encrypted_batch.ts";
 import type { ProducerState } from "../producer/producer_state.ts";
@@ -150,6 +150,7 @@ export class ObjectBuilder {
   /** Returns null on a disk error. Uploads must continue on a full disk, because they free it. */
   private toSpool(bytes: Uint8Array): FileRange | null {
     try {
+      if (this.spool === null) this.files.createDirectory(parentPath(this.job.spoolPath));
       const file = this.spool ??= this.files.openWrite(this.job.spoolPath);
       file.writeAt(bytes, this.spooledBytes);
       this.spooledBytes += bytes.length;

@@ -20,9 +20,13 @@ export interface Rebuild {
 /**
  * Empties the log at the first object boundary at or after `offset`, with the leader epochs and
  * producer state that it had there. The earlier records stay in the store. Returns that footer, or
- * null if no object is left.
+ * null if no object is left. The log is modified within `exclusively`, after the last request.
  */
-export async function restartFromStore(rebuild: Rebuild, offset: number): Promise<Footer | null> {
+export async function restartFromStore(
+  rebuild: Rebuild,
+  offset: number,
+  exclusively = (work: () => Promise<void>) => work(),
+): Promise<Footer | null> {
   const { log, manifest, objects, io } = rebuild;
   const entry = await entryEndingAt(rebuild, Math.min(offset, manifest.endOffset));
   const footer = entry === undefined
@@ -31,9 +35,12 @@ export async function restartFromStore(rebuild: Rebuild, offset: number): Promis
   requireInUse(log);
   const endOffset = entry?.nextOffset ?? continuationOffset(manifest);
   const startOffset = Math.min(Math.max(manifest.startOffset, log.logStartOffset), endOffset);
-  await rebuild.truncateFully(startOffset);
-  if (startOffset === endOffset) return null;
-  await log.restartAfterRemote({ offset: endOffset, entries: footer!.producers }, manifest.epochs);
+  await exclusively(async () => {
+    await rebuild.truncateFully(startOffset);
+    if (startOffset === endOffset) return;
+    const snapshot = { offset: endOffset, entries: footer?.producers ?? [] };
+    await log.restartAfterRemote(snapshot, manifest.epochs);
+  });
   return footer;
 }
 

@@ -161,7 +161,11 @@ export class Segment {
   /** The largest record timestamp, or the file's modification time if there is none. */
   get retentionTimeMs(): number {
     const { timestamp } = this.indexes.largestTime;
-    if (timestamp >= 0) return timestamp;
+    return timestamp >= 0 ? timestamp : this.modifiedMs;
+  }
+
+  /** When the log file was last written, as Unix time in milliseconds. */
+  get modifiedMs(): number {
     return this.options.files.status(this.logPath)?.modifiedMs ?? this.createdMs;
   }
 

@@ -1,0 +1,186 @@
+/** The store operations of a partition's leader in one epoch. They run one at a time. */
+import { StoreError } from "../../lib/object_store/object_store.ts";
+import { EVICTED_MARKER, UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
+import { compareHistory } from "../../storage/remote/log_history.ts";
+import { continuationOffset, emptied, type Manifest } from "../../storage/remote/manifest.ts";
+import { rebuildAsLeader } from "../../storage/remote/rebuild_log.ts";
+import type { Partition } from "../replicas/partition.ts";
+import type { TieringContext } from "./context.ts";
+import type { ManifestView } from "./manifest_view.ts";
+import { ManifestWriter } from "./manifest_writer.ts";
+import { ObjectCleanup } from "./object_cleanup.ts";
+import type { UploadLag } from "./upload_lag.ts";
+import { Uploader } from "./uploader.ts";
+
+export class LeaderWork {
+  readonly writer: ManifestWriter;
+  private readonly uploader: Uploader;
+  private readonly cleanup: ObjectCleanup;
+  /** The latest manifest that was found to match the log. */
+  verified: Manifest | null = null;
+  private isReconciled = false;
+  private readonly epochStartOffset: number;
+
+  constructor(
+    private readonly context: TieringContext,
+    private readonly partition: Partition,
+    view: ManifestView,
+    lag: UploadLag,
+  ) {
+    this.writer = new ManifestWriter(context, partition, view, partition.leaderEpoch);
+    this.cleanup = new ObjectCleanup(context, partition, this.writer);
+    const onOrphan = () => this.cleanup.mayHaveOrphans = true;
+    this.uploader = new Uploader(context, partition, this.writer, lag, onOrphan);
+    this.epochStartOffset = partition.log.logEndOffset;
+  }
+
+  /** Whether `step` may have work. It makes no request and reads no file. */
+  get mayBeDue(): boolean {
+    return !this.writer.isLoaded || this.uploader.mayBeDue || this.cleanup.isDue;
+  }
+
+  /** Whether tiered storage is disabled, and no object is left. */
+  get isDone(): boolean {
+    return this.partition.log.config.remote === null && this.writer.isLoaded && !this.mayBeDue &&
+      this.writer.manifest.endOffset === 0 && this.writer.manifest.retired.length === 0;
+  }
+
+  /** Performs the most urgent operation. Returns false if there is none. */
+  async step(): Promise<boolean> {
+    const { writer } = this;
+    writer.requireLeading();
+    try {
+      if (!writer.isLoaded) await this.load();
+      else if (!await this.change()) return false;
+    } finally {
+      if (writer.isLoaded && this.isReconciled) this.verified = writer.manifest;
+    }
+    return true;
+  }
+
+  private async change(): Promise<boolean> {
+    const { writer, uploader, cleanup } = this;
+    if (this.partition.log.config.remote === null && writer.manifest.endOffset > 0) {
+      await writer.swap(emptied(writer.manifest, this.context.clock.now()));
+      return true;
+    }
+    if (uploader.hasUnlisted) return await uploader.step();
+    // Failing deletions must not stop uploads, or the disk would fill, and the reverse.
+    const failures: unknown[] = [];
+    const tryStep = async (step: () => Promise<boolean>) => {
+      if (!writer.isLoaded || uploader.hasUnlisted) return false;
+      return await step().catch((error) => (failures.push(error), false));
+    };
+    const hasUploaded = await tryStep(() => uploader.step());
+    const hasCleaned = await tryStep(async () =>
+      await cleanup.advanceStart() || await cleanup.writePage() || await cleanup.deleteRetired() ||
+      await cleanup.deleteOrphans()
+    );
+    if (failures.length > 0 && !hasUploaded) throw failures[0];
+    return hasUploaded || hasCleaned;
+  }
+
+  private async load(): Promise<void> {
+    const { writer } = this;
+    this.isReconciled = false;
+    await writer.load();
+    try {
+      if (this.partition.log.config.remote !== null) await this.reconcile();
+    } catch (error) {
+      writer.invalidate();
+      this.verified = null;
+      throw error;
+    }
+    this.isReconciled = true;
+  }
+
+  /** Makes the log continue the stored records, so that each offset has one history. */
+  private async reconcile(): Promise<void> {
+    const { partition, writer } = this;
+    await partition.truncation;
+    writer.requireLeading();
+    this.requireManifest();
+    // A held leader may lack committed records, which an earlier leader could still upload.
+    if (partition.isHeld || writer.isOfEarlierGeneration) await writer.swap(writer.manifest);
+    const history = compareHistory(partition.log, writer.manifest);
+    if (history === "behind" || (history === "diverged" && partition.isHeld)) await this.rebuild();
+    else if (history === "diverged") this.handleDivergence();
+    const { log } = partition;
+    const { manifest } = writer;
+    if (!this.uploader.mustRewrite) log.leaderEpochs.prepend(manifest.epochs);
+    log.leaderEpochs.truncateFromStart(log.logStartOffset);
+    // A gap means that records expired before they were uploaded, and a crash lost the new start.
+    const hasGap = continuationOffset(manifest) < log.localStartOffset;
+    const startOffset = hasGap ? log.localStartOffset : manifest.startOffset;
+    if (!this.uploader.mustRewrite) log.raiseLogStart(Math.min(startOffset, log.highWatermark));
+    log.setMarker(UNVERIFIED_MARKER, false);
+    if (partition.isHeld) {
+      partition.release();
+      this.context.onHoldChanged();
+    } else partition.notify();
+    if (this.verified === null) {
+      await this.uploader.inheritLag(Math.min(this.epochStartOffset, log.logEndOffset));
+    }
+  }
+
+  /** Treating the wrong store as an empty one would drop all evicted records from the log. */
+  private requireManifest(): void {
+    const { log } = this.partition;
+    const hasEvicted = log.hasMarker(EVICTED_MARKER) && log.logStartOffset < log.localStartOffset;
+    if (this.writer.exists || !hasEvicted) return;
+    throw new StoreError(
+      "missing",
+      `the object store has no manifest for ${log.name}, whose offsets ${log.logStartOffset} to ` +
+        `${log.localStartOffset - 1} were uploaded; check takhin.remote.url, or accept their ` +
+        `loss by deleting the records before offset ${log.localStartOffset}`,
+    );
+  }
+
+  private handleDivergence(): void {
+    const { log } = this.partition;
+    if (log.config.compact && log.logStartOffset >= log.localStartOffset) {
+      this.context.logger.warn("replacing a remote copy that differs from the log", {
+        log: log.name,
+      });
+      this.uploader.mustRewrite = true;
+      return;
+    }
+    throw new StoreError(
+      "conflict",
+      `the object store and the log of ${log.name} have different records at the same offsets; ` +
+        "to keep the local ones, disable tiered storage for the topic and enable it again",
+    );
+  }
+
+  private async rebuild(): Promise<void> {
+    const { logs, io, clock, logger, stats, onHoldChanged } = this.context;
+    const { partition, partition: { log }, writer } = this;
+    log.setMarker(UNVERIFIED_MARKER, true);
+    if (!partition.isHeld) {
+      partition.isHeld = true;
+      partition.notify();
+      onHoldChanged();
+      await writer.swap(writer.manifest);
+    }
+    const { manifest, view: { objects } } = writer;
+    logger.warn("rebuilding log from the object store, which has records that the log lacks", {
+      log: log.name,
+      endOffset: log.logEndOffset,
+      remoteEndOffset: continuationOffset(manifest),
+    });
+    const truncateFully = (offset: number) => {
+      writer.requireLeading();
+      return logs.truncateFullyAndStartAt(log, offset);
+    };
+    const rebuild = { log, manifest, objects, io, truncateFully };
+    const counts = stats.of(partition.topic);
+    counts.buildAuxStateRequests++;
+    await partition.runTruncation(() => rebuildAsLeader(rebuild, writer.leaderEpoch, clock.now()))
+      .catch((error) => {
+        counts.buildAuxStateErrors++;
+        throw error;
+      });
+    partition.onFlushed(log.logEndOffset);
+    writer.requireLeading();
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * Replaces a partition's manifest on behalf of one leader epoch. Every write is a compare-and-swap,
+ * so once a later leader has written, this one can no longer change which objects are live.
+ */
+import { isStoreError, StoreError } from "../../lib/object_store/object_store.ts";
+import { randomId } from "../../storage/remote/layout.ts";
+import { compareWriters, type Manifest, type Writer } from "../../storage/remote/manifest.ts";
+import type { StoredManifest } from "../../storage/remote/partition_objects.ts";
+import type { Partition } from "../replicas/partition.ts";
+import type { TieringContext } from "./context.ts";
+import type { ManifestView } from "./manifest_view.ts";
+
+/** The work was overtaken by a change of the log, its leader or the manifest, and must be planned again. */
+export class OvertakenError extends Error {
+  override name = "OvertakenError";
+}
+
+export class ManifestWriter {
+  /** Null before the first read, and after a write whose outcome is unknown. */
+  private stored: StoredManifest | null = null;
+  private generation = -1;
+  isStopped = false;
+
+  constructor(
+    private readonly context: TieringContext,
+    private readonly partition: Partition,
+    readonly view: ManifestView,
+    readonly leaderEpoch: number,
+  ) {}
+
+  private get identity(): Writer {
+    return { generation: this.generation, leaderEpoch: this.leaderEpoch };
+  }
+
+  get isLoaded(): boolean {
+    return this.stored !== null;
+  }
+
+  /** Requires `isLoaded`. */
+  get manifest(): Manifest {
+    return this.stored!.manifest;
+  }
+
+  get exists(): boolean {
+    return this.stored!.tag !== null;
+  }
+
+  /** Whether earlier leaders can no longer write. */
+  get hasFenced(): boolean {
+    return compareWriters(this.manifest.writer, this.identity) === 0;
+  }
+
+  get isOfEarlierGeneration(): boolean {
+    return this.exists && this.manifest.writer.generation < this.generation;
+  }
+
+  /** Throws `OvertakenError` unless this broker still leads the partition in this epoch. */
+  requireLeading(): void {
+    if (this.isStopped || !this.partition.log.isInUse) throw new OvertakenError();
+  }
+
+  /** Reads the manifest. Throws `StoreError`, also if a later leader has written it. */
+  async load(): Promise<void> {
+    const { claim, loads } = this.context;
+    this.generation = (await claim.require()).generation;
+    const read = () => (this.requireLeading(), this.view.read());
+    const stored = await (this.partition.isHeld ? read() : loads.run(read));
+    this.requireLeading();
+    const { writer } = stored.manifest;
+    if (writer.generation > this.generation) await claim.renew();
+    if (compareWriters(writer, this.identity) > 0) {
+      throw new StoreError(
+        "conflict",
+        `the manifest was written in leader epoch ${writer.leaderEpoch}, but this broker leads ` +
+          `in epoch ${this.leaderEpoch}`,
+      );
+    }
+    this.stored = stored;
+  }
+
+  /** Makes the next `load` necessary. */
+  invalidate(): void {
+    this.stored = null;
+  }
+
+  /** Writes a changed manifest. After any error it must be loaded again, and may have the change. */
+  async swap(changed: Manifest): Promise<void> {
+    this.requireLeading();
+    const { manifest: { version }, tag } = this.stored!;
+    const manifest: Manifest = {
+      ...changed,
+      version: version + 1,
+      writer: this.identity,
+      writeId: randomId(this.context.random),
+      metadataOffset: this.context.image().offset,
+    };
+    this.stored = null;
+    try {
+      this.stored = await this.view.objects.writeManifest(manifest, tag);
+    } catch (error) {
+      throw isStoreError(error, "conflict") ? new OvertakenError(error.message) : error;
+    }
+    this.view.adopt(this.stored);
+    this.requireLeading();
+  }
+}

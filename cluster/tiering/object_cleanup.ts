@@ -1,0 +1,130 @@
+/**
+ * Removes a partition's objects. A listed object is retired by a swap first and deleted later, so
+ * neither a crash nor an old leader can leave the manifest pointing at a deleted object.
+ */
+import { isObjectName, newObjectName, PAGE_SUFFIX } from "../../storage/remote/layout.ts";
+import {
+  PAGE_ENTRIES,
+  pageAcross,
+  type RetiredObject,
+  summarize,
+  TAIL_ENTRIES,
+  withPage,
+  withStart,
+} from "../../storage/remote/manifest.ts";
+import type { Partition } from "../replicas/partition.ts";
+import { longIntervalMs, type TieringContext } from "./context.ts";
+import type { ManifestWriter } from "./manifest_writer.ts";
+
+const DELETIONS_PER_STEP_MAX = 1000;
+
+/** A partition that deletes objects is also scanned for orphans after this many long intervals. */
+const SCAN_LONG_INTERVALS = 24;
+
+export class ObjectCleanup {
+  /** Whether the store may have objects that no manifest lists, such as those of a killed leader. */
+  mayHaveOrphans = true;
+  private scannedMs = 0;
+
+  constructor(
+    private readonly context: TieringContext,
+    private readonly partition: Partition,
+    private readonly writer: ManifestWriter,
+  ) {}
+
+  get isStartBehind(): boolean {
+    return this.writer.exists &&
+      this.writer.manifest.startOffset < this.partition.log.logStartOffset;
+  }
+
+  private get deletable(): RetiredObject[] {
+    const untilMs = this.context.clock.now() - this.partition.log.config.fileDeleteDelayMs;
+    return this.writer.manifest.retired.filter(({ retiredMs }) => retiredMs <= untilMs);
+  }
+
+  /** Whether one of the steps has work. */
+  get isDue(): boolean {
+    const { writer } = this;
+    return this.isStartBehind || this.isPageDue || this.deletable.length > 0 ||
+      (this.mayHaveOrphans && writer.exists);
+  }
+
+  private get isPageDue(): boolean {
+    return this.writer.manifest.entries.length >= PAGE_ENTRIES + TAIL_ENTRIES;
+  }
+
+  /** Records the log start offset in the manifest, and retires the objects below it. */
+  async advanceStart(): Promise<boolean> {
+    if (!this.isStartBehind) return false;
+    const { writer, writer: { manifest }, partition: { log: { logStartOffset, leaderEpochs } } } =
+      this;
+    const epochs = leaderEpochs.all.filter(({ startOffset }) => startOffset < manifest.endOffset);
+    const page = pageAcross(manifest, logStartOffset);
+    const entries = page === undefined ? [] : await writer.view.objects.readPage(page);
+    const nowMs = this.context.clock.now();
+    await writer.swap({ ...withStart(manifest, logStartOffset, entries, nowMs), epochs });
+    return true;
+  }
+
+  /** Moves the oldest entries to a page, so that the manifest stays small. */
+  async writePage(): Promise<boolean> {
+    if (!this.isPageDue) return false;
+    const { writer, writer: { manifest } } = this;
+    const entries = manifest.entries.slice(0, PAGE_ENTRIES);
+    const { random } = this.context;
+    const name = newObjectName(entries[0].baseOffset, writer.leaderEpoch, PAGE_SUFFIX, random);
+    try {
+      await writer.view.objects.writePage(name, entries);
+      await writer.swap(withPage(manifest, summarize(name, entries)));
+    } catch (error) {
+      this.mayHaveOrphans = true;
+      throw error;
+    }
+    return true;
+  }
+
+  async deleteRetired(): Promise<boolean> {
+    const { clock, config } = this.context;
+    const { writer, writer: { manifest } } = this;
+    const deleted = new Set(this.deletable.slice(0, DELETIONS_PER_STEP_MAX));
+    if (deleted.size === 0) return false;
+    const names = Array.from(deleted, ({ name }) => name);
+    await this.counted(names, () => writer.view.objects.deleteRetired(names));
+    await writer.swap({
+      ...manifest,
+      retired: manifest.retired.filter((each) => !deleted.has(each)),
+    });
+    // The upload of an earlier leader may have arrived after the last scan.
+    const scanMs = SCAN_LONG_INTERVALS * longIntervalMs(config);
+    const isDrained = manifest.entries.length === 0 && manifest.pages.length === 0;
+    if (isDrained || clock.monotonic() - this.scannedMs >= scanMs) this.mayHaveOrphans = true;
+    return true;
+  }
+
+  /** No object of this leader may be waiting to be listed. */
+  async deleteOrphans(): Promise<boolean> {
+    const { writer, writer: { manifest, view: { objects } } } = this;
+    if (!this.mayHaveOrphans || !writer.exists) return false;
+    const unlisted = await this.context.deletions.run(() => objects.findUnlisted(manifest));
+    const orphans = unlisted.filter(isObjectName);
+    if (orphans.length > 0) {
+      // If this succeeds, no other leader has written since the listing, and none can list them.
+      await writer.swap(manifest);
+      await this.counted(orphans, () => objects.delete(orphans));
+    }
+    this.mayHaveOrphans = false;
+    this.scannedMs = this.context.clock.monotonic();
+    return true;
+  }
+
+  private async counted(names: readonly string[], remove: () => Promise<void>): Promise<void> {
+    const counts = this.context.stats.of(this.partition.topic);
+    counts.deleteRequests += names.length;
+    try {
+      await this.context.deletions.run(remove);
+    } catch (error) {
+      counts.deleteErrors += names.length;
+      throw error;
+    }
+  }
+}

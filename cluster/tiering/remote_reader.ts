@@ -1,0 +1,221 @@
+/**
+ * Reads the records of a partition that only the store has. Nothing here waits: a miss starts a
+ * download and throws `RemotePendingError`, and the caller repeats the read.
+ */
+import { isStoreError, StoreError } from "../../lib/object_store/object_store.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
+import { LogSlice } from "../../storage/log/log_slice.ts";
+import type { CacheSlot, ChunkRequest } from "../../storage/remote/chunk_cache.ts";
+import {
+  type Chunk,
+  continuationOffset,
+  type Entry,
+  type Extent,
+  extentsOf,
+} from "../../storage/remote/manifest.ts";
+import {
+  type BatchPosition,
+  type BatchSearch,
+  findBatch,
+  scanBatches,
+  type TimestampedOffset,
+} from "../../storage/segment/segment_scan.ts";
+import { errorCodeOf } from "../../lib/fs/files.ts";
+import type { Partition } from "../replicas/partition.ts";
+import type { ReadOptions } from "../replicas/partition_reading.ts";
+import { RemotePendingError, type RemoteRecords } from "../replicas/partition_tier.ts";
+import type { TieringContext } from "./context.ts";
+import type { ManifestView } from "./manifest_view.ts";
+
+const READ_AHEAD_CHUNKS = 4;
+
+/** The read size of a timestamp lookup within a chunk. */
+const LOOKUP_SCAN_BYTES = 256 * 1024;
+
+type Content = NonNullable<CacheSlot["content"]>;
+type Range = Pick<Extent, "nextOffset" | "maxTimestamp">;
+
+export type ReaderContext = Pick<TieringContext, "cache" | "stats" | "logs">;
+
+export class RemoteReader {
+  /** @param onLoaded Called after each download, with its error if it has failed. */
+  constructor(
+    private readonly context: ReaderContext,
+    private readonly partition: Partition,
+    private readonly view: ManifestView,
+    private readonly onLoaded: (error: unknown) => void,
+  ) {}
+
+  /** See `PartitionTier.read`. */
+  read(options: ReadOptions, upperOffset: number): RemoteRecords | "pending" | "local" {
+    try {
+      return this.withCurrentManifest(() => this.readFrom(options, upperOffset));
+    } catch (error) {
+      if (error instanceof RemotePendingError) return "pending";
+      if (!(error instanceof StoreError)) throw error;
+      if (error.failure !== "missing" && error.failure !== "corrupt") return "pending";
+      throw new KafkaError("KAFKA_STORAGE_ERROR", error.message);
+    }
+  }
+
+  /** Runs a lookup, which fails with a retriable error if the store cannot be read. */
+  lookUp<T>(find: () => T): T {
+    try {
+      return this.withCurrentManifest(find);
+    } catch (error) {
+      if (error instanceof StoreError) throw new KafkaError("KAFKA_STORAGE_ERROR", error.message);
+      throw error;
+    }
+  }
+
+  /** An object may be missing only because this broker's manifest is out of date. */
+  private withCurrentManifest<T>(read: () => T): T {
+    try {
+      return read();
+    } catch (error) {
+      if (isStoreError(error, "missing")) this.view.requireRecent();
+      throw error;
+    }
+  }
+
+  private readFrom(options: ReadOptions, upperOffset: number): RemoteRecords | "local" {
+    const { offset, bytesMax, minOneBatch } = options;
+    const [request] = this.chunks(offset, () => true);
+    if (request === undefined) return "local";
+    const slot = this.load(request);
+    return this.readFile(slot, (content) => {
+      const { file, index } = content;
+      const first = batchAt(content, offset)!;
+      const isWithin = upperOffset < request.chunk.nextOffset;
+      const limit = isWithin ? batchAt(content, upperOffset)!.position : file.size;
+      const length = Math.min(Math.max(bytesMax, first.size), limit - first.position);
+      if (length <= 0 || (!minOneBatch && bytesMax < first.size)) {
+        return { slice: null, aborted: [] };
+      }
+      file.requireCached(first.position, length);
+      const end = first.position + length;
+      const hasMore = end < limit || upperOffset > request.chunk.nextOffset;
+      const fail = (error: unknown) => this.context.cache.fail(slot, error as Error);
+      const slice = new LogSlice(file, first.position, length, hasMore, fail);
+      this.recordRead(slot, first.position, end === file.size);
+      const endOffset = index.offsets[index.positions.findIndex((at) => at >= end)] ?? Infinity;
+      const aborted = index.aborted.filter(({ firstOffset, lastOffset }) =>
+        lastOffset >= offset && firstOffset < endOffset
+      );
+      return { slice, aborted };
+    });
+  }
+
+  /** A reader that continues in a chunk, or reaches its end, is likely to need the next ones. */
+  private recordRead(slot: CacheSlot, position: number, isFinished: boolean): void {
+    const isSequential = isFinished || (slot.readPosition >= 0 && position > slot.readPosition);
+    slot.use = isFinished ? "finished" : "reading";
+    slot.readPosition = position;
+    if (!isSequential) return;
+    try {
+      const next = this.chunks(slot.request.chunk.nextOffset, () => true);
+      for (const request of next.take(READ_AHEAD_CHUNKS)) {
+        if (!this.context.cache.readAhead(request)) return;
+      }
+    } catch (error) {
+      // The read that needs the page waits for it, or reports the error.
+      if (!(error instanceof RemotePendingError || error instanceof StoreError)) throw error;
+    }
+  }
+
+  /** See `PartitionTier.findByTimestamp`. */
+  findByTimestamp(timestamp: number, search: BatchSearch): TimestampedOffset | null {
+    const { logStartOffset } = this.partition.log;
+    const { cipher = KEYLESS } = this.context.logs.logEnvironment;
+    const isMatch = (time: number, offset: number) => time >= timestamp && offset >= logStartOffset;
+    for (const request of this.chunks(logStartOffset, (each) => each.maxTimestamp >= timestamp)) {
+      const found = this.readFile(this.load(request), ({ file }) => {
+        for (const { batch } of scanBatches(file, 0, LOOKUP_SCAN_BYTES)) {
+          if (batch.maxTimestamp < timestamp || batch.nextOffset <= logStartOffset) continue;
+          const found = search(cipher.decrypted(batch), isMatch);
+          if (found !== null) return found;
+        }
+        return null;
+      });
+      if (found !== null) return found;
+    }
+    return null;
+  }
+
+  /** See `PartitionTier.maxTimestamp`. */
+  maxTimestamp(): number {
+    const { logStartOffset, localStartOffset } = this.partition.log;
+    if (logStartOffset >= localStartOffset) return -1;
+    return extentsOf(this.view.require())
+      .filter((each) => each.nextOffset > logStartOffset && each.baseOffset < localStartOffset)
+      .reduce((max, { maxTimestamp }) => Math.max(max, maxTimestamp), -1);
+  }
+
+  /** Yields the matching chunks that have records from `offset` up to the first local one. */
+  private *chunks(offset: number, matches: (range: Range) => boolean): Generator<ChunkRequest> {
+    const { localStartOffset } = this.partition.log;
+    if (offset >= localStartOffset) return;
+    const manifest = this.view.require();
+    const extents = extentsOf(manifest);
+    const isWanted = (range: Range) => range.nextOffset > offset && matches(range);
+    if (offset < (extents[0]?.baseOffset ?? Infinity)) throw this.notStored(offset);
+    for (const extent of extents) {
+      if (extent.baseOffset >= localStartOffset) return;
+      if (!isWanted(extent)) continue;
+      for (const entry of "chunks" in extent ? [extent] : this.view.requirePage(extent)) {
+        if (!isWanted(entry)) continue;
+        for (const chunk of entry.chunks) {
+          if (isWanted(chunk)) yield this.request(entry, chunk);
+          if (chunk.nextOffset >= localStartOffset) return;
+        }
+      }
+    }
+    const endOffset = continuationOffset(manifest);
+    if (endOffset < localStartOffset) throw this.notStored(endOffset);
+  }
+
+  private notStored(offset: number): StoreError {
+    const { name } = this.partition.log;
+    return new StoreError("missing", `the object store does not have offset ${offset} of ${name}`);
+  }
+
+  private request({ name }: Entry, chunk: Chunk): ChunkRequest {
+    const onSettled = (error: Error | null) => {
+      const counts = this.context.stats.of(this.partition.topic);
+      counts.fetchRequests++;
+      if (error === null) counts.fetchBytes += chunk.logBytes;
+      else counts.fetchErrors++;
+      this.onLoaded(error);
+    };
+    return { key: this.view.objects.prefix + name, chunk, onSettled };
+  }
+
+  /** Returns a slot that has its content. */
+  private load(request: ChunkRequest): CacheSlot {
+    const slot = this.context.cache.require(request);
+    if (slot === null) throw new StoreError("unavailable", "too many remote reads are queued");
+    const { error } = slot;
+    if (error instanceof StoreError) throw error;
+    if (error !== null) throw new StoreError("unavailable", error.message);
+    if (slot.content === null) throw new RemotePendingError(slot.settled.promise);
+    return slot;
+  }
+
+  /** A cache file that cannot be read is downloaded again. It must not take the log offline. */
+  private readFile<T>(slot: CacheSlot, read: (content: Content) => T): T {
+    try {
+      return read(slot.content!);
+    } catch (error) {
+      if (errorCodeOf(error) === "") throw error;
+      this.context.cache.fail(slot, error as Error);
+      throw new StoreError("unavailable", `failed to read a cached chunk: ${error}`);
+    }
+  }
+}
+
+/** Returns the batch that contains `offset` or the next batch, or null if there is neither. */
+function batchAt({ file, index }: Content, offset: number): BatchPosition | null {
+  const position = index.positions[index.offsets.findLastIndex((base) => base <= offset)] ?? 0;
+  return findBatch(file, offset, position);
+}

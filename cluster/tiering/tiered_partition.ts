@@ -1,0 +1,289 @@
+/**
+ * The tiered storage of one replica. Retention runs on each tick, independently of the store
+ * operations, which may hang or fail for hours.
+ */
+import { sleep } from "../../lib/async/clock.ts";
+import { StoreError } from "../../lib/object_store/object_store.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import type { PartitionLog } from "../../storage/log/log.ts";
+import { UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
+import { partitionPrefix } from "../../storage/remote/layout.ts";
+import { conflictsAt } from "../../storage/remote/log_history.ts";
+import { continuationOffset, type Manifest } from "../../storage/remote/manifest.ts";
+import { PartitionObjects } from "../../storage/remote/partition_objects.ts";
+import { restartFromStore } from "../../storage/remote/rebuild_log.ts";
+import { locallyExpiredEnd, retainedStart } from "../../storage/remote/remote_retention.ts";
+import { localTail } from "../../storage/remote/upload_plan.ts";
+import type { BatchSearch, TimestampedOffset } from "../../storage/segment/segment_scan.ts";
+import type { Partition } from "../replicas/partition.ts";
+import type { ReadOptions } from "../replicas/partition_reading.ts";
+import type { PartitionTier, RemoteRecords } from "../replicas/partition_tier.ts";
+import type { TieringContext } from "./context.ts";
+import { LeaderWork } from "./leader_work.ts";
+import { ManifestView } from "./manifest_view.ts";
+import { OvertakenError } from "./manifest_writer.ts";
+import { RemoteReader } from "./remote_reader.ts";
+import { RetriedTask } from "./retried_task.ts";
+import { statusOf, type TierStatus } from "./tier_status.ts";
+import { UploadLag } from "./upload_lag.ts";
+
+/** Work that is overtaken this many times in a row counts as failed, so that it backs off. */
+const OVERTAKEN_MAX = 3;
+
+/** A failed read stops being a problem once no consumer has repeated it for this long. */
+const READ_PROBLEM_MS_MAX = 60_000;
+
+export class TieredPartition implements PartitionTier {
+  private readonly view: ManifestView;
+  private readonly reader: RemoteReader;
+  private readonly task: RetriedTask;
+  private readonly lag: UploadLag;
+  /** Null unless this broker is the leader. */
+  private leader: LeaderWork | null = null;
+  /** Local retention has expired the segments below this offset. */
+  private expiredEnd = 0;
+  /** The leader's records that are not uploaded, as of the latest tick. */
+  private pending = { bytes: 0, segments: 0 };
+  private isChecking = false;
+  private isStopped = false;
+  private wasEnabled: boolean;
+
+  constructor(private readonly context: TieringContext, readonly partition: Partition) {
+    const { topic, topicId, index, log } = partition;
+    const objects = new PartitionObjects(context.io, partitionPrefix(topic, topicId, index));
+    const onLoaded = (error: unknown) => this.onLoaded(error);
+    this.view = new ManifestView(context, objects, onLoaded);
+    this.reader = new RemoteReader(context, partition, this.view, onLoaded);
+    this.task = new RetriedTask(context, `tiering ${log.name}`, () => this.work());
+    this.lag = new UploadLag(context.clock.now());
+    this.wasEnabled = log.config.remote !== null;
+  }
+
+  private get log(): PartitionLog {
+    return this.partition.log;
+  }
+
+  /** Applies the partition's current leadership and config. */
+  update(): void {
+    const { partition, leader } = this;
+    const isEnabled = this.log.config.remote !== null;
+    const isCurrent = isEnabled === this.wasEnabled &&
+      (partition.isLeader ? leader?.writer.leaderEpoch === partition.leaderEpoch : leader === null);
+    if (isCurrent) return;
+    if (leader !== null) leader.writer.isStopped = true;
+    if (isEnabled !== this.wasEnabled) this.view.stored = null;
+    this.wasEnabled = isEnabled;
+    this.leader = partition.isLeader
+      ? new LeaderWork(this.context, partition, this.view, this.lag)
+      : null;
+    this.task.restart();
+  }
+
+  /** Whether tiered storage is disabled, and this replica has nothing left to delete. */
+  get isDone(): boolean {
+    return this.leader?.isDone ?? false;
+  }
+
+  get status(): TierStatus {
+    const { log, lag, pending, leader } = this;
+    const manifest = leader === null ? this.view.manifest : leader.verified;
+    return statusOf(
+      { log, manifest, lag, pending, isLeader: leader !== null },
+      this.context.clock.now(),
+    );
+  }
+
+  /** Applies retention, and starts the store operations that are due. */
+  tick(): void {
+    const { clock, stats } = this.context;
+    if (this.isStopped || !this.log.isInUse) return;
+    this.lag.observe(this.log.logEndOffset, clock.now());
+    this.view.dropIdlePages();
+    const lastMs = stats.problems.size > 0 ? stats.problems.get(this.reading)?.lastMs : undefined;
+    if (clock.now() - (lastMs ?? Infinity) >= READ_PROBLEM_MS_MAX) stats.clear(this.reading);
+    void this.checkRetention();
+    if (this.leader?.mayBeDue) this.task.request();
+  }
+
+  private get reading(): string {
+    return `reading ${this.log.name}`;
+  }
+
+  private async checkRetention(): Promise<void> {
+    const { log, partition } = this;
+    const isStable = () =>
+      !this.isStopped && log === this.log && log.isInUse && !partition.isHeld &&
+      partition.truncation === null;
+    if (this.isChecking || !isStable()) return;
+    this.isChecking = true;
+    try {
+      const reading = log.newRead().run(() => isStable() ? this.readRetention() : null);
+      const startOffset = reading instanceof Promise ? await reading : reading;
+      if (startOffset !== null && isStable()) this.applyRetention(startOffset);
+      await this.evict(log, this.leader?.verified ?? null);
+    } catch (error) {
+      this.context.logger.error("retention failed", { log: log.name, error: String(error) });
+    } finally {
+      this.isChecking = false;
+    }
+  }
+
+  /** Returns the log start offset that total retention requires. Followers get it from the leader. */
+  private readRetention(): number {
+    const { log, leader } = this;
+    const nowMs = this.context.clock.now();
+    this.expiredEnd = locallyExpiredEnd(log, nowMs);
+    if (leader === null) return 0;
+    const { verified } = leader;
+    this.pending = localTail(log, verified === null ? 0 : continuationOffset(verified));
+    return log.isTiered ? retainedStart(log, verified, nowMs) : 0;
+  }
+
+  private applyRetention(startOffset: number): void {
+    const { log, leader } = this;
+    // Only closed segments can be deleted.
+    if (Math.max(startOffset, this.expiredEnd) >= log.logEndOffset) log.roll();
+    if (startOffset > log.logStartOffset && leader !== null) {
+      log.raiseLogStart(Math.min(startOffset, log.highWatermark));
+      this.context.logger.info("remote and local records expired", {
+        log: log.name,
+        logStartOffset: log.logStartOffset,
+      });
+      this.partition.notify();
+    }
+    if (leader === null && this.expiredEnd > log.localStartOffset) this.task.request();
+  }
+
+  /** Deletes the locally expired segments that the manifest lists. */
+  private async evict(log: PartitionLog, manifest: Manifest | null): Promise<void> {
+    if (manifest === null || manifest.startOffset > log.logStartOffset) return;
+    const { config } = log;
+    // Below the recovery point, the leader epochs are fsynced too.
+    const endOffset = Math.min(
+      this.expiredEnd,
+      manifest.endOffset,
+      log.recoveryPoint,
+      log.highWatermark,
+    );
+    if (endOffset <= log.localStartOffset || conflictsAt(log, manifest, endOffset - 1)) return;
+    const mayEvict = () =>
+      !this.isStopped && log.isInUse && log.config === config && config.remote?.copies === true &&
+      !config.compact && this.partition.truncation === null;
+    while (mayEvict() && log.evictBefore(endOffset)) await sleep(this.context.clock, 0);
+  }
+
+  private async work(): Promise<void> {
+    for (let overtaken = 0; !this.isStopped && this.log.isInUse;) {
+      const { leader } = this;
+      if (leader === null) return await this.follow();
+      try {
+        if (!await leader.step()) return;
+        overtaken = 0;
+        await this.checkRetention();
+      } catch (error) {
+        if (leader.writer.isStopped || !this.log.isInUse) continue;
+        if (!(error instanceof OvertakenError) || ++overtaken === OVERTAKEN_MAX) throw error;
+      }
+    }
+  }
+
+  /** A follower evicts only what it has just seen in its own store, which may not be the leader's. */
+  private async follow(): Promise<void> {
+    const { log } = this;
+    if (this.expiredEnd <= log.localStartOffset || log.config.remote === null) return;
+    const { config } = log;
+    const manifest = await this.readOwnManifest();
+    if (log.config !== config || log !== this.log || !log.isInUse) return;
+    this.adoptStart(manifest);
+    await this.evict(log, manifest);
+  }
+
+  private async readOwnManifest(): Promise<Manifest> {
+    const { claim, loads } = this.context;
+    const { generation } = await claim.require();
+    const { manifest } = await loads.run(() => this.view.read());
+    if (manifest.writer.generation > generation) await claim.renew();
+    return manifest;
+  }
+
+  /** After a crash, the checkpointed log start offset may be lower than the stored one. */
+  private adoptStart({ startOffset }: Manifest): void {
+    const { log, partition } = this;
+    if (log.isInUse && log.isTiered && partition.truncation === null && !partition.isHeld) {
+      log.raiseLogStart(Math.min(startOffset, log.localStartOffset, log.highWatermark));
+    }
+  }
+
+  private onLoaded(error: unknown): void {
+    if (this.isStopped) return;
+    const { stats } = this.context;
+    if (error === null) stats.clear(this.reading);
+    else stats.fail(this.reading, error);
+    const { manifest } = this.view;
+    if (manifest !== null) this.adoptStart(manifest);
+    this.partition.notify();
+  }
+
+  read(options: ReadOptions, upperOffset: number): RemoteRecords | "pending" | "local" {
+    return this.reader.read(options, upperOffset);
+  }
+
+  tieredEndOffset(): number {
+    return this.reader.lookUp(() => this.view.require().endOffset);
+  }
+
+  findByTimestamp(timestamp: number, search: BatchSearch): TimestampedOffset | null {
+    return this.reader.lookUp(() => this.reader.findByTimestamp(timestamp, search));
+  }
+
+  maxTimestamp(): number {
+    return this.reader.lookUp(() => this.reader.maxTimestamp());
+  }
+
+  async rebuildFollower(offset: number): Promise<void> {
+    const { io, logs, stats, logger } = this.context;
+    const { log, partition, partition: { leaderEpoch }, view: { objects } } = this;
+    const counts = stats.of(partition.topic);
+    const truncateFully = (offset: number) => {
+      log.setMarker(UNVERIFIED_MARKER, true);
+      return logs.truncateFullyAndStartAt(log, offset);
+    };
+    const exclusively = (work: () => Promise<void>) => {
+      const isCurrent = partition.leaderEpoch === leaderEpoch && log === this.log && log.isTiered;
+      if (!isCurrent || partition.truncation !== null) throw new OvertakenError();
+      return partition.runTruncation(work);
+    };
+    const isFromEnd = this.context.config.boolean("follower.fetch.last.tiered.offset.enable");
+    counts.buildAuxStateRequests++;
+    try {
+      const manifest = await this.readOwnManifest();
+      if (manifest.endOffset < offset) {
+        throw new StoreError(
+          "missing",
+          `the object store lacks records of ${log.name} that the leader has uploaded; set ` +
+            "takhin.remote.url to the same store on every broker",
+        );
+      }
+      const rebuild = { log, manifest, objects, io, truncateFully };
+      await restartFromStore(rebuild, isFromEnd ? Infinity : offset, exclusively);
+      stats.clear(this.reading);
+      logger.info("log continues after its remote records", {
+        log: log.name,
+        offset: log.logEndOffset,
+      });
+    } catch (error) {
+      if (error instanceof OvertakenError) throw new KafkaError("NOT_LEADER_OR_FOLLOWER");
+      counts.buildAuxStateErrors++;
+      if (!this.isStopped) stats.fail(this.reading, error);
+      throw error;
+    }
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    if (this.leader !== null) this.leader.writer.isStopped = true;
+    this.task.stop();
+    this.context.stats.clear(this.reading);
+    this.context.cache.evictAll(this.view.objects.prefix);
+  }
+}

@@ -1,0 +1,169 @@
+/** Tiered storage on one broker (KIP-405, ADR 29): attaches to its replicas and paces their work. */
+import { every, type Timer } from "../../lib/async/clock.ts";
+import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
+import { UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
+import { CacheFiles } from "../../storage/remote/cache_files.ts";
+import { ChunkCache } from "../../storage/remote/chunk_cache.ts";
+import type { ImageChanges } from "../image/apply.ts";
+import {
+  ConfigResourceType,
+  configsOf,
+  LeaderRecoveryState,
+  type PartitionImage,
+} from "../image/metadata_image.ts";
+import type { Partition } from "../replicas/partition.ts";
+import type { ReplicaTiering } from "../replicas/partition_tier.ts";
+import { ClusterTasks } from "./cluster_tasks.ts";
+import { taskIntervalMs, type TieringContext, type TieringOptions } from "./context.ts";
+import { RetriedTask } from "./retried_task.ts";
+import { StoreClaim } from "./store_claim.ts";
+import { TieredPartition } from "./tiered_partition.ts";
+import { TopicSweeper } from "./topic_sweeper.ts";
+
+const CONCURRENT_MANIFEST_READS_MAX = 16;
+
+export class Tiering implements ReplicaTiering {
+  readonly context: TieringContext;
+  readonly clusterTasks: ClusterTasks;
+  private readonly tiers = new Map<Partition, TieredPartition>();
+  private readonly sweeper: TopicSweeper;
+  /** Reports a wrong URL or wrong credentials at startup, even if no topic is tiered. */
+  private readonly check: RetriedTask;
+  private timer: Timer | null = null;
+  private isTicking = false;
+  private isStopped = false;
+
+  constructor(options: TieringOptions) {
+    const context = this.context = createContext(options);
+    this.clusterTasks = new ClusterTasks(context);
+    this.clusterTasks.add(this.sweeper = new TopicSweeper(context));
+    const claim = async () => void await context.claim.require();
+    this.check = new RetriedTask(context, "checking the object store", claim);
+  }
+
+  /** The replicas that are tiered, copied, or still deleting their objects. */
+  get partitions(): IterableIterator<TieredPartition> {
+    return this.tiers.values();
+  }
+
+  start(): void {
+    const { clock, config } = this.context;
+    this.check.request();
+    this.timer = every(clock, taskIntervalMs(config), () => void this.tick());
+  }
+
+  private async tick(): Promise<void> {
+    this.clusterTasks.tick();
+    if (this.isTicking) return;
+    this.isTicking = true;
+    await this.context.pacer.run(this.tickPartitions());
+    this.isTicking = false;
+  }
+
+  private *tickPartitions(): Steps<void> {
+    for (const [partition, tier] of this.tiers) {
+      if (tier.isDone || partition.log.isOffline) this.remove(partition);
+      else tier.tick();
+      yield;
+    }
+  }
+
+  onImage({ removedTopics }: ImageChanges): void {
+    if (removedTopics.size === 0) return;
+    for (const { name } of removedTopics.values()) this.context.stats.topics.delete(name);
+    this.sweeper.onTopicsRemoved();
+    this.clusterTasks.tick();
+  }
+
+  /** A new log of an old partition may replace one that was lost. */
+  onCreated({ log }: Partition, { leaderEpoch }: PartitionImage): void {
+    if (log.config.remote !== null && leaderEpoch > 0) log.setMarker(UNVERIFIED_MARKER, true);
+  }
+
+  /** Holds a leader that may lack stored records, until it has compared its log with the manifest. */
+  prepare(partition: Partition, image: PartitionImage): void {
+    const { log } = partition;
+    if (log.config.remote === null) return;
+    const isElected = image.leader === this.context.nodeId && !partition.isLeader;
+    // The only replica has everything that it uploaded, because it fsyncs before each upload.
+    const isUnclean = isElected && image.replicas.length > 1 &&
+      image.leaderRecoveryState === LeaderRecoveryState.RECOVERING;
+    if (isUnclean) log.setMarker(UNVERIFIED_MARKER, true);
+    if (isElected && log.hasMarker(UNVERIFIED_MARKER)) partition.isHeld = true;
+  }
+
+  update(partition: Partition): void {
+    if (this.isStopped || partition.image === null) return;
+    const isEnabled = partition.log.config.remote !== null;
+    if (!isEnabled) partition.log.setMarker(UNVERIFIED_MARKER, false);
+    if (partition.isHeld && (!isEnabled || !partition.isLeader)) this.release(partition);
+    let tier = this.tiers.get(partition);
+    const isDeleting = partition.isLeader && (tier !== undefined || this.wasDisabled(partition));
+    if (!isEnabled && !isDeleting) return this.remove(partition);
+    if (tier === undefined) {
+      this.tiers.set(
+        partition,
+        partition.tier = tier = new TieredPartition(this.context, partition),
+      );
+    }
+    tier.update();
+  }
+
+  private release(partition: Partition): void {
+    if (partition.truncation !== null && partition.isLeader) {
+      return void partition.truncation.then(() => this.update(partition));
+    }
+    partition.release();
+    if (partition.isLeader) this.context.onHoldChanged();
+  }
+
+  /** Disabling tiered storage requires this config, so the store may still have the topic's objects. */
+  private wasDisabled({ topic }: Partition): boolean {
+    const configs = configsOf(this.context.image(), ConfigResourceType.TOPIC, topic);
+    return configs.has("remote.log.delete.on.disable") || configs.has("remote.storage.enable");
+  }
+
+  remove(partition: Partition): void {
+    this.tiers.get(partition)?.stop();
+    this.tiers.delete(partition);
+    partition.tier = null;
+  }
+
+  /** Abandons the operations in flight, which the next leader repeats or cleans up. */
+  stop(): void {
+    this.isStopped = true;
+    this.timer?.cancel();
+    this.check.stop();
+    this.clusterTasks.stop();
+    this.context.cache.close();
+    for (const tier of this.tiers.values()) tier.stop();
+    this.context.io.close();
+  }
+}
+
+function createContext(options: TieringOptions): TieringContext {
+  const { config, clock, logs, logger, io } = options;
+  const cacheFiles = new CacheFiles({
+    environment: logs.logEnvironment,
+    directories: logs.directories,
+    bytesMax: config.number("takhin.remote.cache.bytes"),
+    onError: (error) => logger.warn("failed to remove a cached chunk", { error: String(error) }),
+  });
+  const cache = new ChunkCache(io, cacheFiles, clock, () => ({
+    downloadsMax: config.number("remote.log.reader.threads"),
+    queuedMax: config.number("remote.log.reader.max.pending.tasks"),
+    bytesPerSecond: config.number("remote.log.manager.fetch.max.bytes.per.second"),
+  }));
+  const pool = (name: "copier" | "expiration") =>
+    new ConcurrencyLimit(() => config.number(`remote.log.manager.${name}.thread.pool.size`), clock);
+  return {
+    ...options,
+    claim: new StoreClaim(options),
+    cache,
+    cacheFiles,
+    uploads: pool("copier"),
+    deletions: pool("expiration"),
+    loads: new ConcurrencyLimit(CONCURRENT_MANIFEST_READS_MAX, clock),
+  };
+}
