@@ -42,9 +42,9 @@ export const DEFAULT_TIMEOUTS: Config = Object.fromEntries([
 export class ScriptedCluster {
   readonly sim: Simulation;
   readonly network: Network;
-  private readonly machines: readonly Machine[];
+  protected readonly machines: readonly Machine[];
 
-  private constructor(config: Config, seed: number) {
+  protected constructor(config: Config, seed: number) {
     const sim = this.sim = new Simulation(seed, new Map());
     const network = this.network = new Network(sim);
     this.machines = NODE_IDS.map((id) =>
@@ -93,7 +93,7 @@ export class ScriptedCluster {
     return await client.request(api, version, body);
   }
 
-  private get running(): number[] {
+  protected get running(): number[] {
     return NODE_IDS.filter((id) => this.node(id).broker !== null);
   }
 

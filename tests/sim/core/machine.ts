@@ -1,6 +1,7 @@
 /** A simulated machine that runs one real node. Its disk persists across processes. */
 import { InProcessExecutor } from "../../../broker/produce/pool/in_process_executor.ts";
 import { JobAbortedError } from "../../../lib/async/jobs.ts";
+import type { MemoryStore } from "../../../lib/object_store/testing/memory_store.ts";
 import {
   type DiskOperation,
   FileSystemError,
@@ -123,6 +124,8 @@ export class Machine {
   hasClockSkew = true;
   /** The maximum time that a start spends loading other logs, in milliseconds. */
   loadingMsMax = 0;
+  /** The object store of the next start, if the config enables tiered storage. */
+  store: MemoryStore | null = null;
   /** Called before each start, while no process uses the disk. */
   beforeStart: () => void = () => {};
   /** Selects logged errors that do not fail the simulation. */
@@ -215,6 +218,7 @@ export class Machine {
       lock: () => ({ release() {} }),
       batchExecutor: () =>
         new InProcessExecutor((complete) => process.schedule(sim.between(0, JOB_MS_MAX), complete)),
+      objectStore: (observe) => this.store!.connect(observe, `${id}`),
       signal: abortController.signal,
     }).then((broker) => {
       if (process.isAlive) sim.log(`node ${id} is ready`);
