@@ -15,13 +15,13 @@ export interface Incarnation {
   readonly generation: number;
 }
 
-const RESOURCE_NAME = "takhin.remote";
+export const INCARNATION_RESOURCE = "takhin.remote";
 const LINEAGE = "takhin.remote.lineage";
 const GENERATION = "takhin.remote.generation";
 
 /** Returns null until the controller has written the incarnation. */
 export function incarnationOf(image: MetadataImage): Incarnation | null {
-  const values = configsOf(image, ConfigResourceType.BROKER, RESOURCE_NAME);
+  const values = configsOf(image, ConfigResourceType.BROKER, INCARNATION_RESOURCE);
   const [lineage, generation] = [values.get(LINEAGE), values.get(GENERATION)];
   if (lineage === undefined || generation === undefined) return null;
   return { lineage, generation: Number(generation) };
@@ -32,7 +32,7 @@ export function incarnationRecords({ lineage, generation }: Incarnation): Metada
   return [[LINEAGE, lineage], [GENERATION, String(generation)]].map(([name, value]) =>
     metadataRecord("ConfigRecord", 0, {
       resourceType: ConfigResourceType.BROKER,
-      resourceName: RESOURCE_NAME,
+      resourceName: INCARNATION_RESOURCE,
       name,
       value,
     })
