@@ -13,6 +13,8 @@ import type { MetadataImage } from "../image/metadata_image.ts";
 import type { StoreClaim } from "./store_claim.ts";
 import type { TieringStats } from "./tiering_stats.ts";
 
+const TASK_INTERVALS_PER_LONG_INTERVAL = 120;
+
 export interface TieringOptions {
   readonly nodeId: number;
   readonly clusterId: string;
@@ -47,5 +49,3 @@ export function taskIntervalMs(config: BrokerConfig): number {
 export function longIntervalMs(config: BrokerConfig): number {
   return TASK_INTERVALS_PER_LONG_INTERVAL * taskIntervalMs(config);
 }
-
-const TASK_INTERVALS_PER_LONG_INTERVAL = 120;

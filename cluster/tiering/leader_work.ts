@@ -42,7 +42,7 @@ export class LeaderWork {
   /** Whether tiered storage is disabled, and no object is left. */
   get isDone(): boolean {
     return this.partition.log.config.remote === null && this.writer.isLoaded && !this.mayBeDue &&
-      this.writer.manifest.endOffset === 0 && this.writer.manifest.retired.length === 0;
+      continuationOffset(this.writer.manifest) === 0 && this.writer.manifest.retired.length === 0;
   }
 
   /** Performs the most urgent operation. Returns false if there is none. */
@@ -60,7 +60,7 @@ export class LeaderWork {
 
   private async change(): Promise<boolean> {
     const { writer, uploader, cleanup } = this;
-    if (this.partition.log.config.remote === null && writer.manifest.endOffset > 0) {
+    if (this.partition.log.config.remote === null && continuationOffset(writer.manifest) > 0) {
       await writer.swap(emptied(writer.manifest, this.context.clock.now()));
       return true;
     }

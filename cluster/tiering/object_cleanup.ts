@@ -32,9 +32,10 @@ export class ObjectCleanup {
     private readonly writer: ManifestWriter,
   ) {}
 
-  get isStartBehind(): boolean {
-    return this.writer.exists &&
-      this.writer.manifest.startOffset < this.partition.log.logStartOffset;
+  private get isStartBehind(): boolean {
+    const { writer, partition: { log } } = this;
+    return log.config.remote !== null && writer.exists &&
+      writer.manifest.startOffset < log.logStartOffset;
   }
 
   private get deletable(): RetiredObject[] {

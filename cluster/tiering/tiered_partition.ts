@@ -97,6 +97,7 @@ export class TieredPartition implements PartitionTier {
   tick(): void {
     const { clock, stats } = this.context;
     if (this.isStopped || !this.log.isInUse) return;
+    this.update(); // A truncation can delay the start of leadership.
     this.lag.observe(this.log.logEndOffset, clock.now());
     this.view.dropIdlePages();
     const lastMs = stats.problems.size > 0 ? stats.problems.get(this.reading)?.lastMs : undefined;

@@ -12,6 +12,9 @@ import { longIntervalMs, taskIntervalMs, type TieringContext } from "./context.t
 /** After a deletion, the store is swept again at these multiples of the task interval, for late uploads. */
 const FOLLOW_UP_INTERVALS = [0, 2, 10];
 
+/** A short task interval must not make an idle cluster list the store all the time. */
+const PERIOD_MS_MIN = 10 * 60_000;
+
 export class TopicSweeper implements ClusterTask {
   readonly operation = "deleting the objects of deleted topics";
   /** When to sweep, on the monotonic clock. Ascending. */
@@ -35,12 +38,16 @@ export class TopicSweeper implements ClusterTask {
     const { dueMs } = this;
     const startedMs = clock.monotonic();
     await claim.require();
+    // One topic that cannot be deleted must not block the others.
+    let failure: unknown = null;
     for await (const { prefixes } of listPages(io, TOPICS_PREFIX, true)) {
       for (const prefix of prefixes) {
         const topicId = topicIdOfPrefix(prefix);
-        if (topicId !== null && !image().topicsById.has(topicId)) await this.sweep(prefix, topicId);
+        if (topicId === null || image().topicsById.has(topicId)) continue;
+        await this.sweep(prefix, topicId).catch((error) => failure ??= error);
       }
     }
+    if (failure !== null) throw failure;
     if (dueMs !== this.dueMs) return;
     const later = dueMs.filter((ms) => ms > startedMs);
     this.dueMs = later.length > 0 ? later : [clock.monotonic() + this.periodMs];
@@ -94,9 +101,6 @@ export class TopicSweeper implements ClusterTask {
     await io.delete([manifestKey]);
   }
 }
-
-/** A short task interval must not make an idle cluster list the store all the time. */
-const PERIOD_MS_MIN = 10 * 60_000;
 
 /** An image that has passed the topic's creation and lacks the topic proves its deletion. */
 function isDeletedAfter(image: MetadataImage, topicId: string, metadataOffset: number): boolean {

@@ -227,9 +227,8 @@ export function withStart(
 
 /** Retires all objects, because tiered storage was disabled. */
 export function emptied(manifest: Manifest, nowMs: number): Manifest {
-  const { startOffset, maxProducerId } = manifest;
   const retired = retire(manifest, extentsOf(manifest), nowMs);
-  return { ...EMPTY_MANIFEST, startOffset, maxProducerId, retired };
+  return { ...EMPTY_MANIFEST, maxProducerId: manifest.maxProducerId, retired };
 }
 
 /** Returns the leader epoch of the record at `offset`, or -1 if it is unknown. */
