@@ -338,6 +338,7 @@ export class Broker {
       image: () => this.metadata.loader.image,
       onHoldChanged: () => this.coordinators.onLeadershipChanged(),
     });
+    this.metadata.loader.onImage(this.tiering.checkpoints.onImage);
   }
 
   private catchUp(signal?: AbortSignal): Promise<void> {

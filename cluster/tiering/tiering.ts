@@ -14,6 +14,7 @@ import {
 } from "../image/metadata_image.ts";
 import type { Partition } from "../replicas/partition.ts";
 import type { ReplicaTiering } from "../replicas/partition_tier.ts";
+import { CheckpointTask } from "./checkpoint_task.ts";
 import { ClusterTasks } from "./cluster_tasks.ts";
 import { taskIntervalMs, type TieringContext, type TieringOptions } from "./context.ts";
 import { RetriedTask } from "./retried_task.ts";
@@ -26,6 +27,7 @@ const CONCURRENT_MANIFEST_READS_MAX = 16;
 export class Tiering implements ReplicaTiering {
   readonly context: TieringContext;
   readonly clusterTasks: ClusterTasks;
+  readonly checkpoints: CheckpointTask;
   private readonly tiers = new Map<Partition, TieredPartition>();
   private readonly sweeper: TopicSweeper;
   /** Reports a wrong URL or wrong credentials at startup, even if no topic is tiered. */
@@ -38,6 +40,7 @@ export class Tiering implements ReplicaTiering {
     const context = this.context = createContext(options);
     this.clusterTasks = new ClusterTasks(context);
     this.clusterTasks.add(this.sweeper = new TopicSweeper(context));
+    this.clusterTasks.add(this.checkpoints = new CheckpointTask(context));
     const claim = async () => void await context.claim.require();
     this.check = new RetriedTask(context, "checking the object store", claim);
   }
