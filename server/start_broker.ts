@@ -55,6 +55,7 @@ export interface StartOptions {
   readonly openSchemaValidator?: OpenSchemaValidator;
   /** Creates the executor for CPU-heavy work on produced batches (default: worker threads). */
   readonly batchExecutor?: () => BatchExecutor;
+  readonly objectStore?: Environment["objectStore"];
   /** Aborts startup during metadata catch-up or log recovery. It has no effect afterward. */
   readonly signal?: AbortSignal;
 }
@@ -98,6 +99,7 @@ function createEnvironment(options: StartOptions, onReleased?: () => void): Envi
     launchers: options.launchers,
     openSchemaValidator: options.openSchemaValidator,
     batchExecutor: options.batchExecutor,
+    objectStore: options.objectStore,
     onReleased,
   };
 }
