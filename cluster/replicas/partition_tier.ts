@@ -3,8 +3,6 @@ import type { LogSlice } from "../../storage/log/log_slice.ts";
 import type { AbortedRange } from "../../storage/remote/data_object.ts";
 import type { BatchSearch, TimestampedOffset } from "../../storage/segment/segment_scan.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import type { PartitionImage } from "../image/metadata_image.ts";
-import type { Partition } from "./partition.ts";
 import type { ReadOptions } from "./partition_reading.ts";
 
 /** A lookup needs data from the store. It must be repeated once `done` has resolved. */
@@ -42,15 +40,4 @@ export interface PartitionTier {
   maxTimestamp(): number;
   /** Empties a follower's log, which then continues from the first stored boundary at or after `offset`. */
   rebuildFollower(offset: number): Promise<void>;
-}
-
-/** The replica manager reports every change to its partitions. */
-export interface ReplicaTiering {
-  /** Called for a log that did not exist on the disk. */
-  onCreated(partition: Partition, image: PartitionImage): void;
-  /** Called before partition state is applied. */
-  prepare(partition: Partition, image: PartitionImage): void;
-  /** Called after the partition's state or config has changed. */
-  update(partition: Partition): void;
-  remove(partition: Partition): void;
 }

@@ -22,7 +22,7 @@ import {
 } from "../image/metadata_image.ts";
 import { PendingLogDeletions } from "./pending_log_deletions.ts";
 import { NewReplicas } from "./new_replicas.ts";
-import type { ReplicaTiering } from "./partition_tier.ts";
+import type { ReplicaTiering } from "./replica_tiering.ts";
 import { Partition } from "./partition.ts";
 import {
   ReplicaDirectories,

@@ -13,7 +13,7 @@ import {
   type PartitionImage,
 } from "../image/metadata_image.ts";
 import type { Partition } from "../replicas/partition.ts";
-import type { ReplicaTiering } from "../replicas/partition_tier.ts";
+import type { ReplicaTiering } from "../replicas/replica_tiering.ts";
 import { CheckpointTask } from "./checkpoint_task.ts";
 import { ClusterTasks } from "./cluster_tasks.ts";
 import { taskIntervalMs, type TieringContext, type TieringOptions } from "./context.ts";
