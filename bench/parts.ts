@@ -29,6 +29,7 @@ import type { TextSection } from "./result_types.ts";
 import type { Results } from "./results.ts";
 import { scaleResults } from "./scale/scale.ts";
 import { storageResults } from "./storage.ts";
+import { tiered } from "./tiered/tiered.ts";
 
 /**
  * A part that is not compared with Kafka. `directory` is empty, and the caller removes it
@@ -115,6 +116,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
     "extra",
   ),
   storage: standalone("the storage engine compared with raw disk I/O", storageResults, "extra"),
+  tiered: part("tiered storage on MinIO: produce, read, memory, idle", tiered, "extra"),
   compaction: standalone(
     "log compaction under load",
     (_rounds, directory) => compactionResults(directory),

@@ -67,6 +67,8 @@ async function install(): Promise<void> {
 }
 
 export interface S3ServerOptions {
+  /** Where the server's directory is created (default: the system's temporary directory). */
+  readonly parent?: string;
   /** Serves HTTPS with this key and certificate for 127.0.0.1, which `authority` signed. All PEM. */
   readonly tls?: { readonly key: string; readonly certificate: string; readonly authority: string };
 }
@@ -161,9 +163,9 @@ async function launch(
   throw new Error(`MinIO exited at startup: ${log}`);
 }
 
-export async function startS3Server({ tls }: S3ServerOptions = {}): Promise<S3Server> {
+export async function startS3Server({ tls, parent }: S3ServerOptions = {}): Promise<S3Server> {
   await install();
-  const directory = await TemporaryDirectory.create();
+  const directory = await TemporaryDirectory.create(parent);
   try {
     await Deno.mkdir(directory.join("certs"));
     if (tls !== undefined) {

@@ -5,8 +5,8 @@
 export class TemporaryDirectory implements AsyncDisposable {
   private constructor(readonly path: string) {}
 
-  static async create(): Promise<TemporaryDirectory> {
-    return new TemporaryDirectory(await Deno.makeTempDir({ prefix: "takhin_" }));
+  static async create(parent?: string): Promise<TemporaryDirectory> {
+    return new TemporaryDirectory(await Deno.makeTempDir({ dir: parent, prefix: "takhin_" }));
   }
 
   /** Returns a path inside the directory. */

@@ -19,7 +19,7 @@ export async function endToEnd(spec: EndToEndSpec): Promise<EndToEndResult> {
   const { recordBytes, recordsPerBatch, megabytesPerSecond, warmupSeconds, seconds } = spec;
   const batchesPerSecond = megabytesPerSecond * BYTES_PER_MB / (recordBytes * recordsPerBatch);
   const batches = Math.round(batchesPerSecond * (warmupSeconds + seconds));
-  const [frame] = await produceFrames(spec, 1);
+  const frames = await produceFrames(spec, 1);
   const [topicId] = await topicIds(spec);
   const producer = await RawConnection.connect(spec.port);
   const consumer = await RawConnection.connect(spec.port);
@@ -36,7 +36,7 @@ export async function endToEnd(spec: EndToEndSpec): Promise<EndToEndResult> {
       const dueMs = due.dueMs(batch * recordsPerBatch);
       await sleepUntil(dueMs);
       sendDelays.record((performance.now() - dueMs) * 1000);
-      await producer.send(frame);
+      await producer.send(frames[batch % frames.length]);
     }
   };
   const readResponses = async () => {

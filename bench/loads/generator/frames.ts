@@ -38,18 +38,29 @@ export async function topicIds(
   }
 }
 
-/** Returns requests that together write one batch to every partition of every topic. */
+/** Returns requests that together write each variant of the batch to every partition. */
 export async function produceFrames(
   target: Target,
   partitionsPerRequest: number,
 ): Promise<Uint8Array[]> {
   const { recordBytes, recordsPerBatch, acks, partitions, json } = target;
-  const records = json
-    ? createJsonBatch(recordBytes, recordsPerBatch, json.compression, Date.now())
-    : createBatch(recordBytes, recordsPerBatch, Compression.NONE, Date.now());
   const all = (await topicIds(target)).flatMap((topicId) =>
     Array.from({ length: partitions }, (_, index) => ({ topicId, index }))
   );
+  return Array.from({ length: json?.variants ?? 1 }, (_, variant) => {
+    const records = json
+      ? createJsonBatch(recordBytes, recordsPerBatch, json.compression, Date.now(), variant)
+      : createBatch(recordBytes, recordsPerBatch, Compression.NONE, Date.now());
+    return framesOf(records, all, partitionsPerRequest, acks);
+  }).flat();
+}
+
+function framesOf(
+  records: Uint8Array,
+  all: readonly { readonly topicId: string; readonly index: number }[],
+  partitionsPerRequest: number,
+  acks: Target["acks"],
+): Uint8Array[] {
   const frames: Uint8Array[] = [];
   for (let first = 0; first < all.length; first += partitionsPerRequest) {
     const byTopic = Map.groupBy(

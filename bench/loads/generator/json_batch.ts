@@ -12,8 +12,9 @@ export function createJsonBatch(
   recordCount: number,
   compression: CompressionId,
   timestamp: number,
+  variant = 0,
 ): Uint8Array {
-  const random = new SeededRandom(recordBytes);
+  const random = new SeededRandom(recordBytes + variant);
   const below = (bound: number) => Math.floor(random.fraction() * bound);
   const builder = new BatchBuilder({ compression });
   const encoder = new TextEncoder();

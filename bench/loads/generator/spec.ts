@@ -12,7 +12,11 @@ export interface Target {
   /** -1 means `acks=all`. */
   readonly acks: 1 | -1;
   /** If set, the values are JSON instead of random letters. */
-  readonly json?: { readonly compression: CompressionId };
+  readonly json?: {
+    readonly compression: CompressionId;
+    /** The number of different batches (default: 1). A repeated batch would compress too well. */
+    readonly variants?: number;
+  };
 }
 
 interface TimedTarget extends Target {
