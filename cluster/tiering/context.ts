@@ -10,6 +10,8 @@ import type { CacheFiles } from "../../storage/remote/cache_files.ts";
 import type { ChunkCache } from "../../storage/remote/chunk_cache.ts";
 import type { RemoteIo } from "../../storage/remote/remote_io.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
+import type { Manifest } from "../../storage/remote/manifest.ts";
+import type { Partition } from "../replicas/partition.ts";
 import type { StoreClaim } from "./store_claim.ts";
 import type { TieringStats } from "./tiering_stats.ts";
 
@@ -39,6 +41,17 @@ export interface TieringContext extends TieringOptions {
   readonly uploads: ConcurrencyLimit;
   readonly deletions: ConcurrencyLimit;
   readonly loads: ConcurrencyLimit;
+  /** The metadata offset at which this broker saw tiered storage being disabled for a partition. */
+  readonly disabledAt: WeakMap<Partition, number>;
+}
+
+/** Whether the manifest may be about to be emptied, so that no segment may be evicted because of it. */
+export function predatesDisabling(
+  { metadataOffset }: Manifest,
+  partition: Partition,
+  { disabledAt }: TieringContext,
+): boolean {
+  return metadataOffset < (disabledAt.get(partition) ?? -1);
 }
 
 export function taskIntervalMs(config: BrokerConfig): number {

@@ -2,10 +2,15 @@
 import { StoreError } from "../../lib/object_store/object_store.ts";
 import { EVICTED_MARKER, UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
 import { compareHistory } from "../../storage/remote/log_history.ts";
-import { continuationOffset, emptied, type Manifest } from "../../storage/remote/manifest.ts";
-import { rebuildAsLeader } from "../../storage/remote/rebuild_log.ts";
+import {
+  continuationOffset,
+  emptied,
+  extentsOf,
+  type Manifest,
+} from "../../storage/remote/manifest.ts";
+import { completeTransactions, rebuildAsLeader } from "../../storage/remote/rebuild_log.ts";
 import type { Partition } from "../replicas/partition.ts";
-import type { TieringContext } from "./context.ts";
+import { predatesDisabling, type TieringContext } from "./context.ts";
 import type { ManifestView } from "./manifest_view.ts";
 import { ManifestWriter } from "./manifest_writer.ts";
 import { ObjectCleanup } from "./object_cleanup.ts";
@@ -100,19 +105,21 @@ export class LeaderWork {
     await partition.truncation;
     writer.requireLeading();
     this.requireManifest();
-    // A held leader may lack committed records, which an earlier leader could still upload.
-    if (partition.isHeld || writer.isOfEarlierGeneration) await writer.swap(writer.manifest);
+    if (this.mustFence) await writer.swap(writer.manifest);
     const history = compareHistory(partition.log, writer.manifest);
-    if (history === "behind" || (history === "diverged" && partition.isHeld)) await this.rebuild();
-    else if (history === "diverged") this.handleDivergence();
+    const hasAppended = !partition.isHeld && partition.log.logEndOffset > this.epochStartOffset;
+    if (history === "contains") {
+      if (partition.isHeld) await this.restore(completeTransactions);
+    } else if (partition.isHeld || (history === "behind" && !hasAppended)) await this.rebuild();
+    else await this.handleDivergence();
     const { log } = partition;
     const { manifest } = writer;
-    if (!this.uploader.mustRewrite) log.leaderEpochs.prepend(manifest.epochs);
+    log.leaderEpochs.prepend(manifest.epochs);
     log.leaderEpochs.truncateFromStart(log.logStartOffset);
     // A gap means that records expired before they were uploaded, and a crash lost the new start.
     const hasGap = continuationOffset(manifest) < log.localStartOffset;
     const startOffset = hasGap ? log.localStartOffset : manifest.startOffset;
-    if (!this.uploader.mustRewrite) log.raiseLogStart(Math.min(startOffset, log.highWatermark));
+    log.raiseLogStart(Math.min(startOffset, log.highWatermark));
     log.setMarker(UNVERIFIED_MARKER, false);
     if (partition.isHeld) {
       partition.release();
@@ -121,6 +128,16 @@ export class LeaderWork {
     if (this.verified === null) {
       await this.uploader.inheritLag(Math.min(this.epochStartOffset, log.logEndOffset));
     }
+  }
+
+  /**
+   * A held leader may lack committed records, which an earlier leader could still upload. After
+   * tiered storage was disabled, the write that empties the manifest could still arrive.
+   */
+  private get mustFence(): boolean {
+    const { partition, writer } = this;
+    return partition.isHeld || writer.isOfEarlierGeneration ||
+      (writer.exists && predatesDisabling(writer.manifest, partition, this.context));
   }
 
   /** Treating the wrong store as an empty one would drop all evicted records from the log. */
@@ -136,14 +153,13 @@ export class LeaderWork {
     );
   }
 
-  private handleDivergence(): void {
-    const { log } = this.partition;
-    if (log.config.compact && log.logStartOffset >= log.localStartOffset) {
-      this.context.logger.warn("replacing a remote copy that differs from the log", {
-        log: log.name,
-      });
-      this.uploader.mustRewrite = true;
-      return;
+  /** The local records have been served. They replace the stored ones only if that loses no others. */
+  private async handleDivergence(): Promise<void> {
+    const { partition: { log }, writer, context: { logger, clock } } = this;
+    const isBackup = log.config.compact && log.logStartOffset >= log.localStartOffset;
+    if (isBackup || extentsOf(writer.manifest).length === 0) {
+      logger.warn("replacing a remote copy that differs from the log", { log: log.name });
+      return await writer.swap(emptied(writer.manifest, clock.now()));
     }
     throw new StoreError(
       "conflict",
@@ -153,7 +169,7 @@ export class LeaderWork {
   }
 
   private async rebuild(): Promise<void> {
-    const { logs, io, clock, logger, stats, onHoldChanged } = this.context;
+    const { logger, stats, onHoldChanged } = this.context;
     const { partition, partition: { log }, writer } = this;
     log.setMarker(UNVERIFIED_MARKER, true);
     if (!partition.isHeld) {
@@ -162,25 +178,31 @@ export class LeaderWork {
       onHoldChanged();
       await writer.swap(writer.manifest);
     }
-    const { manifest, view: { objects } } = writer;
     logger.warn("rebuilding log from the object store, which has records that the log lacks", {
       log: log.name,
       endOffset: log.logEndOffset,
-      remoteEndOffset: continuationOffset(manifest),
+      remoteEndOffset: continuationOffset(writer.manifest),
     });
+    const counts = stats.of(partition.topic);
+    counts.buildAuxStateRequests++;
+    await this.restore(rebuildAsLeader).catch((error) => {
+      counts.buildAuxStateErrors++;
+      throw error;
+    });
+  }
+
+  /** Modifies the log of a held leader. */
+  private async restore(modify: typeof rebuildAsLeader): Promise<void> {
+    const { logs, io, clock } = this.context;
+    const { partition, partition: { log }, writer } = this;
+    const { manifest, view: { objects } } = writer;
     const truncateFully = (offset: number) => {
       writer.requireLeading();
       return logs.truncateFullyAndStartAt(log, offset);
     };
     const rebuild = { log, manifest, objects, io, truncateFully };
-    const counts = stats.of(partition.topic);
-    counts.buildAuxStateRequests++;
-    await partition.runTruncation(() => rebuildAsLeader(rebuild, writer.leaderEpoch, clock.now()))
-      .catch((error) => {
-        counts.buildAuxStateErrors++;
-        throw error;
-      });
-    partition.onFlushed(log.logEndOffset);
+    await partition.runTruncation(() => modify(rebuild, writer.leaderEpoch, clock.now()));
+    if (log.durableOffset >= log.logEndOffset) partition.onFlushed(log.logEndOffset);
     writer.requireLeading();
   }
 }

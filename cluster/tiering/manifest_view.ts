@@ -45,6 +45,10 @@ export class ManifestView {
     return stored;
   }
 
+  clear(): void {
+    this.stored = this.reload = null;
+  }
+
   /** Responses may arrive out of order, so an older version is ignored. */
   adopt(stored: StoredManifest): void {
     if (stored.manifest.version >= (this.manifest?.version ?? 0)) this.stored = stored;

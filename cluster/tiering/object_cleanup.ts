@@ -62,6 +62,9 @@ export class ObjectCleanup {
     const epochs = leaderEpochs.all.filter(({ startOffset }) => startOffset < manifest.endOffset);
     const page = pageAcross(manifest, logStartOffset);
     const entries = page === undefined ? [] : await writer.view.objects.readPage(page);
+    // After a power failure, new records must not get offsets below the stored start.
+    const { log } = this.partition;
+    if (log.durableOffset < logStartOffset) await log.sync();
     const nowMs = this.context.clock.now();
     await writer.swap({ ...withStart(manifest, logStartOffset, entries, nowMs), epochs });
     return true;

@@ -18,7 +18,7 @@ import type { BatchSearch, TimestampedOffset } from "../../storage/segment/segme
 import type { Partition } from "../replicas/partition.ts";
 import type { ReadOptions } from "../replicas/partition_reading.ts";
 import type { PartitionTier, RemoteRecords } from "../replicas/partition_tier.ts";
-import type { TieringContext } from "./context.ts";
+import { predatesDisabling, type TieringContext } from "./context.ts";
 import { LeaderWork } from "./leader_work.ts";
 import { ManifestView } from "./manifest_view.ts";
 import { OvertakenError } from "./manifest_writer.ts";
@@ -46,7 +46,8 @@ export class TieredPartition implements PartitionTier {
   private pending = { bytes: 0, segments: 0 };
   private isChecking = false;
   private isStopped = false;
-  private wasEnabled: boolean;
+  /** Whether tiered storage was enabled at the latest `update`. */
+  wasEnabled: boolean;
 
   constructor(private readonly context: TieringContext, readonly partition: Partition) {
     const { topic, topicId, index, log } = partition;
@@ -71,7 +72,7 @@ export class TieredPartition implements PartitionTier {
       (partition.isLeader ? leader?.writer.leaderEpoch === partition.leaderEpoch : leader === null);
     if (isCurrent) return;
     if (leader !== null) leader.writer.isStopped = true;
-    if (isEnabled !== this.wasEnabled) this.view.stored = null;
+    if (isEnabled !== this.wasEnabled) this.view.clear();
     this.wasEnabled = isEnabled;
     this.leader = partition.isLeader
       ? new LeaderWork(this.context, partition, this.view, this.lag)
@@ -102,7 +103,7 @@ export class TieredPartition implements PartitionTier {
     this.view.dropIdlePages();
     const lastMs = stats.problems.size > 0 ? stats.problems.get(this.reading)?.lastMs : undefined;
     if (clock.now() - (lastMs ?? Infinity) >= READ_PROBLEM_MS_MAX) stats.clear(this.reading);
-    void this.checkRetention();
+    void this.checkRetention(true);
     if (this.leader?.mayBeDue) this.task.request();
   }
 
@@ -110,7 +111,8 @@ export class TieredPartition implements PartitionTier {
     return `reading ${this.log.name}`;
   }
 
-  private async checkRetention(): Promise<void> {
+  /** Only a tick may roll the log, or each upload of expired records would cause the next one. */
+  private async checkRetention(mayRoll: boolean): Promise<void> {
     const { log, partition } = this;
     const isStable = () =>
       !this.isStopped && log === this.log && log.isInUse && !partition.isHeld &&
@@ -120,7 +122,7 @@ export class TieredPartition implements PartitionTier {
     try {
       const reading = log.newRead().run(() => isStable() ? this.readRetention() : null);
       const startOffset = reading instanceof Promise ? await reading : reading;
-      if (startOffset !== null && isStable()) this.applyRetention(startOffset);
+      if (startOffset !== null && isStable()) this.applyRetention(startOffset, mayRoll);
       await this.evict(log, this.leader?.verified ?? null);
     } catch (error) {
       this.context.logger.error("retention failed", { log: log.name, error: String(error) });
@@ -137,14 +139,18 @@ export class TieredPartition implements PartitionTier {
     if (leader === null) return 0;
     const { verified } = leader;
     this.pending = localTail(log, verified === null ? 0 : continuationOffset(verified));
-    return log.isTiered ? retainedStart(log, verified, nowMs) : 0;
+    // The high watermark may have been below the stored start when the manifest was read.
+    return Math.max(
+      verified?.startOffset ?? 0,
+      log.isTiered ? retainedStart(log, verified, nowMs) : 0,
+    );
   }
 
-  private applyRetention(startOffset: number): void {
+  private applyRetention(startOffset: number, mayRoll: boolean): void {
     const { log, leader } = this;
     // Only closed segments can be deleted.
-    if (Math.max(startOffset, this.expiredEnd) >= log.logEndOffset) log.roll();
-    if (startOffset > log.logStartOffset && leader !== null) {
+    if (mayRoll && Math.max(startOffset, this.expiredEnd) >= log.logEndOffset) log.roll();
+    if (Math.min(startOffset, log.highWatermark) > log.logStartOffset && leader !== null) {
       log.raiseLogStart(Math.min(startOffset, log.highWatermark));
       this.context.logger.info("remote and local records expired", {
         log: log.name,
@@ -158,6 +164,7 @@ export class TieredPartition implements PartitionTier {
   /** Deletes the locally expired segments that the manifest lists. */
   private async evict(log: PartitionLog, manifest: Manifest | null): Promise<void> {
     if (manifest === null || manifest.startOffset > log.logStartOffset) return;
+    if (predatesDisabling(manifest, this.partition, this.context)) return;
     const { config } = log;
     // Below the recovery point, the leader epochs are fsynced too.
     const endOffset = Math.min(
@@ -180,7 +187,7 @@ export class TieredPartition implements PartitionTier {
       try {
         if (!await leader.step()) return;
         overtaken = 0;
-        await this.checkRetention();
+        await this.checkRetention(false);
       } catch (error) {
         if (leader.writer.isStopped || !this.log.isInUse) continue;
         if (!(error instanceof OvertakenError) || ++overtaken === OVERTAKEN_MAX) throw error;

@@ -9,8 +9,10 @@ import type { ImageChanges } from "../image/apply.ts";
 import {
   ConfigResourceType,
   configsOf,
+  isActive,
   LeaderRecoveryState,
   type PartitionImage,
+  recoveryCandidates,
 } from "../image/metadata_image.ts";
 import type { Partition } from "../replicas/partition.ts";
 import type { ReplicaTiering } from "../replicas/replica_tiering.ts";
@@ -58,6 +60,7 @@ export class Tiering implements ReplicaTiering {
 
   private async tick(): Promise<void> {
     this.clusterTasks.tick();
+    this.context.cacheFiles.measure(this.context.cache.bytes);
     if (this.isTicking) return;
     this.isTicking = true;
     await this.context.pacer.run(this.tickPartitions());
@@ -92,16 +95,23 @@ export class Tiering implements ReplicaTiering {
     // The only replica has everything that it uploaded, because it fsyncs before each upload.
     const isUnclean = isElected && image.replicas.length > 1 &&
       image.leaderRecoveryState === LeaderRecoveryState.RECOVERING;
-    if (isUnclean) log.setMarker(UNVERIFIED_MARKER, true);
+    // A comparison of logs (ADR 11) may have left out the replica that uploaded last.
+    const isUncompared = isElected && partition.image !== null &&
+      recoveryCandidates(partition.image).length > 0 &&
+      image.replicas.some((id) => !isActive(this.context.image(), id));
+    if (isUnclean || isUncompared) log.setMarker(UNVERIFIED_MARKER, true);
     if (isElected && log.hasMarker(UNVERIFIED_MARKER)) partition.isHeld = true;
   }
 
   update(partition: Partition): void {
     if (this.isStopped || partition.image === null) return;
+    const { disabledAt, image, logs } = this.context;
     const isEnabled = partition.log.config.remote !== null;
     if (!isEnabled) partition.log.setMarker(UNVERIFIED_MARKER, false);
     if (partition.isHeld && (!isEnabled || !partition.isLeader)) this.release(partition);
     let tier = this.tiers.get(partition);
+    if (!isEnabled && tier?.wasEnabled) disabledAt.set(partition, image().offset);
+    if (partition.log.isTiered && !tier?.wasEnabled) logs.checkpointLogStart(partition.log);
     const isDeleting = partition.isLeader && (tier !== undefined || this.wasDisabled(partition));
     if (!isEnabled && !isDeleting) return this.remove(partition);
     if (tier === undefined) {
@@ -151,7 +161,7 @@ function createContext(options: TieringOptions): TieringContext {
     environment: logs.logEnvironment,
     directories: logs.directories,
     bytesMax: config.number("takhin.remote.cache.bytes"),
-    onError: (error) => logger.warn("failed to remove a cached chunk", { error: String(error) }),
+    onError: (error) => logger.warn("failed to maintain the chunk cache", { error: String(error) }),
   });
   const cache = new ChunkCache(io, cacheFiles, clock, () => ({
     downloadsMax: config.number("remote.log.reader.threads"),
@@ -163,6 +173,7 @@ function createContext(options: TieringOptions): TieringContext {
   return {
     ...options,
     claim: new StoreClaim(options),
+    disabledAt: new WeakMap(),
     cache,
     cacheFiles,
     uploads: pool("copier"),

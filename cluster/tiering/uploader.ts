@@ -39,8 +39,8 @@ export class Uploader {
   private uploaded: Uploaded | null = null;
   /** When compaction was last seen not to have passed the uploaded records, on the monotonic clock. */
   private aheadOfCleanerMs = -Infinity;
-  /** Set if the stored records differ from those of a compacted log. */
-  mustRewrite = false;
+  /** A rewrite that only saves space waits until then after a failure, so that new records are uploaded. */
+  private rewriteAfterMs = -Infinity;
 
   /** @param onOrphan Called if an object may have been left that no manifest lists. */
   constructor(
@@ -141,11 +141,11 @@ export class Uploader {
     const { clock, config } = this.context;
     const { log, cleanedOffset, writer: { manifest } } = this;
     if (log.logStartOffset < log.localStartOffset) return false;
-    if (this.mustRewrite) return log.lastStableOffset > log.logStartOffset;
     if (log.lastStableOffset < manifest.endOffset) return false;
     if (cleanedOffset <= this.nextOffset) this.aheadOfCleanerMs = clock.monotonic();
     else if (this.mayMissTombstones(this.aheadOfCleanerMs)) return true;
     if (cleanedOffset <= manifest.rewrite.cleanedOffset) return false;
+    if (clock.monotonic() < this.rewriteAfterMs) return false;
     const intervals = (clock.now() - manifest.rewrite.timeMs) / longIntervalMs(config);
     const hasShrunk = totalsOf(manifest).logBytes >= log.size * REWRITE_SIZE_RATIO;
     return intervals >= (hasShrunk ? 1 : REWRITE_LONG_INTERVALS_MAX);
@@ -175,6 +175,7 @@ export class Uploader {
       }
     } catch (error) {
       this.onOrphan();
+      this.rewriteAfterMs = clock.monotonic() + longIntervalMs(this.context.config);
       throw error;
     }
     return { results, endOffset, rewrite: { timeMs: clock.now(), cleanedOffset } };
@@ -251,7 +252,6 @@ export class Uploader {
       epochs: log.leaderEpochs.all.filter(({ startOffset }) => startOffset < last.nextOffset),
     });
     if (rewrite === undefined) return;
-    this.mustRewrite = false;
     this.aheadOfCleanerMs = this.context.clock.monotonic();
   }
 }

@@ -230,6 +230,13 @@ export class LogManager {
     return this.directoryOf.get(log)?.id ?? "";
   }
 
+  /** Starts writing the log start offset, unless a crash would preserve it. */
+  checkpointLogStart(log: PartitionLog): void {
+    const directory = this.directoryOf.get(log);
+    if (directory === undefined || this.io.checkpointsOf(directory).hasLogStart(log)) return;
+    this.io.checkpoint("logStartOffsets");
+  }
+
   /** Returns the writeback of the log's directory, or undefined if the log is offline or deleted. */
   writebackOf(log: PartitionLog): DirectoryWriteback | undefined {
     const directory = this.directoryOf.get(log);

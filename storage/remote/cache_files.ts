@@ -10,7 +10,7 @@ import { type LogDirectory, REMOTE_INDEX_CACHE } from "../manager/log_directory.
 import { Segment } from "../segment/segment.ts";
 import { randomId } from "./layout.ts";
 
-/** The cache takes at most this fraction of the disk space that was free when it was first used. */
+/** The cache takes at most this fraction of the disk space that would be free without it. */
 const FREE_SPACE_FRACTION_MAX = 0.1;
 
 /** A discarded file stays open this long, for the responses that are still being sent from it. */
@@ -21,7 +21,7 @@ export interface CacheFilesOptions {
   readonly environment: LogEnvironment;
   readonly directories: readonly LogDirectory[];
   readonly bytesMax: number;
-  /** Called if a file cannot be removed. */
+  /** Called if a file cannot be removed, or the disk cannot be measured. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -49,6 +49,16 @@ export class CacheFiles {
 
   get bytesMax(): number {
     return Math.min(this.options.bytesMax, this.freeBytes * FREE_SPACE_FRACTION_MAX);
+  }
+
+  /** Measures the free space again, given the current size of the cache. */
+  measure(cachedBytes: number): void {
+    try {
+      const directory = this.current?.directory;
+      if (directory?.isWritable) this.freeBytes = directory.space().usableBytes + cachedBytes;
+    } catch (error) {
+      this.options.onError(error);
+    }
   }
 
   /** Throws if no log directory is online. */

@@ -4,7 +4,7 @@ import { continuationOffset, epochAt, type Manifest } from "./manifest.ts";
 
 /**
  * - `contains`: the log has every stored record that it has not evicted or deleted.
- * - `behind`: the store has later records, and the log has none that a later leader wrote.
+ * - `behind`: the store has later records, and the log has none of a later leader epoch.
  * - `diverged`: they have different records at the same offsets.
  */
 export type History = "contains" | "behind" | "diverged";
@@ -13,7 +13,7 @@ export function compareHistory(log: PartitionLog, manifest: Manifest): History {
   const { logStartOffset, logEndOffset, leaderEpochs: { all: epochs } } = log;
   const lastEpoch = logEndOffset > logStartOffset ? epochAt(epochs, logEndOffset - 1) : -1;
   if (logEndOffset < continuationOffset(manifest)) {
-    return lastEpoch > manifest.writer.leaderEpoch ? "diverged" : "behind";
+    return lastEpoch > (manifest.epochs.at(-1)?.epoch ?? -1) ? "diverged" : "behind";
   }
   const last = manifest.endOffset - 1;
   if (last < Math.max(logStartOffset, manifest.startOffset)) return "contains";

@@ -1,5 +1,5 @@
 /** Reads and writes the manifest and the pages of one partition. All methods throw `StoreError`. */
-import { listPages, StoreError } from "../../lib/object_store/object_store.ts";
+import { isStoreError, listPages, StoreError } from "../../lib/object_store/object_store.ts";
 import { decodeDocument, encodeDocument } from "./document.ts";
 import { MANIFEST_NAME, PAGE_SUFFIX } from "./layout.ts";
 import { EMPTY_MANIFEST, type Entry, type Manifest, type PageSummary } from "./manifest.ts";
@@ -67,8 +67,14 @@ export class PartitionObjects {
   }
 
   private async entriesOfRetired(name: string): Promise<string[]> {
-    const entries = name.endsWith(PAGE_SUFFIX) ? await this.tryReadPage(name) : null;
-    return entries?.map((entry) => entry.name) ?? [];
+    if (!name.endsWith(PAGE_SUFFIX)) return [];
+    try {
+      return (await this.tryReadPage(name))?.map((entry) => entry.name) ?? [];
+    } catch (error) {
+      // The entries of a corrupt page are deleted later, as unlisted objects.
+      if (isStoreError(error, "corrupt")) return [];
+      throw error;
+    }
   }
 
   /** Deletes retired objects. A page goes after its entries, so that a retry still finds them. */

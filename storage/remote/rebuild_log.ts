@@ -3,7 +3,6 @@ import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../log/log.ts";
-import type { Footer } from "./data_object.ts";
 import { continuationOffset, type Entry, type Manifest } from "./manifest.ts";
 import type { PartitionObjects } from "./partition_objects.ts";
 import type { RemoteIo } from "./remote_io.ts";
@@ -19,14 +18,14 @@ export interface Rebuild {
 
 /**
  * Empties the log at the first object boundary at or after `offset`, with the leader epochs and
- * producer state that it had there. The earlier records stay in the store. Returns that footer, or
- * null if no object is left. The log is modified within `exclusively`, after the last request.
+ * producer state that it had there. The earlier records stay in the store. The log is
+ * modified within `exclusively`, after the last request.
  */
 export async function restartFromStore(
   rebuild: Rebuild,
   offset: number,
   exclusively = (work: () => Promise<void>) => work(),
-): Promise<Footer | null> {
+): Promise<void> {
   const { log, manifest, objects, io } = rebuild;
   const entry = await entryEndingAt(rebuild, Math.min(offset, manifest.endOffset));
   const footer = entry === undefined
@@ -41,7 +40,6 @@ export async function restartFromStore(
     const snapshot = { offset: endOffset, entries: footer?.producers ?? [] };
     await log.restartAfterRemote(snapshot, manifest.epochs);
   });
-  return footer;
 }
 
 async function entryEndingAt(
@@ -63,26 +61,40 @@ export async function rebuildAsLeader(
   nowMs: number,
 ): Promise<void> {
   const { log } = rebuild;
-  const footer = log.config.compact
-    ? await download(rebuild)
-    : await restartFromStore(rebuild, Infinity);
+  if (log.config.compact) await download(rebuild);
+  else await restartFromStore(rebuild, Infinity);
+  await completeTransactions(rebuild, leaderEpoch, nowMs);
+  await log.sync();
+}
+
+/**
+ * Writes the markers of transactions that are open in the log, but start in the stored records.
+ * Uploads end at the last stable offset, so their coordinators have completed them already.
+ */
+export async function completeTransactions(
+  { log, manifest, objects, io }: Rebuild,
+  leaderEpoch: number,
+  nowMs: number,
+): Promise<void> {
+  const open = [...log.producerState.entries].filter(([, { currentTxnFirstOffset: first }]) =>
+    first >= 0 && first < manifest.endOffset
+  );
+  if (open.length === 0) return;
+  const last = manifest.entries.at(-1);
+  const footer = last && await io.readFooter(objects.prefix + last.name, last);
   requireInUse(log);
-  for (const [producerId, producer] of [...log.producerState.entries]) {
-    if (producer.currentTxnFirstOffset < 0) continue;
-    // Uploads end at the last stable offset, so each of these transactions had been completed.
+  for (const [producerId, { epoch, coordinatorEpoch }] of open) {
     const committed = footer?.abortedProducers.includes(producerId) === false;
-    const marker = { committed, coordinatorEpoch: producer.coordinatorEpoch, timestamp: nowMs };
-    const batch = endTxnMarkerBatch(marker, producerId, producer.epoch);
-    log.appendAsLeader(batch, leaderEpoch, "coordinator");
+    const marker = { committed, coordinatorEpoch, timestamp: nowMs };
+    log.appendAsLeader(endTxnMarkerBatch(marker, producerId, epoch), leaderEpoch, "coordinator");
   }
   log.flush(false);
   await log.sync();
 }
 
-async function download(rebuild: Rebuild): Promise<Footer | null> {
+async function download(rebuild: Rebuild): Promise<void> {
   const { log, manifest, objects, io } = rebuild;
   await rebuild.truncateFully(manifest.startOffset);
-  let last: Entry | null = null;
   for await (const entry of objects.entries(manifest)) {
     for (const chunk of entry.chunks) {
       if (chunk.nextOffset <= manifest.startOffset) continue;
@@ -94,15 +106,12 @@ async function download(rebuild: Rebuild): Promise<Footer | null> {
       log.appendAssigned(batches);
       log.flush(false);
     }
-    last = entry;
   }
-  const footer = last && await io.readFooter(objects.prefix + last.name, last);
   requireInUse(log);
   const endOffset = continuationOffset(manifest);
   if (log.logEndOffset < endOffset) log.skipTo(endOffset);
   log.raiseHighWatermark(endOffset);
   log.raiseLogStart(manifest.startOffset);
-  return footer;
 }
 
 function requireInUse(log: PartitionLog): void {
