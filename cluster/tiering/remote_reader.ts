@@ -44,7 +44,7 @@ export class RemoteReader {
     private readonly context: ReaderContext,
     private readonly partition: Partition,
     private readonly view: ManifestView,
-    private readonly onLoaded: (error: unknown) => void,
+    private readonly onLoaded: (error: unknown, key: string) => void,
   ) {}
 
   /** See `PartitionTier.read`. */
@@ -181,14 +181,15 @@ export class RemoteReader {
   }
 
   private request({ name }: Entry, chunk: Chunk): ChunkRequest {
+    const key = this.view.objects.prefix + name;
     const onSettled = (error: Error | null) => {
       const counts = this.context.stats.of(this.partition.topic);
       counts.fetchRequests++;
       if (error === null) counts.fetchBytes += chunk.logBytes;
       else counts.fetchErrors++;
-      this.onLoaded(error);
+      this.onLoaded(error, key);
     };
-    return { key: this.view.objects.prefix + name, chunk, onSettled };
+    return { key, chunk, onSettled };
   }
 
   /** Returns a slot that has its content. */

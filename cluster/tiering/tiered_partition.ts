@@ -3,7 +3,7 @@
  * operations, which may hang or fail for hours.
  */
 import { sleep } from "../../lib/async/clock.ts";
-import { StoreError } from "../../lib/object_store/object_store.ts";
+import { isStoreError, StoreError } from "../../lib/object_store/object_store.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import { UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
@@ -44,6 +44,8 @@ export class TieredPartition implements PartitionTier {
   private expiredEnd = 0;
   /** The leader's records that are not uploaded, as of the latest tick. */
   private pending = { bytes: 0, segments: 0 };
+  /** A missing or corrupt object, and the manifest that lists it. Other reads do not clear it. */
+  private lost: { readonly key?: string; readonly version: number } | null = null;
   private isChecking = false;
   private isStopped = false;
   /** Whether tiered storage was enabled at the latest `update`. */
@@ -52,7 +54,7 @@ export class TieredPartition implements PartitionTier {
   constructor(private readonly context: TieringContext, readonly partition: Partition) {
     const { topic, topicId, index, log } = partition;
     const objects = new PartitionObjects(context.io, partitionPrefix(topic, topicId, index));
-    const onLoaded = (error: unknown) => this.onLoaded(error);
+    const onLoaded = (error: unknown, key?: string) => this.onLoaded(error, key);
     this.view = new ManifestView(context, objects, onLoaded);
     this.reader = new RemoteReader(context, partition, this.view, onLoaded);
     this.task = new RetriedTask(context, `tiering ${log.name}`, () => this.work());
@@ -166,13 +168,11 @@ export class TieredPartition implements PartitionTier {
     if (manifest === null || manifest.startOffset > log.logStartOffset) return;
     if (predatesDisabling(manifest, this.partition, this.context)) return;
     const { config } = log;
-    // Below the recovery point, the leader epochs are fsynced too.
-    const endOffset = Math.min(
-      this.expiredEnd,
-      manifest.endOffset,
-      log.recoveryPoint,
-      log.highWatermark,
-    );
+    const storedEnd = Math.min(this.expiredEnd, manifest.endOffset, log.highWatermark);
+    // Below the recovery point, the leader epochs are fsynced too. After a crash, the recovery point
+    // would stay low until the next roll.
+    if (log.recoveryPoint < storedEnd && log.isInUse) log.syncs.scheduleClosedSegmentsSync();
+    const endOffset = Math.min(storedEnd, log.recoveryPoint);
     if (endOffset <= log.localStartOffset || conflictsAt(log, manifest, endOffset - 1)) return;
     const mayEvict = () =>
       !this.isStopped && log.isInUse && log.config === config && config.remote?.copies === true &&
@@ -222,12 +222,19 @@ export class TieredPartition implements PartitionTier {
     }
   }
 
-  private onLoaded(error: unknown): void {
+  /** @param key Set for a download of a data object. */
+  private onLoaded(error: unknown, key?: string): void {
     if (this.isStopped) return;
     const { stats } = this.context;
-    if (error === null) stats.clear(this.reading);
-    else stats.fail(this.reading, error);
-    const { manifest } = this.view;
+    const { lost, view: { manifest } } = this;
+    if (error !== null) {
+      stats.fail(this.reading, error);
+      const isLost = isStoreError(error, "missing") || isStoreError(error, "corrupt");
+      this.lost = isLost && manifest !== null ? { key, version: manifest.version } : null;
+    } else if (lost === null || lost.version !== manifest?.version || (key && key === lost.key)) {
+      stats.clear(this.reading);
+      this.lost = null;
+    }
     if (manifest !== null) this.adoptStart(manifest);
     this.partition.notify();
   }
