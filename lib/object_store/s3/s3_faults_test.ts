@@ -193,6 +193,15 @@ Deno.test("S3 store: a request or TLS handshake without a response times out", a
   }
 });
 
+Deno.test("S3 store: a PUT that is received but gets no response times out", async () => {
+  using server = new ScriptedServer([ignore]);
+  const put = server.store.put("a", utf8("body"));
+  const failed = assertFails(put, "unavailable", "timed out after 30000 ms");
+  await waitUntil(() => server.requests.length === 1);
+  server.clock.advance(INACTIVITY_TIMEOUT_MS);
+  await failed;
+});
+
 Deno.test("S3 store: a slow response times out only when it stops making progress", async () => {
   using server = new ScriptedServer([reply(206, "1234").slice(0, -4)]);
   const target = new Uint8Array(4);

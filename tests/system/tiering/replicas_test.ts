@@ -1,0 +1,185 @@
+/** Restarts, elections and lost replicas of tiered partitions. */
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { ErrorCode, errorName } from "../../../protocol/errors.ts";
+import { OffsetForLeaderEpoch } from "../../../protocol/messages/23_offset_for_leader_epoch.ts";
+import { DATA_SUFFIX, MANIFEST_NAME } from "../../../storage/remote/layout.ts";
+import { batchOf, produceBatch } from "../../support/wire_records.ts";
+import { TieredCluster } from "./tiered_cluster.ts";
+import { EARLIEST, EARLIEST_LOCAL, LATEST, type TieredTopic } from "./tiered_topic.ts";
+
+/** Restarts a node without its replica of the topic. */
+async function wipeReplica(cluster: TieredCluster, id: number, { name }: TieredTopic) {
+  await cluster.stop(id);
+  cluster.node(id).disk.remove(`/data/${name}-0`);
+  await cluster.start(id);
+}
+
+async function endOfEpoch(topic: TieredTopic, leaderEpoch: number): Promise<number[]> {
+  const topics = [{ topic: topic.name, partitions: [{ partition: 0, leaderEpoch }] }];
+  const response = await topic.request(OffsetForLeaderEpoch, 4, { replicaId: -1, topics });
+  const [found] = response.topics[0].partitions;
+  assertEquals(errorName(found.errorCode), "NONE");
+  return [found.leaderEpoch, found.endOffset];
+}
+
+const RESTARTS: Record<string, (cluster: TieredCluster) => Promise<void> | void> = {
+  "a graceful shutdown": (cluster) => cluster.stop(1),
+  "a power failure": (cluster) => cluster.node(1).crash("power lost"),
+  "the loss of the checkpoint files": (cluster) => {
+    cluster.node(1).crash("killed");
+    const { disk } = cluster.node(1);
+    const checkpoints = disk.paths.filter((path) =>
+      /^\/data\/(t-0\/)?[^/]+-checkpoint$/.test(path)
+    );
+    assert(checkpoints.length > 0);
+    for (const path of checkpoints) disk.remove(path);
+  },
+};
+
+// KAFKA-15351 and KAFKA-16146: after a restart, the log started at its first local segment.
+for (const [cause, stop] of Object.entries(RESTARTS)) {
+  TieredCluster.test(`the log start offset survives ${cause}`, {}, async (cluster) => {
+    const topic = await cluster.topic("t", { "flush.messages": "1" });
+    await topic.writeAndEvict(21);
+    for (const start of [0, 7]) {
+      await topic.deleteRecords(start);
+      await cluster.until("the start is stored", () => topic.manifest.startOffset === start);
+      await stop(cluster);
+      await cluster.start(1);
+      await cluster.runTasks(2);
+      assertEquals(await topic.offsetAt(EARLIEST_LOCAL), 20);
+      await topic.assertReadable(start);
+      assertEquals((await topic.listOffset(EARLIEST)).leaderEpoch, 0);
+    }
+  });
+}
+
+// KAFKA-15695: a rebuilt follower became the leader and served no remote records. In Kafka 4.3.1,
+// it can also lose the producer state and append a duplicate.
+TieredCluster.test(
+  "a rebuilt follower that becomes the leader serves remote records and detects duplicates",
+  { nodes: 3 },
+  async (cluster) => {
+    const topic = await cluster.topic("t", {}, [1, 2]);
+    await topic.write(3);
+    const batch = await topic.write(1, { producerId: 7, producerEpoch: 0, baseSequence: 0 });
+    await topic.writeAndEvict(18);
+    await wipeReplica(cluster, 2, topic);
+    await cluster.inSync("t", [1, 2]);
+    assertEquals(cluster.tiering(2).stats.of("t").buildAuxStateRequests, 1);
+    assertEquals(topic.log(2).localStartOffset, 20);
+    await cluster.stop(1);
+    await topic.assertReadable();
+    using client = await cluster.connect(2);
+    const { errorCode, baseOffset } = await produceBatch(client, "t", batch);
+    assertEquals([errorName(errorCode), baseOffset], ["NONE", 3]);
+    assertEquals(await topic.offsetAt(LATEST), 22);
+  },
+);
+
+// Redpanda 31060: a wrong end offset for an old epoch made consumers read everything again.
+TieredCluster.test(
+  "OffsetForLeaderEpoch returns the ends of evicted epochs, also on a rebuilt replica",
+  { nodes: 3 },
+  async (cluster) => {
+    const topic = await cluster.topic("t", {}, [1]);
+    const ends: number[][] = [];
+    for (const node of [2, 3, 1]) {
+      await topic.writeAndEvict(7);
+      ends.push([cluster.replicaOn(await topic.leader(), "t")!.leaderEpoch, topic.values.length]);
+      await topic.reassign([node]);
+    }
+    await topic.writeAndEvict(7);
+    assert(topic.log().localStartOffset > 21);
+    for (const end of ends) assertEquals(await endOfEpoch(topic, end[0]), end);
+    await cluster.stop(1);
+    await cluster.start(1);
+    for (const end of ends) assertEquals(await endOfEpoch(topic, end[0]), end);
+    await topic.assertReadable();
+  },
+);
+
+// By design, Kafka hides all remote segments if an empty replica becomes the leader.
+TieredCluster.test(
+  "a wiped only replica waits for the store, and continues after the uploaded records",
+  { nodes: 3 },
+  async (cluster) => {
+    const topic = await cluster.topic("t", { "unclean.leader.election.enable": "true" }, [1]);
+    await topic.writeAndEvict(22);
+    cluster.store.isDown = true;
+    await wipeReplica(cluster, 1, topic);
+    await cluster.until("node 1 is elected", () => cluster.leaderOf("t") === 1);
+    using client = await cluster.connect(1);
+    const { errorCode } = await produceBatch(client, "t", batchOf(["early"]));
+    assertEquals(errorName(errorCode), "NOT_LEADER_OR_FOLLOWER");
+    assertEquals((await topic.fetch(0, { node: 1 })).error, "NOT_LEADER_OR_FOLLOWER");
+    assertEquals((await topic.listOffset(LATEST, 1)).errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    cluster.store.isDown = false;
+    assertEquals(await topic.offsetAt(LATEST), 20);
+    await topic.writeAndEvict(6);
+    await topic.assertReadable();
+    await topic.assertStoreIsClean();
+  },
+);
+
+// By design, Kafka reuses the offsets of remote segments that an unclean leader lacks.
+TieredCluster.test(
+  "a stale replica that is elected uncleanly continues after the uploaded records",
+  { nodes: 3 },
+  async (cluster) => {
+    const topic = await cluster.topic("t", { "unclean.leader.election.enable": "true" }, [1, 2]);
+    await topic.write(3);
+    await cluster.stop(2);
+    await topic.writeAndEvict(19);
+    cluster.node(1).crash("killed");
+    await cluster.start(2);
+    assertEquals(await topic.offsetAt(LATEST), 20);
+    await topic.writeAndEvict(6);
+    await topic.assertReadable();
+    await cluster.start(1);
+    await cluster.inSync("t", [1, 2]);
+    await cluster.stop(2);
+    await topic.assertReadable();
+    await topic.assertStoreIsClean();
+  },
+);
+
+// KAFKA-16511: the overlapping segments of two leaders were never deleted.
+for (const [object, suffix] of [["data", DATA_SUFFIX], ["manifest", MANIFEST_NAME]]) {
+  TieredCluster.test(
+    `an old leader's late ${object} PUT changes no record and leaves no object`,
+    { nodes: 3 },
+    async (cluster) => {
+      const topic = await cluster.topic("t");
+      await topic.writeAndEvict(6);
+      const late = cluster.store.hold(topic.requests("PUT", suffix));
+      await topic.write(5);
+      await late.reached;
+      await cluster.stop(1);
+      await topic.writeAndEvict(10);
+      await topic.assertStoreIsClean();
+      const { entries } = topic;
+      late.release();
+      await cluster.runTasks(2);
+      assertEquals(topic.entries, entries);
+      await topic.assertReadable();
+      await topic.alter({ "retention.ms": "1" });
+      await cluster.until("all objects are deleted", () => topic.objects.length === 0);
+    },
+  );
+}
+
+TieredCluster.test(
+  "a follower whose store is not the leader's evicts nothing",
+  { nodes: 3 },
+  async (cluster) => {
+    await cluster.stop(2);
+    cluster.node(2).store = cluster.newStore();
+    await cluster.start(2);
+    const topic = await cluster.topic("t", {}, [1, 2]);
+    await topic.write(16);
+    await cluster.until("the leader has evicted", () => topic.log(1).localStartOffset === 15);
+    await cluster.runTasks();
+    assertEquals(topic.log(2).localStartOffset, 0);
+  },
+);

@@ -1,0 +1,99 @@
+/** Whole nodes on virtual time that share an in-memory object store, for the tests of tiered storage. */
+import type { TieringContext } from "../../../cluster/tiering/context.ts";
+import type { Tiering } from "../../../cluster/tiering/tiering.ts";
+import { MemoryStore } from "../../../lib/object_store/testing/memory_store.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
+import { ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
+import { internalsOf } from "../../sim/core/internals.ts";
+import { CONTROLLER_PORT, NODE_IDS } from "../../sim/core/machine.ts";
+import { runUntilDone } from "../../sim/core/simulation.ts";
+import { type Configs, TieredTopic } from "./tiered_topic.ts";
+
+/** `remote.log.manager.task.interval.ms` */
+export const TASK_INTERVAL_MS = 100;
+
+const CONFIG: Configs = {
+  "remote.log.storage.system.enable": "true",
+  // If a node ever ignored the injected store, this URL would fail without any network access.
+  "takhin.remote.url": "file:///dev/null/unused",
+  "remote.log.manager.task.interval.ms": `${TASK_INTERVAL_MS}`,
+  "remote.log.manager.task.retry.backoff.ms": "50",
+  "remote.log.manager.task.retry.backoff.max.ms": "200",
+  "min.insync.replicas": "1",
+};
+
+const SINGLE_NODE: Configs = {
+  "controller.quorum.voters": `1@10.0.0.1:${CONTROLLER_PORT}`,
+  "default.replication.factor": "1",
+  "offsets.topic.replication.factor": "1",
+  "transaction.state.log.replication.factor": "1",
+  "transaction.state.log.min.isr": "1",
+};
+
+export interface ClusterOptions {
+  /** The number of nodes (default: 1). */
+  readonly nodes?: 1 | 3;
+  readonly config?: Configs;
+  /** Called before the nodes start. */
+  readonly prepare?: (store: MemoryStore) => void;
+}
+
+export class TieredCluster extends ScriptedCluster {
+  readonly store: MemoryStore = this.newStore();
+
+  /** Registers a test that runs `script` against a new cluster. Set SEED for other network timings. */
+  static test(
+    name: string,
+    { nodes = 1, config, prepare }: ClusterOptions,
+    script: (cluster: TieredCluster) => Promise<void>,
+  ): void {
+    Deno.test(`tiered storage: ${name}`, async () => {
+      const all = { ...CONFIG, ...(nodes === 1 ? SINGLE_NODE : {}), ...config };
+      const cluster = new TieredCluster(all, Number(Deno.env.get("SEED") ?? 1));
+      const { sim, machines, store } = cluster;
+      for (const machine of machines) Object.assign(machine, { store, hasClockSkew: false });
+      prepare?.(store);
+      try {
+        const started = cluster.start(...NODE_IDS.slice(0, nodes));
+        await runUntilDone(sim, started.then(() => script(cluster)));
+      } catch (error) {
+        throw new Error(`${error}\n${sim.eventLog}`, { cause: error });
+      } finally {
+        for (const machine of machines) machine.crash("killed");
+      }
+    });
+  }
+
+  newStore(): MemoryStore {
+    return new MemoryStore(this.sim.clock, new SeededRandom(this.sim.seed));
+  }
+
+  /** Creates a tiered topic with one partition. By default, only its active segment stays local. */
+  topic(name: string, configs: Configs = {}, replicas = this.running): Promise<TieredTopic> {
+    return TieredTopic.create(this, name, configs, replicas);
+  }
+
+  tiering(id = 1): TieringContext {
+    return (internalsOf(this.node(id).broker!).replicas.tiering as Tiering).context;
+  }
+
+  /** The failing operations of a node, each as "operation: cause". */
+  problems(id = 1): string[] {
+    const { problems } = this.tiering(id).stats;
+    return Array.from(problems.values(), ({ operation, message }) => `${operation}: ${message}`);
+  }
+
+  untilProblem(pattern: RegExp, id = 1): Promise<void> {
+    const isReported = () => this.problems(id).some((each) => pattern.test(each));
+    return this.until(`node ${id} reports ${pattern}`, isReported);
+  }
+
+  untilNoProblems(id = 1): Promise<void> {
+    return this.until(`node ${id} reports no problem`, () => this.problems(id).length === 0);
+  }
+
+  /** Lets background work run, before a test asserts that it has not done something. */
+  runTasks(intervals = 5): Promise<void> {
+    return this.sim.sleep(intervals * TASK_INTERVAL_MS);
+  }
+}
