@@ -22,6 +22,8 @@ import { groupDelete, groupDescribe, groupList, groupMembers } from "./commands/
 import { importCommand } from "./commands/import.ts";
 import { logRepair } from "./commands/log_repair.ts";
 import { produce } from "./commands/produce.ts";
+import { remoteStatus, remoteVerify } from "./commands/remote/inspect.ts";
+import { remoteRestore } from "./commands/remote/restore.ts";
 import { groupResetOffsets } from "./commands/reset_offsets.ts";
 import { snapshotCreate, snapshotRestore, snapshotVerify } from "./commands/snapshot.ts";
 import { runProgram } from "./run_program.ts";
@@ -87,6 +89,9 @@ export const COMMANDS: readonly Command[] = [
   snapshotCreate,
   snapshotVerify,
   snapshotRestore,
+  remoteStatus,
+  remoteVerify,
+  remoteRestore,
   debugBundle,
   dumpLog,
   logRepair,

@@ -5,6 +5,7 @@ import { fastestAead } from "../lib/crypto/aead.ts";
 import { every, type Timer } from "../lib/async/clock.ts";
 import { isWorldReadable } from "../lib/fs/file_permissions.ts";
 import { systemFiles } from "../lib/fs/files.ts";
+import type { LogOutput } from "../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../lib/logging/rate_limited_warning.ts";
 import { BatchCipher } from "../storage/encryption/batch_cipher.ts";
 import { type EncryptionKeys, parseEncryptionKeys } from "../storage/encryption/encryption_keys.ts";
@@ -23,7 +24,12 @@ export class NodeEncryption {
   private timer: Timer | null = null;
 
   /** Throws `ConfigError` if the keys are invalid. */
-  constructor(private readonly config: BrokerConfig, private readonly environment: Environment) {
+  constructor(
+    private readonly config: BrokerConfig,
+    private readonly environment: Pick<Environment, "files" | "clock" | "random"> & {
+      readonly logger: LogOutput;
+    },
+  ) {
     const { random, logger, clock } = environment;
     const message = "encryption key is missing";
     const warning = new RateLimitedWarning(message, logger, clock);

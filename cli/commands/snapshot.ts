@@ -22,7 +22,8 @@ import { type Command, ExitCode, onlyArgument, PROGRAM } from "../command.ts";
 import { CONFIG_OPTIONS, configFrom } from "../config/options.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
-import { printError, printLine, Progress } from "../format/output.ts";
+import { printError, printLine, withProgress } from "../format/output.ts";
+import { sizeText } from "../format/size.ts";
 import { BrokerSource } from "../connection/snapshot_source.ts";
 import { VERSION } from "../../lib/version.ts";
 
@@ -55,31 +56,8 @@ async function reportingFailures(run: () => Promise<number>): Promise<number> {
   }
 }
 
-/** Runs a long operation and shows its current step on a terminal. */
-async function withProgress<T>(run: (onStep: (step: string) => void) => Promise<T>): Promise<T> {
-  let currentStep = "";
-  const progress = new Progress(() => currentStep);
-  try {
-    return await run((step) => {
-      currentStep = step;
-      progress.tick();
-    });
-  } finally {
-    progress.end();
-  }
-}
-
 function listFrom(text: string): string[] {
   return [...new Set(text.split(",").map((name) => name.trim()).filter((name) => name !== ""))];
-}
-
-const SIZE_UNITS = ["bytes", "KiB", "MiB", "GiB", "TiB"];
-
-function sizeText(bytes: number): string {
-  let unit = 0;
-  let size = bytes;
-  for (; size >= 1024 && unit < SIZE_UNITS.length - 1; unit++) size /= 1024;
-  return `${unit === 0 ? size : size.toFixed(1)} ${SIZE_UNITS[unit]}`;
 }
 
 function formatSummary(topics: readonly SnapshotTopic[]): string {

@@ -77,3 +77,19 @@ export class Progress {
     if (this.isVisible) writeAll(Deno.stderr, encoder.encode("\r\x1b[K"));
   }
 }
+
+/** Runs a long operation and shows its current step on a terminal. */
+export async function withProgress<T>(
+  run: (onStep: (step: string) => void) => Promise<T>,
+): Promise<T> {
+  let currentStep = "";
+  const progress = new Progress(() => currentStep);
+  try {
+    return await run((step) => {
+      currentStep = step;
+      progress.tick();
+    });
+  } finally {
+    progress.end();
+  }
+}

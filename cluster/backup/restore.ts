@@ -7,28 +7,19 @@ import { BrokerConfig } from "../../config/broker_config.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
-import { silentLog } from "../../lib/logging/log_output.ts";
 import type { Random } from "../../lib/random.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { encodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { DEFAULT_METADATA_LOG_CONFIG } from "../../raft/log/metadata_log_config.ts";
-import { RaftNode } from "../../raft/raft_node.ts";
 import { BOOTSTRAP_FILE, snapshotBytes } from "../../raft/log/snapshot.ts";
 import { writeCleanShutdown } from "../../storage/text_formats.ts";
 import { logConfigOf } from "../../storage/log/log_config.ts";
 import { writeMetaProperties } from "../../storage/manager/meta_properties.ts";
-import { createStandaloneLogEnvironment } from "../../storage/log/standalone_log.ts";
 import { SnapshotError } from "../../storage/backup/create.ts";
 import type { SnapshotTopic } from "../../storage/backup/manifest.ts";
 import { type RestoredBytes, restoreLogs } from "../../storage/backup/restore_logs.ts";
-import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { bootstrapRecords } from "../controller/bootstrap.ts";
-import { Controller } from "../controller/controller.ts";
-import { SUPPORTED_FEATURES } from "../features.ts";
+import { writeMetadataLog } from "./metadata_log.ts";
 import { restoredRecords } from "./restored_records.ts";
-
-/** Maximum number of metadata records per batch. */
-const RECORDS_PER_BATCH_MAX = 1000;
 
 export interface RestoreOptions {
   readonly files: FileSystem;
@@ -77,7 +68,15 @@ async function populateDirectory(options: RestoreOptions): Promise<RestoredBytes
       logConfigOf(new TopicConfig(new Map(Object.entries(configs)), defaults), defaults),
   });
   options.onStep("writing the metadata log");
-  const brokerEpoch = await writeMetadata(options, defaults, directoryId);
+  const brokerEpoch = await writeMetadataLog({
+    ...options,
+    directoryId,
+    logDirectoryIds: [directoryId],
+    bootstrap: bootstrapRecords(),
+    recordsVoter: false,
+    records: (image, brokerEpoch) =>
+      restoredRecords({ ...options, directoryId, brokerEpoch, image }),
+  });
   const bootstrap = snapshotBytes(bootstrapRecords().map(encodeMetadataRecord), clock.now());
   files.writeFileAtomic(joinPath(dataDirectory, BOOTSTRAP_FILE), bootstrap, true);
   writeCleanShutdown(files, dataDirectory, brokerEpoch);
@@ -85,61 +84,4 @@ async function populateDirectory(options: RestoreOptions): Promise<RestoredBytes
   // meta.properties.
   writeMetaProperties(files, dataDirectory, { nodeId, clusterId, directoryId }, clock.now());
   return restored;
-}
-
-/** Writes the metadata log and returns the node's broker epoch. */
-async function writeMetadata(
-  options: RestoreOptions,
-  config: BrokerConfig,
-  directoryId: string,
-): Promise<number> {
-  const { files, clock, random, dataDirectory, nodeId, clusterId } = options;
-  const failures: unknown[] = [];
-  const raft = new RaftNode({
-    nodeId,
-    directoryId,
-    directory: joinPath(dataDirectory, `${CLUSTER_METADATA_TOPIC}-0`),
-    files,
-    clock,
-    logEnvironment: createStandaloneLogEnvironment(options, failures),
-    config: DEFAULT_METADATA_LOG_CONFIG,
-    logger: silentLog,
-  });
-  const controller = new Controller({
-    raft,
-    config,
-    nodeId,
-    clusterId,
-    random,
-    logger: silentLog,
-    bootstrap: bootstrapRecords(),
-  });
-  raft.addListener(controller);
-  await raft.start();
-  // Without a previous registration, the first start would be treated as an unclean shutdown.
-  const { brokerEpoch } = await controller.registerBroker({
-    brokerId: nodeId,
-    clusterId,
-    incarnationId: randomUuid(random),
-    listeners: [],
-    features: SUPPORTED_FEATURES.map(({ name, min, max }) => ({
-      name,
-      minSupportedVersion: min,
-      maxSupportedVersion: max,
-    })),
-    rack: null,
-    isMigratingZkBroker: false,
-    logDirs: [directoryId],
-    previousBrokerEpoch: -1,
-  }, false);
-  const records = controller.inspect(({ image }) =>
-    restoredRecords({ ...options, directoryId, brokerEpoch, image })
-  );
-  for (let at = 0; at < records.length; at += RECORDS_PER_BATCH_MAX) {
-    const batch = records.slice(at, at + RECORDS_PER_BATCH_MAX);
-    await controller.submit(() => ({ records: batch, response: undefined }));
-  }
-  await raft.close();
-  if (failures.length > 0) throw failures[0];
-  return brokerEpoch;
 }

@@ -17,7 +17,7 @@ import { RaftLog } from "../log/raft_log.ts";
 import { ReplicatedLog } from "../log/replicated_log.ts";
 import type { SnapshotId } from "../log/snapshot.ts";
 import { SnapshotWriter } from "../log/snapshot_writer.ts";
-import type { VoterEntry } from "./voter_set.ts";
+import { type VoterEntry, voterEntry } from "./voter_set.ts";
 
 export interface StoppedMemberOptions extends StandaloneLogOptions {
   /** The metadata log directory. */
@@ -117,6 +117,16 @@ export class StoppedMember {
       dataVersion: entry === undefined ? 0 : 1,
       voterIds: entry === undefined ? [id] : null,
     });
+  }
+
+  /**
+   * Records the only static voter in the log, so that it stays the only voter whatever its
+   * configuration lists. It adds its endpoints when it starts.
+   */
+  async recordAsOnlyVoter(replica: ReplicaKey): Promise<void> {
+    const { log, options: { clock }, storedQuorum: { epoch } } = this;
+    log.appendVoters([voterEntry({ replica, endpoints: [] })], epoch, clock.now());
+    await this.raftLog.sync();
   }
 
   async close(): Promise<void> {

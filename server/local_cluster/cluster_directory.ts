@@ -46,6 +46,11 @@ export function readExistingCluster(files: FileSystem, directory: string): Exist
   };
 }
 
+/** `remote restore --nodes` writes only the first node's directory. Throws `MalformedFileError`. */
+export function restoredClusterId(files: FileSystem, directory: string): string | null {
+  return readMetaProperties(files, nodeDirectory(directory, 1))?.clusterId ?? null;
+}
+
 function readConfigs(files: FileSystem, path: string): Map<string, string> {
   return new Map(parseProperties(new TextDecoder().decode(files.readFile(path))));
 }

@@ -8,7 +8,11 @@ import type { FileSystem } from "../../lib/fs/files.ts";
 import { hostPort } from "../../lib/net/ip_address.ts";
 import type { Random } from "../../lib/random.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
-import { isSingleNodeDirectory, readExistingCluster } from "./cluster_directory.ts";
+import {
+  isSingleNodeDirectory,
+  readExistingCluster,
+  restoredClusterId,
+} from "./cluster_directory.ts";
 import { ReservedPorts } from "./free_ports.ts";
 import { generateNodeCredential } from "./internal_listeners.ts";
 import {
@@ -73,7 +77,8 @@ export function planCluster(
     const port = hasListeners || i > 0 ? portOf(listener) : existing?.port ?? portOf(listener);
     return withPort(listener, port === 0 ? findPort() : port);
   });
-  const clusterId = config.text("cluster.id") ?? existing?.clusterId ?? randomUuid(random);
+  const clusterId = config.text("cluster.id") ?? existing?.clusterId ??
+    restoredClusterId(files, directory) ?? randomUuid(random);
   const nodes = nodeConfigs({ ...common, listeners: listeners.join(",") }, {
     count,
     voters: existing?.voters ?? voterCountFor(count),

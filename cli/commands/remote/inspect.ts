@@ -1,0 +1,100 @@
+/** `remote status|verify`: read-only views of the object store of tiered storage. */
+import { readStatus, type StoreStatus } from "../../../cluster/remote_restore/status.ts";
+import { type Verification, verifyStore } from "../../../cluster/remote_restore/verify.ts";
+import { pluralize } from "../../../lib/text/pluralize.ts";
+import { printable } from "../../../lib/text/printable.ts";
+import { sumOf } from "../../../storage/remote/manifest.ts";
+import { type Command, ExitCode } from "../../command.ts";
+import { printError, printLine, withProgress } from "../../format/output.ts";
+import { sizeText } from "../../format/size.ts";
+import { table } from "../../format/table.ts";
+import {
+  STORE_NOTE,
+  STORE_OPTIONS,
+  storeConfig,
+  timeText,
+  timeWithAge,
+  withStore,
+} from "./store.ts";
+
+const JSON_OPTION = { summary: "Print the result as one JSON object" } as const;
+
+function printStatus(url: string, status: StoreStatus): void {
+  const { clusterId, generation, checkpoint, partitions, keyIds, unknownDirectories } = status;
+  const objects = pluralize(sumOf(partitions, (each) => each.objects), "object");
+  const stored = sizeText(sumOf(partitions, (each) => each.storedBytes));
+  printLine(`Object store:     ${url}`);
+  printLine(`Cluster:          ${clusterId}, generation ${generation}`);
+  printLine(
+    `Checkpoint:       ${checkpoint === null ? "none" : timeWithAge(checkpoint.createdMs)}`,
+  );
+  printLine(`Records:          ${objects}, ${stored}`);
+  printLine(`Encryption keys:  ${keyIds.join(", ") || "none"}`);
+  if (checkpoint !== null && checkpoint.omittedSecrets > 0) {
+    printLine(
+      "The checkpoint omits users and passwords, because the broker has no encryption key.",
+    );
+  }
+  const rows = partitions.map((each) => [
+    each.topic,
+    each.partition,
+    each.startOffset,
+    each.endOffset,
+    each.objects,
+    sizeText(each.logBytes),
+    sizeText(each.storedBytes),
+    each.lastUploadMs === null ? null : timeText(each.lastUploadMs),
+    each.keyIds.join(",") || null,
+  ]);
+  const header = "TOPIC,PARTITION,START,END,OBJECTS,LOG SIZE,STORED,LAST UPLOAD,KEYS".split(",");
+  if (rows.length > 0) printLine(`\n${table(header, rows).join("\n")}`);
+  if (unknownDirectories.length === 0) return;
+  printLine("\nThese directories are not in the checkpoint, so a restore skips them:");
+  for (const directory of unknownDirectories) printLine(`  ${printable(directory)}`);
+}
+
+export const remoteStatus: Command = {
+  name: "remote status",
+  summary: "Show the cluster checkpoint and the partitions in the object store",
+  usage: "remote status [OPTION]...",
+  options: { ...STORE_OPTIONS, json: JSON_OPTION },
+  notes: `${STORE_NOTE} END is the offset after the last uploaded record.`,
+  run: (args) =>
+    withStore(storeConfig(args), async (io, url) => {
+      const status = await readStatus(io);
+      if (args.has("json")) printLine(JSON.stringify({ url, ...status }));
+      else printStatus(url, status);
+      return ExitCode.OK;
+    }),
+};
+
+function printVerification({ partitions, objects, problems, unlisted }: Verification): void {
+  for (const key of unlisted) printLine(`Not in a manifest: ${printable(key)}`);
+  for (const problem of problems) printError(printable(problem));
+  const checked = `${pluralize(objects, "object")} in ${pluralize(partitions, "partition")}`;
+  const found = problems.length === 0 ? "no problems" : pluralize(problems.length, "problem");
+  printLine(`Verified ${checked}: ${found}.`);
+}
+
+export const remoteVerify: Command = {
+  name: "remote verify",
+  summary: "Verify that the object store is complete and not corrupt",
+  usage: "remote verify [--read-data] [OPTION]...",
+  options: {
+    "read-data": {
+      summary: "Download all objects and check their checksums and offsets (default: only sizes)",
+    },
+    ...STORE_OPTIONS,
+    json: JSON_OPTION,
+  },
+  notes: `${STORE_NOTE} The exit code is 1 if it finds a problem. An object that is not in a ` +
+    "manifest is\nnot a problem: it is still being uploaded, or its partition's leader deletes it later.",
+  run: (args) =>
+    withStore(storeConfig(args), async (io) => {
+      const readsData = args.has("read-data");
+      const result = await withProgress((onStep) => verifyStore({ io, readsData, onStep }));
+      if (args.has("json")) printLine(JSON.stringify(result));
+      else printVerification(result);
+      return result.problems.length === 0 ? ExitCode.OK : ExitCode.FAILED;
+    }),
+};

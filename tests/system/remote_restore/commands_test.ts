@@ -1,0 +1,94 @@
+/** `takhin remote status|verify|restore` on the store of a single node that has stopped. */
+import { existsSync, readdirSync } from "node:fs";
+import { assertEquals, assertMatch, assertStringIncludes } from "../../../lib/testing/assert.ts";
+import { KEYS, Site, succeeded } from "./fixture.ts";
+
+/** Leaves a store with two tiered topics and a user, and returns the cluster ID. */
+async function writeStore(site: Site, configs: Readonly<Record<string, string>>): Promise<string> {
+  await using cluster = await site.start("old", 1, configs);
+  const { command, create, produce } = site.clientOf(cluster);
+  await command("user", "add", "alice", "--password-file", await site.file("a long password\n"));
+  for (const topic of ["orders", "prices"]) {
+    await create(topic, ["-p", "1"], "remote.storage.enable=true");
+    await produce(topic, ["one", "two"]);
+  }
+  await site.untilCheckpoint(({ topicsByName }) => topicsByName.has("prices"));
+  await site.untilUploaded({ orders: 2, prices: 2 });
+  return cluster.clusterId;
+}
+
+function objectPaths({ storePath }: Site): string[] {
+  const names = readdirSync(storePath, { recursive: true, encoding: "utf8" });
+  return names.map((name) => `${storePath}/${name}`).filter((path) => Deno.statSync(path).isFile);
+}
+
+function contentsOf(site: Site): string[] {
+  return objectPaths(site).sort().map((path) => `${path} ${Deno.readFileSync(path).toHex()}`);
+}
+
+const dataObjectOf = (site: Site, topic: string) =>
+  objectPaths(site).find((path) => path.includes(`/${topic}.`) && path.endsWith(".data"))!;
+
+Deno.test("remote: status, verify, a dry run and a new cluster with the same ID change no object", async () => {
+  await using site = await Site.create();
+  assertStringIncludes((await site.remote("status")).err, "no cluster has used it");
+  const clusterId = await writeStore(site, KEYS);
+  const before = contentsOf(site);
+
+  const status = succeeded(await site.remote("status"));
+  assertStringIncludes(status, `${clusterId}, generation 0`);
+  assertMatch(status, /^Encryption keys: +first$/m);
+  assertMatch(status, /^orders +0 +0 +2 +1 /m);
+  const verified = succeeded(await site.remote("verify", "--read-data"));
+  assertEquals(verified, "Verified 2 objects in 2 partitions: no problems.\n");
+
+  const keyless = await site.restore("new", "--apply");
+  assertEquals(keyless.code, 1);
+  assertStringIncludes(keyless.err, "encrypted with key first");
+  const plan = succeeded(await site.restore("new", "--without-secrets"));
+  assertStringIncludes(plan, "not restored, because encryption key first is missing");
+  assertStringIncludes(plan, "Nothing was changed");
+  assertEquals(existsSync(site.directory.join("new")), false);
+  assertStringIncludes((await site.restore("old", "--apply")).err, "is not empty");
+
+  await using _empty = await site.start("empty", 1, { "cluster.id": clusterId });
+  await site.untilLogged("an earlier cluster with the same cluster ID");
+  assertEquals(contentsOf(site), before);
+});
+
+Deno.test("remote: verify reports corruption, and a restore that it interrupts can be run again", async () => {
+  await using site = await Site.create({ "initial.users": "admin:another password" });
+  await writeStore(site, {});
+  const [orders, prices] = [dataObjectOf(site, "orders"), dataObjectOf(site, "prices")];
+  const intact = await Deno.readFile(orders);
+  await Deno.writeFile(orders.replace(/[\da-f]{16}\.data$/, `${"0".repeat(16)}.data`), intact);
+  await Deno.writeFile(orders, intact.with(20, intact[20] ^ 1));
+  assertMatch(succeeded(await site.remote("verify")), /^Not in a manifest: .*0{16}\.data$/m);
+  const corrupt = await site.remote("verify", "--read-data");
+  assertEquals(corrupt.code, 1);
+  assertStringIncludes(corrupt.err, "does not match its checksum");
+  await Deno.writeFile(orders, intact.subarray(1));
+  await Deno.remove(prices);
+  const { problems } = JSON.parse((await site.remote("verify", "--json")).out);
+  assertMatch(problems.join("\n"), /orders.* bytes instead of \d+\n.*prices.* does not exist$/);
+  await Deno.writeFile(orders, intact);
+
+  const failed = await site.restore("new", "--apply");
+  assertEquals(failed.code, 1);
+  assertStringIncludes(failed.err, "skip the topic with --exclude-topic prices");
+  const report = succeeded(await site.restore("new", "--apply", "--exclude-topic", "prices"));
+  assertStringIncludes(report, "not restored, because the cluster had no encryption key");
+
+  // A local cluster keeps its only node in a subdirectory.
+  await Deno.mkdir(site.directory.join("local"));
+  await Deno.rename(site.directory.join("new"), site.directory.join("local", "node-1"));
+  await using cluster = await site.start("local", 1);
+  const { command, consume } = site.clientOf(cluster);
+  assertEquals(await consume("orders"), ["one", "two"]);
+  const users = await command("user", "list");
+  assertEquals([users.includes("admin"), users.includes("alice")], [true, false]);
+  await site.untilCheckpoint(({ topicsByName }) => !topicsByName.has("prices"));
+  await site.untilLogged("keeping remote objects of a topic that this cluster does not know");
+  const { generation, unknownDirectories } = await site.status();
+  assertEquals([generation, unknownDirectories.length], [2, 1]);
+});
