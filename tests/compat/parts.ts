@@ -25,6 +25,7 @@ import { serializers } from "./parts/serializers.ts";
 import { metadataSnapshots } from "./parts/metadata_snapshots.ts";
 import { strayLogs } from "./parts/stray_logs.ts";
 import { streams } from "./parts/streams.ts";
+import { tiered } from "./parts/tiered.ts";
 import { tools } from "./parts/tools.ts";
 import { topicSnapshots } from "./parts/topic_snapshots.ts";
 import { transactions } from "./parts/transactions.ts";
@@ -217,6 +218,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
       "server/monitoring/",
       "tests/compat/alerts/",
     ],
+  },
+  tiered: {
+    run: tiered,
+    lane: "parallel",
+    seconds: { small: 40, full: 40 },
+    protects: ["lib/object_store/", "config/topic/tiering_rules.ts"],
   },
   metadata_snapshots: {
     run: metadataSnapshots,

@@ -106,6 +106,7 @@ public final class MatrixClient {
             "key.deserializer", ByteArrayDeserializer.class.getName(),
             "value.deserializer", ByteArrayDeserializer.class.getName(),
             "auto.offset.reset", "none",
+            "isolation.level", System.getenv().getOrDefault("COMPAT_ISOLATION_LEVEL", "read_uncommitted"),
             "enable.auto.commit", "false"));
         addSecurity(config);
         try (KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(config);

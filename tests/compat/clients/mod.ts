@@ -65,10 +65,13 @@ function program(
   name: string,
   command: readonly string[],
   environmentOf: (security: ClientSecurity) => Record<string, string>,
+  defaultEnvironment: Record<string, string> = {},
 ): Writer & Reader {
   const options = (security?: ClientSecurity) => ({
     timeoutMs: TIMEOUT_MS,
-    env: security === undefined ? {} : { ...environmentOf(security), ...security.environment },
+    env: security === undefined
+      ? defaultEnvironment
+      : { ...environmentOf(security), ...security.environment },
   });
   return {
     name,
@@ -96,9 +99,12 @@ const withoutNullHeaders: Writer["limits"] = {
   }),
 };
 
+const JAVA_COMMAND = [...javaCommand(JAVA_HEAP_MIB, "warn"), "MatrixClient"];
+const FRANZ_GO_COMMAND = [cached("franz-go/client")];
+
 const java = program(
   "java",
-  [...javaCommand(JAVA_HEAP_MIB, "warn"), "MatrixClient"],
+  JAVA_COMMAND,
   (security) => ({ COMPAT_CLIENT_SECURITY: javaProperties(security) }),
 );
 const confluent = program(
@@ -144,9 +150,18 @@ const kcat: Writer & Reader = {
 /** Built only if a Go compiler is installed. */
 export const FRANZ_GO: Writer & Reader = program(
   "franz-go",
-  [cached("franz-go/client")],
+  FRANZ_GO_COMMAND,
   (security) => asEnvironment(franzGoSettings(security)),
 );
 
 export const WRITERS: readonly Writer[] = [kcat, kafkajs, java, confluent, kafkaPython];
 export const READERS: readonly Reader[] = [kcat, java, confluent, kafkaPython];
+
+const READ_COMMITTED = { COMPAT_ISOLATION_LEVEL: "read_committed" };
+
+/** Readers with `isolation.level=read_committed`, which is librdkafka's default. */
+export const COMMITTED_READERS: readonly Reader[] = [
+  program(java.name, JAVA_COMMAND, () => ({}), READ_COMMITTED),
+  confluent,
+  program(FRANZ_GO.name, FRANZ_GO_COMMAND, () => ({}), READ_COMMITTED),
+];

@@ -39,6 +39,12 @@ async function installFranzGo(log: (line: string) => void): Promise<void> {
 
 async function installJava(log: (line: string) => void): Promise<void> {
   await buildIfChanged("kafka", [compatFile("install/pom.xml")], log, installKafka);
+  await buildIfChanged(
+    "tiered-storage",
+    [compatFile("install/pom.xml")],
+    log,
+    installTieredStorage,
+  );
   const sources = (await filesBelow(compatFile("."))).filter((path) => path.endsWith(".java"));
   // This file is an input too, because it has the build options.
   const inputs = ["install/pom.xml", "install/mod.ts"].map(compatFile).concat(sources);
@@ -77,6 +83,19 @@ async function installKafka(directory: string): Promise<void> {
     `--file=${compatFile("install/pom.xml")}`,
     "dependency:copy-dependencies",
     "-DincludeScope=runtime",
+    `-DoutputDirectory=${directory}`,
+  ]);
+}
+
+/** Kafka's test JAR has the only RemoteStorageManager that it publishes. It is not on the class path. */
+async function installTieredStorage(directory: string): Promise<void> {
+  await mustDownload([
+    "mvn",
+    "--batch-mode",
+    "--quiet",
+    `--file=${compatFile("install/pom.xml")}`,
+    "dependency:copy",
+    "-Dartifact=org.apache.kafka:kafka-storage:${kafka.version}:jar:test",
     `-DoutputDirectory=${directory}`,
   ]);
 }

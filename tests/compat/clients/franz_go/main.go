@@ -156,7 +156,14 @@ func write(bootstrap, path, topic, codec string) {
 }
 
 func read(bootstrap, directory, topic string) {
+	isolation := kgo.ReadUncommitted()
+	if os.Getenv("COMPAT_ISOLATION_LEVEL") == "read_committed" {
+		isolation = kgo.ReadCommitted()
+	}
 	client := must(kgo.NewClient(append(options(bootstrap),
+		kgo.FetchIsolationLevel(isolation),
+		// The last offset of a partition may be a transaction marker.
+		kgo.KeepControlRecords(),
 		kgo.ConsumeTopics(topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 	)...))
@@ -175,7 +182,9 @@ func read(bootstrap, directory, topic string) {
 		fetches := client.PollFetches(context.Background())
 		check(fetches.Err())
 		fetches.EachRecord(func(record *kgo.Record) {
-			must(output.WriteString(lineOf(record)))
+			if !record.Attrs.IsControl() {
+				must(output.WriteString(lineOf(record)))
+			}
 			if record.Offset+1 >= remaining[record.Partition] {
 				delete(remaining, record.Partition)
 			}
