@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
 import { checkNodeConfig } from "../broker/configs/node_config.ts";
-import { incarnationOf } from "../cluster/image/incarnation.ts";
+import { INCARNATION_RESOURCE, incarnationOf } from "../cluster/image/incarnation.ts";
 import { ConfigResourceType, EMPTY_IMAGE } from "../cluster/image/metadata_image.ts";
 import { readStoredImage } from "../cluster/metadata/stored_image.ts";
 import { BrokerConfig } from "../config/broker_config.ts";
@@ -100,7 +100,10 @@ Deno.test("the incarnation survives restarts, and no request can read, list or a
   const first = data.incarnation();
   assertEquals(first?.generation, 0);
   await data.run(ENABLED, async (client) => {
-    const resource = { resourceType: ConfigResourceType.BROKER, resourceName: "takhin.remote" };
+    const resource = {
+      resourceType: ConfigResourceType.BROKER,
+      resourceName: INCARNATION_RESOURCE,
+    };
     const config = { name: "takhin.remote.generation", value: "7", configOperation: 0 };
     const resources = [{ ...resource, configurationKeys: null, configs: [config] }];
     const results = [

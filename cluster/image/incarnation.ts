@@ -2,8 +2,9 @@
  * The incarnation ties an object store to this metadata log, so that another cluster with the same
  * cluster ID cannot take over the store or delete its objects.
  *
- * It is stored as the configs of a broker with a non-numeric name. Kafka retains those but never
- * applies them, and no request can read, list or alter them.
+ * It is stored as the configs of a broker with a negative ID. Kafka retains those but never applies
+ * them, and no request can read, list or alter them. The name must be an integer, or Kafka's
+ * controller exits when it replays the record.
  */
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "./metadata_image.ts";
@@ -15,7 +16,7 @@ export interface Incarnation {
   readonly generation: number;
 }
 
-export const INCARNATION_RESOURCE = "takhin.remote";
+export const INCARNATION_RESOURCE = "-2";
 const LINEAGE = "takhin.remote.lineage";
 const GENERATION = "takhin.remote.generation";
 
