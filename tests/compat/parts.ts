@@ -223,7 +223,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
     run: tiered,
     lane: "parallel",
     seconds: { small: 40, full: 40 },
-    protects: ["lib/object_store/", "config/topic/tiering_rules.ts"],
+    protects: ["cluster/tiering/", "storage/remote/", "lib/object_store/"],
   },
   metadata_snapshots: {
     run: metadataSnapshots,

@@ -10,7 +10,7 @@ import type { KafkaTools } from "../kafka_tools.ts";
 import { createSite, type RunningNode, startKafka, startTakhin } from "../nodes.ts";
 import { cached, dataDirectory, emptyDirectory } from "../paths.ts";
 import { requireRecords } from "../records/lines.ts";
-import type { Report } from "../report.ts";
+import { type Report, requireSame } from "../report.ts";
 import { TIERED_COMMANDS, TOPIC, writeCommandFiles } from "./tiered_commands.ts";
 import {
   waitForEviction,
@@ -62,6 +62,12 @@ export async function tiered(report: Report, tools: KafkaTools): Promise<void> {
   await checkReaders(takhin, directory, report);
   if (isWritten) await new ToolPair({ kafka, takhin }, tools, report).compareAll(TIERED_COMMANDS);
   await report.check("the broker shuts down gracefully", () => takhin.stop());
+  await kafka.kill();
+  await report.check("Kafka starts on the broker's data directory", async () => {
+    await using successor = await startKafka(takhinSite);
+    const args = ["--bootstrap-server", successor.bootstrap, "--topic", TOPIC];
+    requireSame(await tools.mustRun("kafka-get-offsets", args), `${TOPIC}:0:1001\n`, "end offset");
+  });
 }
 
 async function checkReaders(node: RunningNode, directory: string, report: Report): Promise<void> {
