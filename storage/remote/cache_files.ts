@@ -73,9 +73,12 @@ export class CacheFiles {
     return this.current.path;
   }
 
-  /** Unique across runs, so that the removal of old files cannot hit a new one. */
+  /**
+   * Unique across runs, so that the removal of old files cannot hit a new one. Kafka with tiered
+   * storage deletes `.tmp` files in this directory, and does not start if it finds other unknown files.
+   */
   private newName(): string {
-    return `.${randomId(this.options.environment.random)}`;
+    return `.${randomId(this.options.environment.random)}.tmp`;
   }
 
   /** The directory is created by the writer of the file, off the event loop. */
