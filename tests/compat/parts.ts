@@ -222,7 +222,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   tiered: {
     run: tiered,
     lane: "parallel",
-    seconds: { small: 40, full: 40 },
+    seconds: { small: 40, full: 50 },
     protects: ["cluster/tiering/", "storage/remote/", "lib/object_store/"],
   },
   metadata_snapshots: {

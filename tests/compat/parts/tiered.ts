@@ -63,6 +63,7 @@ export async function tiered(report: Report, tools: KafkaTools): Promise<void> {
   if (isWritten) await new ToolPair({ kafka, takhin }, tools, report).compareAll(TIERED_COMMANDS);
   await report.check("the broker shuts down gracefully", () => takhin.stop());
   await kafka.kill();
+  if (report.isSmall) return report.notRun("Kafka on the broker's data directory");
   await report.check("Kafka starts on the broker's data directory", async () => {
     await using successor = await startKafka(takhinSite);
     const args = ["--bootstrap-server", successor.bootstrap, "--topic", TOPIC];
