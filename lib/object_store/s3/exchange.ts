@@ -1,35 +1,29 @@
 /** One HTTP request and its response, with streamed bodies and an inactivity timeout. */
-import {
-  type ClientRequest,
-  type IncomingHttpHeaders,
-  type IncomingMessage,
-  request as nodeRequest,
-} from "node:http";
 import type { Clock, Timer } from "../../async/clock.ts";
 import { concatenate } from "../../bytes.ts";
-import type { ConnectionPool, PooledRequestOptions } from "./connection_pool.ts";
+import type { Connection } from "./connection.ts";
+import type { ConnectionPool } from "./connection_pool.ts";
+import { type BodyOptions, type HttpResponse, readResponse } from "./response_reader.ts";
 
-export interface ExchangeRequest {
+export interface ExchangeRequest extends BodyOptions {
   readonly method: string;
   readonly url: URL;
+  /** They are sent as they are, so they must be valid, and include the host and the body's length. */
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
-  /** Receives the body of a successful response, if the body has exactly this length. */
-  readonly target?: Uint8Array;
-  /** The limit for any other body of a successful response. */
-  readonly bodyBytesMax: number;
 }
 
-export interface ExchangeResponse {
-  readonly status: number;
-  readonly headers: IncomingHttpHeaders;
-  /** `target` itself if it was filled. Null if the body is over the limit. */
-  readonly body: Uint8Array | null;
-}
+export type ExchangeResponse = HttpResponse;
 
 /** Each completed write counts as progress, so a slow upload of a large chunk does not time out. */
 const WRITE_BYTES_MAX = 256 * 1024;
-const ERROR_BODY_BYTES_MAX = 64 * 1024;
+
+function encodeHead({ method, url, headers }: ExchangeRequest): Uint8Array {
+  const fields = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`).join("");
+  return new TextEncoder().encode(
+    `${method} ${url.pathname}${url.search} HTTP/1.1\r\n${fields}\r\n`,
+  );
+}
 
 export class Exchange {
   /** Whether a reused connection broke before any response, as it does if it was closed while idle. */
@@ -37,12 +31,11 @@ export class Exchange {
 
   private readonly outcome = Promise.withResolvers<ExchangeResponse>();
   private readonly connecting = new AbortController();
-  private outgoing: ClientRequest | null = null;
+  private connection: Connection | null = null;
   private timer: Timer | null = null;
   private lastProgressMs = 0;
   private isSent = false;
-  private hasResponse = false;
-  private isSettled = false;
+  private state: "new" | "running" | "settled" = "new";
 
   constructor(
     private readonly request: ExchangeRequest,
@@ -51,28 +44,11 @@ export class Exchange {
   ) {}
 
   /** After this settles, `target` is no longer written to. */
-  run(agent: ConnectionPool): Promise<ExchangeResponse> {
-    const { method, url, headers } = this.request;
-    const options: PooledRequestOptions = {
-      agent,
-      method,
-      path: url.pathname + url.search,
-      headers,
-      connectSignal: this.connecting.signal,
-    };
-    const outgoing = this.outgoing = nodeRequest(options, (response) => this.receive(response));
+  run(pool: ConnectionPool): Promise<ExchangeResponse> {
+    this.state = "running";
     this.recordProgress();
     this.watch();
-    const onBroken = (error: Error) => {
-      if (this.isSettled) return;
-      this.wasConnectionStale = agent.hasReusedConnection(outgoing) && !this.hasResponse;
-      this.abort(error);
-    };
-    outgoing.on("error", onBroken);
-    outgoing.on("close", () => {
-      if (!this.hasResponse) onBroken(new Error("the server closed the connection"));
-    });
-    this.send(outgoing).catch((error) => this.abort(error));
+    this.exchange(pool).catch((error) => this.abort(error));
     return this.outcome.promise;
   }
 
@@ -81,19 +57,43 @@ export class Exchange {
     this.abort(new Error("the request was canceled"));
   }
 
-  private abort(error: Error): void {
-    if (this.outgoing !== null && this.settle(false)) this.outcome.reject(error);
+  private async exchange(pool: ConnectionPool): Promise<void> {
+    const reused = pool.reuse();
+    const connection = reused ?? await pool.connect(this.connecting.signal);
+    if (this.state === "settled") return connection.close();
+    this.connection = connection;
+    connection.onProgress = () => this.recordProgress();
+    // The server can respond before it has read the body, so both directions run concurrently.
+    this.send(connection).catch((error) => this.abort(error));
+    try {
+      if (!await connection.fill()) throw new Error("the server closed the connection");
+    } catch (error) {
+      this.wasConnectionStale = reused !== null && this.state === "running";
+      throw error;
+    }
+    const { response, isReusable } = await readResponse(connection, this.request);
+    if (!this.settle()) return;
+    // The idle connection must not retain this exchange and its buffers.
+    connection.onProgress = null;
+    // A server that rejects a body without reading it may close the connection without notice.
+    const isBodyRejected = response.status >= 300 && "content-length" in this.request.headers;
+    if (isReusable && this.isSent && !isBodyRejected) pool.release(connection);
+    else connection.close();
+    this.outcome.resolve(response);
   }
 
-  /** Returns false if the exchange is already settled. */
-  private settle(isReusable: boolean): boolean {
-    if (this.isSettled) return false;
-    this.isSettled = true;
+  private abort(error: Error): void {
+    if (!this.settle()) return;
+    this.connecting.abort();
+    this.connection?.close();
+    this.outcome.reject(error);
+  }
+
+  /** Returns false unless the exchange was running. */
+  private settle(): boolean {
+    if (this.state !== "running") return false;
+    this.state = "settled";
     this.timer?.cancel();
-    if (!isReusable) {
-      this.connecting.abort();
-      this.outgoing?.destroy();
-    }
     return true;
   }
 
@@ -107,52 +107,20 @@ export class Exchange {
     else this.abort(new Error(`timed out after ${this.timeoutMs} ms without progress`));
   }
 
-  /** Waits for each write, because the body may reuse the chunk's memory. */
-  private async send(outgoing: ClientRequest): Promise<void> {
+  /** Waits for each write, because the body may reuse the chunk's memory. Throws the body's errors. */
+  private async send(connection: Connection): Promise<void> {
+    // After a failed write, the read returns either the server's response or the connection's error.
+    const write = (bytes: Uint8Array) =>
+      connection.write(bytes).then(() => this.state === "running", () => false);
+    let head: Uint8Array | null = encodeHead(this.request);
     for await (const chunk of this.request.body) {
-      for (let from = 0; from < chunk.length && !this.isSettled; from += WRITE_BYTES_MAX) {
+      for (let from = 0; from < chunk.length; from += WRITE_BYTES_MAX) {
         const part = chunk.subarray(from, from + WRITE_BYTES_MAX);
-        // A failed write is reported by the request's "error" event.
-        const written = new Promise((resolve) => outgoing.write(part, resolve));
-        await Promise.race([written, this.outcome.promise]);
-        this.recordProgress();
+        // A small request is sent in one write, so the server cannot respond in the middle of it.
+        if (!await write(head === null ? part : concatenate([head, part]))) return;
+        head = null;
       }
-      if (this.isSettled) return;
     }
-    this.isSent = true;
-    outgoing.end();
-  }
-
-  private receive(response: IncomingMessage): void {
-    this.hasResponse = true;
-    this.recordProgress();
-    const { headers, statusCode: status = 0 } = response;
-    const { target, bodyBytesMax } = this.request;
-    const isSuccess = status >= 200 && status < 300;
-    const declared = Number(headers["content-length"] ?? target?.length ?? 0);
-    const sink = isSuccess && declared === target?.length ? target : null;
-    const limit = sink?.length ?? (isSuccess ? bodyBytesMax : ERROR_BODY_BYTES_MAX);
-    const chunks: Uint8Array[] = [];
-    let length = 0;
-    const finish = (body: Uint8Array | null) => {
-      if (this.settle(body !== null && this.isSent)) {
-        this.outcome.resolve({ status, headers, body });
-      }
-    };
-    const onIncomplete = () => this.abort(new Error("the response is incomplete"));
-    response.on("data", (chunk: Uint8Array) => {
-      if (this.isSettled) return;
-      if (length + chunk.length > limit) return finish(null);
-      if (sink === null) chunks.push(new Uint8Array(chunk));
-      else sink.set(chunk, length);
-      length += chunk.length;
-      this.recordProgress();
-    });
-    response.on("end", () => {
-      if (!response.complete || (sink !== null && length < sink.length)) onIncomplete();
-      else finish(sink ?? concatenate(chunks));
-    });
-    response.on("error", onIncomplete);
-    if (isSuccess && declared > limit) finish(null);
+    this.isSent = head === null || await write(head);
   }
 }

@@ -113,7 +113,7 @@ export class S3Client {
   close(): void {
     this.isClosed = true;
     for (const fail of this.inFlight) fail(closedError());
-    this.pool.destroy();
+    this.pool.close();
   }
 
   error({ operation, key }: S3Request, failure: StoreFailure, problem: string): StoreError {
@@ -126,7 +126,7 @@ export class S3Client {
     const { status, headers, credentials } = response;
     const code = textOf(xml, "Code");
     if (CREDENTIAL_CODES.includes(code)) this.credentials.invalidate(credentials);
-    const bucketRegion = headers["x-amz-bucket-region"] as string | undefined;
+    const bucketRegion = headers["x-amz-bucket-region"];
     const { failure, problem } = diagnose(
       { status, xml, bucketRegion },
       this.settings,

@@ -34,6 +34,7 @@ class ScriptedServer implements Disposable {
   readonly connections: Deno.TcpConn[] = [];
   readonly clock = new ManualClock();
   readonly store: S3Store;
+  closedByClient = 0;
   private readonly listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
 
   constructor(readonly replies: Reply[], scheme = "http") {
@@ -64,6 +65,7 @@ class ScriptedServer implements Disposable {
       const next = this.replies.shift()!;
       await (typeof next === "string" ? connection.write(utf8(next)) : next(connection));
     }
+    this.closedByClient++;
   }
 
   [Symbol.dispose](): void {
@@ -106,6 +108,64 @@ Deno.test("S3 store: an error response is classified and explained", async () =>
   }
 });
 
+const CHUNKED = 'HTTP/1.1 200 X\r\nETag: "1"\r\nTransfer-Encoding: chunked\r\n\r\n';
+
+const thenHangUp = (text: string): Reply => async (connection) => {
+  await connection.write(utf8(text));
+  connection.close();
+};
+
+Deno.test("S3 store: each HTTP framing is read, and reuses its connection only if it can", async () => {
+  const chunked = `${CHUNKED}1;a=b\r\na\r\n2\r\nbc\r\n0\r\ntrailer: 1\r\n\r\n`;
+  const bytewise: Reply = async (connection) => {
+    for (const byte of utf8(chunked)) await connection.write(Uint8Array.of(byte));
+  };
+  const cases: [Reply, connections: number][] = [
+    [chunked, 1],
+    [bytewise, 1],
+    [`HTTP/1.1 100 Continue\r\n\r\n${reply(200, "abc")}`, 1],
+    [reply(200, "abc", 'etag: "1"\r\nConnection: close\r\n'), 2],
+    [reply(200, "abc") + reply(200, "unrequested"), 2],
+    [thenHangUp('HTTP/1.0 200 X\r\netag: "1"\r\n\r\nabc'), 2],
+  ];
+  for (const [response, connections] of cases) {
+    using server = new ScriptedServer([response, response]);
+    assertEquals(await server.store.get("a"), { bytes: utf8("abc"), version: '"1"' });
+    const target = new Uint8Array(3);
+    await server.store.readRange("a", 0, target);
+    assertEquals([target, server.connections.length], [utf8("abc"), connections]);
+  }
+});
+
+Deno.test("S3 store: a malformed or truncated HTTP response is an error", async () => {
+  const cases: [Reply, string][] = [
+    [reply(200, "a", "content-length: 2\r\n"), "invalid HTTP Content-Length"],
+    [reply(200, "a", "transfer-encoding: chunked\r\n"), "invalid HTTP Transfer-Encoding"],
+    [reply(200, "a", "no colon\r\n"), "invalid HTTP header"],
+    [reply(200, "a", "a: b\r\n".repeat(201)), "more than 200 headers"],
+    [reply(200, "a", `a: ${"b".repeat(16 * 1024)}\r\n`), "line is longer"],
+    [`${CHUNKED}-1\r\n`, "invalid HTTP chunk size"],
+    [`${CHUNKED}1\r\nab\r\n`, "invalid HTTP chunk"],
+    [thenHangUp(`${CHUNKED}1\r\na\r\n`), "incomplete"],
+    [thenHangUp("HTTP/1.1 200 X\r\n"), "incomplete"],
+  ];
+  for (const [response, text] of cases) {
+    using server = new ScriptedServer([response]);
+    await assertFails(server.store.get("a"), "unavailable", text);
+  }
+  using server = new ScriptedServer([`${CHUNKED}${(GET_BYTES_MAX + 1).toString(16)}\r\n`]);
+  await assertFails(server.store.get("a"), "corrupt", "larger than");
+});
+
+Deno.test("S3 store: an idle connection that the server closes is not reused", async () => {
+  using server = new ScriptedServer([reply(200), reply(200)]);
+  await server.store.get("a");
+  await server.connections[0].closeWrite();
+  await waitUntil(() => server.closedByClient === 1);
+  await server.store.put("a", streamed(utf8("x")));
+  assertEquals(server.connections.length, 2);
+});
+
 Deno.test("S3 store: 404, 409 and 412 are conflicts only for a conditional PUT", async () => {
   const replies = [reply(404, errorXml("NoSuchKey")), reply(409), reply(412), reply(409)];
   using server = new ScriptedServer(replies);
@@ -113,15 +173,12 @@ Deno.test("S3 store: 404, 409 and 412 are conflicts only for a conditional PUT",
     await assertFails(server.store.put("a", utf8("x"), IF_ABSENT), "conflict");
   }
   await assertFails(server.store.put("a", utf8("x")), "unavailable");
-  assertEquals(server.connections.length, 1);
+  assertEquals(server.connections.length, 4, "a connection is not reused after a rejected body");
 });
 
 Deno.test("S3 store: a ranged read rejects a truncated body and any other range", async () => {
   const range = (text: string) => `content-range: bytes ${text}\r\n`;
-  const truncated: Reply = async (connection) => {
-    await connection.write(utf8(reply(206, "2345", range("2-5/10")).slice(0, -1)));
-    connection.close();
-  };
+  const truncated = thenHangUp(reply(206, "2345", range("2-5/10")).slice(0, -1));
   const cases: [Reply, StoreFailure, string][] = [
     [truncated, "unavailable", "incomplete"],
     [reply(206, "0123", range("0-3/10")), "unavailable", "instead of bytes 2-5"],
@@ -209,7 +266,9 @@ Deno.test("S3 store: a slow response times out only when it stops making progres
   await waitUntil(() => server.requests.length === 1);
   for (let index = 0; index < 3; index++) {
     await server.connections[0].write(Uint8Array.of(1));
-    await waitUntil(() => target[index] === 1);
+    // The byte can appear in the target one event loop iteration before its read resolves.
+    let sightings = 0;
+    await waitUntil(() => target[index] === 1 && ++sightings === 2);
     server.clock.advance(INACTIVITY_TIMEOUT_MS - 1);
   }
   server.clock.advance(1);
