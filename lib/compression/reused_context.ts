@@ -55,11 +55,11 @@ export class ReusedContext {
   /**
    * Processes one complete stream or frame, and returns the number of input bytes consumed. Throws
    * if the input is corrupt, or `OutputLimitError`. The caller must check that a zstd frame is not
-   * truncated.
+   * truncated. `chunkBytes` is how much output to request at a time.
    */
-  run(input: Uint8Array, output: OutputBuffer): number {
+  run(input: Uint8Array, output: OutputBuffer, chunkBytes = chunkBytesFor(input)): number {
     try {
-      return this.write(this.stream ??= this.open(), input, output);
+      return this.write(this.stream ??= this.open(), input, output, chunkBytes);
     } catch (error) {
       this.close(); // The context is in the middle of a stream.
       throw error;
@@ -87,7 +87,12 @@ export class ReusedContext {
     return stream;
   }
 
-  private write(stream: Stream, input: Uint8Array, output: OutputBuffer): number {
+  private write(
+    stream: Stream,
+    input: Uint8Array,
+    output: OutputBuffer,
+    chunkBytes: number,
+  ): number {
     const { _handle: handle, _writeState: state } = stream;
     const isZlib = this.library === "zlib";
     const finish = isZlib ? constants.Z_FINISH : constants.ZSTD_e_end;
@@ -95,7 +100,7 @@ export class ReusedContext {
     if (isZlib) handle.reset();
     for (let at = 0;;) {
       // One byte more than the limit shows whether the output exceeds it.
-      const space = Math.min(chunkBytesFor(input), output.remaining + 1);
+      const space = Math.min(chunkBytes, output.remaining + 1);
       output.reserve(space);
       handle.writeSync(finish, input, at, input.length - at, output.bytes, output.length, space);
       if (this.failure !== null) throw new Error(this.failure);

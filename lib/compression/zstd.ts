@@ -45,6 +45,35 @@ export function zstdCompress(bytes: Uint8Array, level: number): Uint8Array {
   return plainBytes(zstdCompressSync(bytes, optionsFor(level)));
 }
 
+/**
+ * Compresses and decompresses large frames in the caller's buffers. The one-shot functions leave
+ * several times the input's size to the garbage collector, which frees it late.
+ */
+export class ZstdBulkCodec {
+  private readonly compressor: ReusedContext;
+  private readonly decompressor = new ReusedContext("zstd", createZstdDecompress);
+
+  constructor(private readonly level: number) {
+    this.compressor = new ReusedContext("zstd", () => createZstdCompress(optionsFor(level)));
+  }
+
+  /** Appends one frame. Throws `OutputLimitError`. */
+  compress(bytes: Uint8Array, output: OutputBuffer): void {
+    if (canReuseContexts()) this.compressor.run(bytes, output);
+    else output.append(zstdCompress(bytes, this.level));
+  }
+
+  /**
+   * Appends the content of a frame. The caller must have verified that it is an unchanged result of
+   * `compress`, and `output` must have a finite limit. Throws `OutputLimitError`.
+   */
+  decompress(frame: Uint8Array, output: OutputBuffer): void {
+    // With space for the entire content, libzstd does not copy it through a window.
+    if (canReuseContexts()) this.decompressor.run(frame, output, Infinity);
+    else appendOneShot(output, (maxOutputLength) => zstdDecompressSync(frame, { maxOutputLength }));
+  }
+}
+
 /** One complete frame (RFC 8878, section 3.1.1). */
 export interface ZstdFrame {
   readonly bytes: Uint8Array;

@@ -4,12 +4,11 @@
  *
  *     codec (1)  count (4)  aborted transactions (24 each)  batches, compressed with the codec
  */
-import { OutputBuffer } from "../../lib/compression/output_buffer.ts";
-import { zstdCompress } from "../../lib/compression/zstd.ts";
+import { OutputBuffer, OutputLimitError } from "../../lib/compression/output_buffer.ts";
+import { ZstdBulkCodec } from "../../lib/compression/zstd.ts";
 import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { StoreError } from "../../lib/object_store/object_store.ts";
 import { getInt64, setInt64 } from "../../protocol/records/batch.ts";
-import { zstdDecompressFrames } from "../../protocol/records/compression/zstd_frames.ts";
 import type { ProducerSnapshotEntry } from "../producer/producer_snapshot.ts";
 import { decodeDocument, encodeDocument } from "./document.ts";
 import type { Chunk, Entry } from "./manifest.ts";
@@ -22,6 +21,7 @@ export const OBJECT_BYTES = 64 * 1024 * 1024;
 
 const Codec = { NONE: 0, ZSTD: 4 } as const;
 const ZSTD_LEVEL = 1;
+const zstd = new ZstdBulkCodec(ZSTD_LEVEL);
 
 /** Compression is used only if the result is at most this fraction of the input. */
 const COMPRESSED_RATIO_MAX = 0.8;
@@ -46,10 +46,21 @@ export interface Footer {
   readonly abortedProducers: readonly number[];
 }
 
-/** Returns the compressed batches, or null if compression saves too little. */
+let compressionOutput = new Uint8Array(0);
+
+/** Returns the compressed batches, which the next call overwrites, or null if they save too little. */
 export function compressBatches(batches: Uint8Array): Uint8Array | null {
-  const compressed = zstdCompress(batches, ZSTD_LEVEL);
-  return compressed.length <= batches.length * COMPRESSED_RATIO_MAX ? compressed : null;
+  const bytesMax = Math.floor(batches.length * COMPRESSED_RATIO_MAX);
+  // Untouched pages cost no memory, so the buffer has space for a typical chunk from the start.
+  if (compressionOutput.length === 0) compressionOutput = new Uint8Array(2 * CHUNK_BYTES);
+  const output = new OutputBuffer(compressionOutput, bytesMax);
+  try {
+    zstd.compress(batches, output);
+    return output.view();
+  } catch (error) {
+    if (error instanceof OutputLimitError) return null;
+    throw error;
+  }
 }
 
 export function encodeChunkHeader(
@@ -96,8 +107,13 @@ export function decodeChunk(
   });
   const payload = stored.subarray(HEADER_BYTES + aborted.length * ABORTED_BYTES);
   if (stored[0] === Codec.NONE) return { batches: payload, aborted };
-  const output = new OutputBuffer(scratch(chunk.logBytes), chunk.logBytes);
-  zstdDecompressFrames(payload, output, "fastest");
+  // The decoder needs one spare byte to detect excess output.
+  const output = new OutputBuffer(scratch(chunk.logBytes + 1), chunk.logBytes);
+  zstd.decompress(payload, output);
+  if (output.length !== chunk.logBytes) {
+    const problem = `the chunk at position ${chunk.position} has only ${output.length} bytes`;
+    throw new StoreError("corrupt", `${key} is corrupt: ${problem}`);
+  }
   return { batches: output.view(), aborted };
 }
 

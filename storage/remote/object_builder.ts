@@ -142,7 +142,7 @@ export class ObjectBuilder {
 
   private compress(run: Uint8Array): { bytes: Uint8Array; part: Uint8Array | FileRange } | null {
     const bytes = this.compresses ? compressBatches(run) : null;
-    const part = bytes !== null && bytes.length >= SPOOLED_BYTES_MIN ? this.toSpool(bytes) : bytes;
+    const part = bytes && (bytes.length >= SPOOLED_BYTES_MIN ? this.toSpool(bytes) : bytes.slice());
     this.compresses = part !== null;
     return bytes && part && { bytes, part };
   }
