@@ -5,6 +5,7 @@ import type { Partition } from "../../cluster/replicas/partition.ts";
 import type { Isolation } from "../../cluster/replicas/partition_reading.ts";
 import { RemotePendingError } from "../../cluster/replicas/partition_tier.ts";
 import { isInternalTopic } from "../../storage/topic_partition.ts";
+import { awaitWithTimeout, type Clock } from "../../lib/async/clock.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import {
@@ -45,6 +46,9 @@ const VERSION_OF_TIMESTAMP: ReadonlyMap<number, number> = new Map([
 const CONSUMER_REPLICA_ID = -1;
 const DEBUGGING_REPLICA_ID = -2;
 
+/** How long the lookup of the log start offset waits for a slow object store. */
+const MANIFEST_WAIT_MS_MAX = 1000;
+
 const LEADER_EPOCH_VERSION = 4;
 /** The first version whose clients understand OFFSET_NOT_AVAILABLE. */
 const OFFSET_NOT_AVAILABLE_VERSION = 5;
@@ -72,6 +76,9 @@ function isolationOf({ replicaId, isolationLevel }: ListOffsetsRequest): Isolati
 interface Lookup {
   read?: NonblockingRead;
   readonly search: BatchSearch;
+  readonly clock: Clock;
+  /** Whether the lookup of the log start offset has waited for the manifest. */
+  hasWaited?: boolean;
 }
 
 /** Throws `UncachedError`, `SearchPendingError` or `RemotePendingError` instead of waiting. */
@@ -99,6 +106,9 @@ function find(
         leaderEpoch: partition.leaderEpoch,
       };
     case Timestamp.EARLIEST:
+      if (request.replicaId < 0 && log.logStartOffset < log.localStartOffset) {
+        requireStoredStart(partition, lookup);
+      }
       return withEpoch(partition, log.logStartOffset);
     case Timestamp.EARLIEST_LOCAL:
       return withEpoch(partition, log.localStartOffset);
@@ -123,6 +133,21 @@ function find(
   if (found !== null && found.offset < partition.upperOffset(isolation)) return found;
   requireCurrentWatermark();
   return NOT_FOUND;
+}
+
+/**
+ * After a crash, the start of a tiered log may be too low until the manifest is read. The lookup
+ * waits for that once, and then returns what it knows.
+ */
+function requireStoredStart({ tier }: Partition, lookup: Lookup): void {
+  try {
+    if (!lookup.hasWaited) tier?.tieredEndOffset();
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error;
+    if (!(error instanceof RemotePendingError)) return;
+    lookup.hasWaited = true;
+    throw new RemotePendingError(awaitWithTimeout(lookup.clock, MANIFEST_WAIT_MS_MAX, error.done));
+  }
 }
 
 function withEpoch({ log }: Partition, offset: number): TimestampAndOffset {
@@ -154,7 +179,7 @@ function listOffset(
   requested: RequestedPartition,
   request: ListOffsetsRequest,
   context: RequestContext,
-  lookup: Lookup = { search: nonblockingSearch(context.services) },
+  lookup: Lookup = { search: nonblockingSearch(context.services), clock: context.services.clock },
 ): PartitionResponse | Promise<PartitionResponse> {
   const { services, version } = context;
   const { partitionIndex, timestamp } = requested;

@@ -3,7 +3,7 @@ import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { encodeDocument } from "../../../storage/remote/document.ts";
 import { DATA_SUFFIX, MANIFEST_NAME } from "../../../storage/remote/layout.ts";
 import { TieredCluster } from "./tiered_cluster.ts";
-import { LATEST } from "./tiered_topic.ts";
+import { EARLIEST, LATEST } from "./tiered_topic.ts";
 
 TieredCluster.test(
   "records that are written after a power failure survive an earlier DeleteRecords",
@@ -90,5 +90,23 @@ TieredCluster.test(
     }
     const uploads = cluster.store.requests.filter(isUpload).length;
     assert(uploads >= 1 && uploads <= 3, `${uploads} uploads`);
+  },
+);
+
+TieredCluster.test(
+  "after a crash, the earliest offset is that of a slow manifest and not of the old checkpoint",
+  {},
+  async (cluster) => {
+    const topic = await cluster.topic("t");
+    await topic.writeAndEvict(21);
+    await topic.deleteRecords(7);
+    await cluster.until("the start is stored", () => topic.manifest.startOffset === 7);
+    cluster.node(1).crash("killed");
+    const isRead = topic.requests("GET", MANIFEST_NAME);
+    cluster.store.intercept = (request) => isRead(request) ? { delayMs: 700 } : undefined;
+    await cluster.start(1);
+    await topic.leader();
+    assertEquals(topic.log().logStartOffset, 0);
+    assertEquals(await topic.offsetAt(EARLIEST), 7);
   },
 );
