@@ -18,6 +18,8 @@ const CONSUMER_REPLICA_ID = -1;
 /** The special ListOffsets timestamps for the end and the start of a partition. */
 export const LATEST = -1;
 export const EARLIEST = -2;
+/** The first offset that is on the leader's disk (KIP-405). */
+export const EARLIEST_LOCAL = -4;
 
 /** Where to start reading: the beginning, the end, an offset, or a Unix time in milliseconds. */
 export type StartPosition =

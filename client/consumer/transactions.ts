@@ -7,6 +7,7 @@ import {
   type FetchOptions,
   type FetchPosition,
 } from "./fetch.ts";
+import { KafkaError } from "../../protocol/errors.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
 
@@ -61,7 +62,11 @@ export async function fetchStored(
   return fetched;
 }
 
-/** Adds the aborted transactions to a read_uncommitted response, which does not list them. */
+/**
+ * Adds the aborted transactions to a read_uncommitted response, which does not list them. The second
+ * response can be shorter or empty if the records come from the object store. Batches that it does
+ * not cover are dropped, because their outcome is unknown; OFFSET_NOT_AVAILABLE is thrown if none remains.
+ */
 export async function withAbortedTransactions(
   client: ClusterClient,
   { topic, partition, offset }: FetchPosition,
@@ -73,5 +78,21 @@ export async function withAbortedTransactions(
     maxWaitMs: 0,
     bytesMax: batches.bytes.length,
   });
-  return { ...batches, aborted: response.get(partition)!.aborted };
+  const { bytes, aborted } = response.get(partition)!;
+  if (bytes.length >= batches.bytes.length) return { ...batches, aborted };
+  let coveredOffset = offset;
+  let coveredBytes = 0;
+  for (const batch of batchesOf(bytes)) coveredOffset = batch.nextOffset;
+  if (coveredOffset >= batches.lastStableOffset) return { ...batches, aborted };
+  for (const batch of batchesOf(batches.bytes)) {
+    if (batch.nextOffset > coveredOffset) break;
+    coveredBytes += batch.size;
+  }
+  if (coveredBytes > 0) {
+    return { ...batches, bytes: batches.bytes.subarray(0, coveredBytes), aborted };
+  }
+  throw new KafkaError(
+    "OFFSET_NOT_AVAILABLE",
+    `the leader did not list the aborted transactions at offset ${offset} of ${topic}-${partition}`,
+  );
 }

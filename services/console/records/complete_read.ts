@@ -1,8 +1,13 @@
 /** Reading for exports and `consume`, which must fail rather than omit a record. */
+import { sleep } from "../../../lib/async/clock.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { FetchedBatches, FetchOptions } from "../../../client/consumer/fetch.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
-import { fetchStored } from "../../../client/consumer/transactions.ts";
+import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../../../client/consumer/remote_fetch.ts";
+
+/** A new leader's high watermark can lag behind the old leader's for a moment. */
+const EMPTY_FETCHES_MAX = 20;
+const BACKOFF_MS = 250;
 
 export interface PartitionPosition {
   readonly topic: string;
@@ -22,17 +27,21 @@ export async function fetchExisting(
   options: FetchOptions,
 ): Promise<FetchedBatches> {
   const location = `offset ${offset} of ${topic}-${partition}`;
+  const beforeFetch = async () => {
+    if ((await client.topic(topic)).topicId === topicId) return;
+    throw new KafkaError("INVALID_TOPIC_EXCEPTION", `${topic} was recreated during the read`);
+  };
+  const limits = { ...options, remoteWaitMs: BULK_WAIT_MS_MAX, beforeFetch };
   try {
-    return await client.withRetries(async () => {
-      if ((await client.topic(topic)).topicId !== topicId) {
-        throw new KafkaError("INVALID_TOPIC_EXCEPTION", `${topic} was recreated during the read`);
+    for (let attempt = 1;; attempt++) {
+      const fetched = await fetchFromEitherTier(client, { topic, partition, offset }, limits);
+      if (fetched.bytes.length > 0) return fetched;
+      if (attempt === EMPTY_FETCHES_MAX) {
+        throw new KafkaError("OFFSET_NOT_AVAILABLE", `the leader returned no data at ${location}`);
       }
-      const response = await fetchStored(client, topic, new Map([[partition, offset]]), options);
-      const fetched = response.get(partition);
-      if (fetched !== undefined && fetched.bytes.length > 0) return fetched;
-      // A new leader's high watermark can lag behind the old leader's for a moment.
-      throw new KafkaError("OFFSET_NOT_AVAILABLE", `the leader returned no data at ${location}`);
-    });
+      client.invalidateTopic(topic);
+      await sleep(client.clock, BACKOFF_MS);
+    }
   } catch (error) {
     if (!(error instanceof KafkaError) || error.errorName !== "OFFSET_OUT_OF_RANGE") throw error;
     throw new KafkaError(

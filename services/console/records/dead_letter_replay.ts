@@ -13,7 +13,7 @@ import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { ResendRequest, Resent } from "../api/transfers.ts";
 import { Problem, toProblem } from "../http/problem.ts";
 import type { Matcher } from "../search/matcher.ts";
-import { fetchStored } from "../../../client/consumer/transactions.ts";
+import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../../../client/consumer/remote_fetch.ts";
 import type { Masks } from "./masks.ts";
 import { headerJson, type RecordView } from "./record_view.ts";
 import { partitionsOf } from "./start_offsets.ts";
@@ -126,12 +126,12 @@ export class DeadLetterReplay {
     const { client, topic, matcher, view, yielder } = this.options;
     const end = until.get(partition) ?? 0;
     for (let offset = from.get(partition)!; offset < end && !this.isFull;) {
-      const positions = new Map([[partition, offset]]);
-      const limits = { maxWaitMs: 0, bytesMax: FETCH_BYTES, isolation: "committed" } as const;
-      const fetched = (await client.withRetries(() =>
-        fetchStored(client, topic, positions, limits)
-      ))
-        .get(partition)!;
+      const fetched = await fetchFromEitherTier(client, { topic, partition, offset }, {
+        maxWaitMs: 0,
+        bytesMax: FETCH_BYTES,
+        isolation: "committed",
+        remoteWaitMs: BULK_WAIT_MS_MAX,
+      });
       if (fetched.bytes.length === 0) {
         if (fetched.lastStableOffset < end) {
           const message =

@@ -6,7 +6,7 @@ import { KafkaError } from "../../../protocol/errors.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import type { Unreadable } from "../api/records.ts";
 import { fetchExisting, unreadableError } from "../records/complete_read.ts";
-import { fetchStored } from "../../../client/consumer/transactions.ts";
+import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../../../client/consumer/remote_fetch.ts";
 import type { Chunk, ChunkResult, Match, SearchSpec } from "./chunk.ts";
 
 /** The approximate chunk size. It is small because fetching a chunk delays other requests. */
@@ -218,9 +218,7 @@ export class PartitionScan {
       const { topicId } = spec.export;
       return fetchExisting(client, { topic, topicId, partition, offset: from }, options);
     }
-    return client.withRetries(async () => {
-      const response = await fetchStored(client, topic, new Map([[partition, from]]), options);
-      return response.get(partition)!;
-    });
+    const limits = { ...options, remoteWaitMs: BULK_WAIT_MS_MAX };
+    return fetchFromEitherTier(client, { topic, partition, offset: from }, limits);
   }
 }

@@ -42,6 +42,8 @@ export function secondsSince(
   let oldest: number | null = null;
   for (const position of positions) {
     const time = times.at(position);
+    // A remote record is probably the oldest one, so the other partitions would understate the lag.
+    if (time === null && times.isPending(position)) return null;
     if (time !== null && (oldest === null || time < oldest)) oldest = time;
   }
   return oldest === null ? null : Math.max(0, Math.round(now - oldest) / 1000);

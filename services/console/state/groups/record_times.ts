@@ -24,6 +24,12 @@ const POSITIONS_PER_REQUEST = 50;
 /** Most batches are smaller than this. Larger ones are fetched one at a time. */
 const BATCH_BYTES = 4 * 1024;
 
+/**
+ * The leader delays its response while it waits for the object store, so a load skips its remaining
+ * single lookups after this many of those.
+ */
+const PENDING_LOOKUPS_MAX = 2;
+
 export interface Position {
   readonly topic: TopicImage;
   readonly partition: number;
@@ -44,6 +50,9 @@ interface CachedBatch {
 export class RecordTimes {
   private readonly cache = new Map<string, CachedBatch>();
 
+  /** The records that exist, but that the latest lookup could not get. */
+  private readonly pending = new Set<string>();
+
   constructor(private readonly nodes: Nodes) {}
 
   /** Loads the timestamps that are not cached yet, so that `at` can return them. */
@@ -60,6 +69,7 @@ export class RecordTimes {
       if (this.cache.size + missing.size <= CACHED_MAX) break;
       this.cache.delete(key);
     }
+    if (this.pending.size > CACHED_MAX) this.pending.clear();
     // A Fetch request can contain each partition only once.
     const rounds: Map<string, Position>[] = [];
     for (const position of missing.values()) {
@@ -72,6 +82,11 @@ export class RecordTimes {
       const large = await this.fetch([...round.values()], POSITIONS_PER_REQUEST, BATCH_BYTES);
       await this.fetch(large, 1, 1);
     }
+  }
+
+  /** Whether the record exists but was not loaded, for example because only the object store has it. */
+  isPending(position: Position): boolean {
+    return this.pending.has(keyOf(position));
   }
 
   /**
@@ -97,7 +112,9 @@ export class RecordTimes {
       positions,
       ({ topic, partition }) => topic.partitions[partition]?.leader ?? -1,
     );
+    let pendingLookups = 0;
     return await this.nodes.query(byNode, size, async (node, chunk) => {
+      if (pendingLookups >= PENDING_LOOKUPS_MAX) return chunk;
       const byTopic = Map.groupBy(chunk, ({ topic }) => topic);
       const response = await this.nodes.client.sendToNode(node, Fetch, {
         maxWaitMs: 0,
@@ -113,18 +130,22 @@ export class RecordTimes {
           })),
         })),
       });
-      const records = new Map<string, Uint8Array>();
+      const records = new Map<string, { bytes: Uint8Array; highWatermark: number }>();
       for (const { topic, topicId, partitions } of response.responses) {
-        for (const { partitionIndex, errorCode, records: bytes } of partitions) {
+        for (const { partitionIndex, errorCode, records: bytes, highWatermark } of partitions) {
           if (errorCode !== ErrorCode.NONE || bytes === null) continue;
-          records.set(`${topicId}${topic}/${partitionIndex}`, bytes);
+          records.set(`${topicId}${topic}/${partitionIndex}`, { bytes, highWatermark });
         }
       }
       return chunk.filter((position) => {
         const { topic, partition } = position;
-        const bytes = records.get(`${topic.id}/${partition}`) ??
+        const found = records.get(`${topic.id}/${partition}`) ??
           records.get(`${topic.name}/${partition}`);
-        const [batch] = batchesOf(bytes ?? new Uint8Array(0));
+        const [batch] = batchesOf(found?.bytes ?? new Uint8Array(0));
+        if (batch === undefined && position.offset < (found?.highWatermark ?? -1)) {
+          this.pending.add(keyOf(position));
+          if (size === 1) pendingLookups++;
+        } else this.pending.delete(keyOf(position));
         if (batch === undefined) return true;
         const time = batch.isLogAppendTime ? batch.maxTimestamp : batch.baseTimestamp;
         this.cache.set(keyOf(position), { time: time < 0 ? null : time, bytes: batch.size });

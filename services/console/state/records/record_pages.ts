@@ -4,7 +4,10 @@ import { partitionsUnavailableError } from "../../../../client/availability.ts";
 import { type ClusterClient, isRetriableError } from "../../../../client/cluster.ts";
 import type { Steps } from "../../../../lib/async/pacer.ts";
 import type { Unreadable } from "../../api/records.ts";
-import { fetchStored } from "../../../../client/consumer/transactions.ts";
+import {
+  fetchFromEitherTier,
+  INTERACTIVE_WAIT_MS_MAX,
+} from "../../../../client/consumer/remote_fetch.ts";
 import { storedBatches, type StoredRecord } from "../../records/stored_records.ts";
 import { getClusterState } from "../cluster_state.ts";
 
@@ -53,7 +56,7 @@ class PartitionReader {
   private chunkBytes = CHUNK_BYTES_MIN;
   readonly unreadable: Unreadable[] = [];
   /**
-   * Set if the leader failed while the page was read. `position` then still points to the first
+   * Set if the leader or its object store failed while the page was read. `position` then still points to the first
    * unread record.
    */
   isUnavailable = false;
@@ -104,17 +107,15 @@ class PartitionReader {
   private async read(from: number, until: number): Promise<[next: number, bytes: number]> {
     const { topic: { name, partitions } } = this.request;
     const fetch = () =>
-      this.client.withRetries(() =>
-        fetchStored(this.client, name, new Map([[this.partition, from]]), {
-          maxWaitMs: 0,
-          bytesMax: this.chunkBytes,
-        })
-      );
+      fetchFromEitherTier(this.client, { topic: name, partition: this.partition, offset: from }, {
+        maxWaitMs: 0,
+        bytesMax: this.chunkBytes,
+        remoteWaitMs: INTERACTIVE_WAIT_MS_MAX,
+      });
     const { leader } = partitions[this.partition];
-    const fetched = await getClusterState(this.serviceHost).nodes.readFrom(leader, fetch);
-    if (fetched === null) throw partitionsUnavailableError(name, [this.partition]);
+    const found = await getClusterState(this.serviceHost).nodes.readFrom(leader, fetch);
+    if (found === null) throw partitionsUnavailableError(name, [this.partition]);
     this.chunkBytes = Math.min(CHUNK_BYTES_MAX, this.chunkBytes * 2);
-    const found = fetched.get(this.partition)!;
     const next = await this.serviceHost.pacer.run(
       this.collect(storedBatches(found, from), from, until),
     );

@@ -2,7 +2,10 @@
 import { partitionsUnavailableError } from "../../../../client/availability.ts";
 import { ErrorCode, KafkaError } from "../../../../protocol/errors.ts";
 import { Problem } from "../../http/problem.ts";
-import { fetchStored } from "../../../../client/consumer/transactions.ts";
+import {
+  fetchFromEitherTier,
+  INTERACTIVE_WAIT_MS_MAX,
+} from "../../../../client/consumer/remote_fetch.ts";
 import { storedBatches, type StoredRecord } from "../../records/stored_records.ts";
 import { createMaskingClient } from "../../records/view_of.ts";
 import type { CallerContext } from "../caller_context.ts";
@@ -30,13 +33,13 @@ export async function storedRecord(
   }
   using cluster = createMaskingClient(context.serviceHost, context.caller);
   try {
+    const limits = { maxWaitMs: 0, bytesMax: 1, remoteWaitMs: INTERACTIVE_WAIT_MS_MAX };
     const fetched = await getClusterState(context.serviceHost).nodes.readFrom(
       leader,
-      () =>
-        fetchStored(cluster, topic, new Map([[partition, offset]]), { maxWaitMs: 0, bytesMax: 1 }),
+      () => fetchFromEitherTier(cluster, { topic, partition, offset }, limits),
     );
     if (fetched === null) throw partitionsUnavailableError(topic, [partition]);
-    const [batch] = storedBatches(fetched.get(partition)!, offset);
+    const [batch] = storedBatches(fetched, offset);
     if (batch?.unreadable) {
       const message = `Cannot read ${topic}-${partition} at offset ${offset}`;
       throw new Problem(409, "CORRUPT_MESSAGE", `${message}: ${batch.unreadable.reason}.`);
