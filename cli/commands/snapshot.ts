@@ -17,6 +17,7 @@ import { type MetaProperties, readMetaProperties } from "../../storage/manager/m
 import { createSnapshot, SnapshotError, type SnapshotSource } from "../../storage/backup/create.ts";
 import { CorruptPartitionError } from "../../storage/backup/trim_partition.ts";
 import type { SnapshotTopic } from "../../storage/backup/manifest.ts";
+import { hasRemoteStorage } from "../../storage/backup/tiered_topics.ts";
 import { verifySnapshot } from "../../storage/backup/verify.ts";
 import { type Command, ExitCode, onlyArgument, PROGRAM } from "../command.ts";
 import { CONFIG_OPTIONS, configFrom } from "../config/options.ts";
@@ -68,6 +69,22 @@ function formatSummary(topics: readonly SnapshotTopic[]): string {
     pluralize(partitions.length, "partition"),
     pluralize(records, "record"),
   ].join(", ");
+}
+
+/** Prints a line for each topic whose oldest records were only in the object store. */
+function printOmitted(topics: readonly SnapshotTopic[]): void {
+  for (const { name, partitions } of topics) {
+    const omitted = partitions.reduce(
+      (sum, { startOffset, remoteStartOffset = startOffset }) =>
+        sum + startOffset - remoteStartOffset,
+      0,
+    );
+    if (omitted === 0) continue;
+    printLine(
+      `${name} is tiered: the snapshot has only its local segments, and omits ` +
+        `${pluralize(omitted, "earlier offset")} in the object store.`,
+    );
+  }
 }
 
 function bytesText({ linkedBytes, copiedBytes }: { linkedBytes: number; copiedBytes: number }) {
@@ -191,6 +208,7 @@ async function takeSnapshot(
     })
   );
   printLine(`Snapshot ${directory}: ${formatSummary(created.topics)}; ${bytesText(created)}.`);
+  printOmitted(created.topics);
   return ExitCode.OK;
 }
 
@@ -223,8 +241,11 @@ export const snapshotCreate: Command = {
 /** Verifies a snapshot. If it is invalid, prints the problems and returns null. */
 function verifyAndReport(directory: string, onPartition: (line: string) => void) {
   const snapshot = verifySnapshot(systemFiles, directory, ({ name }, partition, records) => {
-    const { startOffset, endOffset } = partition;
-    const bounds = `offsets ${startOffset} to ${endOffset}`;
+    const { startOffset, remoteStartOffset, endOffset } = partition;
+    const omitted = remoteStartOffset === undefined
+      ? ""
+      : ` (omits remote offsets ${remoteStartOffset} to ${startOffset})`;
+    const bounds = `offsets ${startOffset} to ${endOffset}${omitted}`;
     onPartition(`${name}-${partition.partition}  ${bounds}  ${pluralize(records, "record")}`);
   });
   for (const problem of snapshot.problems) printError(problem);
@@ -243,6 +264,7 @@ export const snapshotVerify: Command = {
       if (snapshot === null) return Promise.resolve(ExitCode.FAILED);
       const { createdAt, topics } = snapshot.manifest;
       printLine(`The snapshot of ${createdAt} is valid: ${formatSummary(topics)}.`);
+      printOmitted(topics);
       return Promise.resolve(ExitCode.OK);
     }),
 };
@@ -278,6 +300,10 @@ async function restore(args: Arguments): Promise<number> {
   printLine(
     `Restored the snapshot of ${createdAt}: ${formatSummary(topics)}; ${bytesText(restored)}.`,
   );
+  printOmitted(topics);
+  for (const { name } of topics.filter(({ configs }) => hasRemoteStorage(configs))) {
+    printLine(`${name} was restored without its tiered storage configs.`);
+  }
   printLine(
     `${dataDirectory} is now the data directory of node ${nodeId} in cluster ${clusterId}.`,
   );

@@ -17,6 +17,7 @@ import { writeMetaProperties } from "../../storage/manager/meta_properties.ts";
 import { SnapshotError } from "../../storage/backup/create.ts";
 import type { SnapshotTopic } from "../../storage/backup/manifest.ts";
 import { type RestoredBytes, restoreLogs } from "../../storage/backup/restore_logs.ts";
+import { withoutTiering } from "../../storage/backup/tiered_topics.ts";
 import { bootstrapRecords } from "../controller/bootstrap.ts";
 import { writeMetadataLog } from "./metadata_log.ts";
 import { restoredRecords } from "./restored_records.ts";
@@ -51,7 +52,7 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
   }
   files.createDirectory(dataDirectory);
   try {
-    return await populateDirectory(options);
+    return await populateDirectory({ ...options, topics: options.topics.map(withoutTiering) });
   } catch (error) {
     for (const { name } of files.list(dataDirectory)) files.remove(joinPath(dataDirectory, name));
     throw error;

@@ -18,6 +18,8 @@ import {
   type SourceTopic,
 } from "../../storage/backup/create.ts";
 import { findFiles } from "../../storage/backup/partition_files.ts";
+import { hasRemoteStorage } from "../../storage/backup/tiered_topics.ts";
+import { EVICTED_MARKER } from "../../storage/log/remote_markers.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import {
   ConfigResourceType,
@@ -82,8 +84,10 @@ export class StoppedNode implements SnapshotSource {
   startOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets> {
     const recorded = this.checkpoint(LOG_START_CHECKPOINT);
     return this.collectOffsets(topics, (topic, partition, name) => {
-      const { baseOffset } = this.segments(topic, partition)[0];
-      return Math.max(baseOffset, recorded.get(name)?.offset ?? 0);
+      const { baseOffset, path } = this.segments(topic, partition)[0];
+      const marker = joinPath(path.slice(0, path.lastIndexOf("/")), EVICTED_MARKER);
+      const isEvicted = hasRemoteStorage(topic.configs) && this.options.files.exists(marker);
+      return Math.max(isEvicted ? 0 : baseOffset, recorded.get(name)?.offset ?? 0);
     });
   }
 

@@ -12,6 +12,7 @@ import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { CorruptPartitionError, type TrimmedPartition, trimPartition } from "./trim_partition.ts";
 import { type SnapshotManifest, type SnapshotTopic, writeManifest } from "./manifest.ts";
 import { ConcurrentChangeError, PinnedPartition } from "./pinned_partition.ts";
+import { hasRemoteStorage } from "./tiered_topics.ts";
 
 /** Maximum number of attempts to get end offsets that the pinned files cover. */
 const ROUNDS_MAX = 20;
@@ -35,7 +36,7 @@ export type PartitionOffsets = ReadonlyMap<string, number>;
 export interface SnapshotSource {
   /** Returns the current metadata of the selected topics. */
   topics(): Promise<readonly SourceTopic[]>;
-  /** Returns the log start offsets. */
+  /** Returns the log start offsets. Those of a tiered topic can be below its first segment. */
   startOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets>;
   /** Returns the last stable offsets, all from the same instant. */
   endOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets>;
@@ -128,14 +129,18 @@ class SnapshotCreator {
       configs: topic.configs,
       partitions: topic.leaderEpochs.map((leaderEpoch, partition) => {
         const name = `${topic.name}-${partition}`;
+        const logStartOffset = starts.get(name)!;
+        const startOffset = hasRemoteStorage(topic.configs)
+          ? Math.max(logStartOffset, this.partition(topic, partition).logs[0].found.baseOffset)
+          : logStartOffset;
+        const remote = logStartOffset < startOffset && { remoteStartOffset: logStartOffset };
         // The log start offset may be above the last stable offset.
-        const startOffset = starts.get(name)!;
         const endOffset = Math.max(startOffset, ends.get(name)!);
         const trimmed = this.trim(topic, partition, startOffset, endOffset);
         linkedBytes += trimmed.linkedBytes;
         copiedBytes += trimmed.copiedBytes;
         const { records, files } = trimmed;
-        return { partition, leaderEpoch, startOffset, endOffset, records, files };
+        return { partition, leaderEpoch, startOffset, ...remote, endOffset, records, files };
       }),
     }));
     return { topics: snapshotTopics, linkedBytes, copiedBytes };

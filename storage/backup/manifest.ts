@@ -27,6 +27,11 @@ export interface SnapshotPartition {
   /** The partition's leader epoch at the time of the snapshot. */
   readonly leaderEpoch: number;
   readonly startOffset: number;
+  /**
+   * The log start offset of a tiered partition, if it is below `startOffset`. The records in between
+   * were only in the object store, and are not in the snapshot.
+   */
+  readonly remoteStartOffset?: number;
   /** The first offset that is not in the snapshot. */
   readonly endOffset: number;
   /** The number of records in the files, excluding control batches. */
@@ -102,6 +107,10 @@ class Field {
     return new Field(this.map[name], name);
   }
 
+  has(name: string): boolean {
+    return this.map[name] !== undefined;
+  }
+
   list(): Field[] {
     if (!Array.isArray(this.value)) this.fail("an array");
     return this.value.map((each, i) => new Field(each, `${this.label}[${i}]`));
@@ -161,6 +170,8 @@ function parsePartition(json: Field): SnapshotPartition {
     partition: json.get("partition").count(),
     leaderEpoch: json.get("leaderEpoch").count(),
     startOffset: json.get("startOffset").count(),
+    ...json.has("remoteStartOffset") &&
+      { remoteStartOffset: json.get("remoteStartOffset").count() },
     endOffset: json.get("endOffset").count(),
     records: json.get("records").count(),
     files: json.get("files").list().map((file) => ({
