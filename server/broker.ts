@@ -116,6 +116,7 @@ export class Broker {
       server: this.server,
       security,
       internalTopics: this.control.internalTopics,
+      tiering: () => this.tiering,
       loader: this.metadata.loader,
       serviceHost: this.serviceHost,
       serviceRunner: this.serviceRunner,

@@ -77,7 +77,7 @@ export class Tiering implements ReplicaTiering {
 
   onImage({ removedTopics }: ImageChanges): void {
     if (removedTopics.size === 0) return;
-    for (const { name } of removedTopics.values()) this.context.stats.topics.delete(name);
+    for (const { name } of removedTopics.values()) this.context.stats.removeTopic(name);
     this.sweeper.onTopicsRemoved();
     this.clusterTasks.tick();
   }

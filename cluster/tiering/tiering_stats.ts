@@ -35,6 +35,8 @@ export interface TieringProblem {
 
 export class TieringStats {
   readonly topics = new Map<string, TopicTieringCounts>();
+  /** Keeps the node's totals from decreasing when a topic is deleted. */
+  readonly ofRemovedTopics = new TopicTieringCounts();
   /** By method and then by status, which is 0 for a request without a response. */
   readonly requests = new Map<string, Map<number, number>>();
   /** The operations whose latest attempt has failed. */
@@ -49,6 +51,13 @@ export class TieringStats {
     let counts = this.topics.get(topic);
     if (counts === undefined) this.topics.set(topic, counts = new TopicTieringCounts());
     return counts;
+  }
+
+  removeTopic(topic: string): void {
+    for (const [name, count] of Object.entries(this.topics.get(topic) ?? {})) {
+      this.ofRemovedTopics[name as keyof TopicTieringCounts] += count;
+    }
+    this.topics.delete(topic);
   }
 
   readonly observe: RequestObserver = (method, status) => {

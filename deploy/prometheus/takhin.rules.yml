@@ -114,6 +114,30 @@ groups:
           summary: "The event loop on {{ $labels.instance }} is more than 90% busy."
           action: "Latency increases for all clients. Use larger batches, set quotas, or add a node."
 
+      - alert: TakhinObjectStoreFailing
+        expr: takhin_remote_failing_operations > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Tiered storage operations on {{ $labels.instance }} keep failing."
+          action: "The node's /health has the cause. Until it is fixed, disks may fill and remote records may be unreadable."
+
+      - alert: TakhinUploadsLate
+        expr: takhin_remote_overdue_partitions > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Uploads of {{ $value }} partitions on {{ $labels.instance }} are later than takhin.remote.lag.ms."
+          action: "These records exist only on local disks. Check /health for a slow object store or an open transaction."
+
+      - alert: TakhinLeaderAwaitsStore
+        expr: takhin_remote_held_partitions > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions on {{ $labels.instance }} are unavailable until their leader can read the object store."
+          action: "Restore access to the object store. The node's /health has the cause."
+
       - alert: TakhinMetricsRestricted
         expr: takhin_metrics_restricted == 1
         for: 10m

@@ -1,6 +1,7 @@
 /** Collects each node's in-memory reports for callers that may describe the cluster. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { TopicImage } from "../../cluster/image/metadata_image.ts";
+import { tieredTopics } from "../../cluster/image/tiered_topics.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import { javaAddress } from "../../lib/net/ip_address.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -9,6 +10,7 @@ import { connectionReports, mergeClients } from "../monitoring/client_report.ts"
 import type {
   ClientReport,
   ClusterReports,
+  ClusterTieringReport,
   ClusterWideResult,
   Problem,
   ReportKind,
@@ -19,6 +21,7 @@ import type {
 import { healthFacts } from "../monitoring/health_facts.ts";
 import { findHealthProblems } from "../monitoring/health_problems.ts";
 import type { NodeView } from "../monitoring/node_view.ts";
+import { tieringReport } from "../monitoring/tiering_report.ts";
 import { SAMPLE_MS, sumSamples, type TrafficHistory } from "../monitoring/traffic_history.ts";
 import { nodeClientId } from "../../broker/lifecycle/node_client_id.ts";
 import type { Caller } from "../../services/host/caller.ts";
@@ -46,6 +49,7 @@ export class ReportCollector implements ClusterReports {
       clients: async () => await pacer.run(mergeClients(connectionReports(view))),
       traffic: () => Promise.resolve(this.traffic.samples),
       problems: async () => findHealthProblems(await pacer.run(healthFacts(view))),
+      tiering: async () => await pacer.run(tieringReport(view.tiering())),
     };
     return await builders[kind]();
   }
@@ -123,6 +127,22 @@ export class ReportCollector implements ClusterReports {
     );
     const clients = await pacer.run(mergeClients(visibleClients));
     return { clients, missingNodes };
+  }
+
+  /** Returns the tiered storage reports of all brokers, without an authorization check. */
+  async tiering(): Promise<ClusterTieringReport> {
+    const { reports } = await this.gather("tiering");
+    const { image } = this.view.services;
+    return {
+      byNode: [...reports],
+      // This includes fenced brokers, which are not queried.
+      missingNodes: [...image.brokers.keys()].filter((id) => !reports.has(id)).sort((a, b) =>
+        a - b
+      ),
+      topicIds: [...tieredTopics(image)].flatMap(({ name }) =>
+        image.topicsByName.get(name)?.id ?? []
+      ),
+    };
   }
 
   /** Returns the total traffic of all brokers. */

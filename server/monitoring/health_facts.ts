@@ -5,6 +5,7 @@ import { VERSION } from "../../lib/version.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
 import { countLedPartitions } from "./leader_partitions.ts";
 import type { NodeView } from "./node_view.ts";
+import { tieringFacts, tieringWithoutNames } from "./tiering_health.ts";
 
 /** The active controller counts as unknown after this many fetch timeouts without a response. */
 const FETCH_TIMEOUTS_MAX = 2;
@@ -62,6 +63,8 @@ export function* healthFacts(view: NodeView) {
   const { state, services, eventLoop } = view;
   const { image, nodeId, clusterId, logs } = services;
   const partitions = yield* partitionCounts(view);
+  const tiering = view.tiering();
+  const tieredStorage = tiering && (yield* tieringFacts(tiering));
   const directories = logs.directories.map((each) => directoryReport(each, view));
   return {
     state: state.name,
@@ -77,6 +80,7 @@ export function* healthFacts(view: NodeView) {
     },
     partitions,
     directories,
+    tieredStorage,
     missingKeys: [...logs.logEnvironment.cipher?.missing ?? []],
     internalTopics: view.internalTopics.problems(),
     toRecover: state.name === "recovering"
@@ -89,10 +93,11 @@ export function* healthFacts(view: NodeView) {
 type StepsResult<S> = S extends Generator<void, infer R> ? R : never;
 export type HealthFacts = StepsResult<ReturnType<typeof healthFacts>>;
 
-/** Removes the messages of disk errors, because they contain the paths of partitions. */
+/** Removes the messages of disk and store errors, because they contain the paths of partitions. */
 export function withoutNames(facts: HealthFacts): HealthFacts {
   const directories = facts.directories.map((directory) =>
     directory.cause === null ? directory : { ...directory, cause: "I/O error; see the node's log" }
   );
-  return { ...facts, directories };
+  const tieredStorage = facts.tieredStorage && tieringWithoutNames(facts.tieredStorage);
+  return { ...facts, directories, tieredStorage };
 }

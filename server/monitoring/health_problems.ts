@@ -3,6 +3,7 @@ import { pluralize } from "../../lib/text/pluralize.ts";
 import { NO_LEADER } from "../../cluster/image/metadata_image.ts";
 import type { HealthFacts } from "./health_facts.ts";
 import type { Problem } from "../../services/host.ts";
+import { tieringProblems } from "./tiering_health.ts";
 
 /** A disk with less than this fraction free is reported as almost full. */
 const FREE_RATIO_MIN = 0.1;
@@ -14,6 +15,7 @@ export function findHealthProblems(facts: HealthFacts): Problem[] {
   return [
     ...readinessProblems(facts),
     ...storageProblems(facts),
+    ...facts.tieredStorage === null ? [] : tieringProblems(facts.tieredStorage),
     ...facts.internalTopics,
     ...controllerProblems(facts),
     ...partitionProblems(facts),

@@ -74,6 +74,7 @@ Deno.test("health: each problem is reported with a remedy", () => {
       offlineHere: 0,
     },
     directories: [{ path: "/d", isOffline: false, cause: null, freeBytes: 50, sizeBytes: 100 }],
+    tieredStorage: null,
     missingKeys: [],
     internalTopics: [],
     toRecover: [],

@@ -19,6 +19,7 @@ import { batchPoolFamilies } from "./families/batch_pool.ts";
 import { requestFamilies } from "./families/requests.ts";
 import { securityFamilies } from "./families/security.ts";
 import { telemetryFamilies } from "./families/telemetry.ts";
+import { tieringFamilies } from "./families/tiering.ts";
 import { topicFamilies, trafficFamilies } from "./families/topics.ts";
 import type { NodeView } from "./node_view.ts";
 import { SELECT_ALL, type Selection } from "./selection.ts";
@@ -116,6 +117,7 @@ export class Scrapes {
     }
     if (isSelected(topic, group)) {
       families.push(...await pacer.run(trafficFamilies(view, selection)));
+      families.push(...await pacer.run(tieringFamilies(view, selection)));
       if (showsNames) families.push(...await pacer.run(topicFamilies(view, selection)));
     }
     const groups = await groupFamilies(view, selection);

@@ -14,6 +14,7 @@ import type {
   Caller,
   CallerAudit,
   ClusterReports,
+  ClusterTieringReport,
   IsolatedLeaders,
   ReportKind,
   Reports,
@@ -113,12 +114,14 @@ export interface ChildCalls {
   closeShared(): void;
 }
 
+type CallerMethod = Exclude<keyof ClusterReports, "localReport" | "tiering">;
+
 /** A method of `ClusterReports` that takes a caller, and its other arguments. */
 export type CallerReport = {
-  [K in Exclude<keyof ClusterReports, "localReport">]: Parameters<ClusterReports[K]> extends
-    [Caller, ...infer Rest] ? [name: K, ...args: Rest]
+  [K in CallerMethod]: Parameters<ClusterReports[K]> extends [Caller, ...infer Rest]
+    ? [name: K, ...args: Rest]
     : never;
-}[Exclude<keyof ClusterReports, "localReport">];
+}[CallerMethod];
 
 /** What the node serves. */
 export interface NodeCalls {
@@ -139,6 +142,7 @@ export interface NodeCalls {
   releaseCredential(credential: number): void;
 
   localReport(kind: ReportKind): Promise<Reports[ReportKind]>;
+  tieringReport(): Promise<ClusterTieringReport>;
   callerReport(caller: CallerRef, report: CallerReport): Promise<unknown>;
   isolatedLeaders(): Promise<IsolatedLeaders>;
 

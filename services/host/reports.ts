@@ -46,12 +46,44 @@ export interface Problem {
   readonly values?: Readonly<Record<string, number>>;
 }
 
+export interface StoreRequests {
+  readonly method: string;
+  /** The HTTP status code or its equivalent, or 0 without a response. */
+  readonly status: number;
+  readonly count: number;
+}
+
+/** A partition that is tiered or copied to the object store, as its leader sees it. */
+export interface TieredLeader {
+  readonly topicId: string;
+  readonly partition: number;
+  readonly localStartOffset: number;
+  /** Null until the leader has read the manifest. */
+  readonly remote:
+    | { readonly bytes: number; readonly storedBytes: number; readonly endOffset: number }
+    | null;
+  /** Null if uploads are disabled. */
+  readonly uploadLag: { readonly bytes: number; readonly ageMs: number } | null;
+}
+
+export interface TieringReport {
+  readonly requests: readonly StoreRequests[];
+  readonly leaders: readonly TieredLeader[];
+}
+
+export interface ClusterTieringReport extends ClusterWideResult {
+  readonly byNode: readonly (readonly [nodeId: number, report: TieringReport])[];
+  /** The topics that have `remote.storage.enable=true`, even if no leader reports them. */
+  readonly topicIds: readonly string[];
+}
+
 /** The reports that each node keeps about itself, by kind. */
 export interface Reports {
   readonly clients: readonly ClientReport[];
   /** The last hour, oldest first. */
   readonly traffic: readonly TrafficSample[];
   readonly problems: readonly Problem[];
+  readonly tiering: TieringReport;
 }
 
 export type ReportKind = keyof Reports;
@@ -90,6 +122,8 @@ export interface TopicHistory {
 export interface ClusterReports {
   /** This node's report, without an authorization check. */
   localReport<K extends ReportKind>(kind: K): Promise<Reports[K]>;
+  /** The tiered storage reports of all brokers, without an authorization check. */
+  tiering(): Promise<ClusterTieringReport>;
   /** The clients of all brokers. Connections between nodes are included only if `withNodes` is set. */
   clients(
     caller: Caller,

@@ -17,6 +17,7 @@ import { BATCH_POOL_METRICS } from "../../server/monitoring/families/batch_pool.
 import { REQUEST_METRICS } from "../../server/monitoring/families/requests.ts";
 import { SECURITY_METRICS } from "../../server/monitoring/families/security.ts";
 import { TELEMETRY_METRICS } from "../../server/monitoring/families/telemetry.ts";
+import { TIERING_METRICS } from "../../server/monitoring/families/tiering.ts";
 import { TOPIC_METRICS } from "../../server/monitoring/families/topics.ts";
 import { SERVICE_PROCESS_METRICS } from "../../server/monitoring/families/service_process.ts";
 import { SCRAPE_METRICS } from "../../server/monitoring/scrapes.ts";
@@ -71,6 +72,12 @@ const CATEGORIES: readonly MetricCategory[] = [
     note: "Every replica reports the `kafka_log_` metrics. Only the leader reports the others. A " +
       "partition whose log has not been opened since startup has no series.",
     metrics: PARTITION_METRICS,
+  },
+  {
+    title: "Tiered storage",
+    note: "Only brokers that have an object store report these. Each metric with a `topic` label " +
+      "also has an unlabeled series for the node. Gauges cover the partitions that the broker leads.",
+    metrics: TIERING_METRICS,
   },
   {
     title: "Consumer groups and lag",

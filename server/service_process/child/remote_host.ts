@@ -45,6 +45,7 @@ function remoteReports(channel: Channel<NodeCalls>, handles: CredentialHandles):
     channel.call("callerReport", handles.refOf(caller), report) as Promise<T>;
   return {
     localReport: (kind) => channel.call("localReport", kind) as Promise<never>,
+    tiering: () => channel.call("tieringReport"),
     clients: (caller, withNodes) => get(caller, "clients", withNodes),
     trafficHistory: (caller) => get(caller, "trafficHistory"),
     topicHistory: (caller, { id, name }) => get(caller, "topicHistory", { id, name }),

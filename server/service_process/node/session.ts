@@ -74,6 +74,7 @@ export class Session {
       retainCredential: (id, source) => credentials.retain(id, source),
       releaseCredential: (id) => credentials.release(id),
       localReport: (kind) => host.reports.localReport(kind),
+      tieringReport: () => host.reports.tiering(),
       callerReport: (caller, [name, ...args]) =>
         Reflect.apply(host.reports[name], host.reports, [credentials.callerOf(caller), ...args]),
       isolatedLeaders: () => host.isolatedLeaders(),

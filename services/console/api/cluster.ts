@@ -1,6 +1,7 @@
 /** Schemas for cluster-wide information: `GET /cluster`, `/me`, `/history`. */
 import { z } from "zod";
 import { Count, MissingNodes, Notice, Timestamp, UnavailableCoordinators } from "./common.ts";
+import { ClusterTiering } from "./tiering.ts";
 
 export const Role = z.enum(["view", "read", "write", "admin"]).meta({ id: "Role" });
 
@@ -56,6 +57,7 @@ export const Cluster = z.object({
     description:
       "Brokers with replicas of unknown size. If there are any, `bytes` is a lower bound",
   }),
+  tiering: ClusterTiering.nullable().meta({ description: "Null without an object store" }),
   partitionsWithoutLeader: Count,
   partitionsUnderReplicated: Count,
   problems: z.array(Notice.extend({

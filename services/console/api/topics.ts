@@ -18,6 +18,7 @@ import {
   UnavailablePartitions,
 } from "./common.ts";
 import { Config, ConfigChange, ConfigValues } from "./configs.ts";
+import { PartitionTiering, TopicTiering } from "./tiering.ts";
 
 export const TOPIC_SORTS = [
   "name",
@@ -60,6 +61,9 @@ export const Topic = z.object({
       "than this",
   }),
   bytes: Count.nullable().meta({ description: "Size on disk, counting one replica per partition" }),
+  tiering: TopicTiering.nullable().meta({
+    description: "Null if the topic is not tiered, or if `quick` omitted it",
+  }),
   recordsPerSecond: z.number().nullable().meta({
     description: "Null until two samples have been taken, and while a partition is unavailable",
   }),
@@ -85,6 +89,7 @@ export const Partition = z.object({
     description: "Last stable offset (LSO); read_committed consumers do not read past it",
   }),
   bytes: Count.nullable(),
+  tiering: PartitionTiering.nullable().meta({ description: "Null if the topic is not tiered" }),
 }).meta({ id: "Partition" });
 export type Partition = z.infer<typeof Partition>;
 

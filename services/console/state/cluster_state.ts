@@ -11,6 +11,7 @@ import {
 } from "./groups/group_offsets.ts";
 import { type GroupLags, groupLags } from "./groups/group_lags.ts";
 import { type LogSizes, logSizes } from "./topics/log_sizes.ts";
+import { type TieredSizes, tieredSizes } from "./topics/tiered_sizes.ts";
 import { Nodes } from "./nodes.ts";
 import { RecordTimes } from "./groups/record_times.ts";
 import { RefreshingCache } from "./refreshing_cache.ts";
@@ -26,6 +27,7 @@ export class ClusterState {
   readonly nodes: Nodes;
   readonly offsets: RefreshingCache<ReadonlyMap<string, TopicOffsets>>;
   readonly sizes: RefreshingCache<LogSizes>;
+  readonly tiered: RefreshingCache<TieredSizes>;
   readonly groups: RefreshingCache<GroupListing>;
   readonly consumers: RefreshingCache<TopicConsumers>;
   readonly lags: RefreshingCache<GroupLags>;
@@ -60,6 +62,12 @@ export class ClusterState {
       ({ replicas }) => replicas.size,
       ({ missingNodes }) => missingNodes.length === 0,
     );
+    this.tiered = new RefreshingCache(
+      clock,
+      () => tieredSizes(serviceHost),
+      ({ topics }) => topics.values().reduce((sum, { length }) => sum + length, 0),
+      ({ cluster }) => cluster?.remoteBytes !== null,
+    );
     this.groups = new RefreshingCache<GroupListing>(
       clock,
       () => listedGroups(nodes, serviceHost.topics),
@@ -90,9 +98,8 @@ export class ClusterState {
   }
 
   close(): void {
-    for (const cache of [this.offsets, this.sizes, this.groups, this.consumers, this.lags]) {
-      cache.close();
-    }
+    const { offsets, sizes, tiered, groups, consumers, lags } = this;
+    for (const cache of [offsets, sizes, tiered, groups, consumers, lags]) cache.close();
     this.client.close();
   }
 }

@@ -132,7 +132,7 @@ export async function clusterOverview(
   cluster: ClusterClient,
 ): Promise<Cluster> {
   const state = getClusterState(serviceHost);
-  const [described, quorum, sizes, groups, problems, totals] = await Promise.all([
+  const [described, quorum, sizes, tiered, groups, problems, totals] = await Promise.all([
     cluster.request(DescribeCluster, {
       includeClusterAuthorizedOperations: false,
       includeFencedBrokers: true,
@@ -140,6 +140,7 @@ export async function clusterOverview(
     awaitWithTimeout(serviceHost.clock, QUORUM_MS_MAX, ifAvailable(describeQuorum(cluster)))
       .then((quorum) => quorum ?? NO_QUORUM),
     state.sizes.get(),
+    state.tiered.get(),
     state.groups.get(),
     collectProblems(serviceHost, caller),
     serviceHost.pacer.run(computeTotals(serviceHost, serviceHost.describeFilter(caller, "TOPIC"))),
@@ -189,6 +190,7 @@ export async function clusterOverview(
     unavailableCoordinators: [...groups.unavailableCoordinators],
     bytes: lowerBound(sumBytes(sizes.directories), sizes.missingNodes.length === 0),
     missingNodes: [...sizes.missingNodes],
+    tiering: tiered.cluster,
     partitionsWithoutLeader: totals.withoutLeader,
     partitionsUnderReplicated: totals.underReplicated,
     problems: withStartTimes(serviceHost, [...offlineProblems(nodes), ...problems]),

@@ -95,6 +95,18 @@ TakhinMetricsRestricted:
   fires: { 'takhin_metrics_restricted{instance="a"}': "0 1x10" }
   silent: { 'takhin_metrics_restricted{instance="a"}': "0 1x3 0x20" }
 
+TakhinObjectStoreFailing:
+  fires: { 'takhin_remote_failing_operations{instance="a"}': "0 2x11" }
+  silent: { 'takhin_remote_failing_operations{instance="a"}': "0 2x8 0 1x8" }
+
+TakhinUploadsLate:
+  fires: { 'takhin_remote_overdue_partitions{instance="a"}': "0 1x16" }
+  silent: { 'takhin_remote_overdue_partitions{instance="a"}': "0 1x13 0x5" }
+
+TakhinLeaderAwaitsStore:
+  fires: { 'takhin_remote_held_partitions{instance="a"}': "0 1x3" }
+  silent: { 'takhin_remote_held_partitions{instance="a"}': "0 1 0x5" }
+
 TakhinGroupLagUnknown:
   fires:
     'takhin_consumergroup_lag_unknown_partitions{instance="a",consumergroup="g",topic="t"}': "1x20"

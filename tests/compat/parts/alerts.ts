@@ -4,7 +4,8 @@
  * evaluate them.
  */
 import { batchOf, fetchPartitions, produceBatch } from "../../support/wire_records.ts";
-import { createTopic, TestBroker } from "../../support/test_broker.ts";
+import { startWithStore, TIERED_TOPIC } from "../../support/node_with_store.ts";
+import { createTopic } from "../../support/test_broker.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { sleep } from "../../support/sleep.ts";
@@ -44,10 +45,10 @@ async function hasGo(): Promise<boolean> {
  * metrics.
  */
 async function scrapeBusyNode(directory: string): Promise<string[]> {
-  await using node = await TestBroker.start({ "takhin.http.address": "127.0.0.1:0" });
+  await using node = await startWithStore({ "takhin.http.address": "127.0.0.1:0" });
   const client = await node.connect();
   using cluster = node.broker.serviceHost.internalClient("compat");
-  await createTopic(client, "orders");
+  await createTopic(client, "orders", { configs: TIERED_TOPIC });
   const files: string[] = [];
   for (let i = 0; i < SCRAPES; i++) {
     await produceBatch(client, "orders", batchOf(["a", "b"]));

@@ -3,7 +3,8 @@ import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { parseYaml } from "../../../lib/text/yaml.ts";
 import { ScrapedMetrics } from "../../support/scraped_metrics.ts";
 import { batchOf, fetchPartitions, produceBatch } from "../../support/wire_records.ts";
-import { createTopic, TestBroker } from "../../support/test_broker.ts";
+import { startWithStore, TIERED_TOPIC } from "../../support/node_with_store.ts";
+import { createTopic, type TestBroker } from "../../support/test_broker.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
@@ -49,9 +50,9 @@ function metricsIn(text: string): string[] {
 
 /** Starts a node, then produces, fetches and commits an offset. */
 async function busyNode(): Promise<TestBroker> {
-  const node = await TestBroker.start({ "takhin.http.address": "127.0.0.1:0" });
+  const node = await startWithStore({ "takhin.http.address": "127.0.0.1:0" });
   const client = await node.connect();
-  await createTopic(client, "t");
+  await createTopic(client, "t", { configs: TIERED_TOPIC });
   await produceBatch(client, "t", batchOf(["x"]));
   await fetchPartitions(client, [{ topic: "t" }]);
   const partitions = [{ partitionIndex: 0, committedOffset: 0 }];

@@ -6,18 +6,19 @@ import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
 import { DOCUMENTED_METRICS } from "../../../tools/docs/metrics_reference.ts";
 import { ScrapedMetrics } from "../../support/scraped_metrics.ts";
-import { createTopic, TestBroker } from "../../support/test_broker.ts";
+import { startWithStore, TIERED_TOPIC } from "../../support/node_with_store.ts";
+import { createTopic } from "../../support/test_broker.ts";
 import { batchOf, produceBatch } from "../../support/wire_records.ts";
 
 const BY_NAME = new Map(DOCUMENTED_METRICS.map((metric) => [metric.name, metric]));
 
 Deno.test("/metrics: every series is documented with its labels", async () => {
-  await using node = await TestBroker.start({
+  await using node = await startWithStore({
     "takhin.http.address": "127.0.0.1:0",
     "offsets.topic.num.partitions": "1",
   });
   const client = await node.connect();
-  await createTopic(client, "t");
+  await createTopic(client, "t", { configs: TIERED_TOPIC });
   await produceBatch(client, "t", batchOf(["x"]));
   await waitUntil(async () => {
     await client.request(FindCoordinator, 2, { key: "g", keyType: 0 });
@@ -37,7 +38,7 @@ Deno.test("/metrics: every series is documented with its labels", async () => {
     assert(metric !== undefined, `${name} is not documented`);
     const labels = [...series.matchAll(/[{,](\w+)="/g)].map(([, label]) => label)
       .filter((label) => label !== "le" && label !== "quantile");
-    const isTotal = name.includes("_brokertopicmetrics_") && labels.length === 0;
+    const isTotal = /_brokertopicmetrics_|^takhin_remote_/.test(name) && labels.length === 0;
     if (!isTotal) assertEquals(labels, metric.labelNames, series);
   }
 });

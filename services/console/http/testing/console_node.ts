@@ -5,6 +5,7 @@
 import type { Role } from "../../../host.ts";
 import { type Configs, TestBroker } from "../../../../tests/support/test_broker.ts";
 import type { ClusterClient } from "../../../../client/cluster.ts";
+import type { StartOptions } from "../../../../server/start_broker.ts";
 import { CONSOLE } from "../../mount.ts";
 import type { Operation } from "../operation.ts";
 import { openConsole } from "../app.ts";
@@ -40,9 +41,13 @@ function undeclared(actual: unknown, stripped: unknown, path: string): string | 
 export class ConsoleNode implements AsyncDisposable {
   private constructor(readonly node: TestBroker, private readonly role: { current: Role }) {}
 
-  static async start(configs: Configs = {}): Promise<ConsoleNode> {
+  static async start(
+    configs: Configs = {},
+    options: Pick<StartOptions, "objectStore"> = {},
+  ): Promise<ConsoleNode> {
     const role: { current: Role } = { current: "admin" };
     const node = await TestBroker.start(configs, {
+      ...options,
       httpAddress: "127.0.0.1:0",
       mounts: [{
         ...CONSOLE,

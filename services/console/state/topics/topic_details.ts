@@ -5,6 +5,7 @@ import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
 import { describeConfigs } from "../configs.ts";
 import { sizeOf } from "./log_sizes.ts";
+import { partitionTiering } from "./tiered_sizes.ts";
 import { requireTopic } from "./topic_changes.ts";
 import { offsetsAt, topicOffsets } from "./topic_offsets.ts";
 import { topicRows } from "./topic_rows.ts";
@@ -19,13 +20,14 @@ export async function topicDetails(
 ): Promise<TopicDetails> {
   const { serviceHost, caller, cluster } = context;
   const topic = requireTopic(context, name);
-  const { nodes, sizes } = getClusterState(serviceHost);
+  const { nodes, sizes, tiered } = getClusterState(serviceHost);
   const found = topicOffsets(nodes, [topic]);
-  const [[row], offsets, stable, size, configs, metadata] = await Promise.all([
+  const [[row], offsets, stable, size, tiers, configs, metadata] = await Promise.all([
     topicRows(serviceHost, caller, [topic], { found }),
     found,
     offsetsAt(nodes, [topic], LATEST, READ_COMMITTED),
     sizes.get(),
+    tiered.get(),
     describeConfigs(cluster, { kind: "topic", name }, serviceHost.config),
     cluster.metadata([name]),
   ]);
@@ -46,6 +48,7 @@ export async function topicDetails(
       end: text(ends[partition]),
       lastStable: text(stable.get(name)![partition]),
       bytes: sizeOf(size, leader, name, partition),
+      tiering: partitionTiering(tiers, topic, partition),
     })),
     configs,
   };

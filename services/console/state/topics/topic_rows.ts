@@ -7,6 +7,7 @@ import { type ClusterState, getClusterState } from "../cluster_state.ts";
 import type { CommittedTopic, TopicConsumers } from "../groups/group_offsets.ts";
 import { firstUnconsumed, reportedLag, secondsSince, topicLag } from "../groups/lag.ts";
 import { type LogSizes, sizeOf } from "./log_sizes.ts";
+import { topicTiering } from "./tiered_sizes.ts";
 import { type Entry, paginate, type SortValue } from "../page.ts";
 import { lowerBound } from "../partial.ts";
 import type { Position } from "../groups/record_times.ts";
@@ -108,9 +109,10 @@ export async function topicRows(
   const state = getClusterState(serviceHost);
   const wait = <T>(cache: RefreshingCache<T>) =>
     quick ? cache.getWithTimeout(QUICK_MS) : cache.get();
-  const [offsets, sizes, consumers] = await Promise.all([
+  const [offsets, sizes, tiered, consumers] = await Promise.all([
     found ?? topicOffsets(state.nodes, topics),
     wait(state.sizes),
+    wait(state.tiered),
     wait(state.consumers),
   ]);
   const consumersOf = visibleConsumers(
@@ -147,6 +149,7 @@ export async function topicRows(
         unavailableCoordinators: [...unavailableCoordinators],
         records: countRecords(logOffsets),
         bytes: sizes === null ? null : bytesOf(topic, sizes),
+        tiering: tiered && topicTiering(tiered, topic),
         recordsPerSecond: state.rates.observe(id, sumEndOffsets(logOffsets)),
         groups: consumers === null
           ? null

@@ -12,6 +12,7 @@ import { Page } from "../ui/page.tsx";
 import type { PlotData } from "../ui/plot.ts";
 import { GettingStarted } from "./overview/getting_started.tsx";
 import { nodeName, Nodes } from "./overview/nodes.tsx";
+import { TieredStorage } from "./overview/tiered_storage.tsx";
 import { BusyTopics, LaggingGroups } from "./overview/top_lists.tsx";
 
 const useText = texts({
@@ -204,6 +205,7 @@ export default function Overview() {
               <BusyTopics pollMs={topListPollMs(cluster)} />
               <LaggingGroups pollMs={topListPollMs(cluster)} />
             </div>
+            {cluster.tiering && <TieredStorage tiering={cluster.tiering} />}
             <Nodes nodes={cluster.nodes} />
           </>
         )}

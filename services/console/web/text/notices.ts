@@ -4,11 +4,17 @@ import { useSettings } from "../settings.ts";
 
 type Translation = (
   values: Notice["values"],
+  english: string,
 ) => { readonly message: string; readonly remedy?: string };
 
 /** A node that runs an older version reports no count. */
 function partitionCount({ partitions }: Notice["values"]): string {
   return partitions === undefined ? "部分分区" : `${partitions} 个分区`;
+}
+
+/** The cause is an error message, which has no translation. */
+function causeOf(english: string): string {
+  return `原因：${english.replace(/^.*?Cause: /, "")}`;
 }
 
 /** Keyed by notice code. */
@@ -33,6 +39,38 @@ const CHINESE: Readonly<Record<string, Translation>> = {
   directoryOffline: () => ({
     message: "有日志目录已离线，详见下方的 Broker 列表。",
     remedy: "腾出空间或修复磁盘，然后重启 Broker。",
+  }),
+  remoteStoreUnavailable: (_, english) => ({
+    message: `对象存储不可用。${causeOf(english)}`,
+    remedy: "请检查对象存储和网络。本地读写不受影响，但在上传恢复之前，磁盘占用会持续增长。",
+  }),
+  remoteStoreMisconfigured: (_, english) => ({
+    message: `无法使用对象存储。${causeOf(english)}`,
+    remedy: "请检查 takhin.remote.url、takhin.remote.endpoint、凭证及其权限。",
+  }),
+  remoteDataUnreadable: (_, english) => ({
+    message: `对象存储中有对象丢失或损坏。${causeOf(english)}`,
+    remedy:
+      "请运行“takhin remote verify”，并确认所有 Broker 使用同一个对象存储，且没有生命周期规则删除其中的对象。",
+  }),
+  tieringFailed: (_, english) => ({
+    message: `分层存储操作持续失败。${causeOf(english)}`,
+    remedy: "请查看 Broker 日志。该操作会一直重试，直到成功。",
+  }),
+  leaderAwaitsStore: (values) => ({
+    message: `${
+      partitionCount(values)
+    }暂时不可用：对象存储中可能有本地日志缺少的消息，Leader 必须先读取对象存储。`,
+    remedy: "请恢复对对象存储的访问。",
+  }),
+  uploadsLate: (values) => ({
+    message: `${partitionCount(values)}的上传延迟超过了 takhin.remote.lag.ms。`,
+    remedy:
+      "请检查对象存储的延迟和带宽，以及 remote.log.manager.copy.max.bytes.per.second 和 remote.log.manager.copier.thread.pool.size。",
+  }),
+  uploadsBlocked: (values) => ({
+    message: `未结束的事务阻塞了 ${partitionCount(values)}的上传。`,
+    remedy: "请等待事务结束或超时，或在“客户端 → 事务”中中止它。",
   }),
   nodeAway: ({ id }) => ({
     message: "该节点已离线。",
@@ -116,7 +154,9 @@ const CHINESE: Readonly<Record<string, Translation>> = {
 
 export function useNoticeText(notice: Notice): { message: string; remedy: string | null } {
   const { language } = useSettings();
-  const translation = language === "zh" ? CHINESE[notice.code]?.(notice.values) : undefined;
+  const translation = language === "zh"
+    ? CHINESE[notice.code]?.(notice.values, notice.message)
+    : undefined;
   return {
     message: translation?.message ?? notice.message,
     remedy: translation?.remedy ?? notice.remedy,

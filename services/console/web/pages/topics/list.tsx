@@ -6,6 +6,7 @@ import { useHasRole } from "../../data/me.ts";
 import { refresh } from "../../data/resource.ts";
 import { bytes, count, duration, rate } from "../../format.ts";
 import { changeQuery, linkTo, navigate, useRoute } from "../../router.ts";
+import { knownBytes, useTieringText } from "../../text/tiering.ts";
 import { useTopicsText } from "../../text/topics.ts";
 import { type FormatTotal, useTotal, useUnavailableText } from "../../text/unavailable.ts";
 import { Button } from "../../ui/button.tsx";
@@ -123,6 +124,24 @@ function columnsOf(text: Text, total: FormatTotal): Column<Topic>[] {
   ];
 }
 
+/** Adds the remote size after the local one, if any listed topic is tiered. */
+function useColumns(topics: readonly Topic[]): Column<Topic>[] {
+  const columns = columnsOf(useTopicsText(), useTotal());
+  const { localSize, remoteSize } = useTieringText();
+  if (!topics.some(({ tiering }) => tiering)) return columns;
+  const remote: Column<Topic> = {
+    id: "remoteBytes",
+    title: remoteSize,
+    width: "minmax(100px, 1fr)",
+    isNumber: true,
+    minGridWidth: 1080,
+    cell: ({ tiering }) => tiering ? knownBytes(tiering.remoteBytes) : "",
+  };
+  return columns.flatMap((column) =>
+    column.id === "bytes" ? [{ ...column, title: localSize }, remote] : [column]
+  );
+}
+
 /** Numeric columns sort in descending order by default. */
 export function orderOf(by: string, requested: string | null): SortOrder {
   if (requested === "asc" || requested === "desc") return requested;
@@ -174,11 +193,11 @@ function useTopics() {
 
 export function TopicList() {
   const text = useTopicsText();
-  const total = useTotal();
   const canChange = useHasRole("admin");
   const [openDialog, setOpenDialog] = useState<DialogName>(null);
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
   const { list, q, sort, internal } = useTopics();
+  const columns = useColumns(list.items);
   const close = () => setOpenDialog(null);
   const changed = () => {
     close();
@@ -215,7 +234,7 @@ export function TopicList() {
       <ListGrid
         list={list}
         label={text.topics}
-        columns={columnsOf(text, total)}
+        columns={columns}
         keyOf={({ name }) => name}
         sort={sort}
         onSort={({ by, order }) => changeQuery({ sort: by, order })}

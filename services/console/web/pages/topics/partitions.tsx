@@ -2,6 +2,7 @@ import type { Partition, TopicDetails } from "../../../api/topics.ts";
 import { bytes, count } from "../../format.ts";
 import { linkTo, navigate } from "../../router.ts";
 import { texts } from "../../text.ts";
+import { knownBytes, uploadLag, useTieringText } from "../../text/tiering.ts";
 import { useUnavailableText } from "../../text/unavailable.ts";
 import { type Column, Grid } from "../../ui/grid.tsx";
 
@@ -115,12 +116,46 @@ function logColumns(text: Text, unavailable: string): Column<Partition>[] {
   ];
 }
 
+function tieringColumns(text: ReturnType<typeof useTieringText>): Column<Partition>[] {
+  return [
+    {
+      id: "remoteBytes",
+      title: text.remoteSize,
+      width: "minmax(100px, 0.9fr)",
+      isNumber: true,
+      minGridWidth: 480,
+      cell: ({ tiering }) => knownBytes(tiering?.remoteBytes ?? null),
+    },
+    {
+      id: "tieredEnd",
+      title: text.tieredEnd,
+      width: "minmax(110px, 1fr)",
+      isNumber: true,
+      minGridWidth: 1040,
+      cell: ({ tiering }) => tiering?.tieredEnd ? count(tiering.tieredEnd) : "–",
+    },
+    {
+      id: "uploadLag",
+      title: text.uploadLag,
+      width: "minmax(130px, 1.2fr)",
+      isNumber: true,
+      minGridWidth: 920,
+      cell: ({ tiering }) => tiering ? uploadLag(tiering) : "–",
+    },
+  ];
+}
+
 export function Partitions(
-  { topic: { name, partitionDetails } }: { readonly topic: TopicDetails },
+  { topic: { name, partitionDetails, tiering } }: { readonly topic: TopicDetails },
 ) {
   const text = useText();
   const { unavailable } = useUnavailableText();
-  const columns = [...replicaColumns(text, name), ...logColumns(text, unavailable)];
+  const tieringText = useTieringText();
+  const columns = [
+    ...replicaColumns(text, name),
+    ...logColumns(tiering ? { ...text, bytes: tieringText.localSize } : text, unavailable),
+    ...tiering ? tieringColumns(tieringText) : [],
+  ];
   return (
     <Grid
       label={text.partition}

@@ -8,6 +8,7 @@ import { refresh, useResource } from "../../data/resource.ts";
 import { bytes, rate } from "../../format.ts";
 import { linkTo, navigate } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
+import { knownBytes, uploadLag, useTieringText } from "../../text/tiering.ts";
 import { useTotal } from "../../text/unavailable.ts";
 import { Button } from "../../ui/button.tsx";
 import { Menu, type MenuItem } from "../../ui/menu.tsx";
@@ -69,6 +70,7 @@ type DialogName = "import" | "replay" | "add" | "purge" | "delete" | null;
 function TopicSummary({ topic }: { readonly topic?: TopicDetails }) {
   const text = useText();
   const total = useTotal();
+  const tieringText = useTieringText();
   return (
     <>
       <span>{topic ? text.partitionCount(topic.partitions) : " "}</span>
@@ -77,7 +79,18 @@ function TopicSummary({ topic }: { readonly topic?: TopicDetails }) {
           {text.records(total(topic.records, topic.unavailablePartitions))}
         </span>
       )}
-      {topic && topic.bytes !== null && <span className="number">{bytes(topic.bytes)}</span>}
+      {topic && !topic.tiering && topic.bytes !== null && (
+        <span className="number">{bytes(topic.bytes)}</span>
+      )}
+      {topic?.tiering && (
+        <>
+          <span className="number">{tieringText.local(knownBytes(topic.bytes))}</span>
+          <span className="number">
+            {tieringText.remote(knownBytes(topic.tiering.remoteBytes))}
+          </span>
+          <span className="number">{tieringText.lag(uploadLag(topic.tiering))}</span>
+        </>
+      )}
       {topic && topic.recordsPerSecond !== null && (
         <span className="number">{text.perSecond(rate(topic.recordsPerSecond))}</span>
       )}

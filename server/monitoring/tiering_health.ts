@@ -1,0 +1,159 @@
+/** The health facts and problems of tiered storage. None of them affects readiness. */
+import type { Tiering } from "../../cluster/tiering/tiering.ts";
+import type { TieringProblem } from "../../cluster/tiering/tiering_stats.ts";
+import type { TieredPartition } from "../../cluster/tiering/tiered_partition.ts";
+import type { BrokerConfig } from "../../config/broker_config.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
+import type { Problem } from "../../services/host.ts";
+
+/** An upload starts up to one task interval after it is due, and needs some time itself. */
+const GRACE_INTERVALS = 2;
+const GRACE_MS_MIN = 2_000;
+
+/** A problem names at most this many partitions. */
+const EXAMPLES_MAX = 3;
+
+const FAILURES = {
+  unavailable: {
+    code: "remoteStoreUnavailable",
+    problem: "The object store is unavailable.",
+    remedy: "Check the object store and the network. Local produce and fetch continue, but the " +
+      "disk fills until uploads resume.",
+  },
+  misconfigured: {
+    code: "remoteStoreMisconfigured",
+    problem: "The object store cannot be used.",
+    remedy:
+      "Check takhin.remote.url, takhin.remote.endpoint, the credentials and their permissions.",
+  },
+  lost: {
+    code: "remoteDataUnreadable",
+    problem: "Objects in the object store are missing or corrupt.",
+    remedy: "Run `takhin remote verify`. Check that all brokers use the same store, and that no " +
+      "lifecycle rule deletes its objects.",
+  },
+  other: {
+    code: "tieringFailed",
+    problem: "A tiered storage operation keeps failing.",
+    remedy: "Check the node's log. The operation is retried until it succeeds.",
+  },
+} as const;
+
+/** The failing operations that have the same kind of cause. */
+export interface TieringFailure {
+  readonly kind: keyof typeof FAILURES;
+  readonly operations: number;
+  /** When the first of them started to fail, in ISO 8601. */
+  readonly since: string;
+  /** The operation that failed last, and its error. */
+  readonly cause: string;
+}
+
+export interface AffectedPartitions {
+  count: number;
+  readonly examples: string[];
+}
+
+export interface TieringFacts {
+  readonly failures: readonly TieringFailure[];
+  /** Leaders whose uploads are overdue, other than those in `blocked`. */
+  readonly late: AffectedPartitions;
+  /** Leaders whose uploads are overdue because of an open transaction. */
+  readonly blocked: AffectedPartitions;
+  /** Leaders that do not serve clients until they have read their manifest. */
+  readonly held: AffectedPartitions;
+}
+
+/** Returns why a leader's uploads have exceeded `takhin.remote.lag.ms`, or null if they have not. */
+export function uploadDelayOf(
+  { partition, status: { uploadLag } }: Pick<TieredPartition, "partition" | "status">,
+  config: BrokerConfig,
+): "late" | "blocked" | null {
+  if (uploadLag === null) return null;
+  const intervalMs = config.number("remote.log.manager.task.interval.ms");
+  const graceMs = Math.max(GRACE_MS_MIN, GRACE_INTERVALS * intervalMs);
+  if (uploadLag.ageMs <= partition.log.config.remote!.lagMs + graceMs) return null;
+  return uploadLag.isBlockedByTransaction ? "blocked" : "late";
+}
+
+function kindOf({ failure }: TieringProblem): TieringFailure["kind"] {
+  if (failure === "unavailable" || failure === "misconfigured") return failure;
+  return failure === "missing" || failure === "corrupt" ? "lost" : "other";
+}
+
+function failuresOf(problems: Iterable<TieringProblem>): TieringFailure[] {
+  return Array.from(Map.groupBy(problems, kindOf), ([kind, same]) => {
+    const { operation, message } = same.reduce((a, b) => b.lastMs > a.lastMs ? b : a);
+    const sinceMs = same.reduce((min, each) => Math.min(min, each.sinceMs), Infinity);
+    const since = new Date(sinceMs).toISOString();
+    return { kind, operations: same.length, since, cause: `${operation}: ${message}` };
+  });
+}
+
+export function* tieringFacts(tiering: Tiering): Steps<TieringFacts> {
+  const { config, stats } = tiering.context;
+  const none = (): AffectedPartitions => ({ count: 0, examples: [] });
+  const affected = { late: none(), blocked: none(), held: none() };
+  for (const tier of tiering.partitions) {
+    const { isLeader, isHeld, log } = tier.partition;
+    const state = !isLeader ? null : isHeld ? "held" : uploadDelayOf(tier, config);
+    if (state !== null && affected[state].count++ < EXAMPLES_MAX) {
+      affected[state].examples.push(log.name);
+    }
+    yield;
+  }
+  return { failures: failuresOf(stats.problems.values()), ...affected };
+}
+
+/** Removes partition names and error messages, which contain object keys. */
+export function tieringWithoutNames({ failures, late, blocked, held }: TieringFacts): TieringFacts {
+  const unnamed = ({ count }: AffectedPartitions) => ({ count, examples: [] });
+  return {
+    failures: failures.map((failure) => ({ ...failure, cause: "see the node's log" })),
+    late: unnamed(late),
+    blocked: unnamed(blocked),
+    held: unnamed(held),
+  };
+}
+
+function describe({ count, examples }: AffectedPartitions): string {
+  const names = examples.join(", ") + (count > examples.length ? ", ..." : "");
+  return pluralize(count, "partition") + (examples.length === 0 ? "" : ` (${names})`);
+}
+
+export function* tieringProblems(
+  { failures, late, blocked, held }: TieringFacts,
+): Iterable<Problem> {
+  for (const { kind, operations, cause } of failures) {
+    const { code, problem, remedy } = FAILURES[kind];
+    // The console's translations append the text after "Cause: ".
+    yield { code, values: { operations }, problem: `${problem} Cause: ${cause}`, remedy };
+  }
+  if (held.count > 0) {
+    yield {
+      code: "leaderAwaitsStore",
+      values: { partitions: held.count },
+      problem: `This node cannot serve ${describe(held)} until it has read the object store, ` +
+        "which may have records that its log lacks.",
+      remedy: "Restore access to the object store.",
+    };
+  }
+  if (late.count > 0) {
+    yield {
+      code: "uploadsLate",
+      values: { partitions: late.count },
+      problem: `Uploads of ${describe(late)} are later than takhin.remote.lag.ms.`,
+      remedy: "Check the latency and bandwidth of the object store, " +
+        "remote.log.manager.copy.max.bytes.per.second and remote.log.manager.copier.thread.pool.size.",
+    };
+  }
+  if (blocked.count > 0) {
+    yield {
+      code: "uploadsBlocked",
+      values: { partitions: blocked.count },
+      problem: `An open transaction blocks the uploads of ${describe(blocked)}.`,
+      remedy: "Wait for the transaction to end or time out, or abort it in the console.",
+    };
+  }
+}
