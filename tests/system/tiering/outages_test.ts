@@ -177,3 +177,16 @@ TieredCluster.test("retries back off while the store is down", {}, async (cluste
   assert(requests.length > 0);
   assertLessOrEqual(requests.length, 40);
 });
+
+TieredCluster.test("an upload that outlasts its topic leaves no object", {}, async (cluster) => {
+  const { store } = cluster;
+  const topic = await cluster.topic("t");
+  const late = store.hold(topic.requests("PUT", DATA_SUFFIX));
+  await topic.write(6);
+  await late.reached;
+  await cluster.request(DeleteTopics, 5, { topicNames: ["t"], timeoutMs: 5000 });
+  await cluster.until("the manifest is deleted", () => store.keys(topic.prefix).length === 0);
+  late.release();
+  await cluster.runTasks(11);
+  assertEquals(store.keys(topic.prefix), []);
+});

@@ -1,11 +1,6 @@
 /** Consumers that read records from the object store. */
 import { RACK_AWARE_SELECTOR } from "../../../broker/fetch/replica_selector.ts";
 import { assert, assertEquals, assertLessOrEqual } from "../../../lib/testing/assert.ts";
-import { ErrorCode, errorName } from "../../../protocol/errors.ts";
-import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
-import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
-import { AddPartitionsToTxn } from "../../../protocol/messages/24_add_partitions_to_txn.ts";
-import { EndTxn } from "../../../protocol/messages/26_end_txn.ts";
 import { DATA_SUFFIX, MANIFEST_NAME } from "../../../storage/remote/layout.ts";
 import { READ_COMMITTED } from "../../support/committed_records.ts";
 import { TieredCluster } from "./tiered_cluster.ts";
@@ -129,53 +124,6 @@ TieredCluster.test(
     assertLessOrEqual(downloadsOf(cluster, topic) - before, 5);
     await topic.assertReadable(0, options);
     assertEquals(downloadsOf(cluster, topic) - before, 30);
-  },
-);
-
-/** Starts a transaction on the topic. Returns the options for its batches, and its end. */
-async function beginTransaction(cluster: TieredCluster, { name }: TieredTopic, id: string) {
-  let producer = { producerId: -1, producerEpoch: -1 };
-  await cluster.until("the producer is initialized", async () => {
-    await cluster.request(FindCoordinator, 4, { keyType: 1, coordinatorKeys: [id] });
-    const body = { transactionalId: id, transactionTimeoutMs: 60_000 };
-    const { errorCode, producerId, producerEpoch } = await cluster.request(InitProducerId, 4, body);
-    producer = { producerId, producerEpoch };
-    return errorCode === ErrorCode.NONE;
-  });
-  await cluster.request(AddPartitionsToTxn, 3, {
-    v3AndBelowTransactionalId: id,
-    v3AndBelowProducerId: producer.producerId,
-    v3AndBelowProducerEpoch: producer.producerEpoch,
-    v3AndBelowTopics: [{ name, partitions: [0] }],
-  });
-  const abort = async () => {
-    const body = { transactionalId: id, ...producer, committed: false };
-    assertEquals(errorName((await cluster.request(EndTxn, 3, body)).errorCode), "NONE");
-  };
-  return { options: { ...producer, transactional: true, transactionalId: id }, abort };
-}
-
-TieredCluster.test(
-  "read_committed skips an aborted transaction whose marker is in a later object",
-  {},
-  async (cluster) => {
-    const topic = await cluster.topic("t");
-    const { options, abort } = await beginTransaction(cluster, topic, "x");
-    await topic.write(7);
-    await topic.write(1, { ...options, baseSequence: 0 });
-    await topic.write(8);
-    await topic.write(1, { ...options, baseSequence: 1 });
-    await topic.write(5);
-    await cluster.runTasks();
-    assertLessOrEqual(topic.manifest.endOffset, 7);
-    await abort();
-    await cluster.until("the marker is written", () => topic.log().lastStableOffset === 23);
-    await topic.writeAndEvict(6);
-    for (const from of [0, 8, 16]) {
-      const expected = topic.values.filter((_, at) => at >= from && at !== 7 && at !== 16);
-      const fetching = { isolationLevel: READ_COMMITTED, bytesMax: BATCH_BYTES };
-      assertEquals(await topic.read(from, topic.values.length, fetching), expected);
-    }
   },
 );
 

@@ -2,17 +2,11 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { OffsetForLeaderEpoch } from "../../../protocol/messages/23_offset_for_leader_epoch.ts";
+import { AlterReplicaLogDirs } from "../../../protocol/messages/34_alter_replica_log_dirs.ts";
 import { DATA_SUFFIX, MANIFEST_NAME } from "../../../storage/remote/layout.ts";
 import { batchOf, produceBatch } from "../../support/wire_records.ts";
 import { TieredCluster } from "./tiered_cluster.ts";
 import { EARLIEST, EARLIEST_LOCAL, LATEST, type TieredTopic } from "./tiered_topic.ts";
-
-/** Restarts a node without its replica of the topic. */
-async function wipeReplica(cluster: TieredCluster, id: number, { name }: TieredTopic) {
-  await cluster.stop(id);
-  cluster.node(id).disk.remove(`/data/${name}-0`);
-  await cluster.start(id);
-}
 
 async function endOfEpoch(topic: TieredTopic, leaderEpoch: number): Promise<number[]> {
   const topics = [{ topic: topic.name, partitions: [{ partition: 0, leaderEpoch }] }];
@@ -64,7 +58,7 @@ TieredCluster.test(
     await topic.write(3);
     const batch = await topic.write(1, { producerId: 7, producerEpoch: 0, baseSequence: 0 });
     await topic.writeAndEvict(18);
-    await wipeReplica(cluster, 2, topic);
+    await cluster.wipeReplica(2, topic);
     await cluster.inSync("t", [1, 2]);
     assertEquals(cluster.tiering(2).stats.of("t").buildAuxStateRequests, 1);
     assertEquals(topic.log(2).localStartOffset, 20);
@@ -107,7 +101,7 @@ TieredCluster.test(
     const topic = await cluster.topic("t", { "unclean.leader.election.enable": "true" }, [1]);
     await topic.writeAndEvict(22);
     cluster.store.isDown = true;
-    await wipeReplica(cluster, 1, topic);
+    await cluster.wipeReplica(1, topic);
     await cluster.until("node 1 is elected", () => cluster.leaderOf("t") === 1);
     using client = await cluster.connect(1);
     const { errorCode } = await produceBatch(client, "t", batchOf(["early"]));
@@ -181,5 +175,85 @@ TieredCluster.test(
     await cluster.until("the leader has evicted", () => topic.log(1).localStartOffset === 15);
     await cluster.runTasks();
     assertEquals(topic.log(2).localStartOffset, 0);
+  },
+);
+
+TieredCluster.test(
+  "an isolated leader that is still running cannot change the manifest of its successor",
+  { nodes: 3 },
+  async (cluster) => {
+    const topic = await cluster.topic("t");
+    await topic.writeAndEvict(6);
+    const late = cluster.store.hold(topic.requests("PUT", DATA_SUFFIX));
+    await topic.write(5);
+    await late.reached;
+    cluster.isolateFromPeers(1);
+    const successor = () => [2, 3].find((id) => cluster.replicaOn(id, "t")!.isLeader);
+    await cluster.until("another node leads", () => successor() !== undefined);
+    await topic.untilUploaded(10);
+    const { entries } = topic;
+    late.release();
+    await cluster.untilProblem(/^tiering t-0: the manifest was written in leader epoch/);
+    assertEquals(topic.entries, entries);
+    cluster.network.heal();
+    await cluster.until("node 1 follows", () => cluster.leaderOf("t") !== 1);
+    await cluster.untilNoProblems();
+    await topic.assertReadable();
+    await topic.alter({ "retention.ms": "1" });
+    await cluster.until("all objects are deleted", () => topic.objects.length === 0);
+  },
+);
+
+TieredCluster.test(
+  "a follower that is wiped during an outage rejoins the ISR after it, with the leader's log start",
+  { nodes: 3 },
+  async (cluster) => {
+    const topic = await cluster.topic("t", {}, [1, 2]);
+    await topic.writeAndEvict(16);
+    cluster.store.isDown = true;
+    await topic.deleteRecords(7);
+    assertEquals(topic.log(2).logStartOffset, 7);
+    await cluster.wipeReplica(2, topic);
+    await cluster.untilProblem(/^reading t-0/, 2);
+    await topic.write(5);
+    await cluster.inSync("t", [1]);
+    cluster.store.isDown = false;
+    await cluster.inSync("t", [1, 2]);
+    await cluster.untilNoProblems(2);
+    await cluster.stop(1);
+    await topic.assertReadable(7);
+  },
+);
+
+TieredCluster.test(
+  "a single node whose partition directory is lost continues after the uploaded records",
+  {},
+  async (cluster) => {
+    const topic = await cluster.topic("t");
+    await topic.writeAndEvict(12);
+    await cluster.wipeReplica(1, topic);
+    assertEquals(await topic.offsetAt(LATEST), 10);
+    await topic.writeAndEvict(6);
+    await topic.assertReadable();
+  },
+);
+
+TieredCluster.test(
+  "a log that moves to another directory keeps its remote records and continues to upload",
+  { config: { "metadata.log.dir": "/metadata", "log.dirs": "/a,/b" } },
+  async (cluster) => {
+    const topic = await cluster.topic("t");
+    await topic.writeAndEvict(12);
+    await topic.deleteRecords(3);
+    const path = topic.log().directory.startsWith("/a/") ? "/b" : "/a";
+    const dirs = [{ path, topics: [{ name: "t", partitions: [0] }] }];
+    await cluster.request(AlterReplicaLogDirs, 2, { dirs });
+    await cluster.until("the log has moved", () => topic.log().directory === `${path}/t-0`);
+    await topic.assertReadable(3);
+    await topic.writeAndEvict(9);
+    cluster.node(1).crash("killed");
+    await cluster.start(1);
+    await topic.assertStoreIsClean();
+    await topic.assertReadable(3);
   },
 );

@@ -170,3 +170,35 @@ TieredCluster.test(
     await cluster.until("all objects are deleted", () => topic.objects.length === 0);
   },
 );
+
+TieredCluster.test(
+  "with remote.log.copy.disable, remote records stay readable until retention deletes them",
+  {},
+  async (cluster) => {
+    const topic = await cluster.topic("t");
+    await topic.writeAndEvict(11);
+    await topic.alter({ "remote.log.copy.disable": "true", "local.retention.bytes": "-2" });
+    await topic.write(15);
+    await cluster.runTasks();
+    assertEquals([await topic.offsetAt(LATEST_TIERED), topic.log().localStartOffset], [9, 10]);
+    await topic.assertReadable();
+    await topic.alter({ "retention.bytes": `${2 * SEGMENT_BYTES}` });
+    await cluster.until("all objects are deleted", () => topic.objects.length === 0);
+    await cluster.until("a local segment expires", () => topic.log().localStartOffset === 15);
+    await topic.assertReadable(15);
+  },
+);
+
+TieredCluster.test("failing deletions do not stop uploads", {}, async (cluster) => {
+  const topic = await cluster.topic("t", { "retention.bytes": `${2 * SEGMENT_BYTES}` });
+  cluster.store.intercept = ({ method, key }) =>
+    method === "DELETE" && key.startsWith(topic.prefix) ? { failBefore: "misconfigured" } : null;
+  await topic.writeAndEvict(11);
+  await topic.writeAndEvict(10);
+  await cluster.untilProblem(/^tiering t-0: DELETE/);
+  await topic.writeAndEvict(10);
+  cluster.store.intercept = null;
+  await cluster.untilNoProblems();
+  await topic.assertStoreIsClean();
+  await topic.assertReadable(20);
+});

@@ -41,7 +41,7 @@ export interface ClusterOptions {
 export class TieredCluster extends ScriptedCluster {
   readonly store: MemoryStore = this.newStore();
 
-  /** Registers a test that runs `script` against a new cluster. Set SEED for other network timings. */
+  /** Registers a test that runs `script` against a new cluster. TIERING_SEED varies the timing. */
   static test(
     name: string,
     { nodes = 1, config, prepare }: ClusterOptions,
@@ -49,7 +49,7 @@ export class TieredCluster extends ScriptedCluster {
   ): void {
     Deno.test(`tiered storage: ${name}`, async () => {
       const all = { ...CONFIG, ...(nodes === 1 ? SINGLE_NODE : {}), ...config };
-      const cluster = new TieredCluster(all, Number(Deno.env.get("SEED") ?? 1));
+      const cluster = new TieredCluster(all, Number(Deno.env.get("TIERING_SEED") ?? 1));
       const { sim, machines, store } = cluster;
       for (const machine of machines) Object.assign(machine, { store, hasClockSkew: false });
       prepare?.(store);
@@ -71,6 +71,13 @@ export class TieredCluster extends ScriptedCluster {
   /** Creates a tiered topic with one partition. By default, only its active segment stays local. */
   topic(name: string, configs: Configs = {}, replicas = this.running): Promise<TieredTopic> {
     return TieredTopic.create(this, name, configs, replicas);
+  }
+
+  /** Restarts a node without its replica of the topic. */
+  async wipeReplica(id: number, { name }: TieredTopic): Promise<void> {
+    await this.stop(id);
+    this.node(id).disk.remove(`/data/${name}-0`);
+    await this.start(id);
   }
 
   tiering(id = 1): TieringContext {

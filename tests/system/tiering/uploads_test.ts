@@ -135,9 +135,7 @@ TieredCluster.test(
     assertEquals(totalsOf(topic.manifest).logBytes, topic.log().size);
     assertEquals(await topic.offsetAt(EARLIEST_LOCAL), 0);
 
-    await cluster.stop(1);
-    cluster.node(1).disk.remove("/data/t-0");
-    await cluster.start(1);
+    await cluster.wipeReplica(1, topic);
     assertEquals(await topic.offsetAt(LATEST), end);
     assertEquals(await topic.offsetAt(EARLIEST_LOCAL), 0);
     assertEquals(await topic.read(0, end), compacted);
