@@ -46,3 +46,8 @@ export function missingStoreRemedy(config: BrokerConfig): string {
     ? "set takhin.remote.url to the same object store on every node, including controllers"
     : "set remote.log.storage.system.enable=true on every node, including controllers";
 }
+
+/** In a read-only cluster, an auto-created topic would take the name of one that is not imported yet. */
+export function autoCreatesTopics(config: BrokerConfig): boolean {
+  return config.boolean("auto.create.topics.enable") && !config.boolean("takhin.remote.read.only");
+}

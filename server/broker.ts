@@ -4,6 +4,7 @@ import { requireSupportedLevels } from "../cluster/features.ts";
 import { isActive, type MetadataImage } from "../cluster/image/metadata_image.ts";
 import { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import { BrokerConfig } from "../config/broker_config.ts";
+import type { ReadOnlyTiering } from "../cluster/read_only/read_only_tiering.ts";
 import type { Tiering } from "../cluster/tiering/tiering.ts";
 import { remoteStoreOf } from "../config/remote_store.ts";
 import type { StoreLocation } from "../lib/object_store/object_store.ts";
@@ -28,6 +29,7 @@ import type { RequestProcessor } from "../broker/network/connection.ts";
 import { type ListenerSpec, localClientListener } from "../broker/network/listeners.ts";
 import { type BoundListener, Server } from "../broker/network/server.ts";
 import { type OpenDirectories } from "./open_directories.ts";
+import { checkReadOnlyMode } from "./read_only_checks.ts";
 import { checkTiering } from "./tiering_checks.ts";
 import { requireNoReplacedDirectory } from "./missing_directories.ts";
 import { NodeCoordinators } from "./node_coordinators.ts";
@@ -72,7 +74,7 @@ export class Broker {
   readonly serviceHost: NodeServiceHost;
   private readonly serviceRunner: ServiceRunner;
   /** Null unless the broker has an object store. */
-  private tiering: Tiering | null = null;
+  private tiering: Tiering | ReadOnlyTiering | null = null;
   private bound: readonly BoundListener[] = [];
   private closing: Promise<void> | null = null;
   private readonly failed = Promise.withResolvers<Error>();
@@ -271,6 +273,7 @@ export class Broker {
     requireNoReplacedDirectory(loader.image, this.nodeId, this.logs.directories);
     this.applyConfigs(loader.image);
     warnIfMinIsrOverridden(this.config, this.environment.logger);
+    checkReadOnlyMode(loader.image, this.config);
     checkTiering(loader.image, this.config, this.environment.logger);
     this.quotas.applyImage(loader.image);
     const { isBroker, isController } = membershipOf(this.config, this.nodeId);
@@ -295,6 +298,8 @@ export class Broker {
     // Once the local metadata includes the registration, it also includes this broker's replica
     // assignments.
     await raft.waitForOffset(lifecycle.brokerEpoch + 1);
+    // A new node may have had no metadata at the first check.
+    checkReadOnlyMode(loader.image, this.config);
     this.monitoring.state.transitionTo("recovering");
     const location = remoteStoreOf(this.config);
     if (location !== null) await this.openTiering(location);
@@ -336,10 +341,13 @@ export class Broker {
       pacer,
       logs,
       location,
+      controller: this.metadata.controller,
       image: () => this.metadata.loader.image,
       onHoldChanged: () => this.coordinators.onLeadershipChanged(),
     });
-    this.metadata.loader.onImage(this.tiering.checkpoints.onImage);
+    if ("checkpoints" in this.tiering) {
+      this.metadata.loader.onImage(this.tiering.checkpoints.onImage);
+    }
   }
 
   private catchUp(signal?: AbortSignal): Promise<void> {

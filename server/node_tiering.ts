@@ -1,29 +1,27 @@
 /** Connects tiered storage to a broker. This module is loaded only if the broker has an object store. */
-import type { TieringOptions } from "../cluster/tiering/context.ts";
+import { ReadOnlyTiering } from "../cluster/read_only/read_only_tiering.ts";
+import type { ImporterOptions } from "../cluster/read_only/topic_importer.ts";
 import { Tiering } from "../cluster/tiering/tiering.ts";
 import { TieringStats } from "../cluster/tiering/tiering_stats.ts";
-import { ConfigError } from "../config/parse.ts";
 import type { StoreLocation } from "../lib/object_store/object_store.ts";
 import { DirectIo } from "../storage/remote/direct_io.ts";
 import { WorkerIo } from "../storage/remote/worker_io.ts";
 import type { Environment } from "./environment.ts";
 
 export interface NodeTieringOptions
-  extends Omit<TieringOptions, "clock" | "random" | "logger" | "io" | "stats"> {
+  extends Omit<ImporterOptions, "clock" | "random" | "logger" | "io" | "stats"> {
   readonly location: StoreLocation;
   readonly environment: Environment;
 }
 
 /** Makes no request, so a broker starts even if its store is unreachable. */
-export function createTiering(options: NodeTieringOptions): Tiering {
+export function createTiering(options: NodeTieringOptions): Tiering | ReadOnlyTiering {
   const { location, config, environment: { files, clock, random, areas, objectStore } } = options;
-  if (config.boolean("takhin.remote.read.only")) {
-    throw new ConfigError("takhin.remote.read.only", "takhin.remote.read.only is not supported");
-  }
   const logger = areas.of("storage");
   const stats = new TieringStats(clock, logger);
   const io = objectStore === undefined
     ? new WorkerIo(location, stats.observe)
     : new DirectIo({ store: objectStore(stats.observe), files, clock, random });
-  return new Tiering({ ...options, clock, random, logger, io, stats });
+  const all = { ...options, clock, random, logger, io, stats };
+  return config.boolean("takhin.remote.read.only") ? new ReadOnlyTiering(all) : new Tiering(all);
 }

@@ -23,6 +23,7 @@ import type { Launcher } from "./service_process/node/launchers.ts";
 import type { HttpService, OpenSchemaValidator } from "../services/host.ts";
 import type { BatchExecutor } from "../broker/produce/pool/batch_job.ts";
 import type { Environment } from "./environment.ts";
+import { checkReadOnlyConfig } from "./read_only_checks.ts";
 
 export interface StartOptions {
   /** Kafka broker configs. Omitted keys use their defaults. */
@@ -110,6 +111,7 @@ async function prepareNode(
   environment: Environment,
 ): Promise<NodeConfig & { readonly security: NodeSecurity }> {
   const checked = checkNodeConfig(configs);
+  checkReadOnlyConfig(checked.config);
   // The constructor reads and validates the encryption keys.
   new NodeEncryption(checked.config, environment);
   return {

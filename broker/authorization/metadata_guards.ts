@@ -9,6 +9,7 @@ import { isInternalTopic } from "../../storage/topic_partition.ts";
 import { AUTHORIZED_OPERATIONS_OMITTED } from "../handlers/shared/authorized_operations.ts";
 import type { Access } from "./access.ts";
 import { authorizeEach, type Guard, guard } from "./guard.ts";
+import { autoCreatesTopics } from "../../config/remote_store.ts";
 
 const { TOPIC_AUTHORIZATION_FAILED } = ErrorCode;
 
@@ -34,7 +35,7 @@ type RequestedTopic = NonNullable<MetadataRequest["topics"]>[number];
 /** Whether this request would auto-create a topic that the client may not create. */
 function isForbiddenCreation(topic: string, request: MetadataRequest, access: Access): boolean {
   const { image, config } = access.context.services;
-  if (!request.allowAutoTopicCreation || !config.boolean("auto.create.topics.enable")) return false;
+  if (!request.allowAutoTopicCreation || !autoCreatesTopics(config)) return false;
   return !image.topicsByName.has(topic) && !access.permitsQuietly("CREATE", "CLUSTER") &&
     !access.permits("CREATE", "TOPIC", topic);
 }

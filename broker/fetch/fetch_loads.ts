@@ -175,6 +175,7 @@ function readCached(partition: Partition, options: ReadOptions): ReadInfo {
   const info = partition.read(options);
   // A remote read has checked its cache file itself.
   const { log } = partition;
-  if (info.slice !== null && options.offset >= log.localStartOffset) log.requireCached(info.slice);
+  const isLocal = partition.imported === null && options.offset >= log.localStartOffset;
+  if (info.slice !== null && isLocal) log.requireCached(info.slice);
   return info;
 }

@@ -148,7 +148,7 @@ function isUpToDate(
   params: FetchParams,
 ): boolean {
   return params.preferredReplica === null && source!.changeCount === changeCount &&
-    partition.fetchOffset >= source!.upperOffset(params.isolation) &&
+    !info!.isRemotePending && partition.fetchOffset >= source!.upperOffset(params.isolation) &&
     partition.hasCachedOffsets(info!);
 }
 

@@ -1,6 +1,7 @@
 /**
  * API 2, ListOffsets: looks up offsets by timestamp (KIP-33, KIP-320, KIP-734, KIP-1005, KIP-1023).
  */
+import type { ImportedRange } from "../../cluster/replicas/imported_log.ts";
 import type { Partition } from "../../cluster/replicas/partition.ts";
 import type { Isolation } from "../../cluster/replicas/partition_reading.ts";
 import { RemotePendingError } from "../../cluster/replicas/partition_tier.ts";
@@ -92,7 +93,11 @@ function find(
   partition.requireServing(currentLeaderEpoch, request.replicaId !== DEBUGGING_REPLICA_ID);
   if (request.replicaId < 0) partition.requireNotIsolated();
   const isolation = isolationOf(request);
-  const { log } = partition;
+  const { log, imported } = partition;
+  if (imported !== null && request.replicaId < 0) {
+    const read = lookup.read ??= log.newRead();
+    return attempt(read, () => findImported(imported.range(), timestamp, lookup.search));
+  }
   const requireCurrentWatermark = () => {
     const lags = isolation !== "logEnd" && partition.isWatermarkLagging;
     if (lags) throw new KafkaError("OFFSET_NOT_AVAILABLE");
@@ -147,6 +152,34 @@ function requireStoredStart({ tier }: Partition, lookup: Lookup): void {
     if (!(error instanceof RemotePendingError)) return;
     lookup.hasWaited = true;
     throw new RemotePendingError(awaitWithTimeout(lookup.clock, MANIFEST_WAIT_MS_MAX, error.done));
+  }
+}
+
+/**
+ * Every offset has the source's leader epoch, like the batches. librdkafka orders positions by epoch
+ * first, so it would commit no further offset after one with this cluster's higher epoch.
+ */
+function findImported(
+  range: ImportedRange,
+  timestamp: number,
+  search: BatchSearch,
+): TimestampAndOffset {
+  const { startOffset, endOffset } = range;
+  const at = (offset: number) => ({ timestamp: -1, offset, leaderEpoch: range.epochAt(offset) });
+  switch (timestamp) {
+    case Timestamp.LATEST:
+    case Timestamp.EARLIEST_LOCAL:
+      return at(endOffset);
+    case Timestamp.EARLIEST:
+      return at(startOffset);
+    case Timestamp.LATEST_TIERED:
+      return endOffset > startOffset ? at(endOffset - 1) : NOT_FOUND;
+    case Timestamp.EARLIEST_PENDING_UPLOAD:
+      return NOT_FOUND;
+    case Timestamp.MAX_TIMESTAMP:
+      return range.findMaxTimestamp(search) ?? NOT_FOUND;
+    default:
+      return range.findByTimestamp(timestamp, search) ?? NOT_FOUND;
   }
 }
 

@@ -28,6 +28,7 @@ import { forward } from "../dispatch/forwarding.ts";
 import { inSteps } from "../dispatch/incremental.ts";
 import { nodeEndpoint } from "./shared/leader_hints.ts";
 import { isReachable, leaderFor, offlineReplicas } from "./shared/partition_metadata.ts";
+import { autoCreatesTopics } from "../../config/remote_store.ts";
 
 const { max: CREATE_TOPICS_VERSION } = parseVersions(CreateTopics.request.versions);
 
@@ -119,7 +120,7 @@ function createMissing(
 ): void {
   const { services } = context;
   const mayCreate = request.allowAutoTopicCreation &&
-    services.config.boolean("auto.create.topics.enable");
+    autoCreatesTopics(services.config);
   if (!mayCreate || names.length === 0) return;
   if (names.length <= AUTO_CREATED_TOPICS_MAX) {
     // The request is forwarded on behalf of the client, so that it counts toward the client's

@@ -38,7 +38,8 @@ function findEpochEndOffset(
     const partition = services.replicas.require(topic, index);
     partition.requireServing(currentLeaderEpoch, !isFromCandidate(partition.image));
     const wantsLogEnd = isFromCandidate(partition.image) && leaderEpoch >= currentLeaderEpoch;
-    const { epoch, endOffset } = wantsLogEnd ? partition.logEnd : partition.epochEnd(leaderEpoch);
+    const log = replicaId < 0 ? partition.imported ?? partition : partition;
+    const { epoch, endOffset } = wantsLogEnd ? partition.logEnd : log.epochEnd(leaderEpoch);
     return { partition: index, errorCode: ErrorCode.NONE, leaderEpoch: epoch, endOffset };
   } catch (error) {
     if (!(error instanceof KafkaError)) {

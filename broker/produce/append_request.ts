@@ -3,6 +3,7 @@
  * performs outside the log.
  */
 import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_image.ts";
+import { ReadOnlyTopicError } from "../../cluster/replicas/imported_log.ts";
 import type { Partition } from "../../cluster/replicas/partition.ts";
 import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/async/pacer.ts";
 import type { TopicTraffic } from "../../metrics/topic_traffic.ts";
@@ -342,9 +343,10 @@ function failureResponse(
   if (error instanceof KafkaError && EXPECTED_ERRORS.has(error.errorName)) return response;
   const logStartOffset = partition?.log.logStartOffset ?? -1;
   if (!(error instanceof RecordValidationError)) {
-    // This code does not say what is wrong with the batch, so include the detail.
-    const isGeneric = error instanceof KafkaError && error.errorName === "UNKNOWN_SERVER_ERROR";
-    return { ...response, logStartOffset, errorMessage: isGeneric ? error.detail : null };
+    // These codes do not say what is wrong with the batch, so include the detail.
+    const hasDetail = error instanceof KafkaError &&
+      (error.errorName === "UNKNOWN_SERVER_ERROR" || error instanceof ReadOnlyTopicError);
+    return { ...response, logStartOffset, errorMessage: hasDetail ? error.detail : null };
   }
   const recordErrors = error.recordErrors.map(({ batchIndex, message }) => ({
     batchIndex,

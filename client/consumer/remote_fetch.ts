@@ -46,7 +46,8 @@ export async function fetchFromEitherTier(
     const end = options.isolation === "committed"
       ? fetched.lastStableOffset
       : fetched.highWatermark;
-    if (fetched.bytes.length > 0 || offset >= end) return fetched;
+    // A read-only cluster reports no end offset while it reads the manifest.
+    if (fetched.bytes.length > 0 || (end >= 0 && offset >= end)) return fetched;
     // A local log can end with a gap, for example after a repair.
     if (offset >= await listOffset(client, topic, partition, EARLIEST_LOCAL)) return fetched;
     if (clock.monotonic() >= deadlineMs) {

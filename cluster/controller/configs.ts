@@ -22,6 +22,7 @@ import {
   type ControllerResult,
   NO_ERROR,
 } from "./operation.ts";
+import { checkReadOnlyTopic } from "./imported_topics.ts";
 import { internalConfigValue } from "./internal_topics.ts";
 import { minIsrChangeRecords } from "./min_isr_change.ts";
 import { checkDefaultPolicy, checkInternalTiering } from "./topic_tiering.ts";
@@ -129,6 +130,9 @@ export function configChangeRecords(
     if (changes) put(name, value);
   }
   for (const name of removed) put(name, null);
+  if (resource.type === ConfigResourceType.TOPIC) {
+    checkReadOnlyTopic(resource.name, all, context.image);
+  }
   validateConfigs(resource, all, existing, context);
   if (!isNew) requireExists(resource, context);
   return records;

@@ -17,6 +17,7 @@ import {
   NO_ERROR,
   UNLIMITED,
 } from "./operation.ts";
+import { requireNotImported } from "./imported_topics.ts";
 import { countNames } from "./topics.ts";
 
 type DeletedTopic = NonNullable<DeleteTopicsResponse["responses"]>[number];
@@ -78,6 +79,7 @@ export function* deleteTopics(
   for (const [topicId, name] of toDelete) {
     yield;
     try {
+      requireNotImported(name, image);
       quota(image.topicsById.get(topicId)!.partitions.length);
       records.push(metadataRecord("RemoveTopicRecord", 0, { topicId }));
       addResult(name, topicId, NO_ERROR);

@@ -13,16 +13,22 @@ import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { incarnationOf, incarnationRecords } from "../image/incarnation.ts";
+import { isReadOnlyCluster, READ_ONLY_KEY, readOnlyModeRecord } from "../image/read_only_mode.ts";
 import { tieredTopics } from "../image/tiered_topics.ts";
 import type { ControllerContext } from "./operation.ts";
 
 export const REMOTE_STORAGE = "remote.storage.enable";
 const DEFAULT_POLICY = "log.cleanup.policy";
 
-/** Returns the records that a new active controller writes if the cluster has no incarnation yet. */
+/**
+ * Returns the records that a new active controller writes if the cluster has no incarnation yet. A
+ * read-only cluster never gets one, so it cannot claim a store, and only a new cluster can become one.
+ */
 export function firstIncarnationRecords(
   { image, config, random }: ControllerContext,
 ): MetadataRecord[] {
+  if (isReadOnlyCluster(image)) return [];
+  if (config.boolean(READ_ONLY_KEY)) return image.features.size === 0 ? [readOnlyModeRecord()] : [];
   if (remoteStoreOf(config) === null || incarnationOf(image) !== null) return [];
   return incarnationRecords({ lineage: randomUuid(random), generation: 0 });
 }

@@ -26,6 +26,7 @@ import {
   UNLIMITED,
 } from "./operation.ts";
 import { defaultDirectory } from "../directory_ids.ts";
+import { requireNotImported } from "./imported_topics.ts";
 import { checkInternalPartitions, withInternalDefaults } from "./internal_topics.ts";
 import { placeReplicas } from "./placement.ts";
 import { resolveTopicConfigs } from "./topic_config_values.ts";
@@ -276,11 +277,12 @@ function requirePlaceable(
   );
 }
 
-function partitionRecord(
+export function partitionRecord(
   topicId: string,
   partitionId: number,
   replicas: readonly number[],
   image: MetadataImage,
+  leaderEpoch = 0,
 ): MetadataRecord {
   const isr = replicas.filter((id) => isActive(image, id));
   return metadataRecord("PartitionRecord", partitionRecordVersion(image), {
@@ -289,7 +291,7 @@ function partitionRecord(
     replicas,
     isr,
     leader: isr[0],
-    leaderEpoch: 0,
+    leaderEpoch,
     partitionEpoch: 0,
     directories: areDirectoriesAssigned(image)
       ? replicas.map((id) => defaultDirectory(image, id))
@@ -334,6 +336,7 @@ function* addPartitions(
   const { image, random } = context;
   const existing = image.topicsByName.get(topic.name);
   if (existing === undefined) throw new KafkaError("UNKNOWN_TOPIC_OR_PARTITION");
+  requireNotImported(topic.name, image);
   const currentCount = existing.partitions.length;
   if (topic.count <= currentCount) {
     throw new KafkaError(

@@ -26,6 +26,7 @@ import {
   requireReadable,
   upperOffsetOf,
 } from "./partition_reading.ts";
+import { type ImportedLog, ReadOnlyTopicError } from "./imported_log.ts";
 import type { PartitionTier } from "./partition_tier.ts";
 import { Watchable, type Watcher } from "./partition_watchers.ts";
 import type { Follower, FollowerFetch } from "../replication/follower.ts";
@@ -65,6 +66,8 @@ export class Partition extends Watchable {
   private leaderSinceEpoch = Infinity;
   /** Null unless the partition uses tiered storage. */
   tier: PartitionTier | null = null;
+  /** Set in a read-only cluster. Only followers then read the local log, which has no records. */
+  imported: ImportedLog | null = null;
   /** Set while a leader serves nothing, because the object store may have records that it lacks. */
   isHeld = false;
 
@@ -356,6 +359,8 @@ export class Partition extends Watchable {
   ): AppendInfo {
     this.traffic.recordProduceRequest();
     this.requireServing(NO_LEADER_EPOCH, true);
+    // Transaction markers are accepted, because their coordinator would retry them forever.
+    if (this.imported !== null && origin === "client") throw new ReadOnlyTopicError(this.topic);
     if (this.host.isStopped) {
       throw new KafkaError("NOT_LEADER_OR_FOLLOWER", "The broker is shutting down");
     }
@@ -406,12 +411,16 @@ export class Partition extends Watchable {
 
   /** Returns the exclusive upper bound for reads at this isolation level. */
   upperOffset(isolation: Isolation): number {
+    if (this.imported !== null && isolation !== "logEnd") return this.imported.endOffset;
     return upperOffsetOf(this.log, isolation);
   }
 
   /** Reads from the log. Throws `KafkaError` with the Fetch error code. */
   read(options: ReadOptions): ReadInfo {
     this.requireServing(options.currentLeaderEpoch, options.leaderOnly);
+    if (this.imported !== null && options.isolation !== "logEnd") {
+      return this.imported.read(options);
+    }
     return readLog(this.log, options, this.tier);
   }
 
@@ -442,6 +451,7 @@ export class Partition extends Watchable {
    */
   deleteRecords(offset: number): number {
     this.requireServing(NO_LEADER_EPOCH, true);
+    if (this.imported !== null) throw new ReadOnlyTopicError(this.topic);
     const logStartOffset = deleteRecordsBefore(offset, this.log);
     this.notify();
     return logStartOffset;

@@ -22,7 +22,7 @@ import {
   type TimestampedOffset,
 } from "../../storage/segment/segment_scan.ts";
 import { errorCodeOf } from "../../lib/fs/files.ts";
-import type { Partition } from "../replicas/partition.ts";
+import type { PartitionLog } from "../../storage/log/log.ts";
 import type { ReadOptions } from "../replicas/partition_reading.ts";
 import { RemotePendingError, type RemoteRecords } from "../replicas/partition_tier.ts";
 import type { TieringContext } from "./context.ts";
@@ -38,11 +38,16 @@ type Range = Pick<Extent, "nextOffset" | "maxTimestamp">;
 
 export type ReaderContext = Pick<TieringContext, "cache" | "stats" | "logs">;
 
+interface ReadPartition {
+  readonly topic: string;
+  readonly log: Pick<PartitionLog, "name" | "logStartOffset" | "localStartOffset">;
+}
+
 export class RemoteReader {
   /** @param onLoaded Called after each download, with its error if it has failed. */
   constructor(
     private readonly context: ReaderContext,
-    private readonly partition: Partition,
+    private readonly partition: ReadPartition,
     private readonly view: ManifestView,
     private readonly onLoaded: (error: unknown, key: string) => void,
   ) {}

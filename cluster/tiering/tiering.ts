@@ -26,6 +26,9 @@ import { TopicSweeper } from "./topic_sweeper.ts";
 
 const CONCURRENT_MANIFEST_READS_MAX = 16;
 
+/** What metrics and health checks read, also in a read-only cluster. */
+export type TieringView = Pick<Tiering, "context" | "partitions">;
+
 export class Tiering implements ReplicaTiering {
   readonly context: TieringContext;
   readonly clusterTasks: ClusterTasks;
@@ -155,7 +158,7 @@ export class Tiering implements ReplicaTiering {
   }
 }
 
-function createContext(options: TieringOptions): TieringContext {
+export function createContext(options: TieringOptions): TieringContext {
   const { config, clock, logs, logger, io } = options;
   const cacheFiles = new CacheFiles({
     environment: logs.logEnvironment,

@@ -1,6 +1,6 @@
 /** Owns a node's counters and state, and exposes them over HTTP if that is enabled. */
 import type { MetadataLoader } from "../../cluster/metadata/metadata_loader.ts";
-import type { Tiering } from "../../cluster/tiering/tiering.ts";
+import type { TieringView } from "../../cluster/tiering/tiering.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { NodeHttp } from "../http/node_http.ts";
@@ -25,7 +25,7 @@ export interface MonitoredComponents {
   readonly security: NodeSecurity;
   readonly internalTopics: Pick<InternalTopicMonitor, "problems">;
   /** Null without an object store, and until the broker has opened it. */
-  readonly tiering: () => Tiering | null;
+  readonly tiering: () => TieringView | null;
   readonly loader: MetadataLoader;
   readonly serviceHost: NodeServiceHost;
   readonly serviceRunner: ServiceRunner;

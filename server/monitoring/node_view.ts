@@ -1,5 +1,5 @@
 /** The node components that metrics and health checks read. */
-import type { Tiering } from "../../cluster/tiering/tiering.ts";
+import type { TieringView } from "../../cluster/tiering/tiering.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import type { Server } from "../../broker/network/server.ts";
@@ -21,7 +21,7 @@ export interface NodeView {
   readonly internalTopics: Pick<InternalTopicMonitor, "problems">;
   readonly serviceRunner: { readonly failures: number; readonly status: ProcessStatus | null };
   /** Null without an object store, and until the broker has opened it. */
-  readonly tiering: () => Tiering | null;
+  readonly tiering: () => TieringView | null;
   readonly state: NodeState;
   readonly eventLoop: EventLoopMonitor;
   readonly metadata: MetadataMonitor;

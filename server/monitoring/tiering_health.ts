@@ -1,5 +1,5 @@
 /** The health facts and problems of tiered storage. None of them affects readiness. */
-import type { Tiering } from "../../cluster/tiering/tiering.ts";
+import type { TieringView } from "../../cluster/tiering/tiering.ts";
 import type { TieringProblem } from "../../cluster/tiering/tiering_stats.ts";
 import type { TieredPartition } from "../../cluster/tiering/tiered_partition.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
@@ -91,7 +91,7 @@ function failuresOf(problems: Iterable<TieringProblem>): TieringFailure[] {
   });
 }
 
-export function* tieringFacts(tiering: Tiering): Steps<TieringFacts> {
+export function* tieringFacts(tiering: TieringView): Steps<TieringFacts> {
   const { config, stats } = tiering.context;
   const none = (): AffectedPartitions => ({ count: 0, examples: [] });
   const affected = { late: none(), blocked: none(), held: none() };

@@ -1,15 +1,15 @@
 /** Builds a node's report on tiered storage, for the console (ADR 23). */
-import type { Tiering } from "../../cluster/tiering/tiering.ts";
+import type { TieringView } from "../../cluster/tiering/tiering.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { StoreRequests, TieredLeader, TieringReport } from "../../services/host.ts";
 
-export function storeRequests({ context: { stats } }: Tiering): StoreRequests[] {
+export function storeRequests({ context: { stats } }: TieringView): StoreRequests[] {
   return [...stats.requests].flatMap(([method, byStatus]) =>
     Array.from(byStatus, ([status, count]) => ({ method, status, count }))
   );
 }
 
-export function* tieringReport(tiering: Tiering | null): Steps<TieringReport> {
+export function* tieringReport(tiering: TieringView | null): Steps<TieringReport> {
   if (tiering === null) return { requests: [], leaders: [] };
   const leaders: TieredLeader[] = [];
   for (const tier of tiering.partitions) {

@@ -2,7 +2,7 @@
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import type { Broker } from "../../server/broker.ts";
-import { startBroker } from "../../server/start_broker.ts";
+import { startBroker, type StartOptions } from "../../server/start_broker.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { waitFor } from "../../lib/testing/wait.ts";
 import { MemoryNetwork } from "./memory_network.ts";
@@ -34,7 +34,11 @@ export class TestCluster implements AsyncDisposable {
   private readonly keepAlive = setInterval(() => {}, 1000);
 
   /** @param directory A real directory for the lock files. */
-  private constructor(private readonly directory: string, readonly nodes: readonly TestNode[]) {}
+  private constructor(
+    private readonly directory: string,
+    readonly nodes: readonly TestNode[],
+    private readonly options: Pick<StartOptions, "objectStore">,
+  ) {}
 
   /**
    * Starts all nodes of a new cluster concurrently. `configsOf` returns each node's config
@@ -43,6 +47,7 @@ export class TestCluster implements AsyncDisposable {
   static async start(
     size = 3,
     configsOf: (id: number) => Configs = () => ({}),
+    options: Pick<StartOptions, "objectStore"> = {},
   ): Promise<TestCluster> {
     const nodes = Array.from({ length: size }, (_, i): TestNode => ({
       id: i + 1,
@@ -50,7 +55,7 @@ export class TestCluster implements AsyncDisposable {
       files: new MemoryFiles(),
       broker: null,
     }));
-    const cluster = new TestCluster(await Deno.makeTempDir({ prefix: "takhin_" }), nodes);
+    const cluster = new TestCluster(await Deno.makeTempDir({ prefix: "takhin_" }), nodes, options);
     await Promise.all(nodes.map((node) => cluster.startNode(node, configsOf(node.id))));
     return cluster;
   }
@@ -75,6 +80,7 @@ export class TestCluster implements AsyncDisposable {
       `CONTROLLER://${TestCluster.controllerAddress(id)}`,
     ];
     return node.broker = await startBroker({
+      ...this.options,
       files,
       logger,
       listen,

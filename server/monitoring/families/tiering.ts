@@ -1,6 +1,6 @@
 /** Tiered storage (KIP-405, KIP-963). Only a broker that has an object store reports these. */
 import type { TierStatus } from "../../../cluster/tiering/tier_status.ts";
-import type { Tiering } from "../../../cluster/tiering/tiering.ts";
+import type { TieringView } from "../../../cluster/tiering/tiering.ts";
 import type { TopicTieringCounts } from "../../../cluster/tiering/tiering_stats.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
 import {
@@ -135,7 +135,7 @@ export const TIERING_METRICS: readonly Descriptor[] = [
   ...Object.values(STORE),
 ];
 
-function* storeFamilies(tiering: Tiering): Steps<Family[]> {
+function* storeFamilies(tiering: TieringView): Steps<Family[]> {
   const { stats, cache } = tiering.context;
   const { late, blocked, held } = yield* tieringFacts(tiering);
   return [
@@ -176,7 +176,7 @@ class Row {
   }
 }
 
-function* topicRows(tiering: Tiering, { topic: only, showsNames }: Selection): Steps<Row[]> {
+function* topicRows(tiering: TieringView, { topic: only, showsNames }: Selection): Steps<Row[]> {
   const { stats } = tiering.context;
   const total = new Row(null);
   const topics = new Map<string, Row>();

@@ -151,7 +151,8 @@ export class RecordTail {
     const { partition, offset, batches } = fetched;
     const end = this.endOffset(batches);
     if (batches.bytes.length === 0) {
-      if (offset >= end) this.caughtUp.add(partition);
+      // A read-only cluster reports no end offset while it reads the manifest.
+      if (end >= 0 && offset >= end) this.caughtUp.add(partition);
       return;
     }
     const { clock, take } = this.options;

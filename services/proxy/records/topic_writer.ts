@@ -5,6 +5,7 @@ import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import { notInMetadata } from "../http/errors.ts";
 import type { Services } from "../services.ts";
+import { autoCreatesTopics } from "../../../config/remote_store.ts";
 
 /** A batch is built and acknowledged in one event loop iteration, which other requests must wait for. */
 const BATCH_RECORDS_MAX = 250;
@@ -25,7 +26,7 @@ export class TopicWriter implements AsyncDisposable {
   /** Triggers automatic topic creation, as any producer does, if the cluster allows it. */
   private async createTopic(): Promise<void> {
     const { cluster, topic } = this;
-    const autoCreates = this.services.serviceHost.config.boolean("auto.create.topics.enable");
+    const autoCreates = autoCreatesTopics(this.services.serviceHost.config);
     if (!autoCreates) throw notInMetadata(`Topic ${topic} is`);
     await cluster.metadata([topic], true);
     await cluster.withRetries(() => cluster.topic(topic));

@@ -293,7 +293,7 @@ export class SchemasTopic {
       });
       const exists = errorCode === 0 || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS;
       if (exists && await this.open()) return;
-      if (clock.monotonic() >= deadlineMs) {
+      if (clock.monotonic() >= deadlineMs || errorCode === ErrorCode.POLICY_VIOLATION) {
         requireNoError(errorCode, errorMessage);
         throw new KafkaError(
           "UNKNOWN_TOPIC_OR_PARTITION",
