@@ -19,7 +19,7 @@ import { LogsRestoration, type RestoreLogsOptions } from "./restore_logs.ts";
 import { firstSchemaId, restoredMetadata } from "./restore_metadata.ts";
 
 /** Exists while a restore is writing to the directory, so that the next one may empty it. */
-export const INCOMPLETE_MARKER = "restore.incomplete";
+const INCOMPLETE_MARKER = "restore.incomplete";
 
 /** These do not make a directory nonempty. */
 const IGNORED_NAMES: readonly string[] = [".lock", "lost+found"];

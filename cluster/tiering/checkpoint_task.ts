@@ -7,7 +7,7 @@ import type { ClusterTask } from "./cluster_tasks.ts";
 import type { TieringContext } from "./context.ts";
 import { checkpointKey, encodeCheckpoint, listCheckpoints } from "../remote_restore/checkpoint.ts";
 
-export const RETAINED_CHECKPOINTS = 5;
+const RETAINED_CHECKPOINTS = 5;
 
 /** An image shares these with its predecessor unless they have changed. */
 const RESTORED_PARTS = [

@@ -1,12 +1,14 @@
 /** Repeats the requests of a command that fail temporarily, so that one 503 does not end a long run. */
-import { type Clock, sleep } from "../async/clock.ts";
 import { isStoreError, type ObjectStore } from "./object_store.ts";
 
 const ATTEMPTS_MAX = 5;
 const FIRST_BACKOFF_MS = 200;
 
 /** A conditional write that is repeated after a lost response reports a conflict with itself. */
-export function retryingStore(store: ObjectStore, clock: Clock): ObjectStore {
+export function retryingStore(
+  store: ObjectStore,
+  sleep: (ms: number) => Promise<void>,
+): ObjectStore {
   async function retry<T>(request: () => Promise<T>): Promise<T> {
     for (let attempt = 1;; attempt++) {
       try {
@@ -14,7 +16,7 @@ export function retryingStore(store: ObjectStore, clock: Clock): ObjectStore {
       } catch (error) {
         if (!isStoreError(error, "unavailable") || attempt === ATTEMPTS_MAX) throw error;
       }
-      await sleep(clock, FIRST_BACKOFF_MS * 2 ** (attempt - 1));
+      await sleep(FIRST_BACKOFF_MS * 2 ** (attempt - 1));
     }
   }
   return {

@@ -59,6 +59,9 @@ function targetOf(args: Arguments, config: BrokerConfig): Target {
       "the restored node must have process.roles=broker,controller; you can change its roles later",
     );
   }
+  if (config.boolean("takhin.remote.read.only")) {
+    throw new ArgumentError("a restore writes to the object store; remove takhin.remote.read.only");
+  }
   const roots = [...new Set([...logDirs, metadataLogDir])];
   if (count > 1) {
     return {

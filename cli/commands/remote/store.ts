@@ -51,6 +51,11 @@ export function storeConfig(args: Arguments): BrokerConfig {
   return new BrokerConfig(checkBrokerConfigs(Object.entries(values)));
 }
 
+/** Unlike the timers of `systemClock`, this one keeps the process running. */
+function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
+}
+
 /** Reports a failure of the store on one line, with its URL. */
 export async function withStore<T>(
   config: BrokerConfig,
@@ -59,7 +64,7 @@ export async function withStore<T>(
   const location = remoteStoreOf(config);
   if (location === null) throw new ArgumentError("specify the object store with --url");
   try {
-    const store = retryingStore(await openStore(location), systemClock);
+    const store = retryingStore(await openStore(location), sleep);
     const io = new DirectIo({ ...SYSTEM, store });
     return await use(io, location.url).finally(() => io.close());
   } catch (error) {

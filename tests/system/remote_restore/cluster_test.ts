@@ -38,6 +38,8 @@ async function writeTransactions(cluster: Cluster): Promise<void> {
     await transaction.send({ topic: "payments", messages: [{ value }] });
     started.push({ producer, transaction });
   }
+  const topics = [{ topic: "local", partitions: [{ partition: 0, offset: "1" }] }];
+  await started[0].transaction.sendOffsets({ consumerGroupId: "pipeline", topics });
   await started[0].transaction.commit();
   await started[1].transaction.abort();
   for (const { producer } of started) await producer.disconnect();
@@ -79,7 +81,7 @@ async function populate(site: Site, cluster: Cluster): Promise<void> {
   await command("acl", "add", "alice", "read", "--topic", "orders");
   await site.untilCheckpoint(({ acls }) => acls.size > 0);
   const ends = { orders: 20, single: 3, secret: 1, prices: 2, payments: 2 };
-  await site.untilUploaded({ ...ends, _schemas: 1, __consumer_offsets: 2 });
+  await site.untilUploaded({ ...ends, _schemas: 1, __consumer_offsets: 4 });
 }
 
 async function assertRestored(site: Site, cluster: Cluster): Promise<void> {
@@ -119,6 +121,7 @@ Deno.test("remote restore: brings back a three-node cluster that lost every disk
     const report = succeeded(await site.restore("new", "--nodes", "3", "--apply"));
     assertMatch(report, /^local +1 +3 +none: the topic is not tiered$/m);
     assertStringIncludes(report, "Reset group billing on local-0 from offset 2 to 0.");
+    assertStringIncludes(report, "Reset group pipeline on local-0 from offset 1 to 0.");
     const fenced = await site.status();
     await site.clientOf(old).produce("orders", ["too late"]);
     await site.untilLogged("has taken it over");

@@ -1,0 +1,121 @@
+import { systemClock } from "../../lib/async/clock.ts";
+import { runToCompletion } from "../../lib/async/pacer.ts";
+import { MemoryStore } from "../../lib/object_store/testing/memory_store.ts";
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
+import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { applyRecords } from "../image/apply.ts";
+import { EMPTY_IMAGE } from "../image/metadata_image.ts";
+import { checkpointKey, listCheckpoints } from "../remote_restore/checkpoint.ts";
+import { idOf } from "../testing/test_cluster.ts";
+import { affectsRestore, CheckpointTask } from "./checkpoint_task.ts";
+import type { TieringContext } from "./context.ts";
+
+const topicId = idOf(1);
+const partition = { topicId, partitionId: 0 };
+
+const { image: before } = applyRecords(
+  EMPTY_IMAGE,
+  [
+    metadataRecord("TopicRecord", 0, { name: "orders", topicId }),
+    metadataRecord("PartitionRecord", 0, {
+      ...partition,
+      replicas: [1, 2],
+      isr: [1, 2],
+      leader: 1,
+    }),
+  ],
+  1,
+  1,
+);
+
+function causesCheckpoint(record: MetadataRecord): boolean {
+  const { image, changes } = applyRecords(before, [record], 2, 1);
+  return affectsRestore(before, image, changes);
+}
+
+Deno.test("affectsRestore: elections, ISR changes and registrations cause no checkpoint", () => {
+  const records = [
+    metadataRecord("PartitionChangeRecord", 0, { ...partition, leader: 2, isr: [2] }),
+    metadataRecord("RegisterBrokerRecord", 0, { brokerId: 3 }),
+    metadataRecord("NoOpRecord", 0, {}),
+  ];
+  assertEquals(records.filter(causesCheckpoint), []);
+});
+
+Deno.test("affectsRestore: every change that a restore needs causes a checkpoint", () => {
+  const records = [
+    metadataRecord("TopicRecord", 0, { name: "prices", topicId: idOf(2) }),
+    metadataRecord("RemoveTopicRecord", 0, { topicId }),
+    metadataRecord("PartitionRecord", 0, { topicId, partitionId: 1, replicas: [1] }),
+    metadataRecord("PartitionChangeRecord", 0, { ...partition, replicas: [2, 1] }),
+    metadataRecord("ConfigRecord", 0, {
+      resourceType: 2,
+      resourceName: "orders",
+      name: "retention.ms",
+      value: "1",
+    }),
+    metadataRecord("AccessControlEntryRecord", 0, { id: idOf(3) }),
+    metadataRecord("ClientQuotaRecord", 0, { key: "producer_byte_rate", value: 1 }),
+    metadataRecord("UserScramCredentialRecord", 0, { name: "alice" }),
+    metadataRecord("DelegationTokenRecord", 0, { tokenId: "token" }),
+    metadataRecord("ProducerIdsRecord", 0, { nextProducerId: 1000 }),
+    metadataRecord("FeatureLevelRecord", 0, { name: "group.version", featureLevel: 1 }),
+  ];
+  assertEquals(records.filter((record) => !causesCheckpoint(record)), []);
+});
+
+function createTask() {
+  const io = new MemoryStore(systemClock, new SeededRandom(1)).connect();
+  const claim = { renew: () => Promise.resolve({ lineage: "lineage", generation: 3 }) };
+  let image = before;
+  const context = {
+    io,
+    claim,
+    clock: systemClock,
+    pacer: { run: runToCompletion },
+    logs: { logEnvironment: {} },
+    image: () => image,
+  };
+  const task = new CheckpointTask(context as unknown as TieringContext);
+  const change = (isComplete = true) => {
+    const previous = image;
+    const record = metadataRecord("ProducerIdsRecord", 0, { nextProducerId: image.offset });
+    const applied = applyRecords(image, [record], image.offset + 1, 1);
+    image = applied.image;
+    task.onImage(image, applied.changes, previous, {
+      kind: "log",
+      bytes: 1,
+      timestampMs: 0,
+      isComplete,
+    });
+  };
+  return { io, claim, task, change };
+}
+
+Deno.test("CheckpointTask: is due at startup and after a change, but not within a transaction", async () => {
+  const { task, change } = createTask();
+  assertEquals(task.isDue(), true);
+  await task.run();
+  assertEquals(task.isDue(), false);
+  change(false);
+  assertEquals(task.isDue(), false);
+  change();
+  const writing = task.run();
+  change();
+  await writing;
+  assertEquals(task.isDue(), true, "a change during the write needs another checkpoint");
+});
+
+Deno.test("CheckpointTask: retains the five newest checkpoints, and writes none once fenced", async () => {
+  const { io, claim, task, change } = createTask();
+  for (let i = 0; i < 7; i++) {
+    change();
+    await task.run();
+  }
+  claim.renew = () => Promise.reject(new Error("fenced"));
+  change();
+  await assertRejects(() => task.run(), Error, "fenced");
+  const newest = [4, 5, 6, 7, 8].map((offset) => checkpointKey(3, offset));
+  assertEquals(await listCheckpoints(io), newest);
+});
