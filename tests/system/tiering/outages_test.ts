@@ -179,14 +179,17 @@ TieredCluster.test("retries back off while the store is down", {}, async (cluste
 });
 
 TieredCluster.test("an upload that outlasts its topic leaves no object", {}, async (cluster) => {
-  const { store } = cluster;
+  const { store, sim } = cluster;
   const topic = await cluster.topic("t");
-  const late = store.hold(topic.requests("PUT", DATA_SUFFIX));
+  // The broker sees a timeout, so only a later sweep can find the object.
+  const late = Promise.withResolvers<void>();
+  const timedOut = store.once(topic.requests("PUT", DATA_SUFFIX), { applyLater: late.promise });
   await topic.write(6);
-  await late.reached;
+  await timedOut;
   await cluster.request(DeleteTopics, 5, { topicNames: ["t"], timeoutMs: 5000 });
   await cluster.until("the manifest is deleted", () => store.keys(topic.prefix).length === 0);
-  late.release();
-  await cluster.runTasks(11);
-  assertEquals(store.keys(topic.prefix), []);
+  late.resolve();
+  await sim.sleep(0);
+  assertEquals(topic.objects.length, 1);
+  await cluster.until("the object is deleted", () => topic.objects.length === 0);
 });
