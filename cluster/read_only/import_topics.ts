@@ -29,7 +29,7 @@ import { requireSameSource } from "./source_store.ts";
  * Batches and committed offsets carry the source's leader epochs, and a consumer ignores metadata
  * with a lower epoch than one that it has seen (KIP-320). So local epochs start above all of them.
  */
-export const LEADER_EPOCH_MIN = 1_000_000_000;
+const LEADER_EPOCH_MIN = 1_000_000_000;
 
 export interface SourceMetadata extends ImportSource {
   readonly image: MetadataImage;

@@ -212,3 +212,25 @@ Deno.test("read-only cluster: the schema registry serves the source's schemas, a
   await waitUntil(async () => (await send(reader, "/schemas/ids/1")).text.includes("int"));
   await assertReadOnly();
 });
+
+Deno.test("read-only cluster: serves an encrypted topic only with its key", async () => {
+  const store = new SharedStore();
+  const configs = { "takhin.encryption.keys": `k=${new Uint8Array(32).toBase64()}` };
+  await using source = await store.startSource();
+  await source.restart({ configs });
+  const writer = await source.connect();
+  const id = await createTopic(writer, "t", {
+    configs: { ...TIERED, "takhin.encryption": "true" },
+  });
+  await produce(writer, "t", 1);
+  await using reader = await store.startReader();
+  const client = await reader.connect();
+  await untilImported(client, "t", id);
+  await waitUntil(async () => {
+    const { error, values } = await fetchAt(client, "t", 0);
+    assertEquals(values, []);
+    return error === "TOPIC_AUTHORIZATION_FAILED";
+  });
+  await reader.restart({ configs });
+  assertEquals(await consume(await reader.connect(), "t", 0, 1), [1]);
+});
