@@ -33,6 +33,9 @@ const OVERTAKEN_MAX = 3;
 /** A failed read stops being a problem once no consumer has repeated it for this long. */
 const READ_PROBLEM_MS_MAX = 60_000;
 
+/** By this many polls of a follower, the leader should have written its first manifest. */
+const MISSING_POLLS_MAX = 10;
+
 export class TieredPartition implements PartitionTier {
   private readonly view: ManifestView;
   private readonly reader: RemoteReader;
@@ -46,6 +49,8 @@ export class TieredPartition implements PartitionTier {
   private pending = { bytes: 0, segments: 0 };
   /** A missing or corrupt object, and the manifest that lists it. Other reads do not clear it. */
   private lost: { readonly key?: string; readonly version: number } | null = null;
+  /** How many of a follower's reads in a row have found no manifest. */
+  private missingPolls = 0;
   private isChecking = false;
   private isStopped = false;
   /** Whether tiered storage was enabled at the latest `update`. */
@@ -204,6 +209,14 @@ export class TieredPartition implements PartitionTier {
     if (log.config !== config || log !== this.log || !log.isInUse) return;
     this.adoptStart(manifest);
     await this.evict(log, manifest);
+    const isOverdue = manifest.version === 0 && log.lastStableOffset >= this.expiredEnd;
+    this.missingPolls = isOverdue ? this.missingPolls + 1 : 0;
+    if (this.missingPolls < MISSING_POLLS_MAX) return;
+    throw new StoreError(
+      "missing",
+      `the object store has no manifest for ${log.name}, so its expired segments stay on the ` +
+        "disk; check that the leader uploads, and that all brokers have the same takhin.remote.url",
+    );
   }
 
   private async readOwnManifest(): Promise<Manifest> {

@@ -26,7 +26,8 @@ export const TIERED: Configs = { "remote.storage.enable": "true", "retention.ms"
 
 const SOURCE: Configs = {
   "remote.log.storage.system.enable": "true",
-  "takhin.remote.url": "s3://bucket",
+  // If a node ever ignored the injected store, this URL would fail without any network access.
+  "takhin.remote.url": "file:///dev/null/unused",
   "takhin.remote.lag.ms": "0",
   "remote.log.manager.task.interval.ms": "20",
   "remote.log.manager.task.retry.backoff.ms": "10",

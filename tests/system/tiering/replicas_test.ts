@@ -164,7 +164,7 @@ for (const [object, suffix] of [["data", DATA_SUFFIX], ["manifest", MANIFEST_NAM
 }
 
 TieredCluster.test(
-  "a follower whose store is not the leader's evicts nothing",
+  "a follower whose store is not the leader's evicts nothing, and reports why",
   { nodes: 3 },
   async (cluster) => {
     await cluster.stop(2);
@@ -173,7 +173,7 @@ TieredCluster.test(
     const topic = await cluster.topic("t", {}, [1, 2]);
     await topic.write(16);
     await cluster.until("the leader has evicted", () => topic.log(1).localStartOffset === 15);
-    await cluster.runTasks();
+    await cluster.untilProblem(/no manifest for t-0.*same takhin\.remote\.url/, 2);
     assertEquals(topic.log(2).localStartOffset, 0);
   },
 );
