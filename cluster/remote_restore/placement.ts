@@ -19,6 +19,8 @@ export class Placement {
   /** A broker keeps its replicas, and those of a missing broker go to a new one. */
   private readonly successors = new Map<number, number>();
   private turn = 0;
+  /** Whether `replicasOf` has lowered the replication factor of a partition. */
+  hasDroppedReplicas = false;
 
   constructor(image: MetadataImage, private readonly brokers: readonly number[]) {
     const old = brokersOf(image);
@@ -32,6 +34,7 @@ export class Placement {
   /** The replication factor is lower than before only if there are too few brokers. */
   replicasOf(partition: PartitionImage): number[] {
     const mapped = targetOf(partition).map((id) => this.successors.get(id));
+    this.hasDroppedReplicas ||= mapped.length > this.brokers.length;
     const unused = this.brokers.filter((id) => !mapped.includes(id));
     return mapped.flatMap((id) =>
       id ?? (unused.length === 0 ? [] : unused.splice(this.turn++ % unused.length, 1))

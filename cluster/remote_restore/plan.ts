@@ -65,6 +65,8 @@ export interface RestorePlan {
   readonly oldBrokers: readonly number[];
   readonly brokers: readonly number[];
   readonly topics: readonly PlannedTopic[];
+  /** Whether there are too few brokers for the replication factor of a topic. */
+  readonly hasDroppedReplicas: boolean;
   /** Topics that are restored as tiered, because they were tiered after the checkpoint. */
   readonly newlyTiered: readonly string[];
   /** Directories that stay in the store, but are not restored. */
@@ -98,6 +100,9 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   const brokers = options.chooseBrokers(oldBrokers);
   const placement = new Placement(checkpoint.image, brokers);
   const configs = new TopicLogConfigs(config, () => image);
+  const topics = [...image.topicsById.values()].sort((a, b) => a.name < b.name ? -1 : 1).map((
+    topic,
+  ) => planTopic(topic, configs.of(topic.name), byTopic.get(topic.id) ?? [], placement));
   const keyIds = restored.flatMap(({ manifest }) => extentsOf(manifest).flatMap((x) => x.keyIds));
   return {
     owner,
@@ -105,9 +110,8 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
     image,
     oldBrokers,
     brokers,
-    topics: [...image.topicsById.values()].sort((a, b) => a.name < b.name ? -1 : 1).map((topic) =>
-      planTopic(topic, configs.of(topic.name), byTopic.get(topic.id) ?? [], placement)
-    ),
+    topics,
+    hasDroppedReplicas: placement.hasDroppedReplicas,
     newlyTiered,
     skippedDirectories: stored.filter((each) => !isInImage(image, each))
       .map(({ objects }) => objects.prefix),

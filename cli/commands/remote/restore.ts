@@ -75,7 +75,9 @@ function targetOf(args: Arguments, config: BrokerConfig): Target {
   }
   const id = nodeId ?? FIRST_NODE_ID;
   const brokers = isLocal ? [id] : listed === undefined ? null : brokerIds(listed);
-  const isMultiNode = membership.isMultiNode || (brokers?.some((each) => each !== id) ?? false);
+  // The first controller of a dynamic quorum is configured with no other nodes.
+  const hasQuorum = !isLocal && config.list("controller.listener.names").length > 0;
+  const isMultiNode = hasQuorum || (brokers?.some((each) => each !== id) ?? false);
   return { nodeId: id, logDirs, metadataLogDir, roots, brokers, isMultiNode };
 }
 
@@ -150,7 +152,7 @@ async function restore(args: Arguments, config: BrokerConfig, io: RemoteIo): Pro
 function nextStep({ isMultiNode }: Target, count: number): string {
   const store = "with tiered storage enabled and the same object store";
   if (count > 1) return `Run \`${PROGRAM} start --nodes ${count}\` ${store}.`;
-  const others = isMultiNode ? " Then start the other nodes with empty data directories." : "";
+  const others = isMultiNode ? " Then start any other nodes with empty data directories." : "";
   return `Start it ${store}.${others}`;
 }
 

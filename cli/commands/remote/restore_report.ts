@@ -16,7 +16,7 @@ function recordsText({ records, logBytes }: PlannedTopic): string {
 }
 
 function warningsOf(plan: RestorePlan): string[] {
-  const { checkpoint, brokers, oldBrokers, missingKeyIds, newlyTiered, skippedDirectories } = plan;
+  const { checkpoint, brokers, missingKeyIds, newlyTiered, skippedDirectories } = plan;
   const warnings: string[] = [];
   if (checkpoint.omittedSecrets > 0 || checkpoint.isKeyMissing) {
     const cause = checkpoint.isKeyMissing
@@ -27,7 +27,7 @@ function warningsOf(plan: RestorePlan): string[] {
         "The users in initial.users are created again.",
     );
   }
-  if (brokers.length < oldBrokers.length) {
+  if (plan.hasDroppedReplicas) {
     warnings.push(`The replication factor is limited to ${brokers.length}, the number of brokers.`);
   }
   for (const id of missingKeyIds) {

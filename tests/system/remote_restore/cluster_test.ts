@@ -118,6 +118,8 @@ Deno.test("remote restore: brings back a three-node cluster that lost every disk
     await populate(site, old);
     before = await assignments(old);
     succeeded(await site.remote("verify", "--read-data"));
+    assertStringIncludes((await site.restore("new")).err, "specify --nodes 3");
+    assertStringIncludes(succeeded(await site.restore("new", "--nodes", "1")), "is limited to 1");
     const report = succeeded(await site.restore("new", "--nodes", "3", "--apply"));
     assertMatch(report, /^local +1 +3 +none: the topic is not tiered$/m);
     assertStringIncludes(report, "Reset group billing on local-0 from offset 2 to 0.");
