@@ -32,9 +32,10 @@ export class LeaderWork {
     view: ManifestView,
     lag: UploadLag,
   ) {
-    this.writer = new ManifestWriter(context, partition, view, partition.leaderEpoch);
+    const onFencing = () => this.cleanup.expectLateUploads();
+    this.writer = new ManifestWriter(context, partition, view, partition.leaderEpoch, onFencing);
     this.cleanup = new ObjectCleanup(context, partition, this.writer);
-    const onOrphan = () => this.cleanup.mayHaveOrphans = true;
+    const onOrphan = () => this.cleanup.onOrphan();
     this.uploader = new Uploader(context, partition, this.writer, lag, onOrphan);
     this.epochStartOffset = partition.log.logEndOffset;
   }
@@ -47,6 +48,7 @@ export class LeaderWork {
   /** Whether tiered storage is disabled, and no object is left. */
   get isDone(): boolean {
     return this.partition.log.config.remote === null && this.writer.isLoaded && !this.mayBeDue &&
+      !this.cleanup.hasScheduledScan &&
       continuationOffset(this.writer.manifest) === 0 && this.writer.manifest.retired.length === 0;
   }
 

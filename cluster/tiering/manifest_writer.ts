@@ -21,11 +21,13 @@ export class ManifestWriter {
   private generation = -1;
   isStopped = false;
 
+  /** @param onFencing Called before a write that replaces the manifest of an earlier leader. */
   constructor(
     private readonly context: TieringContext,
     private readonly partition: Partition,
     readonly view: ManifestView,
     readonly leaderEpoch: number,
+    private readonly onFencing: () => void,
   ) {}
 
   private get identity(): Writer {
@@ -86,6 +88,7 @@ export class ManifestWriter {
   /** Writes a changed manifest. After any error it must be loaded again, and may have the change. */
   async swap(changed: Manifest): Promise<void> {
     this.requireLeading();
+    if (this.exists && !this.hasFenced) this.onFencing();
     const { manifest: { version }, tag } = this.stored!;
     const manifest: Manifest = {
       ...changed,

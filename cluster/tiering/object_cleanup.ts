@@ -13,7 +13,7 @@ import {
   withStart,
 } from "../../storage/remote/manifest.ts";
 import type { Partition } from "../replicas/partition.ts";
-import { longIntervalMs, type TieringContext } from "./context.ts";
+import { longIntervalMs, taskIntervalMs, type TieringContext } from "./context.ts";
 import type { ManifestWriter } from "./manifest_writer.ts";
 
 const DELETIONS_PER_STEP_MAX = 1000;
@@ -21,16 +21,43 @@ const DELETIONS_PER_STEP_MAX = 1000;
 /** A partition that deletes objects is also scanned for orphans after this many long intervals. */
 const SCAN_LONG_INTERVALS = 24;
 
+/** An abandoned upload can arrive late, so the scan is repeated after this many task intervals. */
+const FOLLOW_UP_INTERVALS = [10, 60];
+
 export class ObjectCleanup {
   /** Whether the store may have objects that no manifest lists, such as those of a killed leader. */
-  mayHaveOrphans = true;
+  private mayHaveOrphans = true;
   private scannedMs = 0;
+  /** When to scan again, on the monotonic clock. Ascending. */
+  private followUpsMs: readonly number[] = [];
 
   constructor(
     private readonly context: TieringContext,
     private readonly partition: Partition,
     private readonly writer: ManifestWriter,
   ) {}
+
+  /** Called if an upload has failed, or if its object will not be listed. */
+  onOrphan(): void {
+    this.mayHaveOrphans = true;
+    this.expectLateUploads();
+  }
+
+  /** Schedules scans for uploads that may still be in flight, such as those of an earlier leader. */
+  expectLateUploads(): void {
+    const { clock, config } = this.context;
+    const nowMs = clock.monotonic();
+    this.followUpsMs = FOLLOW_UP_INTERVALS.map((count) => nowMs + count * taskIntervalMs(config));
+  }
+
+  get hasScheduledScan(): boolean {
+    return this.followUpsMs.length > 0 && this.writer.exists;
+  }
+
+  private get isScanDue(): boolean {
+    const isFollowUpDue = this.context.clock.monotonic() >= (this.followUpsMs[0] ?? Infinity);
+    return (this.mayHaveOrphans || isFollowUpDue) && this.writer.exists;
+  }
 
   private get isStartBehind(): boolean {
     const { writer, partition: { log } } = this;
@@ -45,9 +72,7 @@ export class ObjectCleanup {
 
   /** Whether one of the steps has work. */
   get isDue(): boolean {
-    const { writer } = this;
-    return this.isStartBehind || this.isPageDue || this.deletable.length > 0 ||
-      (this.mayHaveOrphans && writer.exists);
+    return this.isStartBehind || this.isPageDue || this.deletable.length > 0 || this.isScanDue;
   }
 
   private get isPageDue(): boolean {
@@ -81,7 +106,7 @@ export class ObjectCleanup {
       await writer.view.objects.writePage(name, entries);
       await writer.swap(withPage(manifest, summarize(name, entries)));
     } catch (error) {
-      this.mayHaveOrphans = true;
+      this.onOrphan();
       throw error;
     }
     return true;
@@ -108,7 +133,8 @@ export class ObjectCleanup {
   /** No object of this leader may be waiting to be listed. */
   async deleteOrphans(): Promise<boolean> {
     const { writer, writer: { manifest, view: { objects } } } = this;
-    if (!this.mayHaveOrphans || !writer.exists) return false;
+    if (!this.isScanDue) return false;
+    const startedMs = this.context.clock.monotonic();
     const unlisted = await this.context.deletions.run(() => objects.findUnlisted(manifest));
     const orphans = unlisted.filter(isObjectName);
     if (orphans.length > 0) {
@@ -117,6 +143,7 @@ export class ObjectCleanup {
       await this.counted(orphans, () => objects.delete(orphans));
     }
     this.mayHaveOrphans = false;
+    this.followUpsMs = this.followUpsMs.filter((ms) => ms > startedMs);
     this.scannedMs = this.context.clock.monotonic();
     return true;
   }
