@@ -7,6 +7,7 @@
  */
 import { type TopicTraffic, UNREPORTED_TRAFFIC } from "../../metrics/topic_traffic.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
+import { BatchView } from "../../protocol/records/batch.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { PreparedBatch } from "../../storage/log/log_appending.ts";
 import type { AppendInfo } from "../../storage/log/log_environment.ts";
@@ -374,9 +375,16 @@ export class Partition extends Watchable {
           `replica(s) broker.id are : Set(${this.state!.isr.join(", ")})`,
       );
     }
-    const info = this.log.appendAsLeader(bytes, this.epoch, origin, transaction, prepared);
-    this.traffic.recordAppend(info.lastOffset - info.firstOffset + 1, bytes.length);
-    return info;
+    try {
+      const info = this.log.appendAsLeader(bytes, this.epoch, origin, transaction, prepared);
+      this.traffic.recordAppend(info.lastOffset - info.firstOffset + 1, bytes.length);
+      return info;
+    } catch (error) {
+      if (error instanceof KafkaError && error.code === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {
+        this.tier?.requireNoRetry(new BatchView(bytes));
+      }
+      throw error;
+    }
   }
 
   /** See `PartitionLog.beginVerification`. Throws `KafkaError` if this broker is not the leader. */

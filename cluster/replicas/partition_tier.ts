@@ -3,6 +3,7 @@ import type { LogSlice } from "../../storage/log/log_slice.ts";
 import type { AbortedRange } from "../../storage/remote/data_object.ts";
 import type { BatchSearch, TimestampedOffset } from "../../storage/segment/segment_scan.ts";
 import { KafkaError } from "../../protocol/errors.ts";
+import type { BatchView } from "../../protocol/records/batch.ts";
 import type { ReadOptions } from "./partition_reading.ts";
 
 /** A lookup needs data from the store. It must be repeated once `done` has resolved. */
@@ -38,6 +39,11 @@ export interface PartitionTier {
   findByTimestamp(timestamp: number, search: BatchSearch): TimestampedOffset | null;
   /** The largest timestamp of the records that only the store has, or -1. */
   maxTimestamp(): number;
+  /**
+   * Called for a batch that is out of sequence. If it may be a retry of an evicted batch, starts to
+   * load the producer's earlier batches and throws REQUEST_TIMED_OUT, so that the producer retries.
+   */
+  requireNoRetry(batch: BatchView): void;
   /** Empties a follower's log, which then continues from the first stored boundary at or after `offset`. */
   rebuildFollower(offset: number): Promise<void>;
 }

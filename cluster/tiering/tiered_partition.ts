@@ -5,6 +5,7 @@
 import { sleep } from "../../lib/async/clock.ts";
 import { isStoreError, StoreError } from "../../lib/object_store/object_store.ts";
 import { KafkaError } from "../../protocol/errors.ts";
+import type { BatchView } from "../../protocol/records/batch.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import { UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
 import { partitionPrefix } from "../../storage/remote/layout.ts";
@@ -19,6 +20,7 @@ import type { Partition } from "../replicas/partition.ts";
 import type { ReadOptions } from "../replicas/partition_reading.ts";
 import type { PartitionTier, RemoteRecords } from "../replicas/partition_tier.ts";
 import { predatesDisabling, type TieringContext } from "./context.ts";
+import { EvictedBatches } from "./evicted_batches.ts";
 import { LeaderWork } from "./leader_work.ts";
 import { ManifestView } from "./manifest_view.ts";
 import { OvertakenError } from "./manifest_writer.ts";
@@ -39,6 +41,7 @@ const MISSING_POLLS_MAX = 10;
 export class TieredPartition implements PartitionTier {
   private readonly view: ManifestView;
   private readonly reader: RemoteReader;
+  private readonly evicted: EvictedBatches;
   private readonly task: RetriedTask;
   private readonly lag: UploadLag;
   /** Null unless this broker is the leader. */
@@ -62,6 +65,7 @@ export class TieredPartition implements PartitionTier {
     const onLoaded = (error: unknown, key?: string) => this.onLoaded(error, key);
     this.view = new ManifestView(context, objects, onLoaded);
     this.reader = new RemoteReader(context, partition, this.view, onLoaded);
+    this.evicted = new EvictedBatches(context, partition, objects, onLoaded);
     this.task = new RetriedTask(context, `tiering ${log.name}`, () => this.work());
     this.lag = new UploadLag(context.clock.now());
     this.wasEnabled = log.config.remote !== null;
@@ -182,6 +186,8 @@ export class TieredPartition implements PartitionTier {
     const mayEvict = () =>
       !this.isStopped && log.isInUse && log.config === config && config.remote?.copies === true &&
       !config.compact && this.partition.truncation === null;
+    if (!mayEvict() || log.segments.locate(endOffset).segment === log.segments.first) return;
+    await log.syncProducersAt(endOffset);
     while (mayEvict() && log.evictBefore(endOffset)) await sleep(this.context.clock, 0);
   }
 
@@ -266,6 +272,10 @@ export class TieredPartition implements PartitionTier {
 
   maxTimestamp(): number {
     return this.reader.lookUp(() => this.reader.maxTimestamp());
+  }
+
+  requireNoRetry(batch: BatchView): void {
+    this.evicted.requireNoRetry(batch);
   }
 
   async rebuildFollower(offset: number): Promise<void> {

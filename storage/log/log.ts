@@ -15,7 +15,7 @@ import { LogParts } from "./log_parts.ts";
 import type { LogSlice } from "./log_slice.ts";
 import type { LogSync } from "./log_sync.ts";
 import { EVICTED_MARKER, setMarker } from "./remote_markers.ts";
-import { restartAfterRemote } from "./remote_restart.ts";
+import { restartAfterRemote, syncSnapshot } from "./remote_restart.ts";
 import type { EpochEntry } from "../text_formats.ts";
 import type { ProducerSnapshot } from "../producer/producer_snapshots.ts";
 import { advanceLogStart, deleteBefore, deleteExpired, trim } from "./log_trimming.ts";
@@ -355,6 +355,20 @@ export class PartitionLog {
     if ((this.parts.segments.baseOffsets[1] ?? Infinity) > offset) return false;
     this.setMarker(EVICTED_MARKER, true);
     return this.health.guard(() => deleteBefore(this.parts, offset));
+  }
+
+  /**
+   * Fsyncs the producer snapshot of the segment that contains `offset`. Once the earlier segments are
+   * evicted, their producers cannot be recovered without it.
+   */
+  async syncProducersAt(offset: number): Promise<void> {
+    const { baseOffset } = this.segments.locate(offset).segment;
+    await this.health.guardAsync(syncSnapshot(this.parts, baseOffset));
+  }
+
+  /** Like `syncProducersAt` for the first segment, in the background. */
+  scheduleProducersSync(): void {
+    syncSnapshot(this.parts, this.segments.first.baseOffset).catch(this.parts.onFailure);
   }
 
   /** Closes the active segment, unless it is empty. */

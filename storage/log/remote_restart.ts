@@ -7,6 +7,12 @@ import { syncFile } from "../segment/sync_file.ts";
 import type { EpochEntry } from "../text_formats.ts";
 import type { LogParts } from "./log_parts.ts";
 
+/** Fsyncs the producer snapshot at `offset`, if there is one. */
+export function syncSnapshot({ segments, environment }: LogParts, offset: number): Promise<void> {
+  const name = offsetFileName(offset, PRODUCER_SNAPSHOT_SUFFIX);
+  return syncFile(environment.files, joinPath(segments.directory, name));
+}
+
 /**
  * The producer snapshot and the leader epochs are fsynced before the log moves, because they could
  * not be recovered from its batches. Until it has moved, a restart discards them.
@@ -23,8 +29,7 @@ export async function restartAfterRemote(
     producerState.takeSnapshot();
     leaderEpochs.prepend(epochs.filter(({ startOffset }) => startOffset < snapshot.offset));
     leaderEpochs.truncateFromStart(logStartOffset);
-    const name = offsetFileName(snapshot.offset, PRODUCER_SNAPSHOT_SUFFIX);
-    await syncFile(files, joinPath(segments.directory, name));
+    await syncSnapshot(parts, snapshot.offset);
     await files.syncDirectoryInBackground(segments.directory);
     await syncs.leaderEpochs();
     if (!parts.isInUse || !parts.isTiered) {

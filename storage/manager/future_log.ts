@@ -68,6 +68,11 @@ export function copyChunk(
   // A new segment lets the copy delete everything that the log has deleted meanwhile.
   const start = copy.logEndOffset < log.localStartOffset ? attempt(read, () => copyStart(log)) : 0;
   if (copy.logEndOffset < start) copy.skipTo(start);
+  const { logEndOffset, localStartOffset } = copy;
+  // The batches that are copied next do not show the producers of the records in the store.
+  const followsRemote = log.isTiered && logEndOffset === log.segments.first.baseOffset &&
+    copy.segments.active.size === 0 && logEndOffset > log.logStartOffset;
+  if (followsRemote) copy.producerState.adoptSnapshot(log.producerState, logEndOffset);
   if (copy.logEndOffset < log.logEndOffset) {
     const slice = attempt(read, () => readFrom(log, copy.logEndOffset, COPY_BYTES_MAX));
     // Compaction may have removed the last records.
@@ -86,6 +91,7 @@ export function copyChunk(
     copy.copyRemoteStartFrom(log);
     // The copy has a gap if it has skipped records, so all of its earlier segments must go.
     while (copy.evictBefore(log.localStartOffset));
+    if (followsRemote || copy.localStartOffset > localStartOffset) copy.scheduleProducersSync();
   }
   return copied;
 }

@@ -313,6 +313,15 @@ export class ProducerState {
     this.takeSnapshot();
   }
 
+  /** Replaces the state and all snapshots with another log's snapshot at `offset`, if it has one. */
+  adoptSnapshot(other: ProducerState, offset: number): void {
+    const snapshot = other.snapshots.readBefore(offset, offset - 1);
+    if (snapshot === null) return;
+    this.snapshots.retain(() => false);
+    this.restore(snapshot);
+    this.takeSnapshot();
+  }
+
   /** Clears the state and deletes all snapshots, because the log now starts empty at `offset`. */
   restartAt(offset: number): void {
     this.clear();
