@@ -58,7 +58,9 @@ export class Invariants {
       progress.leaderEpoch = leaderEpoch;
       this.checkLeader(name, leaderEpoch, id);
     }
-    const { highWatermark } = log;
+    // A rebuild from the object store empties the log before it moves it forward.
+    if (log.isTiered && partition.truncation !== null) return;
+    const { highWatermark, localStartOffset } = log;
     if (highWatermark === checkedOffset || this.corruptedTopics.has(partition.topic)) return;
     if (highWatermark < checkedOffset) {
       this.sim.fail(
@@ -66,7 +68,13 @@ export class Invariants {
       );
     }
     progress.highWatermark = highWatermark;
-    this.compare(id, name, readBatches(log, checkedOffset, highWatermark));
+    const from = Math.max(checkedOffset, localStartOffset);
+    this.compare(id, name, readBatches(log, from, highWatermark));
+  }
+
+  /** The batches of a partition that were ever committed, by base offset. */
+  committedBatches(partition: Partition): ReadonlyMap<number, Uint8Array> {
+    return this.committed.get(nameOf(partition)) ?? new Map();
   }
 
   /** A replica never uses the log of another topic. */
@@ -143,8 +151,8 @@ export class Invariants {
     const name = nameOf(partition);
     const actual = new Map(readBatches(partition.log));
     this.compare(id, name, actual);
-    for (const [offset, batch] of this.committed.get(name)!) {
-      if (offset < partition.log.logStartOffset || actual.has(offset)) continue;
+    for (const [offset, batch] of this.committedBatches(partition)) {
+      if (offset < partition.log.localStartOffset || actual.has(offset)) continue;
       this.sim.fail(`${name}: node ${id} lacks ${describeBatch(batch)}`);
     }
   }

@@ -14,10 +14,16 @@ const FETCH_BYTES_MAX = 1 << 16;
 const CONSUMER_REPLICA_ID = -1;
 
 const LATEST_TIMESTAMP = -1;
+const EARLIEST_TIMESTAMP = -2;
 
 export class Consumer {
   readonly records: ConsumedRecord[] = [];
   position = 0;
+  fetchBytesMax = FETCH_BYTES_MAX;
+  /** Whether retention may have deleted an offset. Any other OFFSET_OUT_OF_RANGE is a violation. */
+  mayBeDeleted: (offset: number) => boolean = () => false;
+  /** Set once the position has fallen below the log start offset. */
+  isOutOfRange = false;
   /** The largest end offset that a leader has reported. */
   private end = 0;
   /** The offsets in the last Fetch response, or null if that request failed. */
@@ -59,9 +65,11 @@ export class Consumer {
     }
   }
 
-  /** Fetches until the position reaches `end`. */
+  /** Fetches until the position reaches `end` or is out of range. */
   async readUntil(end: number): Promise<void> {
-    while (this.position < end) if (!await this.read()) await this.client.backOff();
+    while (this.position < end && !this.isOutOfRange) {
+      if (!await this.read()) await this.client.backOff();
+    }
   }
 
   private fail(problem: string): void {
@@ -74,8 +82,24 @@ export class Consumer {
     this.client.invalidateLeader(this.topicPartition);
   }
 
+  /** Retries ListOffsets until it returns the log start offset. */
+  async startOffset(): Promise<number> {
+    for (;;) {
+      const start = await this.listOffset(EARLIEST_TIMESTAMP);
+      if (start !== null) return start;
+      await this.client.backOff();
+    }
+  }
+
   /** Returns the end offset, or null if the request fails. It must never decrease (KIP-207). */
   private async listEndOffset(): Promise<number | null> {
+    const end = await this.listOffset(LATEST_TIMESTAMP);
+    if (end === null) return null;
+    if (end < this.end) this.fail(`the end offset went back from ${this.end} to ${end}`);
+    return this.end = end;
+  }
+
+  private async listOffset(timestamp: number): Promise<number | null> {
     const { client, topicPartition: { topic: name, partition }, isReadCommitted } = this;
     const leader = await client.leaderOf(this.topicPartition);
     const [response] = await client.send(leader.node, ListOffsets, 7, [{
@@ -86,7 +110,7 @@ export class Consumer {
         partitions: [{
           partitionIndex: partition,
           currentLeaderEpoch: leader.epoch,
-          timestamp: LATEST_TIMESTAMP,
+          timestamp,
         }],
       }],
     }]);
@@ -95,10 +119,7 @@ export class Consumer {
       this.handleError("ListOffsets", result?.errorCode);
       return null;
     }
-    if (result.offset < this.end) {
-      this.fail(`the end offset went back from ${this.end} to ${result.offset}`);
-    }
-    return this.end = result.offset;
+    return result.offset;
   }
 
   /** Sends one Fetch request. Returns whether the position advanced. */
@@ -117,14 +138,16 @@ export class Consumer {
           partition,
           currentLeaderEpoch: leader.epoch,
           fetchOffset: position,
-          partitionMaxBytes: FETCH_BYTES_MAX,
+          partitionMaxBytes: this.fetchBytesMax,
         }],
       }],
     }]);
     const result = response?.responses[0].partitions[0];
     if (result?.errorCode !== ErrorCode.NONE) {
       this.fetched = null;
-      this.handleError("Fetch", result?.errorCode);
+      this.isOutOfRange = result?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE &&
+        this.mayBeDeleted(position);
+      if (!this.isOutOfRange) this.handleError(`Fetch from ${position}`, result?.errorCode);
       return false;
     }
     this.fetched = result;

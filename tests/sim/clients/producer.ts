@@ -31,6 +31,7 @@ export class Producer {
     private readonly client: SimulatedClient,
     readonly name: string,
     readonly topicPartition: TopicPartition,
+    private readonly encode: typeof batchOf = batchOf,
   ) {}
 
   async run(isDone: () => boolean): Promise<void> {
@@ -79,7 +80,7 @@ export class Producer {
           name: topic,
           partitionData: [{
             index: partition,
-            records: batchOf(values, { producerId, producerEpoch: 0, baseSequence: sequence }),
+            records: this.encode(values, { producerId, producerEpoch: 0, baseSequence: sequence }),
           }],
         }],
       })),

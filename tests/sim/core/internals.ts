@@ -10,6 +10,7 @@ const READ_BYTES_MAX = 1 << 20;
 export function internalsOf(broker: Broker) {
   return {
     replicas: broker["replicas"],
+    tiering: broker["tiering"],
     logs: broker["logs"],
     metadata: broker["metadata"],
     directories: broker["directories"],
@@ -19,7 +20,7 @@ export function internalsOf(broker: Broker) {
 /** Yields the bytes of the batches in a range of offsets, with their base offsets. */
 export function* readBatches(
   log: PartitionLog,
-  from: number = log.logStartOffset,
+  from: number = log.localStartOffset,
   to: number = log.logEndOffset,
 ): Generator<[number, Uint8Array]> {
   for (let offset = from; offset < to;) {

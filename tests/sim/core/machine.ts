@@ -1,7 +1,7 @@
 /** A simulated machine that runs one real node. Its disk persists across processes. */
 import { InProcessExecutor } from "../../../broker/produce/pool/in_process_executor.ts";
 import { JobAbortedError } from "../../../lib/async/jobs.ts";
-import type { MemoryStore } from "../../../lib/object_store/testing/memory_store.ts";
+import type { ObjectStore, RequestObserver } from "../../../lib/object_store/object_store.ts";
 import {
   type DiskOperation,
   FileSystemError,
@@ -97,6 +97,11 @@ export interface MachineOptions {
   readonly config?: Readonly<Record<string, string | null>>;
 }
 
+/** A `MemoryStore`, or a wrapper that needs to know the process of each connection. */
+export interface ConnectableStore {
+  connect(observer: RequestObserver, nodeId: string, process: SimulatedProcess): ObjectStore;
+}
+
 interface NodeProcess extends Host {
   readonly starting: Promise<Broker | null>;
   broker: Broker | null;
@@ -125,7 +130,7 @@ export class Machine {
   /** The maximum time that a start spends loading other logs, in milliseconds. */
   loadingMsMax = 0;
   /** The object store of the next start, if the config enables tiered storage. */
-  store: MemoryStore | null = null;
+  store: ConnectableStore | null = null;
   /** Called before each start, while no process uses the disk. */
   beforeStart: () => void = () => {};
   /** Selects logged errors that do not fail the simulation. */
@@ -218,7 +223,7 @@ export class Machine {
       lock: () => ({ release() {} }),
       batchExecutor: () =>
         new InProcessExecutor((complete) => process.schedule(sim.between(0, JOB_MS_MAX), complete)),
-      objectStore: (observe) => this.store!.connect(observe, `${id}`),
+      objectStore: (observe) => this.store!.connect(observe, `${id}`, process),
       signal: abortController.signal,
     }).then((broker) => {
       if (process.isAlive) sim.log(`node ${id} is ready`);
