@@ -7,6 +7,7 @@ import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { fetchRecords } from "../../../client/consumer/reader.ts";
 import type { Cluster as Overview } from "../../../services/console/api/cluster.ts";
+import type { TopicDetails } from "../../../services/console/api/topics.ts";
 import { LiveClient } from "../../../services/console/live/testing/live_client.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { type Cluster, startCluster } from "../../../mod.ts";
@@ -39,9 +40,9 @@ class Fixture implements AsyncDisposable {
     this.client = new ClusterClient({ bootstrapServers: cluster.bootstrapServers });
   }
 
-  static async start(): Promise<Fixture> {
+  static async start(configs: Record<string, string> = {}): Promise<Fixture> {
     const logger = new LogRecorder();
-    const cluster = await startCluster({ config: HTTP, logger });
+    const cluster = await startCluster({ config: { ...HTTP, ...configs }, logger });
     return new Fixture(
       cluster,
       await Promise.all(cluster.nodeIds.map((id) => httpUrl(logger, id))),
@@ -195,6 +196,32 @@ Deno.test("three nodes: a node reports the clients and problems of the whole clu
     `the problems ${expected}`,
     { intervalMs: 20 },
   );
+});
+
+Deno.test("three nodes: remote sizes come from all leaders, and are unknown without one", async () => {
+  await using fixture = await Fixture.start({
+    "remote.log.storage.system.enable": "true",
+    "remote.log.manager.task.interval.ms": "50",
+    "takhin.remote.new.topics": "true",
+    "takhin.remote.lag.ms": "1",
+    "log.retention.ms": "-1",
+  });
+  await fixture.createTopic("t", [[1], [2]]);
+  const batch = batchOf(["a"]);
+  for (const partition of [0, 1]) await fixture.produce("t", partition, batch);
+  const url = fixture.urls[2];
+  await waitUntil(
+    async () => (await json(url, "/cluster")).tiering.remoteBytes === 2 * batch.length,
+    "the uploads",
+    { intervalMs: 20 },
+  );
+  await fixture.cluster.kill(2);
+  const topic: TopicDetails = await waitFor(async () => {
+    const found = await json(url, "/topics/t");
+    if (found.partitionDetails[0].tiering.tieredEnd !== null) return found;
+  }, "the report of node 1");
+  assertEquals(topic.tiering!.remoteBytes, null);
+  assertEquals(topic.partitionDetails.map(({ tiering }) => tiering!.tieredEnd), ["1", null]);
 });
 
 Deno.test("three nodes: a node without a quorum accepts API keys and reports its health", async () => {

@@ -42,12 +42,15 @@ Deno.test("tiered topic: every reader returns both tiers from a slow store", asy
     const { body } = await node.api.request("POST", `/topics/${TOPIC}/export`, { order: "offset" });
     assertEquals(body.match(/order \d+/g), VALUES);
   });
+  const consume = (...args: string[]) =>
+    run("consume", TOPIC, "--bootstrap-server", `127.0.0.1:${node.api.node.port}`, ...args);
   await step("consume from a timestamp", async () => {
-    const { out, err } = await run(
-      ...["consume", TOPIC, "--bootstrap-server", `127.0.0.1:${node.api.node.port}`],
-      ...["--time", new Date(FIRST_TIME_MS + 7).toISOString()],
-    );
+    const { out, err } = await consume("--time", `${FIRST_TIME_MS + 7}`);
     assertEquals([lines(out), err], [VALUES.slice(7), ""]);
+  });
+  await step("consume --follow", async () => {
+    const { out, err } = await consume("--follow", "--max", `${VALUES.length}`);
+    assertEquals([lines(out), err], [VALUES, ""]);
   });
 });
 
