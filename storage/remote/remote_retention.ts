@@ -35,13 +35,18 @@ export function retainedStart(log: PartitionLog, manifest: Manifest | null, nowM
   return expiredEnd(log, [...remote, ...segmentsOf(log)], { retentionMs, retentionBytes, nowMs });
 }
 
-/** The remote records were appended before the first local segment was last written. */
+/**
+ * The remote records were appended before the first local segment was last written. A file's time
+ * can be wrong, for example after a restore from a backup, so that segment's records must be old too.
+ */
 function unknownRemotePart({ logStartOffset, segments, config }: PartitionLog): RetainedSegment {
   return {
     baseOffset: logStartOffset,
     size: 0,
     get retentionTimeMs() {
-      return segments.first.modifiedMs + config.messageTimestampAfterMaxMs;
+      const { first } = segments;
+      if (first.size === 0) return Infinity;
+      return Math.max(first.modifiedMs + config.messageTimestampAfterMaxMs, first.retentionTimeMs);
     },
   };
 }

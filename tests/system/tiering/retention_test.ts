@@ -202,3 +202,22 @@ TieredCluster.test("failing deletions do not stop uploads", {}, async (cluster) 
   await topic.assertStoreIsClean();
   await topic.assertReadable(20);
 });
+
+TieredCluster.test(
+  "a wrong file time does not expire the remote records while the manifest is unknown",
+  {},
+  async (cluster) => {
+    const topic = await cluster.topic("t", { "retention.ms": "3600000" });
+    await topic.writeAndEvict(12);
+    await cluster.stop(1);
+    cluster.store.isDown = true;
+    // A simulated power failure resets the modification times to 1970.
+    cluster.node(1).dropUnsyncedWrites();
+    await cluster.start(1);
+    assertEquals(topic.log().segments.first.modifiedMs, 0);
+    await cluster.runTasks();
+    cluster.store.isDown = false;
+    await cluster.untilNoProblems();
+    await topic.assertReadable();
+  },
+);
