@@ -169,14 +169,15 @@ class TieringHistory {
     await Promise.all(background);
   }
 
-  /** Moves replicas between log directories, deletes records, and toggles tiered storage. */
+  /** Moves replicas between log directories, deletes records, and changes the tiering configs. */
   private async operate(): Promise<void> {
     const { sim } = this;
     const admin = new AdminClient(this.cluster.createClient());
     const isToggling = sim.chance(40);
     while (this.isFaulty) {
       await sim.sleep(sim.between(1, OPERATION_GAP_MS_MAX));
-      if (sim.chance(60)) await this.moveReplica(admin);
+      if (sim.chance(50)) await this.moveReplica(admin);
+      else if (sim.chance(25)) await this.pauseUploads(admin);
       else if (isToggling) await this.toggle(admin);
       else await this.deleteRecords(admin);
     }
@@ -200,6 +201,15 @@ class TieringHistory {
       topics: [{ name, partitions: [{ partitionIndex: 0, offset }] }],
       timeoutMs: ADMIN_TIMEOUT_MS,
     }]);
+  }
+
+  private async pauseUploads(admin: AdminClient): Promise<void> {
+    const { sim } = this;
+    const topic = sim.pick(this.topics);
+    await topic.setCopyDisabled(admin, true);
+    await sim.sleep(sim.between(0, OPERATION_GAP_MS_MAX));
+    await topic.setCopyDisabled(admin, false);
+    sim.count("tiering: uploads paused");
   }
 
   private async toggle(admin: AdminClient): Promise<void> {

@@ -192,7 +192,7 @@ export class StoreChecks {
       if (log.config.remote === null || !isLeader) continue;
       for (const key of keys) listed.add(key);
       const uploadedEnd = Math.max(manifest?.endOffset ?? 0, log.logStartOffset);
-      if (uploadedEnd < log.lastStableOffset) {
+      if (log.config.remote.copies && uploadedEnd < log.lastStableOffset) {
         work.push(`${log.name} is uploaded only to ${uploadedEnd}`);
       }
     }

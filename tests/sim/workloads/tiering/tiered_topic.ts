@@ -1,4 +1,6 @@
 /** A tiered topic with one partition, and a model of the records that it may delete. */
+import { ConfigResourceType } from "../../../../cluster/image/metadata_image.ts";
+import { IncrementalAlterConfigs } from "../../../../protocol/messages/44_incremental_alter_configs.ts";
 import { BatchView } from "../../../../protocol/records/batch.ts";
 import type { TopicPartition } from "../../../../storage/topic_partition.ts";
 import type { AdminClient } from "../../clients/admin_client.ts";
@@ -11,6 +13,9 @@ const UNCOMMITTED_BYTES_MAX = 700;
 /** The maximum offset and drift of a node's clock. */
 const SKEW_MS_MAX = 200;
 const DRIFT_MAX = 0.02;
+
+const SAME_AS_TOTAL = "-2";
+const SET = 0;
 
 export interface Retention {
   readonly bytes?: number;
@@ -43,19 +48,44 @@ export class TieredTopic {
     replicationFactor = NODE_IDS.length,
   ): Promise<void> {
     const { sim, name, retention: { bytes = -1, ms = -1 } } = this;
-    const local = sim.chance(50) ? "bytes" : "ms";
     const configs = {
       "remote.storage.enable": "true",
       "message.timestamp.type": "LogAppendTime",
       "internal.segment.bytes": sim.pick(["1500", "1500", "4000"]),
       "retention.bytes": `${bytes}`,
       "retention.ms": `${ms}`,
-      [`local.retention.${local}`]: sim.pick(["1", "150", "700"]),
+      ...this.randomLocalRetention(),
       "takhin.remote.lag.ms": sim.pick(["1", "200", "1000"]),
       "file.delete.delay.ms": sim.pick(["0", "300"]),
       ...overrides,
     };
     await admin.createTopic({ name, numPartitions: 1, replicationFactor, configs });
+  }
+
+  private randomLocalRetention(): Record<string, string> {
+    const { sim } = this;
+    return { [`local.retention.${sim.pick(["bytes", "ms"])}`]: sim.pick(["1", "150", "700"]) };
+  }
+
+  /** Sets `remote.log.copy.disable`, which requires local retention to equal total retention. */
+  async setCopyDisabled(admin: AdminClient, isDisabled: boolean): Promise<void> {
+    const configs = Object.entries({
+      "remote.log.copy.disable": `${isDisabled}`,
+      "local.retention.bytes": SAME_AS_TOTAL,
+      "local.retention.ms": SAME_AS_TOTAL,
+      ...isDisabled ? {} : this.randomLocalRetention(),
+    }).map(([name, value]) => ({ name, value, configOperation: SET }));
+    const resources = [{
+      resourceType: ConfigResourceType.TOPIC,
+      resourceName: this.name,
+      configs,
+    }];
+    await admin.request(
+      IncrementalAlterConfigs,
+      1,
+      { resources },
+      ({ responses }) => responses[0].errorCode,
+    );
   }
 
   /** Whether every record below `offset` is outside retention. */
