@@ -33,7 +33,9 @@ export async function measureIdle(setup: Setup, results: Results): Promise<void>
     return "forward";
   };
   const broker = await setup.startTiered(proxy.endpoint);
-  await broker.createTopic(TOPIC, partitions, { "takhin.remote.lag.ms": "1000" });
+  // The timestamps of `fillTopic` are older than the default retention.
+  const configs = { "takhin.remote.lag.ms": "1000", "retention.ms": "-1" };
+  await broker.createTopic(TOPIC, partitions, configs);
   await fillTopic(broker, TOPIC, written.length, RECORD_BYTES);
   await broker.withClient((client) =>
     waitFor(

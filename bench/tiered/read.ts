@@ -15,9 +15,11 @@ const RANGE_BYTES = 4 * MIB;
 const ADDED_LATENCY_MS = 50;
 const GETS_PER_GIB_MAX = 300;
 
-/** The log is larger than the cache even in a trial run, so every round misses the cache. */
-const CACHE_BYTES = 64 * MIB;
-const LOG_BYTES_MIN = 2 * CACHE_BYTES;
+/** The cache holds half of the log, so a sequential read misses it in every round. */
+const CACHED_FRACTION = 0.5;
+
+/** Even in a trial run, the cache must have space for the read-ahead. */
+const LOG_BYTES_MIN = 128 * MIB;
 
 /** Uses the runtime's HTTP client, so that the baseline does not depend on the broker's. */
 async function download(
@@ -97,7 +99,7 @@ export async function measureRead(setup: Setup, results: Results): Promise<void>
   // Without added latency the proxy is bypassed, because it would be the bottleneck.
   for (const endpoint of [server.endpoint, proxy.endpoint]) {
     const broker = await setup.startTiered(endpoint, {
-      "takhin.remote.cache.bytes": `${CACHE_BYTES}`,
+      "takhin.remote.cache.bytes": `${Math.floor(bytes * CACHED_FRACTION)}`,
     });
     await broker.waitUntilOnline(PAYLOADS.map(({ name }) => name), 1);
     for (const { name } of PAYLOADS) await compare(setup, results, broker, name, endpoint);
