@@ -28,7 +28,9 @@ import { RemotePendingError, type RemoteRecords } from "../replicas/partition_ti
 import type { TieringContext } from "./context.ts";
 import type { ManifestView } from "./manifest_view.ts";
 
-const READ_AHEAD_CHUNKS = 4;
+/** Compressed chunks are read further ahead, because each request transfers less in the same time. */
+const READ_AHEAD_STORED_BYTES = 16 * 1024 * 1024;
+const READ_AHEAD_CHUNKS_MAX = 8;
 
 /** The read size of a timestamp lookup within a chunk. */
 const LOOKUP_SCAN_BYTES = 256 * 1024;
@@ -120,8 +122,11 @@ export class RemoteReader {
     if (!isSequential) return;
     try {
       const next = this.chunks(slot.request.chunk.nextOffset, () => true);
-      for (const request of next.take(READ_AHEAD_CHUNKS)) {
+      let storedBytes = 0;
+      for (const request of next.take(READ_AHEAD_CHUNKS_MAX)) {
         if (!this.context.cache.readAhead(request)) return;
+        storedBytes += request.chunk.storedBytes;
+        if (storedBytes >= READ_AHEAD_STORED_BYTES) return;
       }
     } catch (error) {
       // The read that needs the page waits for it, or reports the error.

@@ -121,7 +121,7 @@ TieredCluster.test(
     const before = downloadsOf(cluster, topic);
     const options = { isolationLevel: READ_COMMITTED, bytesMax: BATCH_BYTES };
     assertEquals(await topic.read(0, 5, options), topic.values.slice(0, 5));
-    assertLessOrEqual(downloadsOf(cluster, topic) - before, 5);
+    assertLessOrEqual(downloadsOf(cluster, topic) - before, 9);
     await topic.assertReadable(0, options);
     assertEquals(downloadsOf(cluster, topic) - before, 30);
   },
