@@ -30,17 +30,18 @@ async function peaksOf(broker: Broker, sizes: readonly number[]): Promise<number
 export async function measureMemory(setup: Setup, results: Results): Promise<void> {
   results.remark(
     "Memory: two topics, one with each kind of batch, are concurrently written, evicted and " +
-      "read. The baseline has tiered storage disabled.",
+      "read. The baseline has tiered storage disabled, and is measured only at the first size.",
   );
   const sizes = TOTAL_BYTES.map((bytes) => scaled(setup.context, bytes));
-  const baseline = await peaksOf(await setup.startBaseline(), sizes);
+  // A larger size could only raise the baseline's peak, so omitting it favors the baseline.
+  const [baseline] = await peaksOf(await setup.startBaseline(), sizes.slice(0, 1));
   const tiered = await peaksOf(await setup.startTiered(), sizes);
   for (const [i, size] of sizes.entries()) {
     const name = `memory, ${Number((size / GIB).toFixed(2))} GiB`;
     const peak = { name: `${name}, peak`, unit: "MiB", digits: 0 };
     results.record(peak, TAKHIN, tiered[i]);
-    results.record(peak, BASELINE, baseline[i]);
+    results.record(peak, BASELINE, baseline);
     const added = { ...peak, name: `${name}, added`, target: atMost(ADDED_MIB_MAX) };
-    results.record(added, TAKHIN, tiered[i] - baseline[i]);
+    results.record(added, TAKHIN, tiered[i] - baseline);
   }
 }

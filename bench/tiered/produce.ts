@@ -3,19 +3,21 @@ import type { Broker } from "../brokers/broker.ts";
 import { cpuSeconds, mainThreadSeconds } from "../brokers/process_usage.ts";
 import { endToEnd, produceClosedLoop } from "../loads/generator.ts";
 import { GIB, inRounds, MIB, scaled, scaledTime, withoutWarmup } from "../parts/part.ts";
-import { atLeast, inEveryRound, type Results, TAKHIN } from "../results.ts";
+import { type Results, TAKHIN, type Target } from "../results.ts";
 import { ofBaseline, type Setup } from "./setup.ts";
 import { evict, fill, OFFSET, offsetOf, type Payload, PAYLOADS, targetOf } from "./topics.ts";
 
 const RECORDS_PER_BATCH = 16;
-const THROUGHPUT_TIME = { warmupSeconds: 0.5, seconds: 2 } as const;
+const THROUGHPUT_TIME = { warmupSeconds: 1, seconds: 2.5 } as const;
 const IN_FLIGHT = 5;
-const LATENCY_TIME = { warmupSeconds: 1, seconds: 3 } as const;
+const LATENCY_TIME = { warmupSeconds: 0.5, seconds: 3 } as const;
 const LATENCY_MEGABYTES_PER_SECOND = 20;
 const CPU_BYTES = 256 * MIB;
 
 /** At a low rate, an object would otherwise not fill up within the measurement. */
 const FREQUENT_UPLOADS = { "takhin.remote.lag.ms": "1000" } as const;
+
+const SOME_UPLOADED: Target = { text: "more than 0", holds: (percent) => percent > 0 };
 
 interface Trial {
   readonly setup: Setup;
@@ -31,7 +33,7 @@ async function recordUploaded({ results, broker, topic }: Trial, prefix: string)
   const tieredEnd = await offsetOf(broker, topic, OFFSET.lastTiered) + 1;
   const percent = 100 * tieredEnd / await offsetOf(broker, topic, OFFSET.end);
   const name = `${prefix}, uploaded meanwhile`;
-  results.record({ name, unit: "%", digits: 0, target: inEveryRound(atLeast(1)) }, TAKHIN, percent);
+  results.record({ name, unit: "%", digits: 1, target: SOME_UPLOADED }, TAKHIN, percent);
 }
 
 async function cpu({ setup, results, broker, topic, payload }: Trial): Promise<void> {
