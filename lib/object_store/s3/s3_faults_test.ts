@@ -126,7 +126,7 @@ Deno.test("S3 store: each HTTP framing is read, and reuses its connection only i
     [`HTTP/1.1 100 Continue\r\n\r\n${reply(200, "abc")}`, 1],
     [reply(200, "abc", 'etag: "1"\r\nConnection: close\r\n'), 2],
     [reply(200, "abc") + reply(200, "unrequested"), 2],
-    [thenHangUp('HTTP/1.0 200 X\r\netag: "1"\r\n\r\nabc'), 2],
+    [reply(200, "abc").replace("HTTP/1.1", "HTTP/1.0"), 2],
   ];
   for (const [response, connections] of cases) {
     using server = new ScriptedServer([response, response]);
@@ -135,6 +135,15 @@ Deno.test("S3 store: each HTTP framing is read, and reuses its connection only i
     await server.store.readRange("a", 0, target);
     assertEquals([target, server.connections.length], [utf8("abc"), connections]);
   }
+});
+
+Deno.test("S3 store: a body without a length is accepted only if the caller knows it", async () => {
+  const unframed = thenHangUp('HTTP/1.1 200 X\r\netag: "1"\r\n\r\nabc');
+  using server = new ScriptedServer([unframed, unframed]);
+  await assertFails(server.store.get("a"), "misconfigured", "no Content-Length");
+  const target = new Uint8Array(3);
+  await server.store.readRange("a", 0, target);
+  assertEquals(target, utf8("abc"));
 });
 
 Deno.test("S3 store: a malformed or truncated HTTP response is an error", async () => {

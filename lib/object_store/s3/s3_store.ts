@@ -89,6 +89,11 @@ export class S3Store implements ObjectStore {
     });
     if (isNoSuchKey(response)) return null;
     if (response.status !== 200) throw this.client.responseError(response);
+    // Otherwise a lost connection would end the body early, and an intact object would look corrupt.
+    if (!("content-length" in response.headers || "transfer-encoding" in response.headers)) {
+      const problem = "the response has no Content-Length; check the endpoint and any proxy";
+      throw this.client.error(response.request, "misconfigured", problem);
+    }
     if (response.body !== null) return { bytes: response.body, version: this.versionOf(response) };
     const problem = `the object is larger than ${GET_BYTES_MAX} bytes`;
     throw this.client.error(response.request, "corrupt", problem);
