@@ -1,11 +1,13 @@
 /** A snapshot source that queries a running broker through the Kafka protocol. */
 import { type ClusterClient, requireNoError, type TopicMetadata } from "../../client/cluster.ts";
 import { EARLIEST, LATEST } from "../../client/consumer/reader.ts";
+import { IMPORTED_EPOCH_MIN } from "../../cluster/image/read_only_mode.ts";
 import { ErrorCode, errorMessage, isRetriable } from "../../protocol/errors.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
 import {
+  importedTopicError,
   type PartitionOffsets,
   SnapshotError,
   type SnapshotSource,
@@ -43,6 +45,8 @@ export class BrokerSource implements SnapshotSource {
     requireNoError(errorCode, `topic ${name}: ${errorMessage(errorCode)}`);
     const epochs: number[] = [];
     for (const { partitionIndex, leaderId, leaderEpoch } of partitions) {
+      // Unlike the broker's configs, the epoch shows the mode without any further permission.
+      if (leaderEpoch >= IMPORTED_EPOCH_MIN) throw importedTopicError(name!);
       if (leaderId < 0) throw new ConcurrentChangeError(`${name}-${partitionIndex} has no leader`);
       if (leaderId !== this.nodeId) {
         const elsewhere = `${name}-${partitionIndex} is led by broker ${leaderId}`;

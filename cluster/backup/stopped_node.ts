@@ -12,6 +12,7 @@ import {
 } from "../../storage/text_formats.ts";
 import { readProducerSnapshot } from "../../storage/producer/producer_snapshot.ts";
 import {
+  importedTopicError,
   type PartitionOffsets,
   SnapshotError,
   type SnapshotSource,
@@ -27,6 +28,7 @@ import {
   type MetadataImage,
   type TopicImage,
 } from "../image/metadata_image.ts";
+import { isImportedTopic } from "../image/read_only_mode.ts";
 import { readStoredImage } from "../metadata/stored_image.ts";
 
 export interface StoppedNodeOptions {
@@ -61,6 +63,7 @@ export class StoppedNode implements SnapshotSource {
     return Promise.resolve(names.map((name) => {
       const topic = topicsByName.get(name);
       if (topic === undefined) throw new SnapshotError(`topic ${name} does not exist`);
+      if (isImportedTopic(this.image, name)) throw importedTopicError(name);
       return this.sourceTopic(topic);
     }));
   }

@@ -10,6 +10,12 @@ export const READ_ONLY_KEY = "takhin.remote.read.only";
 const SOURCE_LINEAGE = "takhin.remote.source.lineage";
 const SOURCE_CHECKPOINT = "takhin.remote.source.checkpoint";
 
+/**
+ * Batches and committed offsets carry the source's leader epochs, and a consumer ignores metadata
+ * with a lower epoch than one that it has seen (KIP-320). So local epochs start above all of them.
+ */
+export const IMPORTED_EPOCH_MIN = 1_000_000_000;
+
 /** The cluster whose topics have been imported. */
 export interface ImportSource {
   /** See `Incarnation`. */

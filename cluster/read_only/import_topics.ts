@@ -18,18 +18,13 @@ import {
   type TopicImage,
 } from "../image/metadata_image.ts";
 import {
+  IMPORTED_EPOCH_MIN,
   type ImportSource,
   importSourceOf,
   importSourceRecords,
   isImportedTopic,
 } from "../image/read_only_mode.ts";
 import { requireSameSource } from "./source_store.ts";
-
-/**
- * Batches and committed offsets carry the source's leader epochs, and a consumer ignores metadata
- * with a lower epoch than one that it has seen (KIP-320). So local epochs start above all of them.
- */
-const LEADER_EPOCH_MIN = 1_000_000_000;
 
 export interface SourceMetadata extends ImportSource {
   readonly image: MetadataImage;
@@ -110,7 +105,7 @@ function* topicRecords(
   if (count <= 0) return records;
   const factor = replicationFactor(image, config.number("default.replication.factor"));
   // Each election takes a record, so a topic that is imported again continues above its old epochs.
-  const leaderEpoch = LEADER_EPOCH_MIN + Math.min(image.offset, LEADER_EPOCH_MIN);
+  const leaderEpoch = IMPORTED_EPOCH_MIN + Math.min(image.offset, IMPORTED_EPOCH_MIN);
   const placed = yield* placeReplicas(image, count, factor, random);
   return records.concat(
     placed.map((replicas, i) => partitionRecord(id, first + i, replicas, image, leaderEpoch)),

@@ -197,8 +197,8 @@ export class ImportedPartition implements ImportedLog {
   }
 
   /**
-   * Stored records are never truncated, so every position is valid. An end offset from the manifest
-   * could be stale, and would make validation depend on the store.
+   * A leader change never truncates stored records, so every position is valid. An end offset from
+   * the manifest could be stale, and would make validation depend on the store.
    */
   epochEnd(epoch: number): EpochEnd {
     return { epoch, endOffset: Number.MAX_SAFE_INTEGER };

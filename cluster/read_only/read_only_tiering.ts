@@ -36,6 +36,7 @@ export class ReadOnlyTiering implements ReplicaTiering, TieringView {
 
   private async poll(): Promise<void> {
     this.importer.poll();
+    this.context.cacheFiles.measure(this.context.cache.bytes);
     if (this.isPolling) return;
     this.isPolling = true;
     await this.context.pacer.run(forEachInSteps(this.imported.values(), (each) => each.poll()));
@@ -43,7 +44,7 @@ export class ReadOnlyTiering implements ReplicaTiering, TieringView {
   }
 
   onImage({ removedTopics }: ImageChanges): void {
-    for (const { name } of removedTopics.values()) this.context.stats.topics.delete(name);
+    for (const { name } of removedTopics.values()) this.context.stats.removeTopic(name);
   }
 
   /** The local log of an imported partition is empty, so losing it loses nothing. */

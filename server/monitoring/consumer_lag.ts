@@ -4,6 +4,7 @@
  * garbage collection.
  */
 import { NO_LEADER, partitionOf } from "../../cluster/image/metadata_image.ts";
+import { isImportedTopic } from "../../cluster/image/read_only_mode.ts";
 import type { GroupShard } from "../../coordinator/group/group_shard.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
@@ -60,6 +61,8 @@ export function* logsByTopic(
   for (const log of logs.all) {
     const { topic, partition } = log.partition;
     yield;
+    // The local log of an imported partition is empty.
+    if (log.config.remote !== null && isImportedTopic(image, topic)) continue;
     // A replica outside the ISR, or one without a leader, may be arbitrarily far behind.
     const state = partitionOf(image, topic, partition);
     if (log.isOffline || !state || state.leader === NO_LEADER || !state.isr.includes(nodeId)) {

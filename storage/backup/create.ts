@@ -49,6 +49,13 @@ export class SnapshotError extends Error {
   override name = "SnapshotError";
 }
 
+export function importedTopicError(topic: string): SnapshotError {
+  return new SnapshotError(
+    `topic ${topic} has no local records, because this read-only cluster serves it from the ` +
+      "object store; select only local topics with --topics, or take the snapshot on the source cluster",
+  );
+}
+
 export interface CreateOptions {
   readonly files: FileSystem;
   readonly source: SnapshotSource;

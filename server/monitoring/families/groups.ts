@@ -1,4 +1,5 @@
 /** Consumer group counts and consumer lag, with the metric names of kafka_exporter. */
+import { isReadOnlyCluster } from "../../../cluster/image/read_only_mode.ts";
 import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
 import { type Family, gauge, indexed, labels, rows, single } from "../../../metrics/family.ts";
@@ -73,7 +74,7 @@ async function readGroups(
       (isDetail || partitionCount <= config.number("takhin.metrics.series.max"));
     const logs = await pacer.run(logsByTopic(services));
     const remote = new Map<string, Set<number>>();
-    if (showsNames && image.brokers.size > 1) {
+    if (showsNames && (image.brokers.size > 1 || isReadOnlyCluster(image))) {
       await groups.readAll((shard) => findRemote(shard, { logs, group, topic }, remote));
     }
     const ends = await fetchRemoteEndOffsets(remote, services, brokers);
