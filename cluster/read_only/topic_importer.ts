@@ -46,7 +46,7 @@ export class TopicImporter {
     if (key === this.imported) return;
     if (this.source === null || this.source.checkpoint !== key) this.source = await this.read();
     try {
-      await this.import(this.source);
+      await this.importTopics(this.source);
     } catch (error) {
       // The next controller continues the import.
       if (!(error instanceof KafkaError && error.errorName === "NOT_CONTROLLER")) throw error;
@@ -66,7 +66,7 @@ export class TopicImporter {
     return { lineage, checkpoint: checkpoint.key, image: checkpoint.image };
   }
 
-  private async import(source: SourceMetadata): Promise<void> {
+  private async importTopics(source: SourceMetadata): Promise<void> {
     const { controller, logger } = this.options;
     for (let batches = 0; batches < BATCHES_MAX; batches++) {
       const result = await controller.submit((context) => importTopics(source, context));
