@@ -112,6 +112,7 @@ export async function testConfigKeys(target: Target): Promise<void> {
   await testResource(target, CLIENT_METRICS, "keys-metrics", CLIENT_METRICS_CONFIGS);
   for (const [name, key] of Object.entries(BROKER_CONFIGS)) {
     if (key.update === undefined || EXCLUDED.includes(name)) continue;
+    if (name.startsWith("takhin.")) continue; // Kafka describes an unknown key as sensitive.
     for (const broker of [NODE, ALL_NODES]) await testBrokerKey(target, name, key, broker);
     await testBothLevels(target, name, key);
   }

@@ -138,7 +138,9 @@ const VALUES = [
 ];
 
 const DYNAMIC_NAMES = Object.entries(BROKER_CONFIGS)
-  .filter(([, { update }]) => update !== undefined).map(([name]) => name);
+  .filter(([name, { update }]) => update !== undefined && !name.startsWith("takhin.")).map((
+    [name],
+  ) => name);
 
 export async function testConfigPairs(target: Target): Promise<void> {
   await createTopic(target, TOPIC_NAME);
