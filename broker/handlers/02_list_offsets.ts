@@ -5,6 +5,7 @@ import type { ImportedRange } from "../../cluster/replicas/imported_log.ts";
 import type { Partition } from "../../cluster/replicas/partition.ts";
 import type { Isolation } from "../../cluster/replicas/partition_reading.ts";
 import { RemotePendingError } from "../../cluster/replicas/partition_tier.ts";
+import { epochAt } from "../../storage/log/leader_epoch_cache.ts";
 import { isInternalTopic } from "../../storage/topic_partition.ts";
 import { awaitWithTimeout, type Clock } from "../../lib/async/clock.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
@@ -184,8 +185,7 @@ function findImported(
 }
 
 function withEpoch({ log }: Partition, offset: number): TimestampAndOffset {
-  const entry = log.leaderEpochs.all.findLast(({ startOffset }) => startOffset <= offset);
-  return { timestamp: -1, offset, leaderEpoch: entry?.epoch ?? -1 };
+  return { timestamp: -1, offset, leaderEpoch: epochAt(log.leaderEpochs.all, offset) };
 }
 
 /** Searches both tiers. The remote records are the earlier ones. */

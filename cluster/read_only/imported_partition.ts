@@ -6,7 +6,8 @@
 import { StoreError } from "../../lib/object_store/object_store.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { partitionPrefix } from "../../storage/remote/layout.ts";
-import { continuationOffset, epochAt } from "../../storage/remote/manifest.ts";
+import { epochAt } from "../../storage/log/leader_epoch_cache.ts";
+import { continuationOffset } from "../../storage/remote/manifest.ts";
 import { PartitionObjects, type StoredManifest } from "../../storage/remote/partition_objects.ts";
 import type { ImportedLog, ImportedRange } from "../replicas/imported_log.ts";
 import type { Partition } from "../replicas/partition.ts";

@@ -23,7 +23,7 @@ import {
   requireOwner,
 } from "./store_contents.ts";
 
-/** The restore cannot start or continue. The message says how to fix that. */
+/** The restore cannot start or continue. The message includes the remedy. */
 export class RestoreError extends Error {
   override name = "RestoreError";
 }

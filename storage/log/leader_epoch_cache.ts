@@ -20,6 +20,11 @@ const TEMPORARY_SUFFIX = ".tmp";
 export const UNDEFINED_EPOCH = -1;
 export const UNDEFINED_EPOCH_OFFSET = -1;
 
+/** Returns the leader epoch of the record at `offset`, or -1 if it is unknown. */
+export function epochAt(epochs: readonly EpochEntry[], offset: number): number {
+  return epochs.findLast(({ startOffset }) => startOffset <= offset)?.epoch ?? UNDEFINED_EPOCH;
+}
+
 export class LeaderEpochCache {
   private entries: readonly EpochEntry[];
   /** The entries in the fsynced file, or null if unknown. */

@@ -38,7 +38,7 @@ export interface AbortedRange {
 }
 
 export interface Footer {
-  /** A copy of the manifest's list, which makes the object readable by itself. */
+  /** A copy of the manifest's list, so that the object can be read without the manifest. */
   readonly chunks: readonly Chunk[];
   /** The producer state after the last batch. */
   readonly producers: readonly ProducerSnapshotEntry[];

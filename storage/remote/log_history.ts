@@ -1,6 +1,7 @@
 /** Compares a local log with its manifest. Logs with the same leader epoch at an offset are equal up to it. */
 import type { PartitionLog } from "../log/log.ts";
-import { continuationOffset, epochAt, type Manifest } from "./manifest.ts";
+import { epochAt } from "../log/leader_epoch_cache.ts";
+import { continuationOffset, type Manifest } from "./manifest.ts";
 
 /**
  * - `contains`: the log has every stored record that it has not evicted or deleted.

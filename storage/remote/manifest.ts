@@ -71,7 +71,7 @@ export interface Manifest {
   /** Increases with every write. */
   readonly version: number;
   readonly writer: Writer;
-  /** Lets a writer recognize its own write after it has lost the response. */
+  /** Random, so that no two writes have the same content, from which S3 derives the version tag. */
   readonly writeId: string;
   /** A metadata offset at which the topic existed. */
   readonly metadataOffset: number;
@@ -229,9 +229,4 @@ export function withStart(
 export function emptied(manifest: Manifest, nowMs: number): Manifest {
   const retired = retire(manifest, extentsOf(manifest), nowMs);
   return { ...EMPTY_MANIFEST, maxProducerId: manifest.maxProducerId, retired };
-}
-
-/** Returns the leader epoch of the record at `offset`, or -1 if it is unknown. */
-export function epochAt(epochs: readonly EpochEntry[], offset: number): number {
-  return epochs.findLast(({ startOffset }) => startOffset <= offset)?.epoch ?? -1;
 }

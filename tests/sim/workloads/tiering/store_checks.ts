@@ -11,7 +11,8 @@ import {
   partitionPrefix,
   TOPICS_PREFIX,
 } from "../../../../storage/remote/layout.ts";
-import { type Entry, epochAt, type Manifest } from "../../../../storage/remote/manifest.ts";
+import { epochAt } from "../../../../storage/log/leader_epoch_cache.ts";
+import { type Entry, type Manifest } from "../../../../storage/remote/manifest.ts";
 import { visibleRecords } from "../../../support/visible_records.ts";
 import type { SimulatedCluster } from "../../clusters/simulated_cluster.ts";
 import { internalsOf } from "../../core/internals.ts";
