@@ -1,0 +1,68 @@
+/**
+ * Access to the durable state of share-partitions (KIP-932). Partition leaders and the group
+ * coordinator use it; the share coordinator that stores the state may be on another broker.
+ */
+
+/** Identifies a share-partition: one share group's view of one topic partition. */
+export interface SharePartitionKey {
+  readonly groupId: string;
+  readonly topicId: string;
+  readonly partition: number;
+}
+
+/** The delivery states of a record, with the numbers that Kafka stores. */
+export const DeliveryState = {
+  AVAILABLE: 0,
+  /** Never stored. */
+  ACQUIRED: 1,
+  ACKNOWLEDGED: 2,
+  /** Waiting to be written to the dead-letter topic (KIP-1191). */
+  ARCHIVING: 3,
+  ARCHIVED: 4,
+} as const;
+
+export type DeliveryState = typeof DeliveryState[keyof typeof DeliveryState];
+
+/** The start offset of a share-partition that has not applied `share.auto.offset.reset` yet. */
+export const UNINITIALIZED_START_OFFSET = -1;
+
+/** A range of offsets, both ends included, with the same state and delivery count. */
+export interface StateBatch {
+  readonly firstOffset: number;
+  readonly lastOffset: number;
+  readonly deliveryState: number;
+  readonly deliveryCount: number;
+}
+
+export interface StoredState {
+  readonly stateEpoch: number;
+  readonly startOffset: number;
+  /** Sorted and disjoint. Offsets between the batches have never been delivered. */
+  readonly stateBatches: readonly StateBatch[];
+}
+
+export interface StateUpdate extends StoredState {
+  readonly leaderEpoch: number;
+  /** The number of acknowledged or archived records at or above the start offset; -1 if unknown. */
+  readonly deliveryCompleteCount: number;
+}
+
+export type StateSummary = Omit<StateUpdate, "stateBatches">;
+
+/**
+ * Each method resolves once its effect is committed. It retries coordinator errors for a bounded
+ * time, and then rejects with a `KafkaError`. A rejected write may still have been stored.
+ * Concurrent calls are batched, so callers need not group them.
+ */
+export interface ShareStatePersister {
+  /** Replaces the state with one that has no batches. */
+  initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<void>;
+  /** Reads the state, and fences writers with a lower leader epoch. */
+  read(key: SharePartitionKey, leaderEpoch: number): Promise<StoredState>;
+  /** Merges the update into the state. */
+  write(key: SharePartitionKey, update: StateUpdate): Promise<void>;
+  /** Succeeds for an unknown key. */
+  delete(key: SharePartitionKey): Promise<void>;
+  /** Fences nothing. An unknown key has the start offset -1. */
+  readSummary(key: SharePartitionKey): Promise<StateSummary>;
+}
