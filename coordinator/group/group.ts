@@ -4,7 +4,10 @@ import type { ListGroupsResponse } from "../../protocol/messages/16_list_groups.
 import type { CoordinatorTimers } from "../runtime/timers.ts";
 
 /** The group types, as named in ListGroups (`Group.GroupType`). */
-export type GroupKind = "classic" | "consumer";
+export type GroupKind = "classic" | ModernGroupKind;
+
+/** The group types whose assignment the coordinator computes. See `modern/modern_group.ts`. */
+export type ModernGroupKind = "consumer" | "share" | "streams";
 
 export type ListedGroup = NonNullable<ListGroupsResponse["groups"]>[number];
 

@@ -1,6 +1,5 @@
 /**
- * The state machine of one `__consumer_offsets` partition: its classic groups, consumer groups and
- * committed offsets.
+ * The state machine of one `__consumer_offsets` partition: its groups and committed offsets.
  */
 import type { ImageChanges } from "../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
@@ -18,6 +17,8 @@ import { type GroupEnvironment, GroupStore } from "./group_store.ts";
 import { connectProtocols } from "./migration/migration.ts";
 import type { DeletedTopic } from "./offsets/deletion.ts";
 import { OffsetManager } from "./offsets/offset_manager.ts";
+import { repairReplacedGroups } from "./replaced_groups.ts";
+import { replayShareRecord } from "./share/replay.ts";
 
 const EXPIRATION_TIMER = "expire offsets";
 const DELETED_TOPICS_TIMER = "delete offsets of deleted topics";
@@ -69,8 +70,15 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
       case "ConsumerGroupCurrentMemberAssignment":
       case "ConsumerGroupRegularExpression":
         return this.consumer.replay(record);
+      case "ShareGroupMetadata":
+      case "ShareGroupMemberMetadata":
+      case "ShareGroupTargetAssignmentMetadata":
+      case "ShareGroupTargetAssignmentMember":
+      case "ShareGroupCurrentMemberAssignment":
+      case "ShareGroupStatePartitionMetadata":
+        return replayShareRecord(this.groups, record);
       default:
-        // Share and streams groups are not supported. Their records from Kafka stay in the log.
+        // Streams groups are not supported. Their records from Kafka stay in the log.
         return;
     }
   }
@@ -80,6 +88,8 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
   }
 
   onLoaded(): void {
+    const { context, settings, groups } = this;
+    repairReplacedGroups({ context, settings, groups });
     this.classic.onLoaded();
     this.consumer.onLoaded();
     this.scheduleExpiration();

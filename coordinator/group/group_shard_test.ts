@@ -118,13 +118,3 @@ Deno.test("group shard: can delete a group with 200,000 offsets", () => {
   runtime.run(result);
   assertEquals([groupIds(), shard.offsets.size], [[], 0]);
 });
-
-Deno.test("group shard: skips records of unsupported group types", () => {
-  const { runtime, shard, groupIds } = setUp();
-  runtime.replay(
-    groupRecords.record("ShareGroupMetadata", { groupId: "s" }, { epoch: 3 }),
-    0,
-    -1,
-  );
-  assertEquals([groupIds(), shard.groups.size], [[], 0]);
-});

@@ -2,11 +2,16 @@
 import { KafkaError } from "../../protocol/errors.ts";
 import type { ShardContext } from "../runtime/shard.ts";
 import type { GroupRecord } from "../../protocol/group_records/mod.ts";
-import type { Group } from "./group.ts";
+import type { Group, GroupKind } from "./group.ts";
 import type { GroupSettings } from "./group_settings.ts";
+
+/** The constructor of a group type, which also identifies its instances. */
+export type GroupClass<G extends Group> = new (groupId: string) => G;
 
 export class GroupStore {
   private readonly groups = new Map<string, Group>();
+  /** Groups that lost their ID to another group type and still lack their tombstones. */
+  private readonly replaced = new Map<string, Group[]>();
 
   get size(): number {
     return this.groups.size;
@@ -29,13 +34,71 @@ export class GroupStore {
     return group;
   }
 
+  findOfType<G extends Group>(type: GroupClass<G>, groupId: string): G | undefined {
+    const group = this.groups.get(groupId);
+    return group instanceof type ? group : undefined;
+  }
+
+  *ofType<G extends Group>(type: GroupClass<G>): Generator<G, void> {
+    for (const group of this.groups.values()) if (group instanceof type) yield group;
+  }
+
+  /**
+   * Returns the group that a record of a consumer, share or streams group applies to. A value
+   * creates the group if needed; a tombstone does not.
+   */
+  forReplay<G extends Group>(
+    type: GroupClass<G>,
+    { key: { groupId }, value }: { key: { groupId: string }; value: unknown },
+  ): G | undefined {
+    const found = this.findOfType(type, groupId);
+    if (value === null) this.forgetReplaced(groupId, (group) => group instanceof type);
+    if (found !== undefined || value === null) return found;
+    const created = new type(groupId);
+    this.set(created);
+    return created;
+  }
+
+  /**
+   * Stores a group. It replaces a group of another type, which happens only while the log is loaded
+   * and no timers exist, or if that group is a classic one that only stores offsets. Commands write
+   * the earlier group's tombstones first.
+   */
   set(group: Group): void {
-    this.groups.set(group.groupId, group);
+    const { groupId, kind } = group;
+    this.forgetReplaced(groupId, (replaced) => replaced.kind === kind);
+    const before = this.groups.get(groupId);
+    if (before !== undefined && needsTombstones(before.kind, kind)) {
+      this.replaced.set(groupId, [...this.replaced.get(groupId) ?? [], before]);
+    }
+    this.groups.set(groupId, group);
   }
 
   remove(groupId: string): void {
     this.groups.delete(groupId);
   }
+
+  /** See `repairReplacedGroups`. */
+  get replacedIds(): IterableIterator<string> {
+    return this.replaced.keys();
+  }
+
+  /** Returns the missing tombstones of the groups that had this ID earlier. */
+  replacedOf(groupId: string): GroupRecord[] {
+    return this.replaced.get(groupId)?.flatMap((group) => group.tombstones()) ?? [];
+  }
+
+  private forgetReplaced(groupId: string, matches: (group: Group) => boolean): void {
+    const remaining = this.replaced.get(groupId)?.filter((group) => !matches(group));
+    if (remaining === undefined) return;
+    if (remaining.length > 0) this.replaced.set(groupId, remaining);
+    else this.replaced.delete(groupId);
+  }
+}
+
+/** A classic group that is replaced without a tombstone never had a record. */
+function needsTombstones(before: GroupKind, after: GroupKind): boolean {
+  return before !== after && before !== "classic";
 }
 
 /** The dependencies shared by the components of a shard. */

@@ -73,7 +73,7 @@ export const CONSUMER_FAULTS: readonly ConsumerFault[] = [
   },
   {
     name: "sessions never expire",
-    inject: withoutTimers("consumer-session"),
+    inject: withoutTimers("member-session"),
   },
   {
     name: "regular expressions are never resolved",

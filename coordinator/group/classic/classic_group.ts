@@ -62,8 +62,12 @@ export interface InitialGroupState {
   readonly stateSinceMs: number | null;
 }
 
+const NO_RECORDS: readonly GroupRecord[] = [];
+
 export class ClassicGroup implements Group {
   readonly kind = "classic";
+  /** The tombstones of a group that had this ID earlier. See `repairReplacedGroups`. */
+  inheritedTombstones: readonly GroupRecord[] = NO_RECORDS;
   private current: ClassicGroupState;
   private previous: ClassicGroupState = "Dead";
   /**
@@ -374,7 +378,7 @@ export class ClassicGroup implements Group {
   }
 
   tombstones(): GroupRecord[] {
-    return [groupTombstone(this.groupId)];
+    return [groupTombstone(this.groupId), ...this.inheritedTombstones];
   }
 
   cancelTimers(): void {

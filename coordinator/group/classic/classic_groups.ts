@@ -104,8 +104,9 @@ export class ClassicGroups {
         respond: respondInVersion,
       });
     }
-    if (found !== undefined && !found.isEmpty) {
-      if (this.consumerGroups !== null) {
+    // A share group keeps its ID even if it is empty, because it has state elsewhere.
+    if (found !== undefined && (!found.isEmpty || found.kind === "share")) {
+      if (found.kind === "consumer" && this.consumerGroups !== null) {
         return this.consumerGroups.join(found, origin, normalized, respondInVersion);
       }
       respondInVersion({ errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL });
@@ -145,7 +146,7 @@ export class ClassicGroups {
     const found = this.environment.groups.find(request.groupId);
     if (found !== undefined && !found.isEmpty) {
       if (found instanceof ClassicGroup) return this.syncs.sync(found, request, respond);
-      if (this.consumerGroups !== null) {
+      if (found.kind === "consumer" && this.consumerGroups !== null) {
         return this.consumerGroups.sync(found, origin, request, respond);
       }
     }
@@ -165,7 +166,7 @@ export class ClassicGroups {
       const errorCode = mustRejoin ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE;
       return { records: [], response: { errorCode }, ephemeral: true };
     }
-    if (found !== undefined && this.consumerGroups !== null) {
+    if (found?.kind === "consumer" && this.consumerGroups !== null) {
       return this.consumerGroups.heartbeat(found, origin, request);
     }
     throw new KafkaError("UNKNOWN_MEMBER_ID", `Group ${groupId} not found.`);
@@ -182,7 +183,7 @@ export class ClassicGroups {
     const { groupId, members } = request;
     const found = this.environment.groups.find(groupId);
     if (found instanceof ClassicGroup) return this.leaves.leave(found, members);
-    if (found !== undefined && this.consumerGroups !== null) {
+    if (found?.kind === "consumer" && this.consumerGroups !== null) {
       return this.consumerGroups.leave(found, origin, request);
     }
     const response = leaveResponse(members, () => {
@@ -198,13 +199,14 @@ export class ClassicGroups {
 
   /**
    * Returns the group, creating an empty one if needed to hold offsets committed by non-members.
-   * Throws GROUP_ID_NOT_FOUND if the group is of another type.
+   * It replaces a share group, whose ID earlier releases accepted offsets for. Throws
+   * GROUP_ID_NOT_FOUND if the group is of any other type.
    */
   getOrCreate(groupId: string): ClassicGroup {
     const { groups, context } = this.environment;
     const found = groups.find(groupId);
     if (found instanceof ClassicGroup) return found;
-    if (found !== undefined) {
+    if (found !== undefined && found.kind !== "share") {
       throw new KafkaError("GROUP_ID_NOT_FOUND", `Group ${groupId} is not a classic group.`);
     }
     const group = new ClassicGroup(groupId, { stateSinceMs: context.now() });

@@ -1,56 +1,27 @@
-/**
- * A group that uses the consumer protocol (KIP-848): its members, epochs and assignments. All state
- * except the metadata refresh deadline is rebuilt from records.
- */
-import { KafkaError } from "../../../protocol/errors.ts";
+/** A group that uses the consumer protocol (KIP-848): its members and their assignments. */
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { CoordinatorTimers } from "../../runtime/timers.ts";
-import type {
-  CommitOrigin,
-  CommitPartitionCheck,
-  Group,
-  ListedGroup,
-  OffsetExpiry,
-} from "../group.ts";
-import { type Assignment, NO_TARGET, type Target } from "./assignment.ts";
+import type { CommitOrigin, CommitPartitionCheck, OffsetExpiry } from "../group.ts";
+import { type Assignment, NO_TARGET, type Target } from "../modern/assignment.ts";
 import { type ConsumerMember, isReconciledTo } from "./member.ts";
-import { MemberTimers } from "./member_timers.ts";
+import { ModernGroup } from "../modern/modern_group.ts";
 import { checkCommit, checkFetch } from "./offset_checks.ts";
 import { patternTimerKey } from "./pattern_resolution.ts";
-import { groupTombstones } from "./records.ts";
-import { type ResolvedPattern, Subscriptions } from "./subscriptions.ts";
+import { consumerGroupTombstones } from "./records.ts";
+import { type ResolvedPattern, Subscriptions } from "../modern/subscriptions.ts";
 
 /** The states of Kafka's `ConsumerGroupState`. */
 export type ConsumerGroupState = "Empty" | "Assigning" | "Reconciling" | "Stable";
 
-/** The initial group epoch and assignment epoch. */
-const FIRST_EPOCH = 1;
-
-/** How long a group's view of its topics stays valid unless a refresh is requested. */
-const METADATA_REFRESH_INTERVAL_MS = 0x7fffffff;
-
-export class ConsumerGroup implements Group {
+export class ConsumerGroup extends ModernGroup<ConsumerMember, Target> {
   readonly kind = "consumer";
-  /** Incremented on every change to the membership, subscriptions or subscribed topics. */
-  groupEpoch = FIRST_EPOCH;
-  /** The hash of the subscribed topics' metadata as of the group epoch. */
-  metadataHash = 0n;
-  /**
-   * The group epoch that the target assignment was computed for, or -1 while the group is being
-   * deleted.
-   */
-  assignmentEpoch = FIRST_EPOCH;
-  /** When the target assignment was computed (Unix time in milliseconds), or 0 if unknown. */
-  assignmentTimestamp = 0;
   /**
    * Whether the log has a legacy partition metadata record (Kafka 4.0 and earlier) that needs a
    * tombstone.
    */
   hasPartitionMetadataRecord = false;
   readonly subscriptions = new Subscriptions();
-  private readonly membersById = new Map<string, ConsumerMember>();
   private readonly memberIdsByInstance = new Map<string, string>();
-  private readonly targets = new Map<string, Target>();
   /**
    * The owner of each assigned or pending-revocation partition, keyed by topic ID and partition.
    */
@@ -58,47 +29,17 @@ export class ConsumerGroup implements Group {
   private readonly assignorVotes = new Map<string, number>();
   private readonly classicProtocols = new Map<string, number>();
   private classicMembers = 0;
-  /** Not persisted. The epoch detects a refresh whose records were later rejected. */
-  private metadataRefresh = { at: 0, epoch: 0 };
-
-  constructor(readonly groupId: string) {}
-
-  get members(): ReadonlyMap<string, ConsumerMember> {
-    return this.membersById;
-  }
-
-  get memberCount(): number {
-    return this.membersById.size;
-  }
-
-  get isEmpty(): boolean {
-    return this.membersById.size === 0;
-  }
-
-  hasMember(memberId: string): boolean {
-    return this.membersById.has(memberId);
-  }
-
-  /** Returns the member, or throws UNKNOWN_MEMBER_ID. */
-  requireMember(memberId: string): ConsumerMember {
-    const member = this.membersById.get(memberId);
-    if (member !== undefined) return member;
-    throw new KafkaError(
-      "UNKNOWN_MEMBER_ID",
-      `Member ${memberId} is not a member of group ${this.groupId}.`,
-    );
-  }
 
   /** Returns the static member with this instance ID (KIP-345). */
   staticMember(instanceId: string): ConsumerMember | undefined {
     const memberId = this.memberIdsByInstance.get(instanceId);
-    return memberId === undefined ? undefined : this.membersById.get(memberId);
+    return memberId === undefined ? undefined : this.members.get(memberId);
   }
 
   get state(): ConsumerGroupState {
     if (this.isEmpty) return "Empty";
     if (this.groupEpoch > this.assignmentEpoch) return "Assigning";
-    for (const member of this.membersById.values()) {
+    for (const member of this.members.values()) {
       if (!isReconciledTo(member, this.assignmentEpoch)) return "Reconciling";
     }
     return "Stable";
@@ -106,11 +47,6 @@ export class ConsumerGroup implements Group {
 
   get stateName(): string {
     return this.state;
-  }
-
-  /** Returns a member's target assignment, or undefined if none has been computed. */
-  targetOf(memberId: string): Target | undefined {
-    return this.targets.get(memberId);
   }
 
   /**
@@ -158,22 +94,12 @@ export class ConsumerGroup implements Group {
 
   // State changes applied by replay.
 
-  setMember(member: ConsumerMember): void {
-    const before = this.membersById.get(member.memberId) ?? null;
+  protected onMemberChanged(before: ConsumerMember | null, after: ConsumerMember | null): void {
     if (before !== null) this.removeInstanceId(before);
-    this.membersById.set(member.memberId, member);
-    if (member.instanceId !== null) {
-      this.memberIdsByInstance.set(member.instanceId, member.memberId);
+    if (after !== null && after.instanceId !== null) {
+      this.memberIdsByInstance.set(after.instanceId, after.memberId);
     }
-    this.recount(before, member);
-  }
-
-  removeMember(memberId: string): void {
-    const before = this.membersById.get(memberId);
-    if (before === undefined) return;
-    this.membersById.delete(memberId);
-    this.removeInstanceId(before);
-    this.recount(before, null);
+    this.recount(before, after);
   }
 
   private removeInstanceId({ memberId, instanceId }: ConsumerMember): void {
@@ -225,42 +151,15 @@ export class ConsumerGroup implements Group {
     }
   }
 
-  setTarget(memberId: string, target: Target | null): void {
-    if (target === null) this.targets.delete(memberId);
-    else this.targets.set(memberId, target);
-  }
-
   setResolvedPattern(pattern: string, resolved: ResolvedPattern | null): void {
     this.subscriptions.setResolved(pattern, resolved);
   }
 
-  // Metadata refresh.
-
-  needsMetadataRefresh(nowMs: number): boolean {
-    const { at, epoch } = this.metadataRefresh;
-    return nowMs >= at || this.groupEpoch < epoch;
-  }
-
-  /** Notes that the metadata was refreshed, resulting in group epoch `epoch`. */
-  markMetadataRefreshed(nowMs: number, epoch: number): void {
-    this.metadataRefresh = { at: nowMs + METADATA_REFRESH_INTERVAL_MS, epoch };
-  }
-
-  /** Forces a refresh on the next heartbeat, after a subscribed topic has changed. */
-  requestMetadataRefresh(): void {
-    this.metadataRefresh = { at: 0, epoch: 0 };
+  usesAnyTopic(names: ReadonlySet<string>): boolean {
+    return this.subscriptions.hasAnyTopic(names);
   }
 
   // Offset management and admin APIs.
-
-  asListed(): ListedGroup {
-    return {
-      groupId: this.groupId,
-      protocolType: "consumer",
-      groupState: this.state,
-      groupType: this.kind,
-    };
-  }
 
   checkOffsetCommit(origin: CommitOrigin): CommitPartitionCheck {
     return checkCommit(this, origin);
@@ -272,10 +171,6 @@ export class ConsumerGroup implements Group {
 
   checkOffsetDelete(): void {
     // Offsets of unsubscribed topics can be deleted even if the group has members.
-  }
-
-  checkDelete(): void {
-    if (!this.isEmpty) throw new KafkaError("NON_EMPTY_GROUP");
   }
 
   isSubscribedTo(topic: string): boolean {
@@ -290,12 +185,11 @@ export class ConsumerGroup implements Group {
   }
 
   tombstones(): GroupRecord[] {
-    return groupTombstones(this);
+    return consumerGroupTombstones(this);
   }
 
-  cancelTimers(timers: CoordinatorTimers<GroupRecord>): void {
-    const memberTimers = new MemberTimers(timers, this.groupId);
-    for (const memberId of this.membersById.keys()) memberTimers.cancelAll(memberId);
+  override cancelTimers(timers: CoordinatorTimers<GroupRecord>): void {
+    super.cancelTimers(timers);
     timers.cancel(patternTimerKey(this.groupId));
   }
 }

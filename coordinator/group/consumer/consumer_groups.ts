@@ -15,7 +15,8 @@ import { type DescribedGroup, describeGroup } from "./describe.ts";
 import { Fencing } from "./fencing.ts";
 import { HeartbeatHandler, type HeartbeatResponse } from "./heartbeat.ts";
 import { MemberState } from "./member.ts";
-import { MetadataHasher } from "./metadata_hash.ts";
+import { requestMetadataRefreshes } from "../modern/metadata_changes.ts";
+import { MetadataHasher } from "../modern/metadata_hash.ts";
 import { Patterns } from "./patterns.ts";
 import type { ProtocolMigration } from "./protocol_migration.ts";
 import { Rebalancing } from "./rebalancing.ts";
@@ -75,8 +76,7 @@ export class ConsumerGroups {
     const { groups, settings, context } = this.env;
     this.image = context.image();
     this.patterns.lastChangeOffset = this.image.offset;
-    for (const group of groups.all) {
-      if (!(group instanceof ConsumerGroup)) continue;
+    for (const group of groups.ofType(ConsumerGroup)) {
       const { groupId } = group;
       const sessionTimeoutMs = settings.consumerSessionTimeoutMs(groupId);
       for (const member of group.members.values()) {
@@ -93,28 +93,13 @@ export class ConsumerGroups {
   }
 
   /** Marks groups whose topics changed, so that their next heartbeat refreshes the metadata. */
-  onImage(image: MetadataImage, { topics, removedTopics, acls }: ImageChanges): void {
+  onImage(image: MetadataImage, changes: ImageChanges): void {
+    const { topics, acls } = changes;
     const before = this.image?.topicsById;
     this.image = image;
     if (acls.size > 0 || [...topics].some((id) => !before?.has(id))) {
       this.patterns.lastChangeOffset = image.offset;
     }
-    if (topics.size + removedTopics.size === 0) return;
-    let names: ReadonlySet<string> | null = null; // Lazy: most shards have no consumer group.
-    for (const group of this.env.groups.all) {
-      if (!(group instanceof ConsumerGroup)) continue;
-      names ??= topicNames(image, topics, removedTopics);
-      if (group.subscriptions.hasAnyTopic(names)) group.requestMetadataRefresh();
-    }
+    requestMetadataRefreshes(this.env.groups.ofType(ConsumerGroup), image, changes);
   }
-}
-
-/** Returns the names of the created, changed and deleted topics. */
-function topicNames(
-  image: MetadataImage,
-  ids: ImageChanges["topics"],
-  removed: ImageChanges["removedTopics"],
-): ReadonlySet<string> {
-  const topics = [...Array.from(ids, (id) => image.topicsById.get(id)), ...removed.values()];
-  return new Set(topics.flatMap((topic) => topic?.name ?? []));
 }

@@ -1,7 +1,7 @@
 /** Builds ConsumerGroupDescribe (69) responses. */
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import type { ConsumerGroupDescribeResponse } from "../../../protocol/messages/69_consumer_group_describe.ts";
-import { type Assignment, listPartitions, NO_TARGET, type Target } from "./assignment.ts";
+import { type Assignment, listPartitions, NO_TARGET, type Target } from "../modern/assignment.ts";
 import type { ConsumerGroup } from "./consumer_group.ts";
 import type { ConsumerMember } from "./member.ts";
 

@@ -4,45 +4,24 @@ import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { ConsumerGroupHeartbeatRequest } from "../../../protocol/messages/68_consumer_group_heartbeat.ts";
 import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import { atEpoch, NO_ASSIGNMENT } from "./assignment.ts";
+import { atEpoch, NO_ASSIGNMENT } from "../modern/assignment.ts";
 import { ConsumerGroup } from "./consumer_group.ts";
-import { type ConsumerMember, MemberEpoch } from "./member.ts";
-import { MemberTimers } from "./member_timers.ts";
-import type { MetadataHasher } from "./metadata_hash.ts";
-import { assignmentRecord, epochRecord, memberTombstones, patternTombstone } from "./records.ts";
+import { type ConsumerMember } from "./member.ts";
+import { MemberEpoch } from "../modern/modern_group.ts";
+import { MemberTimeouts } from "../modern/member_timeouts.ts";
+import { memberTombstones } from "../modern/records.ts";
+import type { MetadataHasher } from "../modern/metadata_hash.ts";
+import { assignmentRecord, epochRecord, patternTombstone } from "./records.ts";
 import type { ProtocolMigration } from "./protocol_migration.ts";
 import type { HeartbeatResponse } from "./heartbeat.ts";
 
-export class Fencing {
+export class Fencing extends MemberTimeouts<ConsumerGroup, ConsumerMember> {
   constructor(
-    private readonly env: GroupEnvironment,
+    env: GroupEnvironment,
     private readonly hasher: MetadataHasher,
     private readonly migration: () => ProtocolMigration | null,
-  ) {}
-
-  timersOf(groupId: string): MemberTimers {
-    return new MemberTimers(this.env.context.timers, groupId);
-  }
-
-  /** Fences the member unless it sends a heartbeat within `timeoutMs`. */
-  scheduleSessionTimeout(groupId: string, memberId: string, timeoutMs: number): void {
-    this.timersOf(groupId).schedule(
-      "session",
-      memberId,
-      timeoutMs,
-      () => this.fenceOnTimeout(groupId, memberId, "session timeout"),
-    );
-  }
-
-  /** Fences the member unless it advances past its current epoch within its rebalance timeout. */
-  scheduleRebalanceTimeout(groupId: string, member: ConsumerMember): void {
-    const { memberId, memberEpoch, rebalanceTimeoutMs } = member;
-    this.timersOf(groupId).schedule(
-      "rebalance",
-      memberId,
-      rebalanceTimeoutMs,
-      () => this.fenceOnTimeout(groupId, memberId, "rebalance timeout", memberEpoch),
-    );
+  ) {
+    super(env, ConsumerGroup);
   }
 
   /**
@@ -54,7 +33,7 @@ export class Fencing {
       "join",
       memberId,
       timeoutMs,
-      () => this.fenceOnTimeout(groupId, memberId, "join timeout"),
+      () => this.onExpired("join", groupId, memberId),
     );
   }
 
@@ -64,24 +43,15 @@ export class Fencing {
       "sync",
       memberId,
       timeoutMs,
-      () => this.fenceOnTimeout(groupId, memberId, "sync timeout"),
+      () => this.onExpired("sync", groupId, memberId),
     );
   }
 
-  /** Does nothing if the member has already left or is no longer at `expectedEpoch`. */
-  private fenceOnTimeout(
-    groupId: string,
-    memberId: string,
-    reason: string,
-    expectedEpoch?: number,
+  protected fenceExpired(
+    group: ConsumerGroup,
+    member: ConsumerMember,
   ): CoordinatorResult<GroupRecord> {
-    const group = this.env.groups.find(groupId);
-    const member = group instanceof ConsumerGroup ? group.members.get(memberId) : undefined;
-    if (member === undefined || member.memberEpoch !== (expectedEpoch ?? member.memberEpoch)) {
-      return { records: [], response: undefined };
-    }
-    this.env.context.logger.info("fencing consumer group member", { groupId, memberId, reason });
-    return this.fence(group as ConsumerGroup, [member], undefined);
+    return this.fence(group, [member], undefined);
   }
 
   /**
@@ -97,7 +67,7 @@ export class Fencing {
     const downgraded = this.migration()?.downgrade(group, members) ?? null;
     if (downgraded !== null) return { records: downgraded, response };
     const { groupId } = group;
-    const records = members.flatMap(({ memberId }) => memberTombstones(groupId, memberId));
+    const records = members.flatMap(({ memberId }) => memberTombstones(group, memberId));
     const subscriptions = group.subscriptions.copy();
     for (const member of members) subscriptions.replace(member, null);
     for (const pattern of new Set(members.map((member) => member.subscribedTopicRegex))) {

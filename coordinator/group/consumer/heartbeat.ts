@@ -12,11 +12,13 @@ import type {
 import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import { listPartitions, sameAssignment } from "./assignment.ts";
+import { listPartitions, sameAssignment } from "../modern/assignment.ts";
 import { ConsumerGroup } from "./consumer_group.ts";
 import type { Fencing } from "./fencing.ts";
-import { existingMember, joiningMember, requireCapacity } from "./member_resolution.ts";
-import { type ConsumerMember, MemberEpoch, sameMetadata, sameNames } from "./member.ts";
+import { existingMember, joiningMember } from "./member_resolution.ts";
+import { type ConsumerMember, sameMetadata } from "./member.ts";
+import { sameNames } from "../modern/subscriptions.ts";
+import { MemberEpoch } from "../modern/modern_group.ts";
 import type { Patterns } from "./patterns.ts";
 import type { ProtocolMigration } from "./protocol_migration.ts";
 import type { Rebalancing } from "./rebalancing.ts";
@@ -61,7 +63,7 @@ export class HeartbeatHandler {
     const records: GroupRecord[] = [];
     const isJoining = memberEpoch === MemberEpoch.JOIN;
     const group = isJoining ? this.groupToJoin(groupId, records) : this.requireGroup(groupId);
-    requireCapacity(group, request.memberId, this.env.settings.consumerSizeMax);
+    group.requireCapacity(request.memberId, this.env.settings.consumerSizeMax);
     const memberId = request.memberId === ""
       ? randomUuid(this.env.context.random)
       : request.memberId;
@@ -138,6 +140,7 @@ export class HeartbeatHandler {
     const group = groups.find(groupId);
     if (group === undefined) return new ConsumerGroup(groupId);
     if (group instanceof ConsumerGroup) return group;
+    if (group.kind !== "classic") return this.requireGroup(groupId);
     if (!group.isEmpty) {
       return this.migration()?.upgrade(group, records) ?? this.requireGroup(groupId);
     }

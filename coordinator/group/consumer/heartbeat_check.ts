@@ -1,7 +1,7 @@
 /** Stateless validation of ConsumerGroupHeartbeat requests. */
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { ConsumerGroupHeartbeatRequest } from "../../../protocol/messages/68_consumer_group_heartbeat.ts";
-import { MemberEpoch } from "./member.ts";
+import { MemberEpoch } from "../modern/modern_group.ts";
 
 /** From this version on, clients generate their own member IDs (KIP-1082). */
 const CLIENT_MEMBER_ID_VERSION = 1;

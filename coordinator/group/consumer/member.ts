@@ -6,7 +6,9 @@ import {
   assignmentFromRecord,
   NO_ASSIGNMENT,
   sameAssignment,
-} from "./assignment.ts";
+} from "../modern/assignment.ts";
+import { MemberEpoch, type ModernMember } from "../modern/modern_group.ts";
+import { sameNames } from "../modern/subscriptions.ts";
 
 /** A member's progress toward its target assignment. */
 export const MemberState = {
@@ -21,9 +23,6 @@ export const MemberState = {
 } as const;
 export type MemberState = typeof MemberState[keyof typeof MemberState];
 
-/** Member epochs with a special meaning. */
-export const MemberEpoch = { JOIN: 0, LEAVE: -1, LEAVE_STATIC: -2 } as const;
-
 type MetadataValue = NonNullable<GroupRecordOf<"ConsumerGroupMemberMetadata">["value"]>;
 type AssignmentValue = NonNullable<
   GroupRecordOf<"ConsumerGroupCurrentMemberAssignment">["value"]
@@ -32,9 +31,7 @@ type AssignmentValue = NonNullable<
 /** The metadata of a consumer group member that uses the classic protocol. */
 export type ClassicMemberMetadata = NonNullable<MetadataValue["classicMemberMetadata"]>;
 
-/** Immutable: every update creates a new object. */
-export interface ConsumerMember {
-  readonly memberId: string;
+export interface ConsumerMember extends ModernMember {
   readonly instanceId: string | null;
   readonly rackId: string | null;
   readonly clientId: string;
@@ -48,8 +45,6 @@ export interface ConsumerMember {
   readonly serverAssignor: string | null;
   /** Null if the member uses the consumer protocol. */
   readonly classic: ClassicMemberMetadata | null;
-  readonly memberEpoch: number;
-  readonly previousMemberEpoch: number;
   readonly state: MemberState;
   readonly assigned: Assignment;
   /** Partitions that the member must revoke and has not yet acknowledged. */
@@ -120,13 +115,6 @@ export function withoutAssignment(member: ConsumerMember): ConsumerMember {
 
 export function isReconciledTo(member: ConsumerMember, epoch: number): boolean {
   return member.state === MemberState.STABLE && member.memberEpoch === epoch;
-}
-
-export function sameNames(a: ReadonlySet<string>, b: ReadonlySet<string>): boolean {
-  if (a === b) return true;
-  if (a.size !== b.size) return false;
-  for (const name of a) if (!b.has(name)) return false;
-  return true;
 }
 
 function sameClassic(a: ClassicMemberMetadata | null, b: ClassicMemberMetadata | null): boolean {

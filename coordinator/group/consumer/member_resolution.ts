@@ -5,20 +5,14 @@
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { ConsumerGroupHeartbeatRequest } from "../../../protocol/messages/68_consumer_group_heartbeat.ts";
-import { NO_TARGET, ownsOnly } from "./assignment.ts";
+import { NO_TARGET, ownsOnly } from "../modern/assignment.ts";
 import type { ConsumerGroup } from "./consumer_group.ts";
 import { requireStaticMember } from "./fencing.ts";
-import { type ConsumerMember, MemberEpoch, newMember } from "./member.ts";
-import { assignmentRecord, memberRecord, memberTombstones, targetRecord } from "./records.ts";
-
-/** Throws GROUP_MAX_SIZE_REACHED if adding the member would exceed `sizeMax`. */
-export function requireCapacity(group: ConsumerGroup, memberId: string, sizeMax: number): void {
-  if (group.memberCount < sizeMax || group.hasMember(memberId)) return;
-  throw new KafkaError(
-    "GROUP_MAX_SIZE_REACHED",
-    `The consumer group has reached its maximum capacity of ${sizeMax} members.`,
-  );
-}
+import { type ConsumerMember, newMember } from "./member.ts";
+import { MemberEpoch } from "../modern/modern_group.ts";
+import { assignmentRecord, memberRecord, targetRecord } from "./records.ts";
+import { fencedMemberEpoch, isValidMemberEpoch } from "../modern/epochs.ts";
+import { memberTombstones } from "../modern/records.ts";
 
 /** Resolves the sender of a heartbeat with epoch 0. Throws UNRELEASED_INSTANCE_ID. */
 export function joiningMember(
@@ -49,7 +43,7 @@ export function replaceStaticMember(
   const { groupId } = group;
   const member = { ...existing, memberId, memberEpoch: MemberEpoch.JOIN, previousMemberEpoch: 0 };
   records.push(
-    ...memberTombstones(groupId, existing.memberId),
+    ...memberTombstones(group, existing.memberId),
     memberRecord(groupId, member),
     targetRecord(groupId, memberId, group.targetOf(existing.memberId) ?? NO_TARGET),
     assignmentRecord(groupId, member),
@@ -70,27 +64,7 @@ export function existingMember(
   const member = instanceId === null
     ? group.requireMember(memberId)
     : requireStaticMember(group, instanceId, memberId);
-  requireEpoch(member, request);
-  return member;
-}
-
-/**
- * A member that sends its previous epoch may have missed a response. That is accepted if it owns a
- * subset of its assignment.
- */
-function requireEpoch(
-  { memberEpoch, previousMemberEpoch, assigned }: ConsumerMember,
-  { memberEpoch: receivedEpoch, topicPartitions }: ConsumerGroupHeartbeatRequest,
-): void {
-  if (receivedEpoch === memberEpoch) return;
-  const responseLost = receivedEpoch < memberEpoch && receivedEpoch === previousMemberEpoch &&
-    ownsOnly(topicPartitions, assigned);
-  if (responseLost) return;
-  const relation = receivedEpoch > memberEpoch ? "greater" : "smaller";
-  throw new KafkaError(
-    "FENCED_MEMBER_EPOCH",
-    `The consumer group member has a ${relation} member epoch (${receivedEpoch}) than the one ` +
-      `known by the group coordinator (${memberEpoch}). The member must abandon all its ` +
-      "partitions and rejoin.",
-  );
+  const ownsOnlyAssigned = () => ownsOnly(request.topicPartitions, member.assigned);
+  if (isValidMemberEpoch(member, request.memberEpoch, ownsOnlyAssigned)) return member;
+  throw fencedMemberEpoch(group.kind, member, request.memberEpoch);
 }

@@ -1,7 +1,7 @@
 /** Validates offset commits and fetches for consumer groups (KIP-848, KIP-1251). */
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import type { CommitOrigin, CommitPartitionCheck } from "../group.ts";
-import { epochsOf } from "./assignment.ts";
+import { epochsOf } from "../modern/assignment.ts";
 import type { ConsumerGroup } from "./consumer_group.ts";
 import type { ConsumerMember } from "./member.ts";
 

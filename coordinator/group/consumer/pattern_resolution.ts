@@ -5,7 +5,7 @@
 import { compilePattern, type Pattern, PatternError } from "../../../lib/text/re2.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { CoordinatorResult, ShardContext } from "../../runtime/shard.ts";
-import type { ResolvedPattern } from "./subscriptions.ts";
+import type { ResolvedPattern } from "../modern/subscriptions.ts";
 
 /** Limits of one chunk of work: topic names tested and elapsed time. */
 const CHUNK_TESTS_MAX = 5000;

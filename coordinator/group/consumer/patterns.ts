@@ -7,12 +7,13 @@ import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { TopicAccess } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
 import { ConsumerGroup } from "./consumer_group.ts";
-import { type ConsumerMember, sameNames } from "./member.ts";
-import type { MetadataHasher } from "./metadata_hash.ts";
+import { type ConsumerMember } from "./member.ts";
+import { sameNames } from "../modern/subscriptions.ts";
+import type { MetadataHasher } from "../modern/metadata_hash.ts";
 import { PatternResolution, type ResolvedPatterns } from "./pattern_resolution.ts";
 import { epochRecord, patternRecord, patternTombstone } from "./records.ts";
 import { SubscriberAccess } from "./subscriber_access.ts";
-import type { ResolvedPattern } from "./subscriptions.ts";
+import type { ResolvedPattern } from "../modern/subscriptions.ts";
 
 /** The minimum time between two resolutions of a group's patterns. */
 const REFRESH_INTERVAL_MIN_MS = 10_000;

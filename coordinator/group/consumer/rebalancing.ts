@@ -5,15 +5,16 @@
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import type { Target, TopicPartitions } from "./assignment.ts";
+import type { Target, TopicPartitions } from "../modern/assignment.ts";
+import { updateGroupEpoch } from "../modern/epochs.ts";
 import { findAssignor } from "./assignors/mod.ts";
 import type { ConsumerGroup } from "./consumer_group.ts";
 import type { Fencing } from "./fencing.ts";
 import { type ConsumerMember, isReconciledTo, MemberState, sameAssignmentState } from "./member.ts";
-import type { MetadataHasher } from "./metadata_hash.ts";
+import type { MetadataHasher } from "../modern/metadata_hash.ts";
 import { reconcile } from "./reconciliation.ts";
 import { assignmentRecord, epochRecord, partitionMetadataTombstone } from "./records.ts";
-import type { Subscriptions } from "./subscriptions.ts";
+import type { Subscriptions } from "../modern/subscriptions.ts";
 import { computeTarget } from "./target_assignment.ts";
 import { TopicIds } from "./topic_ids.ts";
 
@@ -44,16 +45,17 @@ export class Rebalancing {
   updateSubscription(change: MemberChange, bump: boolean, records: GroupRecord[]): number {
     const { group } = change;
     const { groupId } = group;
-    const now = this.env.context.now();
-    if (!bump && !group.needsMetadataRefresh(now)) return group.groupEpoch;
-    const metadataHash = this.hasher.hash(subscriptionsAfter(change).topicNames);
-    let { groupEpoch } = group;
-    if (bump || metadataHash !== group.metadataHash) {
-      groupEpoch++;
-      records.push(epochRecord(groupId, groupEpoch, metadataHash));
+    const nowMs = this.env.context.now();
+    const refreshes = bump || group.needsMetadataRefresh(nowMs);
+    const groupEpoch = updateGroupEpoch(group, {
+      bump,
+      nowMs,
+      metadataHash: () => this.hasher.hash(subscriptionsAfter(change).topicNames),
+      epochRecord: (epoch, metadataHash) => epochRecord(groupId, epoch, metadataHash),
+    }, records);
+    if (refreshes && group.hasPartitionMetadataRecord) {
+      records.push(partitionMetadataTombstone(groupId));
     }
-    group.markMetadataRefreshed(now, groupEpoch);
-    if (group.hasPartitionMetadataRecord) records.push(partitionMetadataTombstone(groupId));
     return groupEpoch;
   }
 
@@ -71,7 +73,7 @@ export class Rebalancing {
     const { groupId, assignmentEpoch } = group;
     const nowMs = context.now();
     const intervalMs = settings.consumerAssignmentIntervalMs(groupId);
-    if (assignmentEpoch >= groupEpoch || !mayAssign(group, intervalMs, nowMs)) {
+    if (assignmentEpoch >= groupEpoch || !group.mayAssign(intervalMs, nowMs)) {
       return { targetEpoch: assignmentEpoch, target: group.targetFor(after) };
     }
     const name = group.preferredAssignor(before, after) ?? settings.consumerAssignors[0];
@@ -135,12 +137,4 @@ function memberCountAfter({ group, after: { memberId, instanceId } }: MemberChan
   const isKnown = group.hasMember(memberId) ||
     (instanceId !== null && group.staticMember(instanceId) !== undefined);
   return group.memberCount + (isKnown ? 0 : 1);
-}
-
-/**
- * Whether the assignment interval has elapsed. Returns true if the last assignment time is unknown.
- */
-function mayAssign(group: ConsumerGroup, intervalMs: number, nowMs: number): boolean {
-  const { assignmentTimestamp } = group;
-  return assignmentTimestamp === 0 || intervalMs === 0 || nowMs >= assignmentTimestamp + intervalMs;
 }

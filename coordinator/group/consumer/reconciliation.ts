@@ -12,7 +12,7 @@ import {
   type Target,
   targetOf,
   type TopicPartitions,
-} from "./assignment.ts";
+} from "../modern/assignment.ts";
 import { type ConsumerMember, MemberState } from "./member.ts";
 
 /** The inputs of a reconciliation step. */

@@ -1,9 +1,15 @@
 /** Builds the records that persist consumer groups. */
 import { type GroupRecord, groupRecords } from "../../../protocol/group_records/mod.ts";
-import { listPartitionEpochs, listPartitions, type Target } from "./assignment.ts";
+import {
+  listPartitionEpochs,
+  listPartitions,
+  NO_TARGET,
+  type Target,
+} from "../modern/assignment.ts";
+import { groupTombstones, targetMetadataRecord } from "../modern/records.ts";
 import type { ConsumerGroup } from "./consumer_group.ts";
 import type { ConsumerMember } from "./member.ts";
-import type { ResolvedPattern } from "./subscriptions.ts";
+import type { ResolvedPattern } from "../modern/subscriptions.ts";
 
 export function epochRecord(groupId: string, epoch: number, metadataHash: bigint): GroupRecord {
   return groupRecords.record("ConsumerGroupMetadata", { groupId }, { epoch, metadataHash });
@@ -27,17 +33,6 @@ export function memberRecord(groupId: string, member: ConsumerMember): GroupReco
 export function targetRecord(groupId: string, memberId: string, target: Target): GroupRecord {
   return groupRecords.record("ConsumerGroupTargetAssignmentMember", { groupId, memberId }, {
     topicPartitions: listPartitions(target),
-  });
-}
-
-export function targetMetadataRecord(
-  groupId: string,
-  assignmentEpoch: number,
-  assignmentTimestamp: number,
-): GroupRecord {
-  return groupRecords.record("ConsumerGroupTargetAssignmentMetadata", { groupId }, {
-    assignmentEpoch,
-    assignmentTimestamp,
   });
 }
 
@@ -73,38 +68,35 @@ export function partitionMetadataTombstone(groupId: string): GroupRecord {
 }
 
 /**
- * Returns the tombstones that delete a member. Replay requires this order: the assignment is
- * removed before the member.
+ * Returns the tombstones that delete a group. `memberIds` are the members at that point in the log,
+ * which differ from the current ones if earlier records in the batch replace a member.
  */
-export function memberTombstones(groupId: string, memberId: string): GroupRecord[] {
-  const key = { groupId, memberId };
-  return [
-    groupRecords.tombstone("ConsumerGroupCurrentMemberAssignment", key),
-    groupRecords.tombstone("ConsumerGroupTargetAssignmentMember", key),
-    groupRecords.tombstone("ConsumerGroupMemberMetadata", key),
-  ];
-}
-
-/**
- * Returns the tombstones that delete a group, in the order that Kafka replays them. `memberIds` are
- * the members at that point in the log, which differ from the current ones if earlier records in
- * the batch replace a member.
- */
-export function groupTombstones(
+export function consumerGroupTombstones(
   group: ConsumerGroup,
   memberIds: readonly string[] = [...group.members.keys()],
 ): GroupRecord[] {
-  const { groupId } = group;
-  const keys = memberIds.map((memberId) => ({ groupId, memberId }));
-  return [
-    ...keys.map((key) => groupRecords.tombstone("ConsumerGroupCurrentMemberAssignment", key)),
-    ...keys.map((key) => groupRecords.tombstone("ConsumerGroupTargetAssignmentMember", key)),
-    groupRecords.tombstone("ConsumerGroupTargetAssignmentMetadata", { groupId }),
-    ...keys.map((key) => groupRecords.tombstone("ConsumerGroupMemberMetadata", key)),
-    ...[...group.subscriptions.resolvedPatterns.keys()].map((pattern) =>
-      patternTombstone(groupId, pattern)
-    ),
+  const { groupId, subscriptions } = group;
+  return groupTombstones(group, memberIds, [
+    ...Array.from(subscriptions.resolvedPatterns.keys(), (each) => patternTombstone(groupId, each)),
     partitionMetadataTombstone(groupId),
-    groupRecords.tombstone("ConsumerGroupMetadata", { groupId }),
+  ]);
+}
+
+/** Returns all of a group's records, in the order that Kafka writes them. */
+export function allRecords(group: ConsumerGroup): GroupRecord[] {
+  const { groupId, groupEpoch, metadataHash, assignmentEpoch, assignmentTimestamp } = group;
+  const members = [...group.members.values()];
+  return [
+    ...members.map((member) => memberRecord(groupId, member)),
+    ...Array.from(
+      group.subscriptions.resolvedPatterns,
+      ([pattern, resolved]) => patternRecord(groupId, pattern, resolved),
+    ),
+    epochRecord(groupId, groupEpoch, metadataHash),
+    ...members.map(({ memberId }) =>
+      targetRecord(groupId, memberId, group.targetOf(memberId) ?? NO_TARGET)
+    ),
+    targetMetadataRecord(group, assignmentEpoch, assignmentTimestamp),
+    ...members.map((member) => assignmentRecord(groupId, member)),
   ];
 }

@@ -1,7 +1,7 @@
 /** Replays consumer group records. */
 import type { GroupRecord, GroupRecordOf } from "../../../protocol/group_records/mod.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import { targetFromRecord } from "./assignment.ts";
+import { targetFromRecord } from "../modern/assignment.ts";
 import { ConsumerGroup } from "./consumer_group.ts";
 import { newMember, withAssignment, withMetadata, withoutAssignment } from "./member.ts";
 
@@ -11,9 +11,8 @@ export class ConsumerReplay {
   constructor(private readonly env: GroupEnvironment) {}
 
   apply(record: ConsumerGroupRecord): void {
-    const { groupId } = record.key;
-    const group = record.value === null ? this.findGroup(groupId) : this.getOrCreateGroup(groupId);
-    if (group === null) return;
+    const group = this.env.groups.forReplay(ConsumerGroup, record);
+    if (group === undefined) return;
     switch (record.type) {
       case "ConsumerGroupMetadata":
         return this.replayMetadata(group, record.value);
@@ -23,9 +22,7 @@ export class ConsumerReplay {
       case "ConsumerGroupMemberMetadata":
         return replayMember(group, record);
       case "ConsumerGroupTargetAssignmentMetadata":
-        group.assignmentEpoch = record.value?.assignmentEpoch ?? -1;
-        group.assignmentTimestamp = record.value?.assignmentTimestamp ?? 0;
-        return;
+        return group.setTargetMetadata(record.value);
       case "ConsumerGroupTargetAssignmentMember": {
         const { key, value } = record;
         const target = value === null ? null : targetFromRecord(value.topicPartitions);
@@ -36,33 +33,6 @@ export class ConsumerReplay {
       case "ConsumerGroupRegularExpression":
         return replayPattern(group, record);
     }
-  }
-
-  private findGroup(groupId: string): ConsumerGroup | null {
-    const group = this.env.groups.find(groupId);
-    return group instanceof ConsumerGroup ? group : null;
-  }
-
-  /**
-   * Returns the group, creating it if needed. An empty classic group is replaced, because a group
-   * that only stores offsets has no group record and therefore no tombstone.
-   */
-  private getOrCreateGroup(groupId: string): ConsumerGroup | null {
-    const { groups, context } = this.env;
-    const before = groups.find(groupId);
-    if (before instanceof ConsumerGroup) return before;
-    if (before !== undefined && !before.isEmpty) {
-      context.logger.error(
-        "skipping consumer group record because the group has a different type",
-        {
-          groupId,
-        },
-      );
-      return null;
-    }
-    const group = new ConsumerGroup(groupId);
-    groups.set(group);
-    return group;
   }
 
   private replayMetadata(

@@ -2,7 +2,7 @@
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
-import { NO_TARGET, sameTarget, type Target } from "./assignment.ts";
+import { NO_TARGET, sameTarget, type Target } from "../modern/assignment.ts";
 import {
   type AssignmentSpec,
   type Assignor,
@@ -13,9 +13,16 @@ import {
 } from "./assignors/mod.ts";
 import type { ConsumerGroup } from "./consumer_group.ts";
 import type { ConsumerMember } from "./member.ts";
-import { targetMetadataRecord, targetRecord } from "./records.ts";
-import type { SubscriptionType } from "./subscriptions.ts";
+import { targetRecord } from "./records.ts";
+import { appendTargetRecords, type TargetFormat } from "../modern/epochs.ts";
+import type { SubscriptionType } from "../modern/subscriptions.ts";
 import { TopicIds } from "./topic_ids.ts";
+
+const TARGET_FORMAT: TargetFormat<Target> = {
+  empty: NO_TARGET,
+  same: sameTarget,
+  record: targetRecord,
+};
 
 /**
  * Builds the assignor input with `updated` added, or replacing the member with its member ID or
@@ -61,14 +68,8 @@ export function computeTarget(input: TargetInput, records: GroupRecord[]): Targe
   const { group, groupEpoch, updated, subscription, assignor, image, nowMs } = input;
   const members = memberSpecs(group, updated, image);
   const assigned = assign(assignor, { members, subscription, topics: topicsOf(image) }, groupEpoch);
-  for (const memberId of members.keys()) {
-    const before = group.targetOf(memberId);
-    const target = assigned.get(memberId) ?? NO_TARGET;
-    if (before === undefined || !sameTarget(before, target)) {
-      records.push(targetRecord(group.groupId, memberId, target));
-    }
-  }
-  records.push(targetMetadataRecord(group.groupId, groupEpoch, nowMs));
+  const result = { groupEpoch, nowMs, memberIds: members.keys(), targets: assigned };
+  appendTargetRecords(group, TARGET_FORMAT, result, records);
   return assigned.get(updated.memberId) ?? NO_TARGET;
 }
 

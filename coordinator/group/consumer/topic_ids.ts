@@ -1,7 +1,7 @@
 /** Maps member subscriptions to topic IDs. */
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import type { ConsumerMember } from "./member.ts";
-import type { ResolvedPattern } from "./subscriptions.ts";
+import type { ResolvedPattern } from "../modern/subscriptions.ts";
 
 /** Looks up IDs in one metadata image, caching the result for each pattern. */
 export class TopicIds {

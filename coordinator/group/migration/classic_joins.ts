@@ -12,8 +12,9 @@ import { CONSUMER_PROTOCOL_TYPE } from "../classic/subscription.ts";
 import type { ConsumerGroup } from "../consumer/consumer_group.ts";
 import type { ConsumerGroups } from "../consumer/consumer_groups.ts";
 import { requireStaticMember } from "../consumer/fencing.ts";
-import { replaceStaticMember, requireCapacity } from "../consumer/member_resolution.ts";
-import { type ConsumerMember, newMember, sameMetadata, sameNames } from "../consumer/member.ts";
+import { replaceStaticMember } from "../consumer/member_resolution.ts";
+import { type ConsumerMember, newMember, sameMetadata } from "../consumer/member.ts";
+import { sameNames } from "../modern/subscriptions.ts";
 import { memberRecord } from "../consumer/records.ts";
 import { readSubscription } from "../embedded_protocol.ts";
 import type { RequestOrigin } from "../group.ts";
@@ -66,7 +67,7 @@ export class ClassicJoinHandler {
       );
     }
     const memberId = request.memberId === "" ? randomUuid(context.random) : request.memberId;
-    requireCapacity(group, memberId, settings.consumerSizeMax);
+    group.requireCapacity(memberId, settings.consumerSizeMax);
     requireProtocol(group, memberId, request);
     if (needsMemberId(request, origin)) {
       respond({ memberId, errorCode: ErrorCode.MEMBER_ID_REQUIRED });

@@ -14,7 +14,7 @@ import type { ClassicMembersOfConsumerGroups, HeartbeatResult } from "../classic
 import { leaveResponse, type LeaveResult, type LeavingMember } from "../classic/leaves.ts";
 import type { Result } from "../classic/rebalances.ts";
 import { CONSUMER_PROTOCOL_TYPE } from "../classic/subscription.ts";
-import { epochsOf, NO_TARGET } from "../consumer/assignment.ts";
+import { epochsOf, NO_TARGET } from "../modern/assignment.ts";
 import { ConsumerGroup } from "../consumer/consumer_group.ts";
 import { type Fencing, requireStaticMember } from "../consumer/fencing.ts";
 import {

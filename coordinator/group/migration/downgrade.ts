@@ -9,10 +9,10 @@ import { ClassicGroup } from "../classic/classic_group.ts";
 import type { ClassicGroups } from "../classic/classic_groups.ts";
 import { ClassicMember } from "../classic/classic_member.ts";
 import { CONSUMER_PROTOCOL_TYPE } from "../classic/subscription.ts";
-import { NO_TARGET } from "../consumer/assignment.ts";
+import { NO_TARGET } from "../modern/assignment.ts";
 import type { ConsumerGroup } from "../consumer/consumer_group.ts";
 import type { ConsumerMember } from "../consumer/member.ts";
-import { groupTombstones } from "../consumer/records.ts";
+import { consumerGroupTombstones } from "../consumer/records.ts";
 import { writeAssignment } from "../embedded_protocol.ts";
 import type { GroupEnvironment } from "../group_store.ts";
 import { listTopicNames } from "./topic_names.ts";
@@ -107,7 +107,7 @@ export class Downgrades {
       context.now(),
     );
     classic.setAssignments(this.assignments(group, classic, remaining));
-    const records = [...groupTombstones(group, memberIds), this.classic.adopt(classic)];
+    const records = [...consumerGroupTombstones(group, memberIds), this.classic.adopt(classic)];
     context.logger.info("downgrading consumer group to classic group", {
       groupId,
       members: classic.memberCount,

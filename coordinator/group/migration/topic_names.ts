@@ -8,7 +8,7 @@ import {
   listPartitions,
   type Target,
   type TopicPartitions,
-} from "../consumer/assignment.ts";
+} from "../modern/assignment.ts";
 
 export interface NamedPartitions {
   readonly topic: string;

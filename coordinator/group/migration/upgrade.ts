@@ -8,17 +8,11 @@ import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import { ClassicGroup } from "../classic/classic_group.ts";
 import type { ClassicMember } from "../classic/classic_member.ts";
 import { groupTombstone } from "../classic/group_record.ts";
-import { atEpoch, NO_TARGET, type Target } from "../consumer/assignment.ts";
+import { atEpoch, NO_TARGET, type Target } from "../modern/assignment.ts";
 import { ConsumerGroup } from "../consumer/consumer_group.ts";
 import type { ConsumerGroups } from "../consumer/consumer_groups.ts";
 import { type ConsumerMember, MemberState, newMember } from "../consumer/member.ts";
-import {
-  assignmentRecord,
-  epochRecord,
-  memberRecord,
-  targetMetadataRecord,
-  targetRecord,
-} from "../consumer/records.ts";
+import { allRecords } from "../consumer/records.ts";
 import { readAssignment, readSubscription } from "../embedded_protocol.ts";
 import type { Group } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
@@ -39,7 +33,7 @@ export class Upgrades {
     const classic = this.requireUpgradable(group);
     classic.failPendingRequests("REBALANCE_IN_PROGRESS");
     const upgraded = this.convert(classic);
-    records.push(groupTombstone(group.groupId), ...recordsOf(upgraded));
+    records.push(groupTombstone(group.groupId), ...allRecords(upgraded));
     this.startSessions(upgraded);
     this.env.context.logger.info("upgrading classic group to consumer group", {
       groupId: group.groupId,
@@ -142,19 +136,4 @@ function consumerMember(
     state: MemberState.STABLE,
     assigned: atEpoch(target, generation),
   };
-}
-
-/** Returns all of a group's records, in the order that Kafka writes them. */
-function recordsOf(group: ConsumerGroup): GroupRecord[] {
-  const { groupId, groupEpoch, metadataHash, assignmentEpoch, assignmentTimestamp } = group;
-  const members = [...group.members.values()];
-  return [
-    ...members.map((member) => memberRecord(groupId, member)),
-    epochRecord(groupId, groupEpoch, metadataHash),
-    ...members.map(({ memberId }) =>
-      targetRecord(groupId, memberId, group.targetOf(memberId) ?? NO_TARGET)
-    ),
-    targetMetadataRecord(groupId, assignmentEpoch, assignmentTimestamp),
-    ...members.map((member) => assignmentRecord(groupId, member)),
-  ];
 }

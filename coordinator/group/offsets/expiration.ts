@@ -29,6 +29,8 @@ export function* expireOffsets(
       ? nowMs - expiry.baseMs(commitTimeMs) >= retentionMs
       : nowMs >= expireTimeMs;
   for (const group of groups.all) {
+    // Share groups never expire.
+    if (group.kind === "share") continue;
     const { groupId } = group;
     const records: GroupRecord[] = [];
     const expiry = group.offsetExpiry();

@@ -118,9 +118,8 @@ export class OffsetManager {
 
   replay(record: OffsetRecord, offset: number, producerId: number): void {
     const { key: { group }, value } = record;
-    if (value !== null && this.environment.groups.find(group) === undefined) {
-      this.hooks.createGroup(group);
-    }
+    const kind = this.environment.groups.find(group)?.kind;
+    if (value !== null && (kind === undefined || kind === "share")) this.hooks.createGroup(group);
     this.store.replay(record, offset, producerId);
   }
 

@@ -1,5 +1,11 @@
 /** Reference counts of a group's subscribed topics and patterns. */
-import type { ConsumerMember } from "./member.ts";
+
+/** The subscription of one member. */
+export interface Subscriber {
+  readonly subscribedTopicNames: ReadonlySet<string>;
+  /** Absent or empty if the member has no pattern subscription. */
+  readonly subscribedTopicRegex?: string;
+}
 
 /** Homogeneous if all members subscribe to the same topics. */
 export type SubscriptionType = "homogeneous" | "heterogeneous";
@@ -79,7 +85,7 @@ export class Subscriptions {
    * Updates the counts for a member that changed, joined (`before` is null) or left (`after` is
    * null).
    */
-  replace(before: ConsumerMember | null, after: ConsumerMember | null): void {
+  replace(before: Subscriber | null, after: Subscriber | null): void {
     const same = before?.subscribedTopicNames === after?.subscribedTopicNames &&
       before?.subscribedTopicRegex === after?.subscribedTopicRegex;
     if (same) return;
@@ -87,9 +93,9 @@ export class Subscriptions {
     if (after !== null) this.count(after, 1);
   }
 
-  private count(member: ConsumerMember, delta: number): void {
+  private count(member: Subscriber, delta: number): void {
     for (const name of member.subscribedTopicNames) this.countTopic(name, delta, 0);
-    const pattern = member.subscribedTopicRegex;
+    const pattern = member.subscribedTopicRegex ?? "";
     if (pattern === "") return;
     const members = this.subscriberCount(pattern) + delta;
     if (members > 0) this.patterns.set(pattern, members);
@@ -129,4 +135,11 @@ export class Subscriptions {
     for (const count of this.topics.values()) if (!test(count)) return "heterogeneous";
     return "homogeneous";
   }
+}
+
+export function sameNames(a: ReadonlySet<string>, b: ReadonlySet<string>): boolean {
+  if (a === b) return true;
+  if (a.size !== b.size) return false;
+  for (const name of a) if (!b.has(name)) return false;
+  return true;
 }

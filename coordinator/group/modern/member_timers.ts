@@ -1,4 +1,4 @@
-/** Per-member timers of a consumer group. An expired timer runs as a shard command. */
+/** Per-member timers of a consumer, share or streams group. An expired timer runs as a shard command. */
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { CoordinatorTimers, TimedCommand } from "../../runtime/timers.ts";
 
@@ -18,7 +18,7 @@ export class MemberTimers {
 
   /** The length prefix keeps keys unique, whichever characters the IDs contain. */
   private key(timer: MemberTimer, memberId: string): string {
-    return `consumer-${timer} ${this.groupId.length} ${this.groupId} ${memberId}`;
+    return `member-${timer} ${this.groupId.length} ${this.groupId} ${memberId}`;
   }
 
   schedule(

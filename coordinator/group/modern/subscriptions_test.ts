@@ -1,5 +1,5 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { type ConsumerMember, newMember } from "./member.ts";
+import { type ConsumerMember, newMember } from "../consumer/member.ts";
 import { type ResolvedPattern, Subscriptions, type SubscriptionType } from "./subscriptions.ts";
 
 const member = (names: readonly string[], pattern = ""): ConsumerMember => ({
