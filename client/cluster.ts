@@ -297,6 +297,11 @@ export class ClusterClient {
     return node;
   }
 
+  /** Evicts a group's cached coordinator after an error. */
+  invalidateCoordinator(groupId: string): void {
+    this.coordinators.delete(groupId);
+  }
+
   /** Returns the live brokers. */
   async nodes(): Promise<Node[]> {
     const { brokers } = await this.metadata([]);

@@ -1,0 +1,74 @@
+/** A member's heartbeats to the coordinator of its share group (KIP-932). */
+import { type ErrorName, errorName } from "../../protocol/errors.ts";
+import { ShareGroupHeartbeat } from "../../protocol/messages/76_share_group_heartbeat.ts";
+import { type ClusterClient, requireNoError } from "../cluster.ts";
+
+const JOIN_EPOCH = 0;
+const LEAVE_EPOCH = -1;
+
+/**
+ * A new group's partitions are assigned only by a heartbeat that follows their initialization. So a member
+ * without partitions starts with this interval, and doubles it up to the coordinator's.
+ */
+const FIRST_INTERVAL_MS = 50;
+
+/** The coordinator no longer knows the member or its group. */
+const REJOIN_ERRORS: readonly ErrorName[] = [
+  "UNKNOWN_MEMBER_ID",
+  "FENCED_MEMBER_EPOCH",
+  "GROUP_ID_NOT_FOUND",
+];
+
+export interface MembershipOptions {
+  readonly cluster: ClusterClient;
+  readonly groupId: string;
+  readonly memberId: string;
+  readonly topics: readonly string[];
+}
+
+/** Partitions by topic ID. */
+export type Assignment = readonly { readonly topicId: string; readonly partitions: number[] }[];
+
+export class Membership {
+  private epoch = JOIN_EPOCH;
+  /** Whether the coordinator may have changed the assignment in a response that was lost. */
+  private mustSendTopics = true;
+  private unassignedIntervalMs = FIRST_INTERVAL_MS;
+  private hasTriedToJoin = false;
+  /** It stays valid while the member rejoins, because partitions are not exclusive. */
+  assignment: Assignment = [];
+
+  constructor(private readonly options: MembershipOptions) {}
+
+  /** Sends one heartbeat, and returns the delay until the next in milliseconds. Throws `KafkaError`. */
+  async heartbeat(): Promise<number> {
+    const { cluster, groupId, memberId, topics } = this.options;
+    const subscribedTopicNames = this.mustSendTopics ? [...topics] : null;
+    this.mustSendTopics = this.hasTriedToJoin = true;
+    const request = { groupId, memberId, memberEpoch: this.epoch, subscribedTopicNames };
+    const response = await cluster.sendToCoordinator(groupId, ShareGroupHeartbeat, request);
+    if (this.epoch !== JOIN_EPOCH && REJOIN_ERRORS.includes(errorName(response.errorCode))) {
+      this.epoch = JOIN_EPOCH;
+      return 0;
+    }
+    if (response.errorCode !== 0) cluster.invalidateCoordinator(groupId);
+    requireNoError(response.errorCode, response.errorMessage);
+    this.mustSendTopics = false;
+    this.epoch = response.memberEpoch;
+    this.assignment = response.assignment?.topicPartitions ?? this.assignment;
+    if (this.assignment.length > 0) return response.heartbeatIntervalMs;
+    const intervalMs = Math.min(this.unassignedIntervalMs, response.heartbeatIntervalMs);
+    this.unassignedIntervalMs = intervalMs * 2;
+    return intervalMs;
+  }
+
+  /** Throws `KafkaError`. The coordinator then removes the member when its session times out. */
+  async leave(): Promise<void> {
+    if (!this.hasTriedToJoin) return;
+    const { cluster, groupId, memberId } = this.options;
+    const request = { groupId, memberId, memberEpoch: LEAVE_EPOCH };
+    const response = await cluster.sendToCoordinator(groupId, ShareGroupHeartbeat, request);
+    if (REJOIN_ERRORS.includes(errorName(response.errorCode))) return;
+    requireNoError(response.errorCode, response.errorMessage);
+  }
+}

@@ -1,0 +1,330 @@
+/**
+ * A member of a share group (KIP-932): it acquires individual records under a lock, and acknowledges each of
+ * them. It fetches only while `receive` is waiting, and only as many records as that call can return.
+ */
+import { awaitWithTimeout, type Clock, systemClock } from "../../lib/async/clock.ts";
+import { type Random, systemRandom } from "../../lib/random.ts";
+import { randomUuid } from "../../protocol/codec/uuid.ts";
+import { addressKey } from "../address.ts";
+import { type ClusterClient, isRetriableError, type Node } from "../cluster.ts";
+import type {
+  AcknowledgeType,
+  AcquiredRecord,
+  LockLostError,
+  SharePartition,
+} from "./acquired_record.ts";
+import { type Assignment, Membership } from "./membership.ts";
+import type { Lock } from "./record_locks.ts";
+import { type Demand, ShareSession } from "./share_session.ts";
+import { Wakeup } from "./wakeup.ts";
+
+const FETCH_BYTES_MAX = 8 * 1024 * 1024;
+
+/** The backoff after a failed heartbeat or metadata request doubles between these bounds. */
+const BACKOFF_MS_MIN = 100;
+const BACKOFF_MS_MAX = 2_000;
+
+/** How long after its deadline `receive` still waits for the fetches in flight. */
+const FETCH_GRACE_MS = 1_000;
+
+const CLOSE_TIMEOUT_MS = 5_000;
+
+export interface ShareConsumerOptions {
+  /**
+   * Creates a client, which the consumer closes. It uses one for the coordinator and one for each share
+   * session, because a session ends with its connection and its fetches would delay heartbeats.
+   */
+  readonly openCluster: () => ClusterClient;
+  readonly groupId: string;
+  readonly topics: readonly string[];
+  readonly clock?: Clock;
+  /** Generates the member ID. */
+  readonly random?: Random;
+  /** Whether locks are renewed until their records are acknowledged (default: false). */
+  readonly renewsLocks?: boolean;
+  /** Called once for a record whose lock is lost before it is accepted, released or rejected. */
+  readonly onLockLost?: (record: AcquiredRecord, error: LockLostError) => void;
+  /** Called for each retriable error in the background. `receive` throws the other errors. */
+  readonly onRetry?: (error: Error) => void;
+}
+
+export interface ReceiveOptions {
+  /** A function is evaluated again after each call of `acknowledge`, and may return 0. */
+  readonly recordsMax: number | (() => number);
+  /** How long to wait for the first record. May be infinite. */
+  readonly waitMs: number;
+  /** The size limit of each fetch. The first batch is fetched even if it is larger. */
+  readonly bytesMax?: number;
+  /** Ends the wait. The call then returns no records. */
+  readonly signal?: AbortSignal;
+}
+
+interface Call extends ReceiveOptions {
+  readonly deadlineMs: number;
+}
+
+function limitOf({ recordsMax }: Call): number {
+  return typeof recordsMax === "number" ? recordsMax : recordsMax();
+}
+
+export class ShareConsumer implements AsyncDisposable {
+  readonly memberId: string;
+  private readonly clock: Clock;
+  private readonly cluster: ClusterClient;
+  private readonly membership: Membership;
+  /** By the leader's ID and address. */
+  private readonly sessions = new Map<string, ShareSession>();
+  private readonly retiring = new Set<ShareSession>();
+  /**
+   * Acquired records that no call has returned yet. All leaders are fetched concurrently, so together they can
+   * acquire more than one call requested. No fetch starts until the buffer is empty.
+   */
+  private buffer: Lock[] = [];
+  private call: Call | null = null;
+  private readonly received: Wakeup;
+  private readonly heartbeatDue: Wakeup;
+  private readonly routingDue: Wakeup;
+  private areRoutesStale = false;
+  /** The latest error that `receive` has not thrown yet. */
+  private failure: Error | null = null;
+  private heartbeats: Promise<void> | null = null;
+  private closing: Promise<void> | null = null;
+  private isDraining = false;
+  private isClosed = false;
+
+  constructor(private readonly options: ShareConsumerOptions) {
+    const { groupId, topics, clock = systemClock, random = systemRandom } = options;
+    this.clock = clock;
+    this.memberId = randomUuid(random);
+    this.cluster = options.openCluster();
+    const { cluster, memberId } = this;
+    this.membership = new Membership({ cluster, groupId, memberId, topics });
+    this.received = new Wakeup(clock);
+    this.heartbeatDue = new Wakeup(clock);
+    this.routingDue = new Wakeup(clock);
+  }
+
+  /**
+   * Returns as soon as any records are acquired, or none after `waitMs`. The first call joins the group. Throws
+   * errors that are not retriable, such as a missing ACL; the consumer stays usable. Calls must not overlap.
+   */
+  async receive(options: ReceiveOptions): Promise<AcquiredRecord[]> {
+    if (this.call !== null) throw new Error("another call of receive() is still waiting");
+    if (this.isClosed) throw new Error("the share consumer is closed");
+    if (this.heartbeats === null) {
+      this.heartbeats = this.sendHeartbeats();
+      void this.followLeaders();
+    }
+    const call = this.call = { ...options, deadlineMs: this.clock.monotonic() + options.waitMs };
+    const onAbort = () => this.received.notify();
+    options.signal?.addEventListener("abort", onAbort);
+    try {
+      return await this.awaitRecords(call);
+    } finally {
+      options.signal?.removeEventListener("abort", onAbort);
+      if (this.call === call) this.call = null;
+    }
+  }
+
+  private async awaitRecords(call: Call): Promise<AcquiredRecord[]> {
+    while (!this.isClosed && !call.signal?.aborted) {
+      const { failure } = this;
+      this.failure = null;
+      if (failure !== null) throw failure;
+      this.buffer = this.buffer.filter((lock) => lock.owner.verify(lock));
+      const records = this.buffer.splice(0, limitOf(call));
+      if (records.length > 0) {
+        // No session may fetch for this call again, not even before `receive` resumes.
+        this.call = null;
+        return records;
+      }
+      const sessions = [...this.sessions.values()];
+      const isDrained = this.buffer.length === 0 && !sessions.some((each) => each.isFetching);
+      if (this.isDraining && isDrained) break;
+      this.wakeSessions();
+      const remainingMs = call.deadlineMs - this.clock.monotonic();
+      const isServed = sessions.some((session) => session.isServing(call));
+      if (remainingMs <= (isServed ? -FETCH_GRACE_MS : 0)) break;
+      await this.received.wait(remainingMs > 0 ? remainingMs : remainingMs + FETCH_GRACE_MS);
+    }
+    return [];
+  }
+
+  /**
+   * Acknowledges a record that `receive` returned. Resolves once the broker has confirmed it, and otherwise
+   * rejects with `AcknowledgementError`. Concurrent calls share a request.
+   */
+  acknowledge(record: AcquiredRecord, type: AcknowledgeType): Promise<void> {
+    const lock = record as Lock;
+    const result = lock.owner.acknowledge(lock, type);
+    if (typeof this.call?.recordsMax === "function") {
+      this.received.notify();
+      this.wakeSessions();
+    }
+    return result;
+  }
+
+  /**
+   * Stops fetching. `receive` returns the records that are already acquired, and then none. Releasing them
+   * instead would use up a delivery attempt.
+   */
+  drain(): void {
+    this.isDraining = true;
+    this.received.notify();
+  }
+
+  private wakeSessions(): void {
+    for (const session of this.sessions.values()) session.wake();
+  }
+
+  /** Each leader gets an equal share of the records that are still needed. */
+  private demand(): Demand | null {
+    const { call } = this;
+    if (call === null || call.signal?.aborted || this.isDraining) return null;
+    // The waiting call is about to return the buffered records.
+    if (this.buffer.length > 0) return null;
+    const leaders = [...this.sessions.values()].filter((each) => each.hasPartitions).length;
+    const recordsMax = Math.ceil(limitOf(call) / leaders);
+    const { deadlineMs, bytesMax = FETCH_BYTES_MAX } = call;
+    return recordsMax > 0 ? { call, recordsMax, bytesMax, deadlineMs } : null;
+  }
+
+  private report(error: Error): void {
+    if (this.isClosed) return;
+    if (isRetriableError(error)) return this.options.onRetry?.(error);
+    this.failure = error;
+    this.received.notify();
+  }
+
+  private async sendHeartbeats(): Promise<void> {
+    let backoffMs = BACKOFF_MS_MIN;
+    while (!this.isClosed) {
+      const { assignment } = this.membership;
+      let delayMs = backoffMs;
+      try {
+        delayMs = await this.membership.heartbeat();
+        backoffMs = BACKOFF_MS_MIN;
+      } catch (error) {
+        backoffMs = Math.min(backoffMs * 2, BACKOFF_MS_MAX);
+        this.report(error as Error);
+      }
+      if (this.isClosed) return;
+      if (assignment !== this.membership.assignment) this.markRoutesStale();
+      this.retireUnusedSessions();
+      await this.heartbeatDue.wait(delayMs);
+    }
+  }
+
+  private markRoutesStale(): void {
+    // During a backoff the routes are already stale, so further errors do not shorten it.
+    if (this.areRoutesStale) return;
+    this.areRoutesStale = true;
+    this.routingDue.notify();
+  }
+
+  private async followLeaders(): Promise<void> {
+    let backoffMs = BACKOFF_MS_MIN;
+    while (!this.isClosed) {
+      if (!this.areRoutesStale) {
+        await this.routingDue.wait(Infinity);
+        continue;
+      }
+      this.areRoutesStale = false;
+      const isComplete = await this.route(this.membership.assignment).catch((error) => {
+        this.report(error);
+        return false;
+      });
+      if (isComplete) backoffMs = BACKOFF_MS_MIN;
+      else if (!this.isClosed) {
+        this.areRoutesStale = true;
+        await this.routingDue.wait(backoffMs);
+        backoffMs = Math.min(backoffMs * 2, BACKOFF_MS_MAX);
+      }
+    }
+  }
+
+  /** Gives each assigned partition to its leader's session. Returns whether all of them have a leader. */
+  private async route(assignment: Assignment): Promise<boolean> {
+    const { brokers, topics } = await this.cluster.metadata(this.options.topics);
+    if (this.isClosed) return true;
+    const nodes = new Map(brokers.map(({ nodeId: id, host, port }) => [id, { id, host, port }]));
+    const routes = new Map<ShareSession, SharePartition[]>();
+    let isComplete = true;
+    for (const { topicId, partitions } of assignment) {
+      const topic = topics.find((each) => each.topicId === topicId);
+      const leaders = new Map(
+        topic?.partitions.map((each) => [each.partitionIndex, each.leaderId]),
+      );
+      for (const partition of partitions) {
+        const leader = nodes.get(leaders.get(partition) ?? -1);
+        if (leader === undefined) isComplete = false;
+        else {
+          const session = this.sessionWith(leader);
+          if (!routes.has(session)) routes.set(session, []);
+          routes.get(session)!.push({ topic: topic!.name!, topicId, partition });
+        }
+      }
+    }
+    for (const session of this.sessions.values()) session.assign(routes.get(session) ?? []);
+    return isComplete;
+  }
+
+  private sessionWith(leader: Node): ShareSession {
+    const key = `${leader.id}@${addressKey(leader)}`;
+    const { openCluster, groupId, renewsLocks = false, onLockLost } = this.options;
+    const session = this.sessions.get(key) ?? new ShareSession({
+      openCluster,
+      leader,
+      groupId,
+      memberId: this.memberId,
+      clock: this.clock,
+      renewsLocks,
+      demand: () => this.demand(),
+      onFetched: (records) => {
+        this.buffer = this.buffer.concat(records);
+        this.received.notify();
+      },
+      onStaleRoute: () => this.markRoutesStale(),
+      onLockLost: (record, error) => onLockLost?.(record, error),
+      onError: (error) => this.report(error),
+    });
+    this.sessions.set(key, session);
+    return session;
+  }
+
+  private retireUnusedSessions(): void {
+    for (const [key, session] of this.sessions) {
+      if (!session.isUnused) continue;
+      this.sessions.delete(key);
+      this.retiring.add(session);
+      void session.close().then(() => this.retiring.delete(session));
+    }
+  }
+
+  /**
+   * Sends the pending acknowledgements, releases the records that are still held, and leaves the group. After
+   * `timeoutMs` it closes the connections instead, which also releases the records. It never rejects: each
+   * acknowledgement reports its own result.
+   */
+  close(timeoutMs = CLOSE_TIMEOUT_MS): Promise<void> {
+    return this.closing ??= this.shutDown(timeoutMs);
+  }
+
+  private async shutDown(timeoutMs: number): Promise<void> {
+    this.isClosed = true;
+    for (const each of [this.received, this.heartbeatDue, this.routingDue]) each.notify();
+    const sessions = [...this.sessions.values(), ...this.retiring];
+    // A heartbeat in flight could otherwise join again after the member has left.
+    const left = Promise.resolve(this.heartbeats).then(() => this.membership.leave());
+    // If leaving fails, the coordinator removes the member after its session timeout.
+    const closed = Promise.allSettled([left, ...sessions.map((session) => session.close())]);
+    await awaitWithTimeout(this.clock, timeoutMs, closed);
+    for (const session of sessions) session.abort();
+    this.cluster.close();
+    this.buffer = [];
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}

@@ -1,0 +1,357 @@
+/**
+ * A share session with one leader (KIP-932). It belongs to a connection and allows one request at a time, so
+ * an acknowledgement must wait for the fetch before it. Fetches are therefore short while locks are held.
+ */
+import type { Clock } from "../../lib/async/clock.ts";
+import { errorMessage, errorName, KafkaError } from "../../protocol/errors.ts";
+import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
+import { ShareAcknowledge } from "../../protocol/messages/79_share_acknowledge.ts";
+import type { Decoded } from "../../protocol/schema/schema.ts";
+import { type ClusterClient, isRetriableError, type Node, requireNoError } from "../cluster.ts";
+import { readAcquired } from "./acquired_batches.ts";
+import { partitionKey, type SharePartition } from "./acquired_record.ts";
+import {
+  acknowledgementBatches,
+  type Acknowledgements,
+  Lock,
+  RecordLocks,
+  type RecordLocksOptions,
+} from "./record_locks.ts";
+import { Wakeup } from "./wakeup.ts";
+
+/** How long a fetch waits for records if the session holds no locks, and if it does. */
+const IDLE_WAIT_MS = 500;
+export const HOLDING_WAIT_MS = 100;
+
+/** A session that holds locks sends a request at least this often, to notice that it was lost. */
+const KEEPALIVE_MS = 1_000;
+
+/** The delay of the next fetch after an error, and after an empty response that came early. */
+const RETRY_BACKOFF_MS = 250;
+const EMPTY_BACKOFF_MS = 20;
+
+const OPEN_EPOCH = 0;
+const CLOSE_EPOCH = -1;
+const EPOCH_MAX = 0x7fffffff;
+
+/** The broker acquires at most `maxRecords` offsets, even if that splits a batch (KIP-1206). */
+const RECORD_LIMIT_MODE = 1;
+
+/** After these errors of a partition, the leader has no locks for it. */
+const LOCKS_LOST_ERRORS: readonly string[] = [
+  "NOT_LEADER_OR_FOLLOWER",
+  "FENCED_LEADER_EPOCH",
+  "UNKNOWN_TOPIC_OR_PARTITION",
+  "UNKNOWN_TOPIC_ID",
+];
+
+/** What the application is waiting for. */
+export interface Demand {
+  /** Identifies the call. Each call causes at least one fetch, even if its deadline has passed. */
+  readonly call: object;
+  readonly recordsMax: number;
+  readonly bytesMax: number;
+  readonly deadlineMs: number;
+}
+
+export interface ShareSessionOptions extends Omit<RecordLocksOptions, "onQueued"> {
+  readonly openCluster: () => ClusterClient;
+  readonly leader: Node;
+  readonly groupId: string;
+  readonly memberId: string;
+  readonly demand: () => Demand | null;
+  /** Called after each fetch, even one that failed. */
+  readonly onFetched: (records: readonly Lock[]) => void;
+  /** Called if the leader of a partition may have changed. */
+  readonly onStaleRoute: () => void;
+}
+
+type FetchedPartition = Decoded<typeof ShareFetch.response>["responses"][0]["partitions"][0];
+
+function errorOf(code: number, message: string | null, { topic, partition }: SharePartition) {
+  if (code === 0) return null;
+  return new KafkaError(errorName(code), `${topic}-${partition}: ${message || errorMessage(code)}`);
+}
+
+function byTopic<T>(partitions: Iterable<SharePartition>, entry: (each: SharePartition) => T) {
+  return Array.from(
+    Map.groupBy(partitions, ({ topicId }) => topicId),
+    ([topicId, all]) => ({ topicId, partitions: all.map(entry) }),
+  );
+}
+
+function requestTopics(acknowledgements: Acknowledgements, added: readonly SharePartition[] = []) {
+  const partitions = [
+    ...Array.from(acknowledgements.values(), ([{ partition }]) => partition),
+    ...added.filter((each) => !acknowledgements.has(partitionKey(each))),
+  ];
+  return byTopic(partitions, (each) => ({
+    partitionIndex: each.partition,
+    acknowledgementBatches: acknowledgementBatches(acknowledgements.get(partitionKey(each)) ?? []),
+  }));
+}
+
+function byPartitionKey<P extends { readonly partitionIndex: number }>(
+  topics: readonly { readonly topicId: string; readonly partitions: readonly P[] }[],
+): Map<string, P> {
+  return new Map(
+    topics.flatMap(({ topicId, partitions }) =>
+      partitions.map((each) => [partitionKey({ topicId, partition: each.partitionIndex }), each])
+    ),
+  );
+}
+
+export class ShareSession {
+  private readonly clock: Clock;
+  private readonly wakeup: Wakeup;
+  private readonly locks: RecordLocks;
+  private cluster: ClusterClient | null = null;
+  private epoch = OPEN_EPOCH;
+  /** The partitions to fetch from, and those that the leader has in the session, by key. */
+  private assigned: ReadonlyMap<string, SharePartition> = new Map();
+  private registered: ReadonlyMap<string, SharePartition> = new Map();
+  private servedCall: object | null = null;
+  private nextFetchMs = -Infinity;
+  private requestedMs = -Infinity;
+  private state: "running" | "closing" | "aborted" = "running";
+  private readonly stopped: Promise<void>;
+  isFetching = false;
+
+  constructor(private readonly options: ShareSessionOptions) {
+    this.clock = options.clock;
+    this.wakeup = new Wakeup(this.clock);
+    this.locks = new RecordLocks({ ...options, onQueued: () => this.wake() });
+    this.stopped = this.run();
+  }
+
+  get hasPartitions(): boolean {
+    return this.assigned.size > 0;
+  }
+
+  get isUnused(): boolean {
+    return !this.hasPartitions && !this.isFetching && this.locks.isEmpty;
+  }
+
+  /** Whether a fetch for this call is in flight or about to be sent. */
+  isServing(call: object): boolean {
+    const mayFetch = this.hasPartitions && this.clock.monotonic() >= this.nextFetchMs;
+    return this.isFetching || (mayFetch && this.servedCall !== call);
+  }
+
+  /** Records of partitions that are no longer assigned can still be acknowledged. */
+  assign(partitions: readonly SharePartition[]): void {
+    this.assigned = new Map(partitions.map((each) => [partitionKey(each), each]));
+    this.wake();
+  }
+
+  /** Must be called when the demand has grown. */
+  wake(): void {
+    this.wakeup.notify();
+  }
+
+  private async run(): Promise<void> {
+    while (this.state === "running") {
+      const nowMs = this.clock.monotonic();
+      await (this.nextRequest(nowMs) ?? this.wakeup.wait(this.idleMs(nowMs)));
+    }
+    while (this.state === "closing" && this.epoch !== OPEN_EPOCH) {
+      // Finished work is sent first, so that it does not share the result of a release.
+      const finished = this.locks.take(false);
+      if (finished.size > 0) await this.acknowledge(finished, false);
+      else {
+        this.locks.releaseAll();
+        this.epoch = CLOSE_EPOCH;
+        await this.acknowledge(this.locks.take(false), false);
+        break;
+      }
+    }
+    this.reset(new KafkaError("SHARE_SESSION_NOT_FOUND", "the consumer was closed"));
+  }
+
+  /** Starts the most urgent request, if any is due. */
+  private nextRequest(nowMs: number): Promise<void> | null {
+    const renewals = this.locks.hasRenewals ? this.locks.take(true) : null;
+    if (renewals !== null && renewals.size > 0) return this.acknowledge(renewals, true);
+    const acknowledgements = this.locks.take(false);
+    const demand = this.hasPartitions && nowMs >= this.nextFetchMs ? this.options.demand() : null;
+    const isWanted = demand !== null &&
+      (nowMs < demand.deadlineMs || demand.call !== this.servedCall);
+    // A fetch would add the partitions that it acknowledges to the session.
+    if (isWanted && [...acknowledgements.keys()].every((key) => this.assigned.has(key))) {
+      return this.fetch(demand, acknowledgements);
+    }
+    const needsKeepalive = !this.locks.isEmpty && nowMs >= this.requestedMs + KEEPALIVE_MS;
+    if (acknowledgements.size === 0 && !needsKeepalive) return null;
+    return this.acknowledge(acknowledgements, false);
+  }
+
+  private idleMs(nowMs: number): number {
+    return Math.min(
+      this.locks.isEmpty ? Infinity : this.requestedMs + KEEPALIVE_MS - nowMs,
+      this.nextFetchMs > nowMs ? this.nextFetchMs - nowMs : Infinity,
+    );
+  }
+
+  private startRequest() {
+    const { groupId, memberId, openCluster } = this.options;
+    const header = { groupId, memberId, shareSessionEpoch: this.epoch };
+    this.epoch = this.epoch === EPOCH_MAX ? 1 : this.epoch + 1;
+    this.requestedMs = this.clock.monotonic();
+    return { header, cluster: this.cluster ??= openCluster() };
+  }
+
+  private async acknowledge(sent: Acknowledgements, isRenewAck: boolean): Promise<void> {
+    let response: Decoded<typeof ShareAcknowledge.response>;
+    try {
+      const { header, cluster } = this.startRequest();
+      const request = { ...header, isRenewAck, topics: requestTopics(sent) };
+      response = await cluster.sendToNode(this.options.leader, ShareAcknowledge, request);
+      requireNoError(response.errorCode, response.errorMessage);
+    } catch (error) {
+      return this.fail(sent, error as Error);
+    }
+    if (response.acquisitionLockTimeoutMs > 0) {
+      this.locks.durationMs = response.acquisitionLockTimeoutMs;
+    }
+    this.complete(sent, byPartitionKey(response.responses));
+  }
+
+  private async fetch(demand: Demand, sent: Acknowledgements): Promise<void> {
+    // The results of acknowledgements arrive with the response, so such a fetch does not wait.
+    const waitMsMax = sent.size > 0 ? 0 : this.locks.isEmpty ? IDLE_WAIT_MS : HOLDING_WAIT_MS;
+    const remainingMs = Math.ceil(demand.deadlineMs - this.clock.monotonic());
+    const maxWaitMs = Math.max(0, Math.min(waitMsMax, remainingMs));
+    const { assigned, registered } = this;
+    const missingIn = (other: typeof assigned) => (each: SharePartition) =>
+      !other.has(partitionKey(each));
+    const forgotten = [...registered.values()].filter(missingIn(assigned));
+    this.servedCall = demand.call;
+    this.isFetching = true;
+    let response: Decoded<typeof ShareFetch.response> | null = null;
+    try {
+      const { header, cluster } = this.startRequest();
+      response = await cluster.sendToNode(this.options.leader, ShareFetch, {
+        ...header,
+        maxWaitMs,
+        minBytes: 1,
+        maxBytes: demand.bytesMax,
+        maxRecords: demand.recordsMax,
+        batchSize: demand.recordsMax,
+        shareAcquireMode: RECORD_LIMIT_MODE,
+        topics: requestTopics(sent, [...assigned.values()].filter(missingIn(registered))),
+        forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition),
+      });
+      requireNoError(response.errorCode, response.errorMessage);
+      this.registered = assigned;
+    } catch (error) {
+      response = null;
+      this.fail(sent, error as Error);
+    }
+    const records = response === null ? [] : await this.onResponse(response, sent);
+    const nowMs = this.clock.monotonic();
+    if (records.length === 0 && !this.locks.hasQueued && nowMs - this.requestedMs < maxWaitMs / 2) {
+      this.nextFetchMs = Math.max(this.nextFetchMs, nowMs + EMPTY_BACKOFF_MS);
+    }
+    this.isFetching = false;
+    this.options.onFetched(records);
+  }
+
+  private async onResponse(response: Decoded<typeof ShareFetch.response>, sent: Acknowledgements) {
+    const partitions = byPartitionKey(response.responses);
+    this.locks.durationMs = response.acquisitionLockTimeoutMs;
+    const results = Array.from(partitions, ([key, each]) => {
+      const { acknowledgeErrorCode: errorCode, acknowledgeErrorMessage: errorMessage } = each;
+      return [key, { errorCode, errorMessage }] as const;
+    });
+    this.complete(sent, new Map(results));
+    const acquired: Lock[][] = [];
+    for (const [key, data] of partitions) {
+      const partition = this.registered.get(key);
+      if (partition !== undefined) acquired.push(await this.acquire(partition, data));
+    }
+    return acquired.flat();
+  }
+
+  private async acquire(partition: SharePartition, data: FetchedPartition): Promise<Lock[]> {
+    const failure = errorOf(data.errorCode, data.errorMessage, partition);
+    if (failure !== null) {
+      this.nextFetchMs = this.clock.monotonic() + RETRY_BACKOFF_MS;
+      this.onPartitionError(partition, failure);
+      this.options.onError(failure);
+      return [];
+    }
+    if (data.acquiredRecords.length === 0) return [];
+    const { records, gaps, unread, error } = await readAcquired(
+      data.records ?? new Uint8Array(0),
+      data.acquiredRecords,
+    );
+    for (const range of gaps) this.locks.skip(partition, range, "gap");
+    for (const range of unread) this.locks.skip(partition, range, "release");
+    if (error !== null && unread.length > 0) {
+      const name = `${partition.topic}-${partition.partition}`;
+      const message = `Released the records of ${name} from offset ${unread[0].firstOffset}, ` +
+        `because a batch is corrupt: ${error.message}`;
+      this.options.onError(new KafkaError("CORRUPT_MESSAGE", message));
+    }
+    return records.map(({ record, deliveryCount }) => {
+      const lock = new Lock(this.locks, partition, record, deliveryCount);
+      this.locks.add(lock, this.requestedMs);
+      return lock;
+    });
+  }
+
+  private complete(
+    sent: Acknowledgements,
+    results: ReadonlyMap<string, { errorCode: number; errorMessage: string | null }>,
+  ): void {
+    for (const [key, acknowledgements] of sent) {
+      const [{ partition }] = acknowledgements;
+      const result = results.get(key);
+      const error = result === undefined
+        ? new KafkaError("UNKNOWN_SERVER_ERROR", "the response has no result for the partition")
+        : errorOf(result.errorCode, result.errorMessage, partition);
+      this.locks.complete(acknowledgements, error, this.requestedMs);
+      if (error !== null) this.onPartitionError(partition, error);
+    }
+  }
+
+  private onPartitionError(partition: SharePartition, error: KafkaError): void {
+    if (LOCKS_LOST_ERRORS.includes(error.errorName)) {
+      this.locks.loseAll(error, partitionKey(partition));
+    }
+    if (isRetriableError(error)) this.options.onStaleRoute();
+  }
+
+  /** After a failed request, the session's epoch and locks are unknown, so the next fetch opens a new one. */
+  private fail(sent: Acknowledgements, error: Error): void {
+    for (const each of sent.values()) this.locks.complete(each, error, this.requestedMs);
+    this.reset(error);
+    this.nextFetchMs = this.clock.monotonic() + RETRY_BACKOFF_MS;
+    if (this.state !== "running") return;
+    this.options.onStaleRoute();
+    this.options.onError(error);
+  }
+
+  /** The leader releases the session's records when its connection closes. */
+  private reset(cause: Error): void {
+    this.cluster?.close();
+    this.cluster = null;
+    this.epoch = OPEN_EPOCH;
+    this.registered = new Map();
+    this.locks.loseAll(cause);
+  }
+
+  /** Sends the queued acknowledgements, releases the other records, and closes the session. */
+  close(): Promise<void> {
+    if (this.state === "running") this.state = "closing";
+    this.wake();
+    return this.stopped;
+  }
+
+  /** Closes the connection without waiting for the leader. */
+  abort(): void {
+    this.state = "aborted";
+    this.cluster?.close();
+    this.wake();
+  }
+}
