@@ -107,7 +107,7 @@ const INTERNAL_TOPICS: readonly InternalTopic[] = [
       partitions: config.number("share.coordinator.state.topic.num.partitions"),
       replicationFactor: config.number("share.coordinator.state.topic.replication.factor"),
       configs: {
-        "compression.type": "uncompressed",
+        "compression.type": "producer",
         "segment.bytes": config.canonicalText("share.coordinator.state.topic.segment.bytes")!,
         "min.insync.replicas": config.canonicalText("share.coordinator.state.topic.min.isr")!,
         "retention.ms": "-1",

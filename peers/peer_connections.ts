@@ -11,6 +11,11 @@ import { WriteTxnMarkers } from "../protocol/messages/27_write_txn_markers.ts";
 import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
 import { Envelope } from "../protocol/messages/58_envelope.ts";
 import { BrokerHeartbeat } from "../protocol/messages/63_broker_heartbeat.ts";
+import { InitializeShareGroupState } from "../protocol/messages/83_initialize_share_group_state.ts";
+import { ReadShareGroupState } from "../protocol/messages/84_read_share_group_state.ts";
+import { WriteShareGroupState } from "../protocol/messages/85_write_share_group_state.ts";
+import { DeleteShareGroupState } from "../protocol/messages/86_delete_share_group_state.ts";
+import { ReadShareGroupStateSummary } from "../protocol/messages/87_read_share_group_state_summary.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";
 import { parseVersions } from "../protocol/schema/versions.ts";
 import { ReadTimeoutError } from "./connection.ts";
@@ -24,7 +29,18 @@ const BACKOFF_MS = 50;
  * on lagging replicas, get a dedicated connection to avoid head-of-line blocking.
  */
 const DEDICATED_APIS: ReadonlyMap<number, string> = new Map(
-  [Fetch, AddPartitionsToTxn, WriteTxnMarkers, Envelope, BrokerHeartbeat].map((
+  [
+    Fetch,
+    AddPartitionsToTxn,
+    WriteTxnMarkers,
+    Envelope,
+    BrokerHeartbeat,
+    InitializeShareGroupState,
+    ReadShareGroupState,
+    WriteShareGroupState,
+    DeleteShareGroupState,
+    ReadShareGroupStateSummary,
+  ].map((
     { key, name },
   ) => [key, name]),
 );
@@ -42,6 +58,9 @@ const FAIL_FAST_APIS: ReadonlySet<number> = new Set(
     AddPartitionsToTxn,
     AlterPartition,
     BrokerHeartbeat,
+    ReadShareGroupState,
+    WriteShareGroupState,
+    ReadShareGroupStateSummary,
   ].map(({ key }) => key),
 );
 

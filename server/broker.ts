@@ -207,6 +207,7 @@ export class Broker {
       replicas: this.replicas,
       image: () => this.metadata.loader.image,
       producerIds: this.control.producerIds,
+      createTopic: (name) => this.services.autoTopics.create([name]),
       peers: this.peers,
     });
   }

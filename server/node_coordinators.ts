@@ -1,11 +1,13 @@
 /**
- * Creates a node's group and transaction coordinators, and connects them to its other components.
+ * Creates a node's group, transaction and share coordinators, and connects them to its other
+ * components.
  */
 import type { ImageChanges } from "../cluster/image/apply.ts";
 import type { MetadataImage } from "../cluster/image/metadata_image.ts";
 import type { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import { GroupCoordinator } from "../coordinator/group/group_coordinator.ts";
+import { ShareCoordinator } from "../coordinator/share/state/share_coordinator.ts";
 import { TransactionCoordinator } from "../coordinator/transaction/transaction_coordinator.ts";
 import type { WriteMarker } from "../coordinator/transaction/transaction_markers.ts";
 import { inNextIteration } from "../lib/async/clock.ts";
@@ -13,6 +15,7 @@ import type { Pacer } from "../lib/async/pacer.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
 import type { NodePeers } from "./node_peers.ts";
 import type { ProducerIds } from "../broker/handlers/shared/producer_ids.ts";
+import { RoutingPersister } from "../broker/share/routing_persister.ts";
 import { AddPartitionsToTxnManager } from "../broker/transactions/add_partitions_to_txn_manager.ts";
 import { MarkerChannel } from "../broker/transactions/marker_channel.ts";
 import { markerWriter } from "../broker/transactions/write_markers.ts";
@@ -28,11 +31,15 @@ export interface NodeCoordinatorsOptions {
   readonly image: () => MetadataImage;
   readonly producerIds: ProducerIds;
   readonly peers: NodePeers;
+  /** Starts creating an internal topic in the background. */
+  readonly createTopic: (name: string) => void;
 }
 
 export class NodeCoordinators {
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
+  readonly shareCoordinator: ShareCoordinator;
+  readonly sharePersister: RoutingPersister;
   /** Writes transaction markers to the partitions that this node leads. */
   readonly writeMarker: WriteMarker;
   /** Sends AddPartitionsToTxn requests to local or remote transaction coordinators. */
@@ -54,6 +61,15 @@ export class NodeCoordinators {
       pacer,
       defer: inNextIteration,
     };
+    const forGroups = { ...common, logger: areas.of("group") };
+    this.shareCoordinator = new ShareCoordinator(forGroups);
+    this.sharePersister = new RoutingPersister({
+      ...forGroups,
+      nodeId,
+      brokers: peers.brokers,
+      local: this.shareCoordinator,
+      createTopic: options.createTopic,
+    });
     this.groups = new GroupCoordinator({ ...common, logger: areas.of("group") });
     this.writeMarker = markerWriter({
       replicas,
@@ -78,6 +94,7 @@ export class NodeCoordinators {
 
   /** Applies a new metadata image. The replica manager must have applied it first. */
   onImage(image: MetadataImage, changes: ImageChanges): void {
+    this.shareCoordinator.onImage(image, changes);
     this.groups.onImage(image, changes);
     this.transactions.onImage(image, changes);
   }
@@ -85,6 +102,7 @@ export class NodeCoordinators {
   /** Starts coordinating the groups and transactions of the partitions that this node leads. */
   start(): void {
     this.isStarted = true;
+    this.shareCoordinator.start();
     this.groups.start();
     this.transactions.start();
   }
@@ -98,11 +116,15 @@ export class NodeCoordinators {
   async close(): Promise<void> {
     await this.transactions.close();
     await this.groups.close();
+    await this.shareCoordinator.close();
+    this.sharePersister.close();
   }
 
   /** Stops immediately, like a crash. */
   abandon(): void {
     this.transactions.abandon();
     this.groups.abandon();
+    this.shareCoordinator.abandon();
+    this.sharePersister.close();
   }
 }

@@ -83,6 +83,8 @@ export function nodeServices(parts: NodeComponents): Services {
     raft,
     groups,
     transactions,
+    shareCoordinator: parts.coordinators.shareCoordinator,
+    sharePersister: parts.coordinators.sharePersister,
     writeMarker,
     txnPartitions,
     fetchSessions: new FetchSessions({

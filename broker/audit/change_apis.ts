@@ -151,7 +151,8 @@ export const UNAUDITED_APIS: Readonly<Record<string, string>> = {
     ConsumerGroupHeartbeat PushTelemetry`,
   "routine traffic between nodes": `Vote BeginQuorumEpoch EndQuorumEpoch AlterPartition
     FetchSnapshot BrokerRegistration BrokerHeartbeat AllocateProducerIds ControllerRegistration
-    AssignReplicasToDirs UpdateRaftVoter`,
+    AssignReplicasToDirs UpdateRaftVoter InitializeShareGroupState ReadShareGroupState
+    WriteShareGroupState DeleteShareGroupState ReadShareGroupStateSummary`,
   "audited as authentication": "SaslHandshake SaslAuthenticate",
   "the request that it causes or contains is audited": "Metadata Envelope",
 };

@@ -80,6 +80,11 @@ import { describeTopicPartitions } from "../handlers/75_describe_topic_partition
 import { addRaftVoter } from "../handlers/80_add_raft_voter.ts";
 import { removeRaftVoter } from "../handlers/81_remove_raft_voter.ts";
 import { updateRaftVoter } from "../handlers/82_update_raft_voter.ts";
+import { initializeShareGroupState } from "../handlers/83_initialize_share_group_state.ts";
+import { readShareGroupState } from "../handlers/84_read_share_group_state.ts";
+import { writeShareGroupState } from "../handlers/85_write_share_group_state.ts";
+import { deleteShareGroupState } from "../handlers/86_delete_share_group_state.ts";
+import { readShareGroupStateSummary } from "../handlers/87_read_share_group_state_summary.ts";
 import { audited } from "../audit/audit_requests.ts";
 import { guarded } from "../authorization/guards.ts";
 import type { AdvertisedApi } from "./services.ts";
@@ -160,6 +165,11 @@ const HANDLERS: readonly ApiHandler[] = [
   addRaftVoter,
   removeRaftVoter,
   updateRaftVoter,
+  initializeShareGroupState,
+  readShareGroupState,
+  writeShareGroupState,
+  deleteShareGroupState,
+  readShareGroupStateSummary,
 ];
 
 /** Wraps a handler with authorization and audit logging. */

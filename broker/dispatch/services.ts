@@ -4,6 +4,8 @@ import type { BrokerHeartbeatManager } from "../../cluster/controller/broker_hea
 import type { Controller } from "../../cluster/controller/controller.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { GroupCoordinator } from "../../coordinator/group/group_coordinator.ts";
+import type { ShareStatePersister } from "../../coordinator/share/persister.ts";
+import type { ShareCoordinator } from "../../coordinator/share/state/share_coordinator.ts";
 import type { TransactionCoordinator } from "../../coordinator/transaction/transaction_coordinator.ts";
 import type { WriteMarker } from "../../coordinator/transaction/transaction_markers.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
@@ -61,6 +63,10 @@ export interface Services {
   readonly raft: RaftNode;
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
+  /** Stores the share-partition state that this broker coordinates. */
+  readonly shareCoordinator: ShareCoordinator;
+  /** Reads and writes share-partition state through its coordinator, local or remote. */
+  readonly sharePersister: ShareStatePersister;
   /** Writes transaction markers to partitions that this broker leads. */
   readonly writeMarker: WriteMarker;
   /** Adds or verifies partitions with the transaction coordinator, local or remote. */

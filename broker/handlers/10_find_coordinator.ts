@@ -1,10 +1,11 @@
 /**
  * API 10, FindCoordinator (KIP-699, KIP-932): returns the leader of the partition that stores a
- * key's state. The internal topic is created on first use. Share groups are not supported yet:
- * their keys get COORDINATOR_NOT_AVAILABLE, which clients retry.
+ * key's state. The internal topic is created on first use.
  */
 import { partitionOf } from "../../cluster/image/metadata_image.ts";
+import { SHARE_GROUP_STATE_TOPIC } from "../../config/internal_topics.ts";
 import { GROUP_METADATA_TOPIC } from "../../coordinator/group/group_coordinator.ts";
+import { coordinatorKey, parseCoordinatorKey } from "../../coordinator/share/state/keys.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../coordinator/transaction/transaction_coordinator.ts";
 import { mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
@@ -13,14 +14,13 @@ import {
   type FindCoordinatorRequest,
   type FindCoordinatorResponse,
 } from "../../protocol/messages/10_find_coordinator.ts";
-import { isUuid } from "../../protocol/codec/uuid.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { inSteps } from "../dispatch/incremental.ts";
 import { nodeEndpoint } from "./shared/leader_hints.ts";
 
 const CoordinatorType = { GROUP: 0, TRANSACTION: 1, SHARE: 2 } as const;
 
-/** The internal topic of each coordinator type. */
+/** The internal topics of the coordinator types that accept any key. */
 const TOPICS: ReadonlyMap<number, string> = new Map([
   [CoordinatorType.GROUP, GROUP_METADATA_TOPIC],
   [CoordinatorType.TRANSACTION, TRANSACTION_STATE_TOPIC],
@@ -42,13 +42,6 @@ function noCoordinator(errorCode: number): Coordinator {
   return { errorCode, nodeId: -1, host: "", port: -1 };
 }
 
-/** A share group key has the form `group:topicId:partition`. */
-function isShareKey(key: string): boolean {
-  const parts = key.split(":");
-  const [group, topicId, partition] = [parts.slice(0, -2).join(":"), ...parts.slice(-2)];
-  return parts.length >= 3 && group !== "" && isUuid(topicId) && /^\d+$/.test(partition);
-}
-
 /** Returns the leader of a partition of a coordinator's internal topic, which may not exist yet. */
 function leaderOf(
   topic: string,
@@ -65,6 +58,16 @@ function leaderOf(
   return { errorCode: ErrorCode.NONE, nodeId: node.nodeId, host: node.host, port: node.port };
 }
 
+/** The topic is created only for a valid key. */
+function shareCoordinatorOf(text: string, context: RequestContext): Coordinator {
+  const key = context.version >= SHARE_VERSION ? parseCoordinatorKey(text) : null;
+  if (key === null) return noCoordinator(ErrorCode.INVALID_REQUEST);
+  const { shareCoordinator, autoTopics } = context.services;
+  const index = shareCoordinator.partitionOf(coordinatorKey(key));
+  if (index === undefined) autoTopics.create([SHARE_GROUP_STATE_TOPIC]);
+  return leaderOf(SHARE_GROUP_STATE_TOPIC, index, context);
+}
+
 function coordinatorOf(keyType: number, key: string, context: RequestContext): Coordinator {
   const { groups, transactions } = context.services;
   switch (keyType) {
@@ -73,11 +76,7 @@ function coordinatorOf(keyType: number, key: string, context: RequestContext): C
     case CoordinatorType.TRANSACTION:
       return leaderOf(TRANSACTION_STATE_TOPIC, transactions.partitionOf(key), context);
     case CoordinatorType.SHARE:
-      return noCoordinator(
-        context.version >= SHARE_VERSION && isShareKey(key)
-          ? ErrorCode.COORDINATOR_NOT_AVAILABLE
-          : ErrorCode.INVALID_REQUEST,
-      );
+      return shareCoordinatorOf(key, context);
     default:
       throw new KafkaError("INVALID_REQUEST");
   }

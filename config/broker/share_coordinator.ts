@@ -11,68 +11,57 @@ export const SHARE_COORDINATOR_CONFIGS = {
     doc: "How long the coordinator batches writes before appending them to its log, in " +
       "milliseconds; -1 adapts to the load.",
     min: -1,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "share.coordinator.cached.buffer.max.bytes": int(1_048_588, {
     doc: "Maximum size of a write buffer that the coordinator caches for reuse, in bytes.",
     min: 524_288,
     update: "cluster-wide",
-    ...safeToIgnore(UNUSED.shareGroups),
+    ...safeToIgnore("Write buffers are sized to fit each write."),
   }),
   "share.coordinator.load.buffer.size": int(5_242_880, {
     doc: "Read size for loading __share_group_state, in bytes. A larger record batch is still " +
       "read in full.",
     min: 1,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "share.coordinator.write.timeout.ms": int(5000, {
     doc: "How long a coordinator write waits for replication before it times out, in milliseconds.",
     min: 1,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "share.coordinator.snapshot.update.records.per.snapshot": int(500, {
     doc: "Number of update records between snapshots of a share-partition's state.",
     min: 0,
     max: 500,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "share.coordinator.cold.partition.snapshot.interval.ms": int(300_000, {
     doc: "Interval between snapshots of idle share-partitions, in milliseconds.",
     min: 1,
     internal: true,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "share.coordinator.state.topic.num.partitions": int(50, {
     doc:
       "Number of partitions of __share_group_state. Do not change it after the topic is created.",
     min: 1,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "share.coordinator.state.topic.replication.factor": short(3, {
     doc: "Replication factor of __share_group_state. The topic is not created until the cluster " +
       "has this many brokers.",
     min: 1,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "share.coordinator.state.topic.min.isr": short(2, {
     doc: "Value of min.insync.replicas for __share_group_state.",
     min: 1,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "share.coordinator.state.topic.segment.bytes": int(104_857_600, {
     doc: "Segment size of __share_group_state, in bytes.",
     min: 1,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "share.coordinator.state.topic.compression.codec": int(0, {
     doc: "Compression codec of __share_group_state: 0 (none), 1 (gzip), 2 (snappy), 3 (lz4) or 4 " +
       "(zstd).",
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "share.coordinator.state.topic.prune.interval.ms": int(300_000, {
     doc: "Interval at which obsolete records are pruned from __share_group_state, in milliseconds.",
     min: 1,
     internal: true,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
 } as const satisfies ConfigKeys;

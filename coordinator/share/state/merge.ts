@@ -1,0 +1,75 @@
+/**
+ * Merges ranges of delivery states. The result does not depend on the order of the writes: where
+ * ranges overlap, the higher delivery count wins, and then the higher state. So a write can be
+ * repeated or delayed safely.
+ */
+import type { StateBatch } from "../persister.ts";
+
+type Batches = readonly StateBatch[];
+
+/**
+ * Returns sorted, disjoint ranges at or above `startOffset`, with equal neighbors joined. `stored`
+ * must be sorted and disjoint; `added` may be in any order and may overlap.
+ */
+export function mergeBatches(stored: Batches, added: Batches, startOffset: number): StateBatch[] {
+  return mergeSorted(stored, disjoint(added), startOffset);
+}
+
+function disjoint(batches: Batches): Batches {
+  if (isSortedAndDisjoint(batches)) return batches;
+  if (batches.length === 1) return []; // The range ends before it starts.
+  const middle = batches.length >> 1;
+  const [left, right] = [batches.slice(0, middle), batches.slice(middle)];
+  return mergeSorted(disjoint(left), disjoint(right), -Infinity);
+}
+
+function isSortedAndDisjoint(batches: Batches): boolean {
+  let last = -Infinity;
+  for (const { firstOffset, lastOffset } of batches) {
+    if (firstOffset <= last || lastOffset < firstOffset) return false;
+    last = lastOffset;
+  }
+  return true;
+}
+
+function mergeSorted(left: Batches, right: Batches, startOffset: number): StateBatch[] {
+  const merged: StateBatch[] = [];
+  let [i, j, next] = [0, 0, startOffset];
+  // Each iteration passes a range boundary. Above 2^53, `last + 1` could fail to advance.
+  while (next <= Number.MAX_SAFE_INTEGER) {
+    while (i < left.length && left[i].lastOffset < next) i++;
+    while (j < right.length && right[j].lastOffset < next) j++;
+    if (i === left.length && j === right.length) break;
+    next = Math.max(next, Number.MIN_SAFE_INTEGER);
+    const leftFirst = i < left.length ? Math.max(left[i].firstOffset, next) : Infinity;
+    const rightFirst = j < right.length ? Math.max(right[j].firstOffset, next) : Infinity;
+    let last: number;
+    if (leftFirst < rightFirst) {
+      last = Math.min(left[i].lastOffset, rightFirst - 1);
+      append(merged, left[i], leftFirst, last);
+    } else if (rightFirst < leftFirst) {
+      last = Math.min(right[j].lastOffset, leftFirst - 1);
+      append(merged, right[j], rightFirst, last);
+    } else {
+      last = Math.min(left[i].lastOffset, right[j].lastOffset);
+      if (last >= leftFirst) append(merged, winnerOf(left[i], right[j]), leftFirst, last);
+    }
+    next = Math.max(last, next) + 1;
+  }
+  return merged;
+}
+
+function winnerOf(a: StateBatch, b: StateBatch): StateBatch {
+  return (a.deliveryCount - b.deliveryCount || a.deliveryState - b.deliveryState) >= 0 ? a : b;
+}
+
+/** Appends part of `source`. A range that is unchanged is reused. */
+function append(merged: StateBatch[], source: StateBatch, first: number, lastOffset: number): void {
+  const { deliveryState, deliveryCount } = source;
+  const previous = merged.at(-1);
+  const continues = previous !== undefined && previous.lastOffset + 1 === first &&
+    previous.deliveryState === deliveryState && previous.deliveryCount === deliveryCount;
+  const firstOffset = continues ? merged.pop()!.firstOffset : first;
+  const isUnchanged = firstOffset === source.firstOffset && lastOffset === source.lastOffset;
+  merged.push(isUnchanged ? source : { firstOffset, lastOffset, deliveryState, deliveryCount });
+}
