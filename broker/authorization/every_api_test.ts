@@ -80,6 +80,11 @@ const BODIES: Readonly<Record<string, Record<string, unknown>>> = {
   AlterClientQuotas: { entries: [{ entity: [{ entityType: "user", entityName: "a" }] }] },
   AlterUserScramCredentials: { deletions: [{ name: "a", mechanism: 1 }] },
   WriteTxnMarkers: { markers: [{ topics: TOPICS }] },
+  InitializeShareGroupState: { groupId: "g", topics: TOPICS },
+  ReadShareGroupState: { groupId: "g", topics: TOPICS },
+  WriteShareGroupState: { groupId: "g", topics: TOPICS },
+  DeleteShareGroupState: { groupId: "g", topics: TOPICS },
+  ReadShareGroupStateSummary: { groupId: "g", topics: TOPICS },
 };
 
 /** Returns all error codes in a response. */

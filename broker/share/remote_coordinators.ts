@@ -6,6 +6,7 @@ import type {
   StoredState,
 } from "../../coordinator/share/persister.ts";
 import { coordinatorKey } from "../../coordinator/share/state/keys.ts";
+import { mergeBatches } from "../../coordinator/share/state/merge.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { ErrorCode, errorName, KafkaError } from "../../protocol/errors.ts";
@@ -66,7 +67,11 @@ export class RemoteCoordinators {
       read: async (key, leaderEpoch) => {
         const { stateEpoch, startOffset, stateBatches } = await this
           .add<StoredState>(brokerId, ReadShareGroupState, key, { leaderEpoch });
-        return { stateEpoch, startOffset, stateBatches };
+        return {
+          stateEpoch,
+          startOffset,
+          stateBatches: mergeBatches([], stateBatches, startOffset),
+        };
       },
       write: (key, update) =>
         this.add(brokerId, WriteShareGroupState, key, update, update.stateBatches.length),

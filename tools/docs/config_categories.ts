@@ -22,6 +22,7 @@ import { SECURITY_OAUTH_CONFIGS } from "../../config/broker/security_oauth.ts";
 import { SECURITY_SASL_CONFIGS } from "../../config/broker/security_sasl.ts";
 import { SECURITY_SSL_CONFIGS } from "../../config/broker/security_ssl.ts";
 import { SECURITY_TOKEN_CONFIGS } from "../../config/broker/security_tokens.ts";
+import { SHARE_COORDINATOR_CONFIGS } from "../../config/broker/share_coordinator.ts";
 import { TAKHIN_CONFIGS } from "../../config/broker/takhin.ts";
 import { TELEMETRY_METRICS_CONFIGS } from "../../config/broker/telemetry_metrics.ts";
 import { TOPIC_CREATION_CONFIGS } from "../../config/broker/topics.ts";
@@ -51,6 +52,7 @@ export const CATEGORIES: readonly ConfigCategory[] = [
   { title: "Replication", declarations: [REPLICATION_CONFIGS, REPLICATION_THROTTLE_CONFIGS] },
   { title: "Metadata quorum", declarations: [QUORUM_CONFIGS, METADATA_CONFIGS] },
   { title: "Consumer groups", declarations: [GROUP_CLASSIC_CONFIGS, GROUP_CONSUMER_CONFIGS] },
+  { title: "Share coordinator", declarations: [SHARE_COORDINATOR_CONFIGS] },
   { title: "Transactions and idempotence", declarations: [TRANSACTION_CONFIGS] },
   { title: "Quotas", declarations: [QUOTA_CONFIGS] },
   { title: "TLS", declarations: [SECURITY_SSL_CONFIGS] },

@@ -63,13 +63,12 @@ function winnerOf(a: StateBatch, b: StateBatch): StateBatch {
   return (a.deliveryCount - b.deliveryCount || a.deliveryState - b.deliveryState) >= 0 ? a : b;
 }
 
-/** Appends part of `source`. A range that is unchanged is reused. */
+/** Appends part of `source`. */
 function append(merged: StateBatch[], source: StateBatch, first: number, lastOffset: number): void {
   const { deliveryState, deliveryCount } = source;
   const previous = merged.at(-1);
   const continues = previous !== undefined && previous.lastOffset + 1 === first &&
     previous.deliveryState === deliveryState && previous.deliveryCount === deliveryCount;
   const firstOffset = continues ? merged.pop()!.firstOffset : first;
-  const isUnchanged = firstOffset === source.firstOffset && lastOffset === source.lastOffset;
-  merged.push(isUnchanged ? source : { firstOffset, lastOffset, deliveryState, deliveryCount });
+  merged.push({ firstOffset, lastOffset, deliveryState, deliveryCount });
 }

@@ -1,0 +1,140 @@
+import { BrokerConfig } from "../../../config/broker_config.ts";
+import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
+import type { ErrorName } from "../../../protocol/errors.ts";
+import type { ShareRecord } from "../../../protocol/share_records/mod.ts";
+import { imageOf, topicImage } from "../../testing/images.ts";
+import { TestRuntime } from "../../testing/test_runtime.ts";
+import type { StateUpdate } from "../persister.ts";
+import { coordinatorKey, parseCoordinatorKey } from "./keys.ts";
+import { ShareShard } from "./share_shard.ts";
+import { StateRequestError } from "./share_states.ts";
+
+const TOPIC = topicImage("t", "SBPLDKBhRv-bnLLGkySCcg", [[0], [0]]);
+const KEY = { groupId: "a:b", topicId: TOPIC.id, partition: 0 };
+const OTHER = { ...KEY, partition: 1 };
+const INTERVAL_MS = 300_000;
+
+/** Loads a shard from the records at or above `startOffset`. */
+function load(records: readonly ShareRecord[] = [], startOffset = 0, topics = [TOPIC]) {
+  const runtime = new TestRuntime<ShareRecord>();
+  runtime.image = imageOf(topics);
+  const pruned: number[] = [];
+  const shard = new ShareShard(runtime.context, {
+    config: new BrokerConfig(
+      new Map([["share.coordinator.snapshot.update.records.per.snapshot", "2"]]),
+    ),
+    deleteRecordsBefore: (offset) => pruned.push(offset),
+    onLoaded: () => {},
+  });
+  runtime.replay = (record, offset) => shard.replay(record, offset);
+  records.forEach((record, offset) => {
+    runtime.records.push(record);
+    if (offset >= startOffset) shard.replay(record, offset);
+  });
+  shard.onLoaded();
+  return { runtime, shard, states: shard.states, pruned };
+}
+
+/** Acknowledges one offset. */
+function ack(offset: number, fields: Partial<StateUpdate> = {}): StateUpdate {
+  return {
+    stateEpoch: 1,
+    leaderEpoch: 0,
+    startOffset: offset,
+    deliveryCompleteCount: 1,
+    stateBatches: [{ firstOffset: offset, lastOffset: offset, deliveryState: 2, deliveryCount: 1 }],
+    ...fields,
+  };
+}
+
+function assertRejected(command: () => unknown, name: ErrorName): void {
+  assertEquals(assertThrows(command, StateRequestError).errorName, name);
+}
+
+Deno.test("share coordinator: a key round-trips even if its group has colons", () => {
+  assertEquals(parseCoordinatorKey(coordinatorKey(KEY)), KEY);
+  for (const text of ["", "g", `:${TOPIC.id}:0`, "g:x:0", `g:${TOPIC.id}:`, `${TOPIC.id}:0`]) {
+    assertEquals(parseCoordinatorKey(text), null, text);
+  }
+});
+
+Deno.test("share coordinator: rejects uninitialized keys, lower epochs and unknown partitions", () => {
+  const { runtime, states } = load();
+  assertRejected(() => states.read(KEY, 0), "INVALID_REQUEST");
+  assertRejected(() => states.write(KEY, ack(0)), "INVALID_REQUEST");
+  assertRejected(() => states.delete({ ...KEY, partition: -1 }), "INVALID_REQUEST");
+  const unknown = { ...KEY, partition: 2 };
+  assertRejected(() => states.initialize(unknown, 1, 0), "UNKNOWN_TOPIC_OR_PARTITION");
+  assertEquals(states.readSummary(KEY).response.startOffset, -1);
+  assertEquals(states.delete(KEY).records, []);
+  runtime.run(states.initialize(KEY, 1, 0));
+  runtime.run(states.read(KEY, 5));
+  assertEquals(states.read(KEY, 5).records, []);
+  assertRejected(() => states.write(KEY, ack(0, { leaderEpoch: 4 })), "FENCED_LEADER_EPOCH");
+  runtime.run(states.initialize(KEY, 2, 0));
+  assertRejected(() => states.read(KEY, 4), "FENCED_LEADER_EPOCH");
+  assertRejected(() => states.write(KEY, ack(0, { leaderEpoch: 5 })), "FENCED_STATE_EPOCH");
+  assertRejected(() => states.initialize(KEY, 1, 0), "FENCED_STATE_EPOCH");
+});
+
+Deno.test("share coordinator: a write becomes a snapshot after the configured number of updates", () => {
+  const { runtime, states } = load();
+  runtime.run(states.initialize(KEY, 1, -1));
+  for (const offset of [0, 1, 2, 3]) {
+    runtime.run(states.write(KEY, ack(offset, { startOffset: 1 })));
+  }
+  assertEquals(
+    runtime.records.map(({ type, value }) => `${type} ${value!.snapshotEpoch}`),
+    ["ShareSnapshot 0", "ShareUpdate 0", "ShareUpdate 0", "ShareSnapshot 1", "ShareUpdate 1"],
+  );
+  // Pruning may leave updates without their snapshot at the start of the log.
+  for (const startOffset of [0, 2, 3]) {
+    assertEquals(load(runtime.records, startOffset).states.read(KEY, -1).response, {
+      stateEpoch: 1,
+      startOffset: 1,
+      stateBatches: [{ firstOffset: 1, lastOffset: 3, deliveryState: 2, deliveryCount: 1 }],
+    });
+  }
+});
+
+Deno.test("share coordinator: a delayed write does not lower the start offset", () => {
+  const { runtime, states } = load();
+  runtime.run(states.initialize(KEY, 1, 0));
+  for (const offset of [0, 1, 2]) runtime.run(states.write(KEY, ack(offset)));
+  const before = states.readSummary(KEY).response;
+  runtime.run(states.write(KEY, ack(0, { deliveryCompleteCount: 7 })));
+  assertEquals(states.readSummary(KEY).response, before);
+  assertEquals(states.read(KEY, -1).response.stateBatches, ack(2).stateBatches);
+});
+
+Deno.test("share coordinator: an idle key does not pin the log, and an idle log stops growing", () => {
+  const { runtime, states, pruned } = load();
+  runtime.run(states.initialize(OTHER, 1, 7));
+  runtime.run(states.initialize(KEY, 1, 0));
+  for (const offset of [0, 1, 2, 3]) runtime.run(states.write(KEY, ack(offset)));
+  runtime.clock.advance(INTERVAL_MS);
+  assertEquals(pruned, [], "the new snapshots may not be on disk yet");
+  runtime.clock.advance(3 * INTERVAL_MS);
+  assertEquals([pruned.at(-1), runtime.records.length], [6, 8]);
+  const reloaded = load(runtime.records, 6).states;
+  for (const key of [KEY, OTHER]) assertEquals(reloaded.read(key, -1), states.read(key, -1));
+});
+
+Deno.test("share coordinator: uncommitted snapshots allow no pruning", () => {
+  const { runtime, states, pruned } = load();
+  runtime.run(states.initialize(KEY, 1, 0));
+  runtime.holdCommits = true;
+  runtime.clock.advance(3 * INTERVAL_MS);
+  runtime.commitLate();
+  assertEquals(pruned, []);
+});
+
+Deno.test("share coordinator: the state of a topic deleted before the load is tombstoned", () => {
+  const { runtime, states } = load();
+  runtime.run(states.initialize(KEY, 1, 0));
+  const later = load(runtime.records, 0, []);
+  assertEquals(later.runtime.records.at(-1)!.value, null);
+  assertEquals(later.states.size, 0);
+  later.runtime.clock.advance(2 * INTERVAL_MS);
+  assertEquals(later.pruned, [2]);
+});
