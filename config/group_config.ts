@@ -37,8 +37,25 @@ function boundKey(name: string, bound: "min" | "max"): BrokerNumberName | undefi
   return brokerName(["group", kind, bound, ...irregular].join(".")) as BrokerNumberName | undefined;
 }
 
-/** Returns the effective value of a group config as a string. */
+/**
+ * Returns the effective value of a group config as a string. An override is clamped to the broker's
+ * bounds, which may have changed since it was stored.
+ */
 export function groupConfigText(
+  name: GroupConfigName,
+  overrides: ConfigValues,
+  broker: BrokerConfig,
+): string | null {
+  const text = storedGroupConfigText(name, overrides, broker);
+  if (text === null || !overrides.has(name)) return text;
+  const [min, max] = [boundKey(name, "min"), boundKey(name, "max")];
+  if (min !== undefined && numberOf(text) < broker.number(min)) return String(broker.number(min));
+  if (max !== undefined && numberOf(text) > broker.number(max)) return String(broker.number(max));
+  return text;
+}
+
+/** Like `groupConfigText`, but does not clamp. DescribeConfigs shows this value. */
+export function storedGroupConfigText(
   name: GroupConfigName,
   overrides: ConfigValues,
   broker: BrokerConfig,
@@ -70,7 +87,8 @@ export function checkGroupConfigs(overrides: ConfigValues, broker: BrokerConfig)
     if (key === undefined) throw new ConfigError(name, `Unknown group config name: ${name}`);
     canonicalValue(name, key, text);
   }
-  const value = (name: GroupConfigName) => numberOf(groupConfigText(name, overrides, broker) ?? "");
+  const value = (name: GroupConfigName) =>
+    numberOf(storedGroupConfigText(name, overrides, broker) ?? "");
   for (const name of GROUP_CONFIG_NAMES) {
     const min = boundKey(name, "min");
     const max = boundKey(name, "max");

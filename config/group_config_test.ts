@@ -7,6 +7,7 @@ import {
   groupConfigSynonyms,
   groupConfigText,
 } from "./group_config.ts";
+import type { GroupConfigName } from "./group_configs.ts";
 import { ConfigError } from "./parse.ts";
 
 function brokerOf(configs: Record<string, string> = {}): BrokerConfig {
@@ -132,4 +133,14 @@ Deno.test("checkGroupConfigs: the session timeout must exceed the heartbeat inte
     assertThrows(() => check(values, broker), ConfigError, message);
     check({ ...values, [`${kind}.heartbeat.interval.ms`]: "5999" }, broker);
   }
+});
+
+Deno.test("groupConfigText: an override outside the broker's bounds is clamped", () => {
+  const valueOf = (name: GroupConfigName, text: string) =>
+    groupConfigText(name, entries({ [name]: text }), brokerOf());
+  assertEquals(valueOf("share.record.lock.duration.ms", "1000"), "15000");
+  assertEquals(valueOf("share.delivery.count.limit", "25"), "10");
+  assertEquals(valueOf("consumer.session.timeout.ms", "90000"), "60000");
+  assertEquals(valueOf("streams.num.standby.replicas", "5"), "2");
+  assertEquals(valueOf("share.auto.offset.reset", "earliest"), "earliest");
 });

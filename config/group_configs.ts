@@ -45,19 +45,16 @@ export const GROUP_CONFIGS = {
     doc: "Session timeout of the share group, in milliseconds. A member that sends no heartbeat " +
       "for this long is removed.",
     min: 1,
-    unused: UNUSED.shareGroups,
   }),
   "share.heartbeat.interval.ms": int(5000, {
     doc: "Heartbeat interval of the share group's members, in milliseconds.",
     min: 1,
-    unused: UNUSED.shareGroups,
   }),
   "share.assignment.interval.ms": int(1000, {
     doc:
       "Minimum interval between target assignment updates of the share group, in milliseconds; " +
       "0 disables the delay.",
     min: 0,
-    unused: UNUSED.shareGroups,
   }),
   "share.record.lock.duration.ms": int(30_000, {
     doc: "Duration of a record's acquisition lock, in milliseconds. A record that is not " +

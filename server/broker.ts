@@ -223,6 +223,7 @@ export class Broker {
       cipher: this.encryption.cipher,
       replicas: this.replicas,
       control: this.control,
+      brokers: this.peers.brokers,
       coordinators: this.coordinators,
       counts: this.monitoring.counts,
       metadata: this.metadata,

@@ -70,7 +70,7 @@ export class NodeCoordinators {
       local: this.shareCoordinator,
       createTopic: options.createTopic,
     });
-    this.groups = new GroupCoordinator({ ...common, logger: areas.of("group") });
+    this.groups = new GroupCoordinator({ ...forGroups, sharePersister: this.sharePersister });
     this.writeMarker = markerWriter({
       replicas,
       groups: this.groups,

@@ -7,6 +7,7 @@ import type { LogManager } from "../storage/manager/log_manager.ts";
 import { advertisedApis } from "../broker/dispatch/api_table.ts";
 import { BurstLimiter } from "../broker/network/burst_limiter.ts";
 import { AutoTopicCreator } from "../broker/handlers/shared/auto_topic_creation.ts";
+import { fetchRemoteOffsets } from "../broker/fetch/remote_offsets.ts";
 import { FetchSessions } from "../broker/fetch/fetch_sessions.ts";
 import type { WaitingFetches } from "../broker/fetch/waiting_fetch.ts";
 import type { NodeCounters } from "../broker/metrics/node_counters.ts";
@@ -25,6 +26,7 @@ import type { Services } from "../broker/dispatch/services.ts";
 import type { NodeServiceHost } from "./service_host.ts";
 import type { ServiceRunner } from "./service_process/service_runner.ts";
 import { ClientTelemetry } from "../broker/telemetry/client_telemetry.ts";
+import type { PeerConnections } from "../peers/peer_connections.ts";
 import type { Environment } from "./environment.ts";
 
 export interface NodeComponents {
@@ -38,6 +40,7 @@ export interface NodeComponents {
   readonly replicas: ReplicaManager;
   readonly metadata: NodeMetadata;
   readonly control: NodeControl;
+  readonly brokers: Pick<PeerConnections, "request">;
   readonly coordinators: NodeCoordinators;
   readonly waitingFetches: WaitingFetches;
   readonly quotas: QuotaManagers;
@@ -93,6 +96,13 @@ export function nodeServices(parts: NodeComponents): Services {
       sessionsMax: () => config.number("max.incremental.fetch.session.cache.slots"),
     }),
     waitingFetches,
+    remoteOffsets: (partitions, position) =>
+      fetchRemoteOffsets(
+        partitions,
+        position,
+        { image: loader.image, clock, logger },
+        parts.brokers,
+      ),
     producerIds,
     metadataBursts: new BurstLimiter(clock),
     autoTopics: new AutoTopicCreator({ controllerChannel, config, logger }),

@@ -97,6 +97,11 @@ export const CHANGE_APIS: Readonly<Record<string, ChangeApi | null>> = {
   UpdateFeatures: byName(["featureUpdates"], "results"),
   DeleteRecords: byPartition("topics"),
   OffsetDelete: byPartition("topics"),
+  AlterShareGroupOffsets: byPartition("responses"),
+  DeleteShareGroupOffsets: {
+    ...byPosition("topics", "responses"),
+    keys: ({ topicName }) => [`${topicName}`],
+  },
   AlterPartitionReassignments: byPartition("responses"),
   AlterReplicaLogDirs: byPartition("results", function* (request) {
     for (const dir of listField(request, "dirs")) {
@@ -145,10 +150,11 @@ export const UNAUDITED_APIS: Readonly<Record<string, string>> = {
     OffsetForLeaderEpoch DescribeAcls DescribeConfigs DescribeLogDirs DescribeDelegationToken
     ListPartitionReassignments DescribeClientQuotas DescribeUserScramCredentials DescribeQuorum
     DescribeCluster DescribeProducers DescribeTransactions ListTransactions ConsumerGroupDescribe
+    ShareGroupDescribe DescribeShareGroupOffsets
     ListConfigResources DescribeTopicPartitions GetTelemetrySubscriptions`,
   "routine traffic of producers and consumers": `Produce OffsetCommit JoinGroup Heartbeat LeaveGroup
     SyncGroup InitProducerId AddPartitionsToTxn AddOffsetsToTxn EndTxn TxnOffsetCommit
-    ConsumerGroupHeartbeat PushTelemetry`,
+    ConsumerGroupHeartbeat ShareGroupHeartbeat PushTelemetry`,
   "routine traffic between nodes": `Vote BeginQuorumEpoch EndQuorumEpoch AlterPartition
     FetchSnapshot BrokerRegistration BrokerHeartbeat AllocateProducerIds ControllerRegistration
     AssignReplicasToDirs UpdateRaftVoter InitializeShareGroupState ReadShareGroupState

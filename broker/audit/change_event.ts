@@ -12,7 +12,8 @@ const AUDITED_FIELDS = new Set(
     "resourceNameFilter patternTypeFilter principalFilter hostFilter entityType entityName key " +
     "mechanism principalType principalName brokerId voterId configs entity ops configOperation " +
     "remove partitionIndex offset replicas path electionType matchingAcls renewers tokenId " +
-    "ownerPrincipalType ownerPrincipalName producerId transactionResult")
+    "ownerPrincipalType ownerPrincipalName producerId transactionResult topicName " +
+    "startOffset")
     .split(" "),
 );
 

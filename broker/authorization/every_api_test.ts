@@ -50,6 +50,8 @@ const BODIES: Readonly<Record<string, Record<string, unknown>>> = {
   DescribeGroups: { groups: ["g"] },
   DeleteGroups: { groupsNames: ["g"] },
   ConsumerGroupDescribe: { groupIds: ["g"] },
+  ShareGroupDescribe: { groupIds: ["g"] },
+  DescribeShareGroupOffsets: { groups: [{ groupId: "g", topics: null }] },
   Metadata: { topics: [{ name: "t" }] },
   DescribeTopicPartitions: { topics: [{ name: "t" }] },
   CreateTopics: { topics: [{ name: "u", numPartitions: 1, replicationFactor: 1 }] },

@@ -32,7 +32,7 @@ const { GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, NONE } = ErrorCo
  * Limits `authorizedOperations` to the client's permissions, unless the group has an error or they
  * were not requested.
  */
-function withAuthorizedOperations<
+export function withAuthorizedOperations<
   T extends { errorCode?: number; authorizedOperations?: number; groupId?: string },
 >(group: T, access: Access): T {
   const { errorCode = NONE, authorizedOperations = AUTHORIZED_OPERATIONS_OMITTED, groupId = "" } =
@@ -44,7 +44,10 @@ function withAuthorizedOperations<
   };
 }
 
-const deniedGroup = (groupId: string) => ({ groupId, errorCode: GROUP_AUTHORIZATION_FAILED });
+export const deniedGroup = (groupId: string) => ({
+  groupId,
+  errorCode: GROUP_AUTHORIZATION_FAILED,
+});
 
 const offsetCommit = guard(OffsetCommit, function* (request, access) {
   access.require("READ", "GROUP", request.groupId);

@@ -58,6 +58,7 @@ import {
   withDenied,
 } from "./guard.ts";
 import { METADATA_GUARDS } from "./metadata_guards.ts";
+import { SHARE_GROUP_GUARDS } from "./share_group_guards.ts";
 import { TOPIC_GUARDS } from "./topic_guards.ts";
 import { TRANSACTION_GUARDS } from "./transaction_guards.ts";
 
@@ -139,6 +140,7 @@ const GUARDS: readonly Guard[] = [
   ...TOPIC_GUARDS,
   ...METADATA_GUARDS,
   ...GROUP_GUARDS,
+  ...SHARE_GROUP_GUARDS,
   ...TRANSACTION_GUARDS,
   ...ADMINISTRATION_GUARDS,
   fetch,

@@ -15,7 +15,7 @@ import {
   GROUP_CONFIG_NAMES,
   groupConfigKey,
   groupConfigSynonyms,
-  groupConfigText,
+  storedGroupConfigText,
 } from "../../config/group_config.ts";
 import { canonicalValue } from "../../config/parse.ts";
 import {
@@ -169,7 +169,7 @@ function loggerEntries(name: string, services: Services): ConfigEntry[] {
 
 function defaultGroupEntries(config: BrokerConfig, options: DescribeOptions): ConfigEntry[] {
   return GROUP_CONFIG_NAMES.map((name) => {
-    const value = groupConfigText(name, new Map(), config);
+    const value = storedGroupConfigText(name, new Map(), config);
     return entry(name, value, groupConfigKey(name), groupConfigSynonyms(name, config), options);
   });
 }
@@ -181,7 +181,7 @@ function groupEntries(group: string, services: Services, options: DescribeOption
   const defaults = options.shared.getOrCreate("groups", () => defaultGroupEntries(config, options));
   return GROUP_CONFIG_NAMES.map((name) => {
     if (!overrides.has(name)) return defaults.get(name)!;
-    const value = groupConfigText(name, overrides, config);
+    const value = storedGroupConfigText(name, overrides, config);
     const source = ConfigSource.GROUP_CONFIG;
     const synonyms = [{ name, value, source }, ...groupConfigSynonyms(name, config)];
     return entry(name, value, groupConfigKey(name), synonyms, options);

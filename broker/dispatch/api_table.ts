@@ -77,6 +77,8 @@ import { getTelemetrySubscriptions } from "../handlers/71_get_telemetry_subscrip
 import { pushTelemetry } from "../handlers/72_push_telemetry.ts";
 import { listConfigResources } from "../handlers/74_list_config_resources.ts";
 import { describeTopicPartitions } from "../handlers/75_describe_topic_partitions.ts";
+import { shareGroupHeartbeat } from "../handlers/76_share_group_heartbeat.ts";
+import { shareGroupDescribe } from "../handlers/77_share_group_describe.ts";
 import { addRaftVoter } from "../handlers/80_add_raft_voter.ts";
 import { removeRaftVoter } from "../handlers/81_remove_raft_voter.ts";
 import { updateRaftVoter } from "../handlers/82_update_raft_voter.ts";
@@ -85,6 +87,9 @@ import { readShareGroupState } from "../handlers/84_read_share_group_state.ts";
 import { writeShareGroupState } from "../handlers/85_write_share_group_state.ts";
 import { deleteShareGroupState } from "../handlers/86_delete_share_group_state.ts";
 import { readShareGroupStateSummary } from "../handlers/87_read_share_group_state_summary.ts";
+import { describeShareGroupOffsets } from "../handlers/90_describe_share_group_offsets.ts";
+import { alterShareGroupOffsets } from "../handlers/91_alter_share_group_offsets.ts";
+import { deleteShareGroupOffsets } from "../handlers/92_delete_share_group_offsets.ts";
 import { audited } from "../audit/audit_requests.ts";
 import { guarded } from "../authorization/guards.ts";
 import type { AdvertisedApi } from "./services.ts";
@@ -162,6 +167,8 @@ const HANDLERS: readonly ApiHandler[] = [
   pushTelemetry,
   listConfigResources,
   describeTopicPartitions,
+  shareGroupHeartbeat,
+  shareGroupDescribe,
   addRaftVoter,
   removeRaftVoter,
   updateRaftVoter,
@@ -170,6 +177,9 @@ const HANDLERS: readonly ApiHandler[] = [
   writeShareGroupState,
   deleteShareGroupState,
   readShareGroupStateSummary,
+  describeShareGroupOffsets,
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
 ];
 
 /** Wraps a handler with authorization and audit logging. */

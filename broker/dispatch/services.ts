@@ -23,6 +23,7 @@ import type { ControllerChannel } from "./controller_channel.ts";
 import type { LogArea } from "../configs/loggers.ts";
 import type { NodeReports } from "../configs/node_reports.ts";
 import type { FetchSessions } from "../fetch/fetch_sessions.ts";
+import type { LogPosition, OffsetsByTopic, PartitionsByTopic } from "../fetch/remote_offsets.ts";
 import type { WaitingFetches } from "../fetch/waiting_fetch.ts";
 import type { BurstLimiter } from "../network/burst_limiter.ts";
 import type { NodeCounters } from "../metrics/node_counters.ts";
@@ -73,6 +74,8 @@ export interface Services {
   readonly txnPartitions: AddPartitionsToTxnManager;
   readonly fetchSessions: FetchSessions;
   readonly waitingFetches: WaitingFetches;
+  /** Queries the partitions' leaders. Partitions whose leader does not respond are omitted. */
+  readonly remoteOffsets: (of: PartitionsByTopic, position: LogPosition) => Promise<OffsetsByTopic>;
   readonly producerIds: ProducerIds;
   readonly autoTopics: AutoTopicCreator;
   readonly validatedTopics: ValidatedTopics;

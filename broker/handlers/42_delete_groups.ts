@@ -1,4 +1,4 @@
-/** API 42, DeleteGroups: deletes empty groups and their offsets (KIP-229). */
+/** API 42, DeleteGroups: deletes empty groups and their offsets or share state (KIP-229). */
 import { setInSteps } from "../../lib/async/pacer.ts";
 import { codeOf } from "../../protocol/errors.ts";
 import { DeleteGroups } from "../../protocol/messages/42_delete_groups.ts";
@@ -7,8 +7,15 @@ import { inSteps, mapAsyncInSteps } from "../dispatch/incremental.ts";
 
 async function deleteGroup(groupId: string, { services }: RequestContext) {
   try {
-    const [result] = await services.groups.write(groupId, (shard) => shard.delete([groupId]));
-    return result;
+    const { groups } = services;
+    const results = await groups.write(
+      groupId,
+      (shard) =>
+        shard.groups.find(groupId)?.kind === "share"
+          ? { records: [], response: null }
+          : shard.delete([groupId]),
+    );
+    return results?.[0] ?? { groupId, errorCode: await groups.share.deleteGroup(groupId) };
   } catch (error) {
     return { groupId, errorCode: codeOf(error) };
   }

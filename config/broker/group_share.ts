@@ -5,13 +5,12 @@ export const GROUP_SHARE_CONFIGS = {
   "group.share.assignors": list("simple", {
     doc: "Server-side assignor for share groups. The list must have exactly one entry.",
     nonEmpty: true,
-    ...safeToIgnore(UNUSED.shareGroups),
+    ...safeToIgnore("Share groups always use the simple assignor."),
   }),
   "group.share.max.size": int(200, {
     doc: "Maximum number of members in a share group.",
     min: 1,
     max: 1000,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.max.share.sessions": int(2000, {
     doc: "Maximum number of share sessions per broker.",
@@ -22,32 +21,26 @@ export const GROUP_SHARE_CONFIGS = {
     doc: "Default session timeout, in milliseconds. A member that sends no heartbeat for this " +
       "long is removed from its group.",
     min: 1,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.min.session.timeout.ms": int(45_000, {
     doc: "Lower bound for the group config share.session.timeout.ms, in milliseconds.",
     min: 1,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.max.session.timeout.ms": int(60_000, {
     doc: "Upper bound for the group config share.session.timeout.ms, in milliseconds.",
     min: 1,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.heartbeat.interval.ms": int(5000, {
     doc: "Default interval between the heartbeats of a group member, in milliseconds.",
     min: 1,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.min.heartbeat.interval.ms": int(5000, {
     doc: "Lower bound for the group config share.heartbeat.interval.ms, in milliseconds.",
     min: 1,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.max.heartbeat.interval.ms": int(15_000, {
     doc: "Upper bound for the group config share.heartbeat.interval.ms, in milliseconds.",
     min: 1,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.assignment.interval.ms": int(1000, {
     doc:
@@ -55,17 +48,14 @@ export const GROUP_SHARE_CONFIGS = {
       "0 disables the delay.",
     min: 0,
     update: "cluster-wide",
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.min.assignment.interval.ms": int(0, {
     doc: "Lower bound for the group config share.assignment.interval.ms, in milliseconds.",
     min: 0,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.max.assignment.interval.ms": int(15_000, {
     doc: "Upper bound for the group config share.assignment.interval.ms, in milliseconds.",
     min: 0,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.delivery.count.limit": int(5, {
     doc: "Maximum number of delivery attempts for a record.",
@@ -127,7 +117,7 @@ export const GROUP_SHARE_CONFIGS = {
       "be at least offsets.commit.timeout.ms.",
     min: 1,
     internal: true,
-    ...safeToIgnore(UNUSED.shareGroups),
+    ...safeToIgnore("A failed initialization is retried after one heartbeat interval."),
   }),
   "group.share.persister.class.name": string(
     "org.apache.kafka.server.share.persister.DefaultStatePersister",

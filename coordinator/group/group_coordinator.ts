@@ -19,8 +19,10 @@ import type { VerificationGuard } from "../../storage/producer/transaction_verif
 import { leaderLog } from "../runtime/coordinator_log.ts";
 import { CoordinatorRuntime } from "../runtime/coordinator_runtime.ts";
 import type { CoordinatorResult, ProducerIdAndEpoch, TransactionMarker } from "../runtime/shard.ts";
+import type { ShareStatePersister } from "../share/persister.ts";
 import { GroupSettings } from "./group_settings.ts";
 import { GroupShard } from "./group_shard.ts";
+import { ShareStateOperations } from "./share/state_operations.ts";
 import { toClientError } from "../runtime/client_error.ts";
 
 export { GROUP_METADATA_TOPIC };
@@ -40,23 +42,33 @@ export interface GroupCoordinatorOptions {
   readonly random: Random;
   readonly logger: LogOutput;
   readonly pacer: Pacer;
+  readonly sharePersister: ShareStatePersister;
   /** Runs a callback in a later event loop iteration. */
   readonly defer: (run: () => void) => void;
 }
 
 export class GroupCoordinator {
   readonly settings: GroupSettings;
+  readonly share: ShareStateOperations;
+  /** How often a heartbeat has bumped the epoch of a share group. */
+  shareRebalances = 0;
   private readonly runtime: CoordinatorRuntime<GroupRecord, GroupShard>;
 
   constructor(private readonly options: GroupCoordinatorOptions) {
     const { config, replicas, image } = options;
     this.settings = new GroupSettings(config, image);
+    this.share = new ShareStateOperations({
+      ...options,
+      persister: options.sharePersister,
+      write: (groupId, command) => this.write(groupId, command),
+    });
     this.runtime = new CoordinatorRuntime<GroupRecord, GroupShard>({
       ...options,
       topic: GROUP_METADATA_TOPIC,
       leaderLog: (partition) => leaderLog(replicas.find(GROUP_METADATA_TOPIC, partition)),
       format: groupRecords,
-      createShard: (context) => new GroupShard(context, this.settings),
+      createShard: (context) =>
+        new GroupShard(context, this.settings, () => this.shareRebalances++),
       appendLingerMs: () => config.number("group.coordinator.append.linger.ms"),
       compression: () => config.number("offsets.topic.compression.codec") as CompressionId,
       commitTimeoutMs: () => config.number("offsets.commit.timeout.ms"),
@@ -69,6 +81,11 @@ export class GroupCoordinator {
     const { config, image } = this.options;
     return config.list("group.coordinator.rebalance.protocols").includes("consumer") &&
       (image().features.get("group.version") ?? 0) >= CONSUMER_PROTOCOL_LEVEL;
+  }
+
+  /** Whether share groups (KIP-932) are enabled. */
+  get isShareProtocolEnabled(): boolean {
+    return (this.options.image().features.get("share.version") ?? 0) > 0;
   }
 
   /**

@@ -76,6 +76,23 @@ export class GroupSettings {
     return this.groupConfig(groupId, "consumer.assignment.interval.ms");
   }
 
+  /** The maximum number of members in a share group. */
+  get shareSizeMax(): number {
+    return this.config.number("group.share.max.size");
+  }
+
+  shareSessionTimeoutMs(groupId: string): number {
+    return this.groupConfig(groupId, "share.session.timeout.ms");
+  }
+
+  shareHeartbeatIntervalMs(groupId: string): number {
+    return this.groupConfig(groupId, "share.heartbeat.interval.ms");
+  }
+
+  shareAssignmentIntervalMs(groupId: string): number {
+    return this.groupConfig(groupId, "share.assignment.interval.ms");
+  }
+
   private groupConfig(groupId: string, name: GroupConfigName): number {
     const overrides = configsOf(this.image(), ConfigResourceType.GROUP, groupId);
     return numberOf(groupConfigText(name, overrides, this.config)!);

@@ -18,7 +18,7 @@ import { connectProtocols } from "./migration/migration.ts";
 import type { DeletedTopic } from "./offsets/deletion.ts";
 import { OffsetManager } from "./offsets/offset_manager.ts";
 import { repairReplacedGroups } from "./replaced_groups.ts";
-import { replayShareRecord } from "./share/replay.ts";
+import { ShareGroups } from "./share/share_groups.ts";
 
 const EXPIRATION_TIMER = "expire offsets";
 const DELETED_TOPICS_TIMER = "delete offsets of deleted topics";
@@ -31,6 +31,7 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
   readonly groups = new GroupStore();
   readonly classic: ClassicGroups;
   readonly consumer: ConsumerGroups;
+  readonly share: ShareGroups;
   readonly offsets: OffsetManager;
   /**
    * Deleted topics whose offsets still need tombstones. Only commits before `endOffset` in the log
@@ -44,10 +45,12 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
   constructor(
     private readonly context: ShardContext<GroupRecord>,
     private readonly settings: GroupSettings,
+    onShareRebalance: () => void = () => {},
   ) {
     const environment: GroupEnvironment = { context, settings, groups: this.groups };
     this.classic = new ClassicGroups(environment);
     this.consumer = new ConsumerGroups(environment);
+    this.share = new ShareGroups(environment, this.consumer.hasher, onShareRebalance);
     connectProtocols(environment, this.classic, this.consumer);
     this.offsets = new OffsetManager(environment, {
       createGroup: (groupId) => this.classic.getOrCreate(groupId),
@@ -76,7 +79,7 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
       case "ShareGroupTargetAssignmentMember":
       case "ShareGroupCurrentMemberAssignment":
       case "ShareGroupStatePartitionMetadata":
-        return replayShareRecord(this.groups, record);
+        return this.share.replay(record);
       default:
         // Streams groups are not supported. Their records from Kafka stay in the log.
         return;
@@ -92,6 +95,7 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
     repairReplacedGroups({ context, settings, groups });
     this.classic.onLoaded();
     this.consumer.onLoaded();
+    this.share.onLoaded();
     this.scheduleExpiration();
   }
 
@@ -106,6 +110,7 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
 
   onImage(image: MetadataImage, changes: ImageChanges): void {
     this.consumer.onImage(image, changes);
+    this.share.onImage(image, changes);
     if (changes.removedTopics.size === 0) return;
     this.removals.push({ topics: changes.removedTopics, endOffset: this.offsets.endOffset });
     this.context.timers.scheduleIfAbsent(DELETED_TOPICS_TIMER, 0, () => {
@@ -160,7 +165,8 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
 
   /**
    * Handles DeleteGroups (42): deletes empty groups and their offsets. A crash partway through
-   * leaves the group with some of its offsets, and the deletion can be retried.
+   * leaves the group with some of its offsets, and the deletion can be retried. A share group's state
+   * must be deleted first; see `ShareStateOperations.deleteGroup`.
    */
   delete(groupIds: readonly string[]): CoordinatorResult<GroupRecord, DeletedGroup[]> {
     const records: GroupRecord[] = [];

@@ -9,7 +9,7 @@ import type { GroupShard } from "../../coordinator/group/group_shard.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
-import type { EndOffsetsByTopic } from "./remote_end_offsets.ts";
+import type { OffsetsByTopic } from "../../broker/fetch/remote_offsets.ts";
 
 /** The lag of a partition whose end offset is unknown. */
 export const UNKNOWN_LAG = -1;
@@ -78,7 +78,7 @@ export function* logsByTopic(
 export interface LagOptions {
   readonly logs: LogsByTopic;
   /** The end offsets of partitions that have no local log. */
-  readonly remoteEnds: EndOffsetsByTopic;
+  readonly remoteEnds: OffsetsByTopic;
   /** Filters by group and by topic. Null matches all. */
   readonly group: string | null;
   readonly topic: string | null;

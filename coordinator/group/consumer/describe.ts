@@ -1,13 +1,12 @@
 /** Builds ConsumerGroupDescribe (69) responses. */
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import type { ConsumerGroupDescribeResponse } from "../../../protocol/messages/69_consumer_group_describe.ts";
-import { type Assignment, listPartitions, NO_TARGET, type Target } from "../modern/assignment.ts";
+import { listNamedPartitions, NO_TARGET, type Target } from "../modern/assignment.ts";
 import type { ConsumerGroup } from "./consumer_group.ts";
 import type { ConsumerMember } from "./member.ts";
 
 export type DescribedGroup = NonNullable<ConsumerGroupDescribeResponse["groups"]>[number];
 type DescribedMember = NonNullable<DescribedGroup["members"]>[number];
-type DescribedAssignment = NonNullable<DescribedMember["assignment"]>;
 
 const MemberType = { CLASSIC: 0, CONSUMER: 1 } as const;
 
@@ -43,8 +42,8 @@ function describeMember(
     subscribedTopicNames: [...member.subscribedTopicNames].sort(),
     subscribedTopicRegex: member.subscribedTopicRegex,
     // Partitions pending revocation still belong to the member.
-    assignment: describeAssignment(ownedPartitions(member), image),
-    targetAssignment: describeAssignment(target, image),
+    assignment: { topicPartitions: listNamedPartitions(ownedPartitions(member), image) },
+    targetAssignment: { topicPartitions: listNamedPartitions(target, image) },
     memberType: member.classic === null ? MemberType.CONSUMER : MemberType.CLASSIC,
   };
 }
@@ -58,17 +57,4 @@ function ownedPartitions({ assigned, pendingRevocation }: ConsumerMember): Targe
     }
   }
   return partitions;
-}
-
-/** Omits deleted topics, because their names are unknown. */
-function describeAssignment(
-  assignment: Assignment | Target,
-  { topicsById }: MetadataImage,
-): DescribedAssignment {
-  return {
-    topicPartitions: listPartitions(assignment).flatMap(({ topicId, partitions }) => {
-      const topic = topicsById.get(topicId);
-      return topic === undefined ? [] : [{ topicId, topicName: topic.name, partitions }];
-    }),
-  };
 }

@@ -2,6 +2,7 @@
  * Current and target assignments, keyed by topic ID, and conversions to and from their record and
  * wire formats.
  */
+import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 
 /** Maps each partition of a topic to the member epoch in which it was assigned (KIP-1251). */
 export type PartitionEpochs = ReadonlyMap<number, number>;
@@ -69,6 +70,17 @@ export function listPartitions(
     topicId,
     partitions: [...partitions.keys()].sort(ascending),
   }));
+}
+
+/** Like `listPartitions`, with topic names. Omits deleted topics, because their names are unknown. */
+export function listNamedPartitions(
+  assignment: Assignment | Target,
+  { topicsById }: MetadataImage,
+): { topicId: string; topicName: string; partitions: number[] }[] {
+  return listPartitions(assignment).flatMap(({ topicId, partitions }) => {
+    const topic = topicsById.get(topicId);
+    return topic === undefined ? [] : [{ topicId, topicName: topic.name, partitions }];
+  });
 }
 
 /** Converts to the format of the ConsumerGroupCurrentMemberAssignment record. */

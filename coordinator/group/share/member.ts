@@ -10,6 +10,13 @@ import { MemberEpoch, type ModernMember } from "../modern/modern_group.ts";
 /** Share group members never revoke partitions, so this is their only state. */
 const STABLE = 0;
 
+/** The length of a UUID with hyphens. */
+const MEMBER_ID_LENGTH_MAX = 36;
+
+export function isValidMemberId(memberId: string): boolean {
+  return memberId !== "" && memberId.length <= MEMBER_ID_LENGTH_MAX;
+}
+
 export interface ShareMember extends ModernMember {
   readonly rackId: string | null;
   readonly clientId: string;

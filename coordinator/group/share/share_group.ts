@@ -1,4 +1,5 @@
 /** A share group (KIP-932): its members, their assignments, and its initialized partitions. */
+import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { type GroupRecord, groupRecords } from "../../../protocol/group_records/mod.ts";
 import type { Target } from "../modern/assignment.ts";
@@ -6,12 +7,43 @@ import { ModernGroup } from "../modern/modern_group.ts";
 import { groupTombstones } from "../modern/records.ts";
 import { Subscriptions } from "../modern/subscriptions.ts";
 import type { ShareMember } from "./member.ts";
-import { NO_STATE_PARTITIONS, type StatePartitions } from "./state_partitions.ts";
+import { assignableTopics, NO_STATE_PARTITIONS, type StatePartitions } from "./state_partitions.ts";
+
+export function epochRecord(groupId: string, epoch: number, metadataHash: bigint): GroupRecord {
+  return groupRecords.record("ShareGroupMetadata", { groupId }, { epoch, metadataHash });
+}
 
 export class ShareGroup extends ModernGroup<ShareMember, Target> {
   readonly kind = "share";
   readonly subscriptions = new Subscriptions();
   statePartitions: StatePartitions = NO_STATE_PARTITIONS;
+  /** No share-partition of this group has a higher state epoch. */
+  lastStateEpoch = 0;
+  /** After a failed initialization, when to try again (Unix time in milliseconds). Not persisted. */
+  initializeAfterMs = 0;
+  /** What `hasUnassignedPartitions` last found to be fully assigned. */
+  private verified: { state: StatePartitions; assignmentEpoch: number } | null = null;
+
+  /**
+   * Whether the target assignment lacks an initialized partition of a subscribed topic. Every
+   * heartbeat calls this, so a negative result is cached.
+   */
+  hasUnassignedPartitions(image: MetadataImage): boolean {
+    const { statePartitions: state, assignmentEpoch, verified } = this;
+    if (verified?.state === state && verified.assignmentEpoch === assignmentEpoch) return false;
+    const unassigned = new Map(
+      assignableTopics(state, this.subscriptions, image)
+        .map(({ id, partitions }) => [id, new Set(partitions)]),
+    );
+    for (const target of this.targets.values()) {
+      for (const [topicId, partitions] of target) {
+        for (const partition of partitions) unassigned.get(topicId)?.delete(partition);
+      }
+    }
+    if (unassigned.values().some(({ size }) => size > 0)) return true;
+    this.verified = { state, assignmentEpoch };
+    return false;
+  }
 
   get stateName(): "Empty" | "Stable" {
     return this.isEmpty ? "Empty" : "Stable";

@@ -6,7 +6,7 @@ import { type Family, gauge, indexed, labels, rows, single } from "../../../metr
 import { KafkaError } from "../../../protocol/errors.ts";
 import { findRemote, GroupLags, logsByTopic, readLags, UNKNOWN_LAG } from "../consumer_lag.ts";
 import type { NodeView } from "../node_view.ts";
-import { fetchRemoteEndOffsets } from "../remote_end_offsets.ts";
+import { fetchRemoteOffsets } from "../../../broker/fetch/remote_offsets.ts";
 import type { Selection } from "../selection.ts";
 
 /**
@@ -77,7 +77,7 @@ async function readGroups(
     if (showsNames && (image.brokers.size > 1 || isReadOnlyCluster(image))) {
       await groups.readAll((shard) => findRemote(shard, { logs, group, topic }, remote));
     }
-    const ends = await fetchRemoteEndOffsets(remote, services, brokers);
+    const ends = await fetchRemoteOffsets(remote, "latest", services, brokers);
     const options = { logs, remoteEnds: ends, group, topic, withPartitions };
     const lags = new GroupLags();
     await groups.readAll((shard) => readLags(shard, options, lags));

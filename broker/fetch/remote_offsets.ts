@@ -1,32 +1,32 @@
-/**
- * Gets end offsets from the leaders of partitions that have no local replica, which local groups
- * may still consume.
- */
-import { partitionOf } from "../../cluster/image/metadata_image.ts";
-import { awaitWithTimeout } from "../../lib/async/clock.ts";
+/** Gets log start and end offsets from the leaders of partitions, to compute the lag of local groups. */
+import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_image.ts";
+import { awaitWithTimeout, type Clock } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
-import type { Services } from "../../broker/dispatch/services.ts";
 
 const CONSUMER_REPLICA_ID = -1;
-const LATEST = -1;
+const TIMESTAMPS = { latest: -1, earliest: -2 } as const;
 
-/** Leaders that do not respond within this time are omitted, because a scrape is waiting. */
+/** Leaders that do not respond within this time are omitted, because a client is waiting. */
 const RESPONSE_MS_MAX = 1_000;
 
 /** Partition indexes by topic. */
 export type PartitionsByTopic = ReadonlyMap<string, ReadonlySet<number>>;
 
-/** End offsets by topic and partition. */
-export type EndOffsetsByTopic = ReadonlyMap<string, ReadonlyMap<number, number>>;
+/** Offsets by topic and partition. */
+export type OffsetsByTopic = ReadonlyMap<string, ReadonlyMap<number, number>>;
 
-/** Returns the end offsets of the partitions whose leaders respond. */
-export async function fetchRemoteEndOffsets(
+export type LogPosition = keyof typeof TIMESTAMPS;
+
+/** Returns the offsets of the partitions whose leaders respond. */
+export async function fetchRemoteOffsets(
   requested: PartitionsByTopic,
-  { image, clock, logger }: Pick<Services, "image" | "clock" | "logger">,
+  position: LogPosition,
+  { image, clock, logger }: { image: MetadataImage; clock: Clock; logger: LogOutput },
   brokers: Pick<PeerConnections, "request">,
-): Promise<EndOffsetsByTopic> {
+): Promise<OffsetsByTopic> {
   const byLeader = new Map<number, Map<string, number[]>>();
   for (const [topic, partitions] of requested) {
     for (const partition of partitions) {
@@ -38,20 +38,21 @@ export async function fetchRemoteEndOffsets(
       topics.get(topic)!.push(partition);
     }
   }
-  const ends = new Map<string, Map<number, number>>();
+  const timestamp = TIMESTAMPS[position];
+  const offsets = new Map<string, Map<number, number>>();
   const listOffsets = async (leader: number, led: ReadonlyMap<string, readonly number[]>) => {
     const { topics } = await brokers.request(leader, ListOffsets, {
       replicaId: CONSUMER_REPLICA_ID,
       topics: Array.from(led, ([name, partitions]) => ({
         name,
-        partitions: partitions.map((partitionIndex) => ({ partitionIndex, timestamp: LATEST })),
+        partitions: partitions.map((partitionIndex) => ({ partitionIndex, timestamp })),
       })),
     });
     for (const { name, partitions } of topics) {
-      const topicEnds = ends.get(name) ?? new Map<number, number>();
-      ends.set(name, topicEnds);
+      const topicOffsets = offsets.get(name) ?? new Map<number, number>();
+      offsets.set(name, topicOffsets);
       for (const { partitionIndex, errorCode, offset } of partitions) {
-        if (errorCode === ErrorCode.NONE) topicEnds.set(partitionIndex, offset);
+        if (errorCode === ErrorCode.NONE) topicOffsets.set(partitionIndex, offset);
       }
     }
   };
@@ -59,12 +60,12 @@ export async function fetchRemoteEndOffsets(
     byLeader,
     ([leader, led]) =>
       listOffsets(leader, led).catch((error) => {
-        logger.debug("failed to get end offsets from a leader", {
+        logger.debug("failed to get offsets from a leader", {
           leader,
           error: String(error),
         });
       }),
   );
   await awaitWithTimeout(clock, RESPONSE_MS_MAX, Promise.all(requests));
-  return ends;
+  return offsets;
 }

@@ -1,0 +1,125 @@
+/** Reads the start offsets of share-partitions, and computes their lag from the leaders' offsets. */
+import {
+  DeliveryState,
+  type SharePartitionKey,
+  type StateSummary,
+  type StoredState,
+} from "../../../coordinator/share/persister.ts";
+import { forEachInSteps } from "../../../lib/async/pacer.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
+import type { RequestContext } from "../../dispatch/api_handler.ts";
+import { inSteps, mapAsyncInSteps } from "../../dispatch/incremental.ts";
+import type { Services } from "../../dispatch/services.ts";
+import { errorFields } from "./share_group_errors.ts";
+
+/** A read with this leader epoch fences no leader. */
+const NO_LEADER_EPOCH = -1;
+
+/** The start offset and the lag are -1 if they are unknown. */
+export interface PartitionOffsets {
+  readonly partitionIndex: number;
+  startOffset: number;
+  lag: number;
+  leaderEpoch?: number;
+}
+
+export interface OffsetLookup {
+  readonly key: SharePartitionKey;
+  readonly topicName: string;
+  /** Filled in by `readShareOffsets`. */
+  readonly result: PartitionOffsets;
+}
+
+interface Summarized extends OffsetLookup {
+  readonly summary: StateSummary;
+}
+
+interface LogRange {
+  readonly start: number;
+  readonly end: number;
+}
+
+/** A partition whose state cannot be read gets the error. If its leader is unavailable, the lag stays -1. */
+export async function readShareOffsets(
+  lookups: readonly OffsetLookup[],
+  withLag: boolean,
+  context: RequestContext,
+): Promise<void> {
+  const { sharePersister } = context.services;
+  const started: Summarized[] = [];
+  await mapAsyncInSteps(context, lookups, (lookup) =>
+    reportingErrors(lookup, async () => {
+      const summary = await sharePersister.readSummary(lookup.key);
+      lookup.result.startOffset = summary.startOffset;
+      lookup.result.leaderEpoch = summary.leaderEpoch;
+      const isKnown = summary.startOffset >= 0 && summary.deliveryCompleteCount >= 0;
+      if (withLag && isKnown) started.push({ ...lookup, summary });
+    }));
+  // The end offsets are read last, so that they include every record that the summaries count.
+  const rangeOf = await readLogRanges(started, context);
+  await mapAsyncInSteps(context, started, (lookup) =>
+    reportingErrors(lookup, async () => {
+      const { key, summary: { startOffset, deliveryCompleteCount }, result } = lookup;
+      const range = rangeOf(lookup);
+      if (range === null) return;
+      // The summary does not say how many of the completed records retention has deleted.
+      result.lag = range.start > startOffset && deliveryCompleteCount > 0
+        ? unfinishedRecords(await sharePersister.read(key, NO_LEADER_EPOCH), range)
+        : Math.max(0, range.end - Math.max(startOffset, range.start) - deliveryCompleteCount);
+    }));
+}
+
+async function reportingErrors({ result }: OffsetLookup, read: () => Promise<void>): Promise<void> {
+  try {
+    await read();
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error;
+    Object.assign(result, errorFields(error.code, error.detail));
+  }
+}
+
+/** Counts the offsets in the log that are neither acknowledged nor archived. */
+function unfinishedRecords({ startOffset, stateBatches }: StoredState, log: LogRange): number {
+  const start = Math.max(startOffset, log.start);
+  let count = Math.max(0, log.end - start);
+  for (const { firstOffset, lastOffset, deliveryState: state } of stateBatches) {
+    if (state !== DeliveryState.ACKNOWLEDGED && state !== DeliveryState.ARCHIVED) continue;
+    count -= Math.max(0, Math.min(lastOffset + 1, log.end) - Math.max(firstOffset, start));
+  }
+  return count;
+}
+
+/** Returns null unless this broker leads the partition and knows its high watermark. */
+function localRange({ replicas }: Services, { topicName, key }: OffsetLookup): LogRange | null {
+  const partition = replicas.find(topicName, key.partition);
+  if (!partition?.isLeader || partition.isWatermarkLagging || partition.imported !== null) {
+    return null;
+  }
+  return { start: partition.log.logStartOffset, end: partition.upperOffset("highWatermark") };
+}
+
+/** Resolves with a function that returns a partition's range, or null if its leader did not respond. */
+async function readLogRanges(
+  lookups: readonly OffsetLookup[],
+  context: RequestContext,
+): Promise<(lookup: OffsetLookup) => LogRange | null> {
+  const { services } = context;
+  const remote = new Map<string, Set<number>>();
+  await inSteps(
+    context,
+    forEachInSteps(lookups, (lookup) => {
+      if (localRange(services, lookup) !== null) return;
+      const { topicName, key } = lookup;
+      remote.set(topicName, (remote.get(topicName) ?? new Set<number>()).add(key.partition));
+    }),
+  );
+  const [starts, ends] = await Promise.all([
+    services.remoteOffsets(remote, "earliest"),
+    services.remoteOffsets(remote, "latest"),
+  ]);
+  return (lookup) => {
+    const start = starts.get(lookup.topicName)?.get(lookup.key.partition);
+    const end = ends.get(lookup.topicName)?.get(lookup.key.partition);
+    return start === undefined || end === undefined ? localRange(services, lookup) : { start, end };
+  };
+}

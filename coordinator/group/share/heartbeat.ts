@@ -1,0 +1,237 @@
+/** Handles ShareGroupHeartbeat (76, KIP-932), with which members join, stay alive and leave. */
+import { KafkaError } from "../../../protocol/errors.ts";
+import { type GroupRecord, groupRecords } from "../../../protocol/group_records/mod.ts";
+import type {
+  ShareGroupHeartbeatRequest,
+  ShareGroupHeartbeatResponse,
+} from "../../../protocol/messages/76_share_group_heartbeat.ts";
+import type { CoordinatorResult } from "../../runtime/shard.ts";
+import type { RequestOrigin } from "../group.ts";
+import type { GroupEnvironment } from "../group_store.ts";
+import { listPartitions, NO_TARGET, sameTarget, type Target } from "../modern/assignment.ts";
+import {
+  appendTargetRecords,
+  fencedMemberEpoch,
+  isValidMemberEpoch,
+  type TargetFormat,
+  updateGroupEpoch,
+} from "../modern/epochs.ts";
+import { MemberTimeouts } from "../modern/member_timeouts.ts";
+import type { MetadataHasher } from "../modern/metadata_hash.ts";
+import { MemberEpoch } from "../modern/modern_group.ts";
+import { memberTombstones } from "../modern/records.ts";
+import { sameNames, type Subscriptions } from "../modern/subscriptions.ts";
+import type { GroupLookup } from "./group_lookup.ts";
+import { assignmentRecord, memberRecord, newMember, type ShareMember } from "./member.ts";
+import { epochRecord, ShareGroup } from "./share_group.ts";
+import { assignSimple } from "./simple_assignor.ts";
+import { assignableTopics, uninitializedTopics } from "./state_partitions.ts";
+
+/** The shortest heartbeat interval of a member that waits for its first partitions. */
+export const WAITING_INTERVAL_MS_MIN = 250;
+
+const TARGET_FORMAT: TargetFormat<Target> = {
+  empty: NO_TARGET,
+  same: sameTarget,
+  record: (groupId, memberId, target) =>
+    groupRecords.record("ShareGroupTargetAssignmentMember", { groupId, memberId }, {
+      topicPartitions: listPartitions(target),
+    }),
+};
+
+export interface HeartbeatOutcome {
+  readonly response: ShareGroupHeartbeatResponse;
+  /** Whether the caller must start initializing subscribed partitions. */
+  readonly needsInitialization: boolean;
+}
+
+/** A heartbeat's view of its group, with the member's changes applied. */
+interface Update {
+  readonly group: ShareGroup;
+  readonly member: ShareMember;
+  readonly subscriptions: Subscriptions;
+  readonly records: GroupRecord[];
+}
+
+/** Throws INVALID_REQUEST. */
+export function checkShareGroupHeartbeat(request: ShareGroupHeartbeatRequest): void {
+  const reject = (message: string): never => {
+    throw new KafkaError("INVALID_REQUEST", message);
+  };
+  if (request.memberId.trim() === "") reject("MemberId can't be empty.");
+  if (request.groupId.trim() === "") reject("GroupId can't be empty.");
+  if (request.rackId?.trim() === "") reject("RackId can't be empty.");
+  if (request.memberEpoch === MemberEpoch.JOIN && !request.subscribedTopicNames?.length) {
+    reject("SubscribedTopicNames must be set in first request.");
+  }
+  if (request.memberEpoch < MemberEpoch.LEAVE) reject("MemberEpoch is invalid.");
+}
+
+export class ShareHeartbeats extends MemberTimeouts<ShareGroup, ShareMember> {
+  constructor(
+    env: GroupEnvironment,
+    private readonly lookup: GroupLookup,
+    private readonly hasher: MetadataHasher,
+    private readonly onRebalance: () => void,
+  ) {
+    super(env, ShareGroup);
+  }
+
+  /**
+   * Handles a request that has passed `checkShareGroupHeartbeat`. Throws GROUP_ID_NOT_FOUND,
+   * GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID or FENCED_MEMBER_EPOCH.
+   */
+  handle(
+    origin: RequestOrigin,
+    request: ShareGroupHeartbeatRequest,
+  ): CoordinatorResult<GroupRecord, HeartbeatOutcome> {
+    const { groupId, memberId, memberEpoch, subscribedTopicNames } = request;
+    if (memberEpoch === MemberEpoch.LEAVE) {
+      const group = this.lookup.require(groupId);
+      const records = this.remove(group, group.requireMember(memberId));
+      const response = { memberId, memberEpoch };
+      return { records, response: { response, needsInitialization: false } };
+    }
+    const { context, settings } = this.env;
+    const isJoining = memberEpoch === MemberEpoch.JOIN;
+    const group = isJoining
+      ? this.lookup.findOrNew(groupId)
+      : this.lookup.require(groupId, `Share group ${groupId} not found.`);
+    group.requireCapacity(memberId, settings.shareSizeMax);
+    const before = isJoining
+      ? group.members.get(memberId) ?? newMember(memberId)
+      : existingMember(group, request);
+    const update = applyRequest(group, before, origin, request);
+    const groupEpoch = this.updateEpoch(update);
+    const after = this.reconcile(update, groupEpoch);
+    this.scheduleSessionTimeout(groupId, memberId, settings.shareSessionTimeoutMs(groupId));
+    const needsInitialization = context.now() >= group.initializeAfterMs &&
+      !uninitializedTopics(group.statePartitions, update.subscriptions, context.image()).next()
+        .done;
+    const isWaiting = after.assigned.size === 0 &&
+      (needsInitialization || after.memberEpoch < groupEpoch);
+    const sendsAssignment = subscribedTopicNames !== null ||
+      !sameTarget(before.assigned, after.assigned);
+    const response = {
+      memberId,
+      memberEpoch: after.memberEpoch,
+      heartbeatIntervalMs: this.heartbeatIntervalMs(group, isWaiting),
+      assignment: sendsAssignment ? { topicPartitions: listPartitions(after.assigned) } : null,
+    };
+    return { records: update.records, response: { response, needsInitialization } };
+  }
+
+  /** Unlike in Kafka, a member that is about to get its first partitions returns early. */
+  private heartbeatIntervalMs(group: ShareGroup, isWaiting: boolean): number {
+    const { settings, context } = this.env;
+    const intervalMs = settings.shareHeartbeatIntervalMs(group.groupId);
+    if (!isWaiting) return intervalMs;
+    const assignableMs = group.assignmentTimestamp +
+      settings.shareAssignmentIntervalMs(group.groupId);
+    const delayMs = Math.ceil(assignableMs - context.now());
+    return Math.min(intervalMs, Math.max(WAITING_INTERVAL_MS_MIN, delayMs));
+  }
+
+  private updateEpoch({ group, subscriptions, records }: Update): number {
+    const { context } = this.env;
+    const bump = subscriptions !== group.subscriptions ||
+      (group.assignmentEpoch >= group.groupEpoch && group.hasUnassignedPartitions(context.image()));
+    const groupEpoch = updateGroupEpoch(group, {
+      bump,
+      nowMs: context.now(),
+      metadataHash: () => this.hasher.hash(subscriptions.topicNames),
+      epochRecord: (epoch, metadataHash) => epochRecord(group.groupId, epoch, metadataHash),
+    }, records);
+    if (groupEpoch > group.groupEpoch) this.onRebalance();
+    return groupEpoch;
+  }
+
+  /** Computes the target if it is due, and moves the member directly to its target. */
+  private reconcile(update: Update, groupEpoch: number): ShareMember {
+    const { group, member, records } = update;
+    const { groupId } = group;
+    const { context, settings } = this.env;
+    const assigns = group.assignmentEpoch < groupEpoch &&
+      group.mayAssign(settings.shareAssignmentIntervalMs(groupId), context.now());
+    const memberEpoch = assigns ? groupEpoch : group.assignmentEpoch;
+    const advances = memberEpoch !== member.memberEpoch;
+    if (!advances && groupEpoch === group.groupEpoch) return member;
+    const targets = assigns ? this.assign(update, groupEpoch) : group.targets;
+    const { topicsById } = context.image();
+    // An older target may have topics that were deleted, or that the member no longer subscribes to.
+    const assigned = new Map([...targets.get(member.memberId) ?? NO_TARGET].filter(([topicId]) => {
+      const topic = topicsById.get(topicId);
+      return topic !== undefined && member.subscribedTopicNames.has(topic.name);
+    }));
+    if (!advances && sameTarget(assigned, member.assigned)) return member;
+    const previousMemberEpoch = advances ? member.memberEpoch : member.previousMemberEpoch;
+    const next = { ...member, memberEpoch, previousMemberEpoch, assigned };
+    records.push(assignmentRecord(groupId, next));
+    return next;
+  }
+
+  private assign(update: Update, groupEpoch: number): ReadonlyMap<string, Target> {
+    const { group, member, subscriptions, records } = update;
+    const { context } = this.env;
+    const members = new Map(group.members).set(member.memberId, member);
+    const targets = assignSimple(
+      Array.from(members.values(), ({ memberId, subscribedTopicNames }) => ({
+        memberId,
+        subscribedTopicNames,
+        assigned: group.targetOf(memberId) ?? NO_TARGET,
+      })),
+      assignableTopics(group.statePartitions, subscriptions, context.image()),
+      subscriptions.type(members.size) === "homogeneous",
+    );
+    const result = { groupEpoch, nowMs: context.now(), memberIds: members.keys(), targets };
+    appendTargetRecords(group, TARGET_FORMAT, result, records);
+    return targets;
+  }
+
+  protected fenceExpired(group: ShareGroup, member: ShareMember): CoordinatorResult<GroupRecord> {
+    return { records: this.remove(group, member), response: undefined };
+  }
+
+  private remove(group: ShareGroup, member: ShareMember): GroupRecord[] {
+    const subscriptions = group.subscriptions.copy();
+    subscriptions.replace(member, null);
+    this.timersOf(group.groupId).cancelAll(member.memberId);
+    return [
+      ...memberTombstones(group, member.memberId),
+      epochRecord(group.groupId, group.groupEpoch + 1, this.hasher.hash(subscriptions.topicNames)),
+    ];
+  }
+}
+
+/** Throws UNKNOWN_MEMBER_ID or FENCED_MEMBER_EPOCH. */
+function existingMember(
+  group: ShareGroup,
+  { memberId, memberEpoch }: ShareGroupHeartbeatRequest,
+): ShareMember {
+  const member = group.requireMember(memberId);
+  if (isValidMemberEpoch(member, memberEpoch, () => true)) return member;
+  const detail = memberEpoch > member.memberEpoch
+    ? ""
+    : `, and it does not match the previous member epoch (${member.previousMemberEpoch})`;
+  throw fencedMemberEpoch(group.kind, member, memberEpoch, detail);
+}
+
+/** Omitted fields keep their values. The subscriptions are the group's own unless they change. */
+function applyRequest(
+  group: ShareGroup,
+  before: ShareMember,
+  { clientId, clientHost }: RequestOrigin,
+  request: ShareGroupHeartbeatRequest,
+): Update {
+  const names = request.subscribedTopicNames;
+  const subscribedTopicNames = names === null ? before.subscribedTopicNames : new Set(names);
+  const rackId = request.rackId ?? before.rackId;
+  const member = { ...before, rackId, clientId, clientHost, subscribedTopicNames };
+  let { subscriptions } = group;
+  const namesChanged = !sameNames(before.subscribedTopicNames, subscribedTopicNames);
+  if (namesChanged) (subscriptions = subscriptions.copy()).replace(before, member);
+  const changed = namesChanged || rackId !== before.rackId || clientId !== before.clientId ||
+    clientHost !== before.clientHost;
+  const records = changed ? [memberRecord(group.groupId, member)] : [];
+  return { group, member, subscriptions, records };
+}

@@ -1,0 +1,104 @@
+/** Manages the share groups of one shard (KIP-932). */
+import type { ImageChanges } from "../../../cluster/image/apply.ts";
+import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
+import type { ShareGroupDescribeResponse } from "../../../protocol/messages/77_share_group_describe.ts";
+import type { GroupEnvironment } from "../group_store.ts";
+import { listNamedPartitions } from "../modern/assignment.ts";
+import { requestMetadataRefreshes } from "../modern/metadata_changes.ts";
+import type { MetadataHasher } from "../modern/metadata_hash.ts";
+import { GroupLookup } from "./group_lookup.ts";
+import { ShareHeartbeats } from "./heartbeat.ts";
+import { replayShareRecord, type ShareGroupRecord } from "./replay.ts";
+import { ShareGroup } from "./share_group.ts";
+import { SIMPLE_ASSIGNOR } from "./simple_assignor.ts";
+import { StateChanges } from "./state_changes.ts";
+import type { TopicEntries } from "./state_partitions.ts";
+
+const DELETED_TOPICS_TIMER = "remove deleted topics from share groups";
+
+export type DescribedShareGroup = NonNullable<ShareGroupDescribeResponse["groups"]>[number];
+
+export class ShareGroups {
+  readonly heartbeats: ShareHeartbeats;
+  readonly state: StateChanges;
+  private readonly lookup: GroupLookup;
+
+  /** `onRebalance` is called when a heartbeat bumps a group epoch. */
+  constructor(
+    private readonly env: GroupEnvironment,
+    hasher: MetadataHasher,
+    onRebalance: () => void,
+  ) {
+    this.lookup = new GroupLookup(env.groups);
+    this.heartbeats = new ShareHeartbeats(env, this.lookup, hasher, onRebalance);
+    this.state = new StateChanges(env, this.lookup);
+  }
+
+  /** Handles ShareGroupDescribe (77). The result has GROUP_ID_NOT_FOUND for any other group type. */
+  describe(groupId: string): DescribedShareGroup {
+    try {
+      return describeGroup(this.lookup.require(groupId), this.env.context.image());
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error;
+      return { groupId, errorCode: error.code, errorMessage: error.message };
+    }
+  }
+
+  /** Returns no partitions if there is no such share group. */
+  initializedPartitions(groupId: string): TopicEntries {
+    return this.env.groups.findOfType(ShareGroup, groupId)?.statePartitions.initialized ??
+      new Map();
+  }
+
+  replay(record: ShareGroupRecord): void {
+    replayShareRecord(this.env.groups, this.lookup, record);
+  }
+
+  /** Restarts all sessions. The next heartbeat resumes an interrupted initialization. */
+  onLoaded(): void {
+    for (const group of this.env.groups.ofType(ShareGroup)) {
+      const { groupId } = group;
+      // A compacted log does not show which epoch the last initialization had.
+      group.lastStateEpoch = group.groupEpoch;
+      const timeoutMs = this.env.settings.shareSessionTimeoutMs(groupId);
+      for (const memberId of group.members.keys()) {
+        this.heartbeats.scheduleSessionTimeout(groupId, memberId, timeoutMs);
+      }
+    }
+    this.removeDeletedTopics();
+  }
+
+  onImage(image: MetadataImage, changes: ImageChanges): void {
+    requestMetadataRefreshes(this.env.groups.ofType(ShareGroup), image, changes);
+    if (changes.removedTopics.size > 0) this.removeDeletedTopics();
+  }
+
+  private removeDeletedTopics(): void {
+    const { context, groups } = this.env;
+    if (groups.ofType(ShareGroup).next().done) return;
+    context.timers.scheduleIfAbsent(DELETED_TOPICS_TIMER, 0, () => {
+      context.writeInBackground(this.state.removeDeletedTopics());
+      return { records: [], response: undefined };
+    });
+  }
+}
+
+function describeGroup(group: ShareGroup, image: MetadataImage): DescribedShareGroup {
+  return {
+    groupId: group.groupId,
+    groupState: group.stateName,
+    groupEpoch: group.groupEpoch,
+    assignmentEpoch: group.assignmentEpoch,
+    assignorName: SIMPLE_ASSIGNOR,
+    members: Array.from(group.members.values(), (member) => ({
+      memberId: member.memberId,
+      rackId: member.rackId,
+      memberEpoch: member.memberEpoch,
+      clientId: member.clientId,
+      clientHost: member.clientHost,
+      subscribedTopicNames: [...member.subscribedTopicNames],
+      assignment: { topicPartitions: listNamedPartitions(member.assigned, image) },
+    })),
+  };
+}
