@@ -27,6 +27,18 @@ type RequestedGroup = DescribeShareGroupOffsetsRequest["groups"][number];
 type DescribedGroup = NonNullable<DescribeShareGroupOffsetsResponse["groups"]>[number];
 type DescribedTopic = NonNullable<DescribedGroup["topics"]>[number];
 
+function* checkRepeats({ groups }: DescribeShareGroupOffsetsRequest): Steps<void> {
+  const counter = new ResourceCounter();
+  for (const { groupId, topics } of groups) {
+    yield;
+    if (topics === null) counter.add(groupId);
+    for (const { topicName, partitions } of topics ?? []) {
+      yield;
+      yield* counter.child(groupId).child(topicName).addAll(partitions);
+    }
+  }
+}
+
 /** Replaces null topics with the group's initialized partitions, which only its coordinator knows. */
 async function resolve(
   group: RequestedGroup,
@@ -79,8 +91,7 @@ export const describeShareGroupOffsets = apiHandler({
   api: DescribeShareGroupOffsets,
   async handle(request, context) {
     requireShareGroups(context);
-    const groupIds = request.groups.values().map(({ groupId }) => groupId);
-    await inSteps(context, new ResourceCounter().addAll(groupIds));
+    await inSteps(context, checkRepeats(request));
     const resolved = await mapAsyncInSteps(context, request.groups, (g) => resolve(g, context));
     const lookups: OffsetLookup[] = [];
     const groups: DescribedGroup[] = [];

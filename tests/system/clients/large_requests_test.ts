@@ -37,7 +37,7 @@ const STEP_OPERATIONS_PER_ELEMENT_MAX = 16;
 const ATOMIC_CASES = [
   /^(OffsetCommit|TxnOffsetCommit|OffsetDelete) /,
   /^AddPartitionsToTxn v\d+ (v3AndBelowTopics|transactions\.)/,
-  /^ConsumerGroupHeartbeat v\d+ subscribedTopicNames /,
+  /^(Consumer|Share)GroupHeartbeat v\d+ subscribedTopicNames /,
   /^CreateAcls v\d+ creations distinct/,
   /^(Incremental)?AlterConfigs v\d+ resources\.configs /,
 ];
