@@ -7,6 +7,7 @@ import { REPLICATION_THROTTLE_CONFIGS } from "./broker/replication_throttle.ts";
 import { TAKHIN_CONFIGS } from "./broker/takhin.ts";
 import { CLIENT_METRICS_CONFIGS } from "./client_metrics_configs.ts";
 import { type ConfigKey, type ConfigKeys, REQUIRED } from "./define.ts";
+import { KAFKA_GROUP_CONFIGS } from "./group_config.ts";
 import { GROUP_CONFIGS } from "./group_configs.ts";
 import { KAFKA_TOPIC_CONFIGS, TOPIC_CONFIGS, TOPIC_SYNONYMS } from "./topic/topic_configs.ts";
 
@@ -74,7 +75,7 @@ Deno.test("topic config declarations match Kafka's", () => {
 });
 
 Deno.test("group config declarations match Kafka's", () => {
-  assertEquals(toDeclarations(GROUP_CONFIGS, "-"), KAFKA_DECLARATIONS["group"]);
+  assertEquals(toDeclarations(KAFKA_GROUP_CONFIGS, "-"), KAFKA_DECLARATIONS["group"]);
 });
 
 Deno.test("client metrics config declarations match Kafka's", () => {

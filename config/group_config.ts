@@ -5,11 +5,16 @@
 import type { BrokerConfig, ConfigSynonym, ConfigValues } from "./broker_config.ts";
 import { ConfigSource } from "./broker_config.ts";
 import { BROKER_CONFIGS, type BrokerConfigName, type BrokerNumberName } from "./broker/mod.ts";
-import { type ConfigKey, declaredKey } from "./define.ts";
+import { type ConfigKey, type ConfigKeys, declaredKey } from "./define.ts";
 import { GROUP_CONFIGS, type GroupConfigName } from "./group_configs.ts";
 import { canonicalValue, ConfigError, numberOf } from "./parse.ts";
 
 export const GROUP_CONFIG_NAMES = Object.keys(GROUP_CONFIGS) as GroupConfigName[];
+
+/** The keys that Kafka has. DescribeConfigs lists the others only if they are set. */
+export const KAFKA_GROUP_CONFIGS: ConfigKeys = Object.fromEntries(
+  Object.entries<ConfigKey>(GROUP_CONFIGS).filter(([, { internal }]) => !internal),
+);
 
 /** Returns the declaration of a group key, or undefined. */
 export function groupConfigKey(name: string): ConfigKey | undefined {

@@ -2,10 +2,10 @@ import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import { BrokerConfig, checkBrokerConfigs, ConfigSource } from "./broker_config.ts";
 import {
   checkGroupConfigs,
-  GROUP_CONFIG_NAMES,
   groupConfigKey,
   groupConfigSynonyms,
   groupConfigText,
+  KAFKA_GROUP_CONFIGS,
 } from "./group_config.ts";
 import type { GroupConfigName } from "./group_configs.ts";
 import { ConfigError } from "./parse.ts";
@@ -49,7 +49,7 @@ Deno.test("groupConfigSynonyms: returns the broker's synonyms, or the default if
 
 Deno.test("the group defaults are within the broker's bounds", () => {
   check({});
-  assertEquals(GROUP_CONFIG_NAMES.length, 17);
+  assertEquals(Object.keys(KAFKA_GROUP_CONFIGS).length, 17);
 });
 
 Deno.test("checkGroupConfigs: rejects unknown keys and values of the wrong type", () => {

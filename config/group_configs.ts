@@ -10,19 +10,23 @@ const DURATION = new RegExp(
   "i",
 );
 
-function isDuration(text: string): boolean {
-  const match = DURATION.exec(text);
-  if (match === null) return false;
+const BY_DURATION = "by_duration:";
+
+/** Returns the duration in a `share.auto.offset.reset` value, or null if it has none. */
+export function offsetResetDurationMs(value: string): number | null {
+  const match = value.startsWith(BY_DURATION)
+    ? DURATION.exec(value.slice(BY_DURATION.length))
+    : null;
+  if (match === null) return null;
   const [sign, days, hours, minutes, seconds] = match.slice(1);
   const part = (digits = "0") => Number(digits.replace(",", "."));
   const total = part(days) * 86_400 + part(hours) * 3600 + part(minutes) * 60 + part(seconds);
-  return (sign === "-" ? -total : total) >= 0;
+  return (sign === "-" ? -total : total) * 1000;
 }
 
 function checkOffsetReset(value: string): string | null {
   if (value === "earliest" || value === "latest") return null;
-  const prefix = "by_duration:";
-  if (value.startsWith(prefix) && isDuration(value.slice(prefix.length))) return null;
+  if ((offsetResetDurationMs(value) ?? -1) >= 0) return null;
   return "expected earliest, latest or by_duration:PnDTnHnMn.nS";
 }
 
@@ -60,33 +64,38 @@ export const GROUP_CONFIGS = {
     doc: "Duration of a record's acquisition lock, in milliseconds. A record that is not " +
       "acknowledged in time can be delivered to another consumer.",
     min: 1000,
-    unused: UNUSED.shareGroups,
   }),
   "share.delivery.count.limit": int(5, {
     doc: "Maximum number of delivery attempts for a record.",
     min: 2,
-    unused: UNUSED.shareGroups,
   }),
   "share.partition.max.record.locks": int(2000, {
     doc: "Maximum number of record locks per share-partition.",
     min: 100,
-    unused: UNUSED.shareGroups,
   }),
   "share.auto.offset.reset": string("latest", {
     doc: 'Start offset of a new share group: "earliest", "latest", or "by_duration:" followed by ' +
       "an ISO 8601 duration.",
     check: checkOffsetReset,
-    unused: UNUSED.shareGroups,
   }),
   "share.isolation.level": string("read_uncommitted", {
     doc: "Whether records of open and aborted transactions are delivered (read_uncommitted) or " +
       "not (read_committed).",
     in: ["read_committed", "read_uncommitted"],
-    unused: UNUSED.shareGroups,
   }),
   "share.renew.acknowledge.enable": boolean(true, {
     doc: "Whether consumers can renew the acquisition lock on a record.",
-    unused: UNUSED.shareGroups,
+  }),
+  "takhin.share.retry.backoff.ms": int(0, {
+    doc: "How long a record waits before its second delivery, after it was released or its lock " +
+      "expired, in milliseconds. The delay doubles with each further delivery; 0 disables it.",
+    min: 0,
+    internal: true,
+  }),
+  "takhin.share.retry.backoff.max.ms": int(300_000, {
+    doc: "Maximum delay before a record is delivered again, in milliseconds.",
+    min: 0,
+    internal: true,
   }),
   "streams.session.timeout.ms": int(45_000, {
     doc:

@@ -486,6 +486,7 @@ export class Broker {
     this.security.stop();
     this.quotas.close();
     this.waitingFetches.stop();
+    this.services.shareLeader.stop();
     await this.coordinators.close();
     await this.server.drain("broker");
     this.tiering?.stop();
@@ -526,6 +527,7 @@ export class Broker {
     this.server.closeAll();
     this.quotas.close();
     this.waitingFetches.stop();
+    this.services.shareLeader.stop();
     this.coordinators.abandon();
     this.control.stop();
     this.tiering?.stop();

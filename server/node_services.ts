@@ -8,6 +8,8 @@ import { advertisedApis } from "../broker/dispatch/api_table.ts";
 import { BurstLimiter } from "../broker/network/burst_limiter.ts";
 import { AutoTopicCreator } from "../broker/handlers/shared/auto_topic_creation.ts";
 import { fetchRemoteOffsets } from "../broker/fetch/remote_offsets.ts";
+import { nonblockingSearch } from "../broker/handlers/shared/batch_search.ts";
+import { ShareLeader } from "../broker/share/leader/share_leader.ts";
 import { FetchSessions } from "../broker/fetch/fetch_sessions.ts";
 import type { WaitingFetches } from "../broker/fetch/waiting_fetch.ts";
 import type { NodeCounters } from "../broker/metrics/node_counters.ts";
@@ -88,6 +90,7 @@ export function nodeServices(parts: NodeComponents): Services {
     transactions,
     shareCoordinator: parts.coordinators.shareCoordinator,
     sharePersister: parts.coordinators.sharePersister,
+    shareLeader: createShareLeader(parts, batchPool),
     writeMarker,
     txnPartitions,
     fetchSessions: new FetchSessions({
@@ -119,6 +122,24 @@ export function nodeServices(parts: NodeComponents): Services {
     }),
     advertisedApis,
   };
+}
+
+function createShareLeader(parts: NodeComponents, batchPool: BatchPool): ShareLeader {
+  const { config, pacer, replicas, cipher, metadata: { loader }, environment } = parts;
+  const shareLeader = new ShareLeader({
+    config,
+    clock: environment.clock,
+    pacer,
+    logger: environment.areas.of("group"),
+    image: () => loader.image,
+    replicas,
+    cipher,
+    persister: parts.coordinators.sharePersister,
+    deadLetters: null,
+    newSearch: () => nonblockingSearch({ batchPool, pacer }),
+  });
+  loader.onImage((image, changes) => shareLeader.onImage(image, changes));
+  return shareLeader;
 }
 
 /** A node on a test file system uses no threads, so that it stays deterministic. */

@@ -154,7 +154,7 @@ export const UNAUDITED_APIS: Readonly<Record<string, string>> = {
     ListConfigResources DescribeTopicPartitions GetTelemetrySubscriptions`,
   "routine traffic of producers and consumers": `Produce OffsetCommit JoinGroup Heartbeat LeaveGroup
     SyncGroup InitProducerId AddPartitionsToTxn AddOffsetsToTxn EndTxn TxnOffsetCommit
-    ConsumerGroupHeartbeat ShareGroupHeartbeat PushTelemetry`,
+    ConsumerGroupHeartbeat ShareGroupHeartbeat PushTelemetry ShareFetch ShareAcknowledge`,
   "routine traffic between nodes": `Vote BeginQuorumEpoch EndQuorumEpoch AlterPartition
     FetchSnapshot BrokerRegistration BrokerHeartbeat AllocateProducerIds ControllerRegistration
     AssignReplicasToDirs UpdateRaftVoter InitializeShareGroupState ReadShareGroupState

@@ -82,6 +82,8 @@ const BODIES: Readonly<Record<string, Record<string, unknown>>> = {
   AlterClientQuotas: { entries: [{ entity: [{ entityType: "user", entityName: "a" }] }] },
   AlterUserScramCredentials: { deletions: [{ name: "a", mechanism: 1 }] },
   WriteTxnMarkers: { markers: [{ topics: TOPICS }] },
+  ShareFetch: { groupId: "g", memberId: "m" },
+  ShareAcknowledge: { groupId: "g", memberId: "m" },
   InitializeShareGroupState: { groupId: "g", topics: TOPICS },
   ReadShareGroupState: { groupId: "g", topics: TOPICS },
   WriteShareGroupState: { groupId: "g", topics: TOPICS },

@@ -59,6 +59,7 @@ import {
 } from "./guard.ts";
 import { METADATA_GUARDS } from "./metadata_guards.ts";
 import { SHARE_GROUP_GUARDS } from "./share_group_guards.ts";
+import { SHARE_SESSION_GUARDS } from "./share_session_guards.ts";
 import { TOPIC_GUARDS } from "./topic_guards.ts";
 import { TRANSACTION_GUARDS } from "./transaction_guards.ts";
 
@@ -141,6 +142,7 @@ const GUARDS: readonly Guard[] = [
   ...METADATA_GUARDS,
   ...GROUP_GUARDS,
   ...SHARE_GROUP_GUARDS,
+  ...SHARE_SESSION_GUARDS,
   ...TRANSACTION_GUARDS,
   ...ADMINISTRATION_GUARDS,
   fetch,

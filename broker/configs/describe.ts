@@ -179,7 +179,8 @@ function groupEntries(group: string, services: Services, options: DescribeOption
   const { image, config } = services;
   const overrides = configsOf(image, ConfigResourceType.GROUP, group);
   const defaults = options.shared.getOrCreate("groups", () => defaultGroupEntries(config, options));
-  return GROUP_CONFIG_NAMES.map((name) => {
+  const isListed = (name: string) => !groupConfigKey(name)!.internal || overrides.has(name);
+  return GROUP_CONFIG_NAMES.filter(isListed).map((name) => {
     if (!overrides.has(name)) return defaults.get(name)!;
     const value = storedGroupConfigText(name, overrides, config);
     const source = ConfigSource.GROUP_CONFIG;

@@ -79,6 +79,8 @@ import { listConfigResources } from "../handlers/74_list_config_resources.ts";
 import { describeTopicPartitions } from "../handlers/75_describe_topic_partitions.ts";
 import { shareGroupHeartbeat } from "../handlers/76_share_group_heartbeat.ts";
 import { shareGroupDescribe } from "../handlers/77_share_group_describe.ts";
+import { shareFetch } from "../handlers/78_share_fetch.ts";
+import { shareAcknowledge } from "../handlers/79_share_acknowledge.ts";
 import { addRaftVoter } from "../handlers/80_add_raft_voter.ts";
 import { removeRaftVoter } from "../handlers/81_remove_raft_voter.ts";
 import { updateRaftVoter } from "../handlers/82_update_raft_voter.ts";
@@ -169,6 +171,8 @@ const HANDLERS: readonly ApiHandler[] = [
   describeTopicPartitions,
   shareGroupHeartbeat,
   shareGroupDescribe,
+  shareFetch,
+  shareAcknowledge,
   addRaftVoter,
   removeRaftVoter,
   updateRaftVoter,

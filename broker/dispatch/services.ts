@@ -25,6 +25,7 @@ import type { NodeReports } from "../configs/node_reports.ts";
 import type { FetchSessions } from "../fetch/fetch_sessions.ts";
 import type { LogPosition, OffsetsByTopic, PartitionsByTopic } from "../fetch/remote_offsets.ts";
 import type { WaitingFetches } from "../fetch/waiting_fetch.ts";
+import type { ShareLeader } from "../share/leader/share_leader.ts";
 import type { BurstLimiter } from "../network/burst_limiter.ts";
 import type { NodeCounters } from "../metrics/node_counters.ts";
 import type { DenialLog } from "../authorization/denial_log.ts";
@@ -68,6 +69,8 @@ export interface Services {
   readonly shareCoordinator: ShareCoordinator;
   /** Reads and writes share-partition state through its coordinator, local or remote. */
   readonly sharePersister: ShareStatePersister;
+  /** The share sessions, and the share-partitions of the partitions that this broker leads. */
+  readonly shareLeader: ShareLeader;
   /** Writes transaction markers to partitions that this broker leads. */
   readonly writeMarker: WriteMarker;
   /** Adds or verifies partitions with the transaction coordinator, local or remote. */

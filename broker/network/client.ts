@@ -91,6 +91,9 @@ export class Client {
   /** Called once when the client closes its side or the connection closes. */
   onDisconnected: (() => void) | null = null;
 
+  /** The share sessions that this connection has opened, which end with it. Null if there never was one. */
+  shareSessions: Set<{ close(): void }> | null = null;
+
   constructor(
     readonly host: string,
     readonly port: number,
@@ -155,6 +158,7 @@ export class Client {
     this.delayedOperation?.complete();
     this.onDisconnected?.();
     this.onDisconnected = null;
+    this.shareSessions?.forEach((session) => session.close());
     this.deadline?.cancel();
   }
 }

@@ -53,6 +53,11 @@ export class RequestThrottle {
     this.requestTimeMs ??= this.clock.monotonic() - this.startMs;
   }
 
+  /** Whether the handler's synchronous work has ended. */
+  get isHandled(): boolean {
+    return this.requestTimeMs !== null;
+  }
+
   /** Runs work that follows a wait, and adds its duration to the request time. */
   measure<T>(work: () => T): T {
     const startMs = this.clock.monotonic();
@@ -124,9 +129,14 @@ export class RequestThrottle {
     return throttleMs;
   }
 
+  /** Whether earlier responses have used up the fetch quota. */
+  get isFetchQuotaExceeded(): boolean {
+    return (this.sensors.fetch?.record(0, this.nowMs) ?? 0) > 0;
+  }
+
   /**
-   * Like `recordFetch`, for a response from another node: the client receives the data and is
-   * throttled afterward.
+   * Like `recordFetch`, for a response from another node or with acquired records: the client
+   * receives the data and is throttled afterward.
    */
   recordRemoteFetch(bytes: number): void {
     const fetchedMs = this.sensors.fetch?.record(bytes, this.nowMs) ?? 0;

@@ -15,7 +15,6 @@ export const GROUP_SHARE_CONFIGS = {
   "group.share.max.share.sessions": int(2000, {
     doc: "Maximum number of share sessions per broker.",
     min: 1,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.session.timeout.ms": int(45_000, {
     doc: "Default session timeout, in milliseconds. A member that sends no heartbeat for this " +
@@ -61,56 +60,47 @@ export const GROUP_SHARE_CONFIGS = {
     doc: "Maximum number of delivery attempts for a record.",
     min: 2,
     max: 10,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.min.delivery.count.limit": int(2, {
     doc: "Lower bound for the group config share.delivery.count.limit.",
     min: 2,
     max: 5,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.max.delivery.count.limit": int(10, {
     doc: "Upper bound for the group config share.delivery.count.limit.",
     min: 5,
     max: 25,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.record.lock.duration.ms": int(30_000, {
     doc: "Duration of a record's acquisition lock, in milliseconds. A record that is not " +
       "acknowledged in time can be delivered to another consumer.",
     min: 1000,
     max: 3_600_000,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.min.record.lock.duration.ms": int(15_000, {
     doc: "Lower bound for the group config share.record.lock.duration.ms, in milliseconds.",
     min: 1000,
     max: 30_000,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.max.record.lock.duration.ms": int(60_000, {
     doc: "Upper bound for the group config share.record.lock.duration.ms, in milliseconds.",
     min: 30_000,
     max: 3_600_000,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.partition.max.record.locks": int(2000, {
     doc: "Maximum number of record locks per share-partition.",
     min: 100,
     max: 10_000,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.min.partition.max.record.locks": int(100, {
     doc: "Lower bound for the group config share.partition.max.record.locks.",
     min: 100,
     max: 2000,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.max.partition.max.record.locks": int(4000, {
     doc: "Upper bound for the group config share.partition.max.record.locks.",
     min: 2000,
     max: 10_000,
-    ...safeToIgnore(UNUSED.shareGroups),
   }),
   "group.share.initialize.retry.interval.ms": int(30_000, {
     doc: "Backoff before retrying the initialization of share group state, in milliseconds. Must " +

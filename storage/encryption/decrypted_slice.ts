@@ -49,6 +49,10 @@ export class DecryptedSlice extends LogSlice {
     return part.length;
   }
 
+  override subSlice(from: number, length: number): LogSlice {
+    return new DecryptedSlice(this, this.bytes.subarray(from, from + length));
+  }
+
   override isCached(): boolean {
     return true;
   }

@@ -34,6 +34,11 @@ export class LogSlice implements RecordsSource {
     );
   }
 
+  /** Returns `length` bytes from position `from` of this slice. */
+  subSlice(from: number, length: number): LogSlice {
+    return new LogSlice(this.segment, this.position + from, length, this.hasMore, this.onFailure);
+  }
+
   /** Whether `copyTo` can copy this range of the slice without waiting for the disk. */
   isCached(from: number, length: number): boolean {
     return this.guard(() => this.segment.isCached(this.position + from, length));

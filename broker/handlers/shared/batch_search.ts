@@ -1,13 +1,12 @@
 /** Searches the batches of a timestamp lookup without letting a large one block the event loop. */
-import { runToCompletion } from "../../../lib/async/pacer.ts";
+import { type Pacer, runToCompletion } from "../../../lib/async/pacer.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import {
   type BatchSearch,
   findRecord,
   type TimestampedOffset,
 } from "../../../storage/segment/segment_scan.ts";
-import type { RequestContext } from "../../dispatch/api_handler.ts";
-import { decompressIfSmall } from "../../produce/pool/batch_pool.ts";
+import { type BatchPool, decompressIfSmall } from "../../produce/pool/batch_pool.ts";
 
 /** A lookup has reached a large batch. It must be repeated once `done` has resolved. */
 export class SearchPendingError extends KafkaError {
@@ -21,7 +20,9 @@ export class SearchPendingError extends KafkaError {
 type Outcome = { readonly found: TimestampedOffset | null } | { readonly error: unknown };
 
 /** Returns the search for all attempts of one lookup. It throws `SearchPendingError`. */
-export function nonblockingSearch({ batchPool, pacer }: RequestContext["services"]): BatchSearch {
+export function nonblockingSearch(
+  { batchPool, pacer }: { readonly batchPool: BatchPool; readonly pacer: Pacer },
+): BatchSearch {
   const outcomes = new Map<string, Outcome>();
   return (batch, test) => {
     // The log may be truncated between attempts, so the offset alone does not identify a batch.

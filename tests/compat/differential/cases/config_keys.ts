@@ -6,7 +6,7 @@ import { ConfigSource } from "../../../../config/broker_config.ts";
 import { BROKER_CONFIGS } from "../../../../config/broker/mod.ts";
 import { CLIENT_METRICS_CONFIGS } from "../../../../config/client_metrics_configs.ts";
 import type { ConfigKey, ConfigKeys } from "../../../../config/define.ts";
-import { GROUP_CONFIGS } from "../../../../config/group_configs.ts";
+import { KAFKA_GROUP_CONFIGS } from "../../../../config/group_config.ts";
 import { canonicalValue } from "../../../../config/parse.ts";
 import { KAFKA_TOPIC_CONFIGS, TOPIC_SYNONYMS } from "../../../../config/topic/topic_configs.ts";
 import { CreateTopics } from "../../../../protocol/messages/19_create_topics.ts";
@@ -108,7 +108,7 @@ export async function testConfigKeys(target: Target): Promise<void> {
   await createTopic(target, TOPIC_NAME);
   await testResource(target, TOPIC, TOPIC_NAME, KAFKA_TOPIC_CONFIGS);
   await testCreation(target);
-  await testResource(target, GROUP, "keys-group", GROUP_CONFIGS);
+  await testResource(target, GROUP, "keys-group", KAFKA_GROUP_CONFIGS);
   await testResource(target, CLIENT_METRICS, "keys-metrics", CLIENT_METRICS_CONFIGS);
   for (const [name, key] of Object.entries(BROKER_CONFIGS)) {
     if (key.update === undefined || EXCLUDED.includes(name)) continue;

@@ -5,7 +5,7 @@
 import { AUTHORIZER_CONFIGS } from "../../../../config/broker/authorizer.ts";
 import { BROKER_CONFIGS } from "../../../../config/broker/mod.ts";
 import { CLIENT_METRICS_CONFIG_NAMES } from "../../../../config/client_metrics_config.ts";
-import { GROUP_CONFIG_NAMES } from "../../../../config/group_config.ts";
+import { KAFKA_GROUP_CONFIGS } from "../../../../config/group_config.ts";
 import { KAFKA_TOPIC_CONFIGS } from "../../../../config/topic/topic_configs.ts";
 import { IncrementalAlterConfigs } from "../../../../protocol/messages/44_incremental_alter_configs.ts";
 import type { Target } from "../target.ts";
@@ -58,7 +58,7 @@ const RESOURCES: [type: number, name: string, keys: readonly string[]][] = [
   [2, "values-topic", Object.keys(KAFKA_TOPIC_CONFIGS)],
   [4, "1", Object.keys(BROKER_CONFIGS).filter(isKafkaBrokerConfig)],
   [16, "values-metrics", CLIENT_METRICS_CONFIG_NAMES],
-  [32, "values-group", GROUP_CONFIG_NAMES],
+  [32, "values-group", Object.keys(KAFKA_GROUP_CONFIGS)],
 ];
 
 export async function testConfigValues(target: Target): Promise<void> {

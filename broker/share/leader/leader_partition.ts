@@ -1,0 +1,344 @@
+/**
+ * A share-partition on the leader of its partition: loads its state, reads the records to acquire,
+ * and serves waiting fetches in the order of their arrival.
+ *
+ * It is unloaded when no session uses it and all its writes are done, so that consumers that start
+ * after an offset reset get the new state.
+ */
+import type { Partition, PartitionWatcher } from "../../../cluster/replicas/partition.ts";
+import { RemotePendingError } from "../../../cluster/replicas/partition_tier.ts";
+import {
+  type AcquireLimits,
+  lastWantedOffset,
+} from "../../../coordinator/share/partition/acquisition.ts";
+import type { AcquiredRange } from "../../../coordinator/share/partition/record_states.ts";
+import type { LockOwner } from "../../../coordinator/share/partition/runs.ts";
+import { SharePartition } from "../../../coordinator/share/partition/share_partition.ts";
+import { toClientError } from "../../../coordinator/share/partition/state_errors.ts";
+import type { SharePartitionKey, StoredState } from "../../../coordinator/share/persister.ts";
+import type { Timer } from "../../../lib/async/clock.ts";
+import type { Steps } from "../../../lib/async/pacer.ts";
+import { codeOf, ErrorCode, KafkaError } from "../../../protocol/errors.ts";
+import type { LogSlice } from "../../../storage/log/log_slice.ts";
+import type { ShareEnvironment } from "./environment.ts";
+import type { ShareGroupConfig } from "./group_config.ts";
+import { type RecordRead, RecordReader } from "./record_reader.ts";
+import type { Task } from "./scheduling.ts";
+import { findStartOffset, type StartOffsetSource } from "./start_offset.ts";
+import type { TopicShareStats } from "./stats.ts";
+
+/** How long failing writes keep a share-partition loaded after its last session has ended. */
+const LINGER_MS_MAX = 300_000;
+
+/**
+ * A session can outlive its member, so an empty group's offsets can be reset while they are loaded.
+ * After a pause of this length, the loaded state is compared with the stored one.
+ */
+const UNVERIFIED_IDLE_MS_MAX = 2000;
+
+export interface WaitingShareFetch {
+  /** Called when the share-partition may have records for the fetch, or has been unloaded. */
+  serve(source: LeaderPartition): Steps<void>;
+}
+
+export interface ByteLimits {
+  /** This partition's part of the response. Its first batch may exceed it. */
+  readonly bytesMax: number;
+  readonly decryptedBytesMax: number;
+  /** Nothing is acquired if the batches exceed this. */
+  readonly remainingBytes: number;
+}
+
+export interface Delivery {
+  readonly acquired: readonly AcquiredRange[];
+  readonly records: LogSlice;
+}
+
+/** "skipped" means that only aborted or deleted offsets were found, and that more may follow. */
+export type AcquireResult = Delivery | "skipped" | "unavailable" | "too large";
+
+export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSource {
+  /** Null while the state is loading. */
+  loaded: SharePartition | null = null;
+  /** The error with which loading has failed. */
+  failure: KafkaError | null = null;
+  isClosed = false;
+  /** Set while the loaded state is compared with the stored one. */
+  isVerifying = false;
+  readonly stats: TopicShareStats;
+  private readonly waiting = new Set<WaitingShareFetch>();
+  private readonly reader: RecordReader;
+  private sessionCount = 0;
+  private leaderEpoch: number;
+  private lastUsedMs = 0;
+  /** Whether the last read returned nothing, so that the next waiting fetch need not try. */
+  private isStalled = false;
+  private linger: Timer | null = null;
+  private onChange: (() => void) | null = null;
+
+  constructor(
+    /** Identifies the topic partition within the group. */
+    readonly id: string,
+    readonly key: SharePartitionKey,
+    readonly partition: Partition,
+    private readonly environment: ShareEnvironment,
+    private readonly onClosed: (closed: LeaderPartition) => void,
+  ) {
+    this.leaderEpoch = partition.leaderEpoch;
+    this.stats = environment.stats.of(partition.topic);
+    this.reader = new RecordReader(environment, partition, () => !this.isClosed, this.schedule);
+    partition.watch(this);
+    void this.load();
+  }
+
+  private readonly schedule = (): void => this.environment.queue.add(this);
+
+  get config(): ShareGroupConfig {
+    return this.environment.configOf(this.key.groupId);
+  }
+
+  get waitingCount(): number {
+    return this.waiting.size;
+  }
+
+  private async load(): Promise<void> {
+    const { environment: { options, stats, stateReads }, key, leaderEpoch } = this;
+    const startMs = options.clock.monotonic();
+    try {
+      const stored = await stateReads.whenFree(async () => {
+        this.requireOpen();
+        return await options.persister.read(key, leaderEpoch).catch((error) => {
+          throw toClientError(error);
+        });
+      });
+      const startOffset = stored.startOffset >= 0
+        ? stored.startOffset
+        : await findStartOffset(this, this.config.offsetReset, options);
+      this.requireOpen();
+      this.start(leaderEpoch, stored, startOffset);
+      stats.loads++;
+      stats.loadMs += this.lastUsedMs - startMs;
+    } catch (error) {
+      if (!(error instanceof KafkaError)) this.environment.logUnexpected(error);
+      if (!this.isClosed) this.failure = error instanceof KafkaError ? error : toClientError(error);
+      this.close();
+    }
+    this.schedule();
+  }
+
+  private start(leaderEpoch: number, stored: StoredState, startOffset: number): void {
+    const { environment, key, partition: { log, imported } } = this;
+    const { clock, logger, persister, deadLetters } = environment.options;
+    this.lastUsedMs = clock.monotonic();
+    this.loaded = new SharePartition(key, leaderEpoch, stored, startOffset, {
+      clock,
+      logger,
+      persister,
+      deadLetters,
+      get settings() {
+        return environment.configOf(key.groupId);
+      },
+      onDue: this.schedule,
+      onWritten: () => {
+        this.lastUsedMs = clock.monotonic();
+        if (this.waiting.size > 0 || this.sessionCount === 0 || !this.isOpen) this.schedule();
+      },
+    });
+    const { endOffset } = this.loaded.states;
+    if (imported !== null || endOffset <= log.logEndOffset) return;
+    logger.warn(
+      "share group state is beyond the log end offset, so records up to its end offset may be " +
+        "skipped; reset the group's offsets to receive them",
+      { group: key.groupId, partition: log.name, endOffset, logEndOffset: log.logEndOffset },
+    );
+  }
+
+  /**
+   * Unloads the share-partition if it is stale, and returns whether it is still loaded or loading.
+   * If a leader epoch was skipped, another broker may have led the partition in it.
+   */
+  get isOpen(): boolean {
+    if (this.isClosed) return false;
+    const { partition, leaderEpoch } = this;
+    const isCurrent = partition.hasLedSince(leaderEpoch) &&
+      partition.leaderEpoch <= leaderEpoch + 1 && !partition.isHeld && !partition.log.isOffline &&
+      this.loaded?.isClosed !== true;
+    if (isCurrent) this.leaderEpoch = partition.leaderEpoch;
+    else this.close();
+    return isCurrent;
+  }
+
+  requireOpen(): void {
+    if (!this.isOpen) throw new KafkaError("NOT_LEADER_OR_FOLLOWER");
+  }
+
+  nextChange(): Promise<void> {
+    return new Promise((resolve) => this.onChange = resolve);
+  }
+
+  partitionChanged(): void {
+    this.onChange?.();
+    this.onChange = null;
+    if (!this.isOpen || this.loaded === null) return;
+    const hasLostRecords = this.partition.log.logStartOffset > this.loaded.states.startOffset;
+    if (hasLostRecords || this.waiting.size > 0) this.schedule();
+  }
+
+  /** Registers a session that fetches from this share-partition. */
+  attach(): void {
+    this.sessionCount++;
+    this.linger?.cancel();
+    this.linger = null;
+    this.lastUsedMs = -Infinity;
+  }
+
+  detach(): void {
+    if (--this.sessionCount === 0) this.schedule();
+  }
+
+  /** Called by each fetch before it acquires. */
+  markUsed(nowMs: number): void {
+    const wasIdle = this.waiting.size === 0 && nowMs - this.lastUsedMs > UNVERIFIED_IDLE_MS_MAX;
+    this.lastUsedMs = nowMs;
+    if (wasIdle && this.loaded !== null && !this.isVerifying) void this.verify(this.loaded);
+  }
+
+  /** A group that was deleted and created again can have the same state epoch, but no start offset. */
+  private async verify({ stateEpoch, storedStartOffset }: SharePartition): Promise<void> {
+    const { environment: { options: { persister, logger }, stateReads }, key } = this;
+    this.isVerifying = true;
+    try {
+      const stored = await stateReads.whenFree(() => persister.readSummary(key));
+      if (stored.stateEpoch !== stateEpoch || stored.startOffset < storedStartOffset) this.close();
+    } catch (error) {
+      // If the state is stale, the next write is fenced.
+      logger.debug("failed to verify share-partition state", { ...key, error: String(error) });
+    }
+    this.isVerifying = false;
+    this.schedule();
+  }
+
+  /** Whether a read may find records. An imported log learns of new records only by being read. */
+  get hasRecords(): boolean {
+    const offset = this.loaded?.fetchOffset ?? null;
+    if (offset === null) return false;
+    const { partition } = this;
+    return partition.imported !== null || offset < partition.upperOffset(this.config.isolation);
+  }
+
+  /** Whether earlier fetches are about to be served, so that a new one must not overtake them. */
+  get isServing(): boolean {
+    return this.waiting.size > 0 && this.environment.queue.has(this);
+  }
+
+  /** Requires `hasRecords`. Throws `KafkaError`. */
+  countBytes(bytesMax: number): number {
+    const offset = this.loaded!.fetchOffset!;
+    const { isolation } = this.config;
+    const request = { offset, wantedOffset: offset, isolation, bytesMax, decryptedBytesMax: 0 };
+    return this.inRange(request, () => this.reader.countBytes(request)) ?? 0;
+  }
+
+  /** Throws `KafkaError` if the records cannot be read. */
+  acquire(owner: LockOwner, limits: AcquireLimits, bytes: ByteLimits): AcquireResult {
+    if (!this.isOpen || !this.hasRecords) return "unavailable";
+    const { config, environment: { batchIndex } } = this;
+    const loaded = this.loaded!;
+    const offset = loaded.fetchOffset!;
+    const request: RecordRead = {
+      offset,
+      wantedOffset: lastWantedOffset(loaded.states, offset, limits, config),
+      isolation: config.isolation,
+      bytesMax: bytes.bytesMax,
+      decryptedBytesMax: bytes.decryptedBytesMax,
+    };
+    const slice = this.inRange(request, () => this.reader.read(request));
+    if (slice !== null && slice.byteLength > bytes.remainingBytes) return "too large";
+    const acquired = slice === null ? [] : loaded.acquire(owner, batchIndex, limits);
+    if (acquired.length > 0) {
+      const { firstOffset } = acquired[0];
+      const records = batchIndex.sliceOf(slice!, firstOffset, acquired.at(-1)!.lastOffset);
+      return { acquired, records };
+    }
+    this.isStalled = loaded.fetchOffset === offset;
+    return this.isStalled ? "unavailable" : "skipped";
+  }
+
+  /** An offset below the log start moves the start offset. One beyond the end waits for records. */
+  private inRange<T>({ offset }: RecordRead, read: () => T): T | null {
+    const { partition } = this;
+    try {
+      partition.requireNotIsolated();
+      return read();
+    } catch (error) {
+      if (codeOf(error) !== ErrorCode.OFFSET_OUT_OF_RANGE) throw error;
+    }
+    try {
+      const startOffset = partition.imported?.range().startOffset ?? partition.log.logStartOffset;
+      if (startOffset > offset) this.loaded!.advanceTo(startOffset);
+    } catch (error) {
+      if (!(error instanceof RemotePendingError)) throw error;
+    }
+    return null;
+  }
+
+  release(owner: LockOwner): void {
+    this.loaded?.release(owner);
+    this.schedule();
+  }
+
+  addWaiting(fetch: WaitingShareFetch): void {
+    this.waiting.add(fetch);
+    if (this.isClosed || this.hasRecords) this.schedule();
+  }
+
+  removeWaiting(fetch: WaitingShareFetch, nowMs: number): void {
+    if (this.waiting.delete(fetch)) this.lastUsedMs = nowMs;
+  }
+
+  /** Serves the waiting fetches again, for example after a change of the group's configs. */
+  wake(): void {
+    if (this.waiting.size > 0) this.schedule();
+  }
+
+  *run(): Steps<void> {
+    if (this.isOpen && this.loaded !== null) {
+      if (this.partition.imported === null) {
+        this.loaded.advanceTo(this.partition.log.logStartOffset);
+      }
+      this.loaded.runDueWork();
+    }
+    this.isStalled = false;
+    // Fetches that arrive in the meantime queue this task again, so others get their turn first.
+    let turns = this.waiting.size;
+    for (const fetch of this.waiting) {
+      if (this.isClosed) this.waiting.delete(fetch);
+      else if (turns-- === 0 || this.isStalled || this.isVerifying || !this.hasRecords) break;
+      yield* fetch.serve(this);
+      yield;
+    }
+    if (this.sessionCount === 0 && !this.isClosed) this.unloadIfSettled();
+  }
+
+  private unloadIfSettled(): void {
+    if (this.loaded === null) return;
+    if (this.loaded.isSettled) return this.close();
+    this.linger ??= this.environment.options.clock.schedule(LINGER_MS_MAX, () => {
+      this.linger = null;
+      if (this.loaded!.states.acquiredCount === 0) this.close();
+      else this.schedule();
+    });
+  }
+
+  /** Unloads the share-partition. Waiting fetches load it again, or respond with an error. */
+  close(): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.linger?.cancel();
+    this.loaded?.close();
+    this.partition.unwatch(this);
+    this.onClosed(this);
+    this.onChange?.();
+    if (this.waiting.size > 0) this.schedule();
+  }
+}

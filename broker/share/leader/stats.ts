@@ -1,0 +1,35 @@
+/** The counters of share fetches and acknowledgements on this broker (KIP-1103). */
+import {
+  type AcknowledgementBatch,
+  AcknowledgeType,
+} from "../../../coordinator/share/partition/acknowledgements.ts";
+
+/** Like the counters of Fetch, these count the partitions in requests. */
+export class TopicShareStats {
+  fetches = 0;
+  failedFetches = 0;
+  acknowledgements = 0;
+  failedAcknowledgements = 0;
+}
+
+export class ShareStats {
+  /** The number of acknowledged offsets, indexed by `AcknowledgeType`. */
+  readonly acknowledged: number[] = Object.values(AcknowledgeType).map(() => 0);
+  /** By topic name. It has only topics that exist. */
+  readonly topics = new Map<string, TopicShareStats>();
+  loads = 0;
+  loadMs = 0;
+
+  of(topic: string): TopicShareStats {
+    let stats = this.topics.get(topic);
+    if (stats === undefined) this.topics.set(topic, stats = new TopicShareStats());
+    return stats;
+  }
+
+  recordAcknowledged(batches: readonly AcknowledgementBatch[]): void {
+    for (const { firstOffset, lastOffset, acknowledgeTypes: types } of batches) {
+      const count = types.length === 1 ? lastOffset - firstOffset + 1 : 1;
+      for (const type of types) this.acknowledged[type] += count;
+    }
+  }
+}

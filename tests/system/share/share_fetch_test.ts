@@ -1,0 +1,201 @@
+/** ShareFetch and ShareAcknowledge on a real node: sessions, waiting, and the start offset. */
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
+import { ErrorCode } from "../../../protocol/errors.ts";
+import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
+import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
+import { AlterClientQuotas } from "../../../protocol/messages/49_alter_client_quotas.ts";
+import { batchOf, produceBatch } from "../../support/wire_records.ts";
+import { ACCEPT, REJECT, RELEASE, RENEW, ShareNode, WireMember } from "./wire_member.ts";
+
+const produce = ({ admin }: ShareNode, ...values: string[]) =>
+  produceBatch(admin, "t", batchOf(values));
+
+const summary = (node: ShareNode) => node.services.sharePersister.readSummary(node.key);
+
+Deno.test("share fetch: members get disjoint records, and acknowledgements survive a crash", async () => {
+  await using node = await ShareNode.start();
+  for (const values of [["a", "b"], ["c", "d"], ["e"]]) await produce(node, ...values);
+  const [a, b] = [await node.member("a"), await node.member("b")];
+  const first = await a.fetch({ maxRecords: 1 });
+  assertEquals([first.ranges, first.values], [["0-1#1"], ["a", "b"]]);
+  const second = await b.fetch({ maxRecords: 1, shareAcquireMode: 1 });
+  assertEquals([second.ranges, second.values], [["2-2#1"], ["c", "d"]]);
+  assertEquals(await b.acknowledge([[0, 1, ACCEPT]]), "INVALID_RECORD_STATE");
+  assertEquals(await b.acknowledge([[2, 2, RENEW]]), "INVALID_REQUEST");
+  assertEquals(await b.acknowledge([[2, 2, RENEW]], { isRenewAck: true }), "NONE");
+  assertEquals(await b.acknowledge([[2, 2, REJECT]]), "NONE");
+  assertEquals(await a.acknowledge([[0, 1, RELEASE, ACCEPT]]), "NONE");
+  await node.node.restart({ crash: true });
+  assertEquals(await (await node.member("c")).ranges(), ["0-0#2", "3-4#1"]);
+});
+
+Deno.test("share sessions: epochs and the session limit are enforced", async () => {
+  await using node = await ShareNode.start({ broker: { "group.share.max.share.sessions": "1" } });
+  const [a, b] = [await node.member("a"), await node.member("b")];
+  const errorOf = async (member: WireMember, options: Parameters<WireMember["fetch"]>[0]) =>
+    (await member.fetch({ maxWaitMs: 0, ...options })).error;
+  assertEquals(await errorOf(a, { shareSessionEpoch: 1 }), "SHARE_SESSION_NOT_FOUND");
+  const open = { shareSessionEpoch: 0 };
+  assertEquals(await errorOf(a, { ...open, acks: [[0, 0, ACCEPT]] }), "INVALID_REQUEST");
+  assertEquals(await errorOf(a, { ...open, memberId: "x".repeat(37) }), "INVALID_REQUEST");
+  assertEquals(await errorOf(a, { ...open, isRenewAck: true }), "INVALID_REQUEST");
+  assertEquals(await errorOf(a, open), "NONE");
+  assertEquals(await errorOf(a, { shareSessionEpoch: 2 }), "INVALID_SHARE_SESSION_EPOCH");
+  assertEquals(await a.acknowledge([], open), "INVALID_SHARE_SESSION_EPOCH");
+  assertEquals(await errorOf(b, { ...open, maxWaitMs: 1 }), "SHARE_SESSION_LIMIT_REACHED");
+  assertEquals(await a.close(), "NONE");
+  assertEquals(await errorOf(b, open), "NONE");
+});
+
+Deno.test("share sessions: a restart keeps the records, and closing releases those of forgotten partitions", async () => {
+  await using node = await ShareNode.start();
+  await produce(node, "a", "b");
+  const [old, a, b] = [await node.member("a"), await node.member("a"), await node.member("b")];
+  assertEquals(await old.ranges(), ["0-1#1"]);
+  assertEquals(await a.ranges({ maxWaitMs: 0 }), []);
+  old.client.close();
+  const forgottenTopicsData = [{ topicId: node.topicId, partitions: [0] }];
+  assertEquals(await a.ranges({ topics: [], forgottenTopicsData }), []);
+  assertEquals(await a.acknowledge([[0, 0, ACCEPT]]), "NONE");
+  const waiting = b.ranges();
+  await node.untilWaiting(1);
+  await a.close();
+  assertEquals(await waiting, ["1-1#2"]);
+});
+
+Deno.test("waiting share fetches: are served in order, and only while there are records", async () => {
+  await using node = await ShareNode.start();
+  const members = await Promise.all(["a", "gone", "b", "c"].map((id) => node.member(id)));
+  const fetches: Promise<string[] | null>[] = [];
+  for (const member of members) {
+    fetches.push(member.ranges({ maxRecords: 1, shareAcquireMode: 1 }).catch(() => null));
+    await node.untilWaiting(fetches.length);
+  }
+  members[1].client.close();
+  await node.untilWaiting(3);
+  await produce(node, "x", "y");
+  assertEquals(await Promise.all(fetches.slice(0, 3)), [["0-0#1"], null, ["1-1#1"]]);
+  await node.untilWaiting(1);
+  await members[0].acknowledge([[0, 0, RELEASE]]);
+  assertEquals(await fetches[3], ["0-0#2"]);
+  const waiting = members[0].ranges();
+  members[2].client.close();
+  assertEquals(await waiting, ["1-1#2"]);
+});
+
+Deno.test("waiting share fetches: wake when the window moves, a backoff ends, or MinBytes is reached", async () => {
+  await using node = await ShareNode.start();
+  await node.configure({ "share.partition.max.record.locks": "100" });
+  await produce(node, ...Array<string>(100).fill("x"));
+  await produce(node, "y");
+  const [a, b] = [await node.member("a"), await node.member("b")];
+  assertEquals(await a.ranges(), ["0-99#1"]);
+  const blocked = b.ranges();
+  await node.untilWaiting(1);
+  await a.acknowledge([[0, 99, ACCEPT]]);
+  assertEquals(await blocked, ["100-100#1"]);
+
+  await node.configure({ "takhin.share.retry.backoff.ms": "20" });
+  assertEquals(await b.ranges({ acks: [[100, 100, RELEASE]] }), ["100-100#2"]);
+
+  const large = a.ranges({ minBytes: 1000 });
+  await node.untilWaiting(1);
+  await produce(node, "small");
+  await produce(node, "z".repeat(1000));
+  assertEquals(await large, ["101-102#1"]);
+  await produce(node, "small");
+  assertEquals(await a.ranges({ minBytes: 1000, maxWaitMs: 5 }), ["103-103#1"]);
+});
+
+Deno.test("share.auto.offset.reset: the start offset is stored before anything is acknowledged", async () => {
+  await using node = await ShareNode.start({ startOffset: -1 });
+  await produce(node, "old");
+  const cases = [["latest", 1], ["earliest", 0], ["by_duration:PT1S", 1], [
+    "by_duration:P9999D",
+    0,
+  ]];
+  for (const [i, [reset, startOffset]] of cases.entries()) {
+    await node.services.sharePersister.initialize(node.key, i + 2, -1);
+    await node.configure({ "share.auto.offset.reset": String(reset) });
+    const member = await node.member("a");
+    await member.fetch({ maxWaitMs: 0 });
+    await member.close();
+    await node.untilUnloaded();
+    assertEquals((await summary(node)).startOffset, startOffset, String(reset));
+  }
+});
+
+Deno.test("share fetch: a new member gets the reset offsets, even if an old session remains", async () => {
+  await using node = await ShareNode.start();
+  await produce(node, "a", "b");
+  const old = await node.member("old");
+  await old.ranges();
+  await old.acknowledge([[0, 1, ACCEPT]]);
+  await node.services.sharePersister.initialize(node.key, 2, 1);
+  const member = await node.member("new");
+  assertEquals(await member.ranges(), ["1-1#1"]);
+
+  await node.services.sharePersister.initialize(node.key, 3, 0);
+  assertEquals(await member.acknowledge([[1, 1, ACCEPT]]), "NOT_LEADER_OR_FOLLOWER");
+  assertEquals(await member.ranges(), ["0-1#1"]);
+});
+
+Deno.test("share fetch: waits at a start offset beyond the log end, and skips deleted records", async () => {
+  await using node = await ShareNode.start({ startOffset: 2 });
+  const member = await node.member("a");
+  const waiting = member.ranges();
+  await node.untilWaiting(1);
+  await produce(node, "a", "b", "c");
+  assertEquals(await waiting, ["2-2#1"]);
+
+  await produce(node, "d", "e", "f");
+  const topics = [{ name: "t", partitions: [{ partitionIndex: 0, offset: 5 }] }];
+  await node.admin.request(DeleteRecords, 2, { topics, timeoutMs: 10_000 });
+  await waitUntil(async () => (await summary(node)).startOffset === 5);
+  assertEquals(await member.ranges({ acks: [[2, 2, ACCEPT]] }), ["5-5#1"]);
+});
+
+Deno.test("share fetch: an unknown, uninitialized or deleted partition fails alone", async () => {
+  await using node = await ShareNode.start({ partitions: 2 });
+  await produce(node, "a");
+  const member = await node.member("a");
+  await member.ranges();
+  await member.acknowledge([[0, 0, RELEASE]]);
+  const topics = [
+    { topicId: "AAAAAAAAAAAAAAAAAAAABw", partitions: [{ partitionIndex: 0 }] },
+    { topicId: node.topicId, partitions: [{ partitionIndex: 9 }] },
+  ];
+  const { responses } = await member.request({ topics });
+  assertEquals(
+    responses.flatMap(({ partitions }) => partitions)
+      .map((each) => [each.errorCode, each.acquiredRecords.length]).sort(),
+    [[0, 1], [ErrorCode.UNKNOWN_TOPIC_ID, 0], [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 0]],
+  );
+  const second = [{ topicId: node.topicId, partitions: [{ partitionIndex: 1 }] }];
+  const other = await node.member("b");
+  assertEquals((await other.fetch({ topics: second })).error, "UNKNOWN_SERVER_ERROR");
+
+  const waiting = (await node.member("c")).fetch();
+  await node.untilWaiting(1);
+  await node.admin.request(DeleteTopics, 6, { topics: [{ name: "t" }], timeoutMs: 10_000 });
+  assertEquals((await waiting).error, "UNKNOWN_TOPIC_ID");
+  await node.untilUnloaded();
+});
+
+Deno.test("share fetch: a client over its quota acquires nothing", async () => {
+  await using node = await ShareNode.start();
+  for (let i = 0; i < 2; i++) await produce(node, "x".repeat(50_000));
+  const entity = [{ entityType: "client-id", entityName: "slow" }];
+  const ops = [{ key: "consumer_byte_rate", value: 100 }];
+  await node.admin.request(AlterClientQuotas, 1, { entries: [{ entity, ops }] });
+  await waitUntil(() => node.services.quotas.areEnabled);
+  const slow = async (id: string) =>
+    await new WireMember(await node.node.connect("slow"), node.topicId, id).request();
+  const first = await slow("a");
+  assertEquals(first.responses[0].partitions[0].acquiredRecords.length, 1);
+  const second = await slow("b");
+  assert(first.throttleTimeMs > 0 && second.throttleTimeMs > 0);
+  assertEquals(second.responses, []);
+  assertEquals(await (await node.member("c")).ranges(), ["1-1#1"]);
+});
