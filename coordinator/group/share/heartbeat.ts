@@ -28,7 +28,7 @@ import { assignSimple } from "./simple_assignor.ts";
 import { assignableTopics, uninitializedTopics } from "./state_partitions.ts";
 
 /** The shortest heartbeat interval of a member that waits for its first partitions. */
-export const WAITING_INTERVAL_MS_MIN = 250;
+const WAITING_INTERVAL_MS_MIN = 250;
 
 const TARGET_FORMAT: TargetFormat<Target> = {
   empty: NO_TARGET,
@@ -115,20 +115,20 @@ export class ShareHeartbeats extends MemberTimeouts<ShareGroup, ShareMember> {
     const response = {
       memberId,
       memberEpoch: after.memberEpoch,
-      heartbeatIntervalMs: this.heartbeatIntervalMs(group, isWaiting),
+      heartbeatIntervalMs: this.heartbeatIntervalMs(group, after, isWaiting),
       assignment: sendsAssignment ? { topicPartitions: listPartitions(after.assigned) } : null,
     };
     return { records: update.records, response: { response, needsInitialization } };
   }
 
   /** Unlike in Kafka, a member that is about to get its first partitions returns early. */
-  private heartbeatIntervalMs(group: ShareGroup, isWaiting: boolean): number {
+  private heartbeatIntervalMs(group: ShareGroup, member: ShareMember, isWaiting: boolean): number {
     const { settings, context } = this.env;
     const intervalMs = settings.shareHeartbeatIntervalMs(group.groupId);
     if (!isWaiting) return intervalMs;
-    const assignableMs = group.assignmentTimestamp +
-      settings.shareAssignmentIntervalMs(group.groupId);
-    const delayMs = Math.ceil(assignableMs - context.now());
+    const hasJustAssigned = member.memberEpoch > group.assignmentEpoch;
+    const elapsedMs = hasJustAssigned ? 0 : context.now() - group.assignmentTimestamp;
+    const delayMs = Math.ceil(settings.shareAssignmentIntervalMs(group.groupId) - elapsedMs);
     return Math.min(intervalMs, Math.max(WAITING_INTERVAL_MS_MIN, delayMs));
   }
 

@@ -5,14 +5,20 @@ import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
 import { ListGroups } from "../../../protocol/messages/16_list_groups.ts";
+import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { DeleteGroups } from "../../../protocol/messages/42_delete_groups.ts";
+import { UpdateFeatures } from "../../../protocol/messages/57_update_features.ts";
 import { ShareGroupHeartbeat } from "../../../protocol/messages/76_share_group_heartbeat.ts";
 import { ShareGroupDescribe } from "../../../protocol/messages/77_share_group_describe.ts";
 import { DescribeShareGroupOffsets } from "../../../protocol/messages/90_describe_share_group_offsets.ts";
 import { AlterShareGroupOffsets } from "../../../protocol/messages/91_alter_share_group_offsets.ts";
 import { DeleteShareGroupOffsets } from "../../../protocol/messages/92_delete_share_group_offsets.ts";
+import { ClusterClient, GROUP } from "../../support/cluster_client.ts";
 import { createTopic, TestBroker } from "../../support/test_broker.ts";
+import { TestCluster } from "../../support/test_cluster.ts";
 import type { WireClient } from "../../support/wire_client.ts";
+import { batchOf, produceBatch } from "../../support/wire_records.ts";
 
 const SETTINGS = {
   "offsets.topic.num.partitions": "1",
@@ -37,7 +43,7 @@ const heartbeat = (client: WireClient, memberEpoch: number, subscribedTopicNames
     subscribedTopicNames,
   });
 
-/** Joins again and again until the member has `count` partitions. */
+/** Joins repeatedly until the member has `count` partitions. */
 const join = (client: WireClient, count: number) =>
   waitFor(async () => {
     const response = await heartbeat(client, 0);
@@ -121,4 +127,74 @@ Deno.test("share groups: a group is joined, reset and deleted, and each reset fe
     assertEquals(await deleteGroup(), ErrorCode.GROUP_ID_NOT_FOUND);
     await join(client, 2);
   });
+});
+
+Deno.test("share groups: the lag omits completed and deleted records, and share.version 0 disables the APIs", async () => {
+  await using node = await TestBroker.start(SETTINGS);
+  const client = await node.connect();
+  const topicId = await createTopic(client, "t");
+  await waitForCoordinator(client);
+  await produceBatch(client, "t", batchOf([..."0123456789"]));
+  await alter(client, { 0: 1 });
+  assertEquals(await offsetsOf(client), [[0, 1, 9]]);
+  await node.broker["services"].sharePersister.write({ groupId, topicId, partition: 0 }, {
+    stateEpoch: 1,
+    leaderEpoch: 0,
+    startOffset: 1,
+    deliveryCompleteCount: 4,
+    stateBatches: [{ firstOffset: 3, lastOffset: 6, deliveryState: 2, deliveryCount: 1 }],
+  });
+  assertEquals(await offsetsOf(client), [[0, 1, 5]]);
+  const topics = [{ name: "t", partitions: [{ partitionIndex: 0, offset: 5 }] }];
+  await client.request(DeleteRecords, 2, { topics, timeoutMs: 10_000 });
+  assertEquals(await offsetsOf(client), [[0, 1, 3]]);
+
+  const featureUpdates = [{ feature: "share.version", maxVersionLevel: 0, upgradeType: 2 }];
+  await client.request(UpdateFeatures, 2, { featureUpdates, timeoutMs: 10_000 });
+  await waitUntil(async () =>
+    (await alter(client, {})).errorCode === ErrorCode.UNSUPPORTED_VERSION
+  );
+  assertEquals((await heartbeat(client, 0)).errorCode, ErrorCode.UNSUPPORTED_VERSION);
+});
+
+Deno.test("share groups: members and offsets survive a coordinator failover, and a lost leader's lag is unknown", async () => {
+  await using cluster = await TestCluster.start(3, () => SETTINGS);
+  const client = new ClusterClient(cluster);
+  const ids = cluster.nodes.map(({ id }) => id);
+  const assignments = ids.map((id, partitionIndex) => ({ partitionIndex, brokerIds: [id] }));
+  await client.request(
+    () => client.node(1),
+    CreateTopics,
+    7,
+    {
+      topics: [{ name: "t", numPartitions: -1, replicationFactor: -1, assignments }],
+      timeoutMs: 10_000,
+    },
+    ({ topics }) => topics[0].errorCode,
+  );
+  for (const [partition, id] of ids.entries()) {
+    await waitUntil(async () =>
+      (await produceBatch(client.node(id), "t", batchOf([..."012"]), { partition })).errorCode === 0
+    );
+  }
+  const first = await client.coordinator(GROUP, groupId);
+  await waitForCoordinator(client.node(first));
+  await alter(client.node(first), { 0: 1, 1: 1, 2: 1 });
+  const { memberEpoch } = await join(client.node(first), 3);
+  const hasLags = (id: number, lags: number[]) =>
+    waitUntil(async () =>
+      String(await offsetsOf(client.node(id))) === String(lags.map((lag, i) => [i, 1, lag]))
+    );
+  await hasLags(first, [2, 2, 2]);
+
+  client.kill(first);
+  const request = { groupId, memberId: "m", memberEpoch };
+  const resumed = await client
+    .atCoordinator([GROUP, groupId], ShareGroupHeartbeat, 1, request, (each) => each.errorCode);
+  assertEquals([resumed.errorCode, resumed.memberEpoch, resumed.assignment], [
+    0,
+    memberEpoch,
+    null,
+  ]);
+  await hasLags(await client.coordinator(GROUP, groupId), ids.map((id) => id === first ? -1 : 2));
 });
