@@ -6,6 +6,7 @@ import { ONE_NODE_DEFAULTS } from "./broker/one_node_defaults.ts";
 import { REPLICATION_THROTTLE_CONFIGS } from "./broker/replication_throttle.ts";
 import { TAKHIN_CONFIGS } from "./broker/takhin.ts";
 import { CLIENT_METRICS_CONFIGS } from "./client_metrics_configs.ts";
+import { DEAD_LETTER_BROKER_CONFIGS } from "./broker/dead_letters.ts";
 import { type ConfigKey, type ConfigKeys, REQUIRED } from "./define.ts";
 import { KAFKA_GROUP_CONFIGS } from "./group_config.ts";
 import { GROUP_CONFIGS } from "./group_configs.ts";
@@ -58,6 +59,7 @@ Deno.test("Takhin's broker defaults differ from Kafka's only in ONE_NODE_DEFAULT
   }
   const takhinKeys = [
     ...Object.keys({ ...TAKHIN_CONFIGS, ...REPLICATION_THROTTLE_CONFIGS, ...AUTHORIZER_CONFIGS }),
+    ...Object.keys(DEAD_LETTER_BROKER_CONFIGS),
     ...Object.keys(BROKER_CONFIGS).filter((name) => name.startsWith("takhin.")),
   ];
   const actual = Object.entries(toDeclarations(BROKER_CONFIGS, "read-only"))

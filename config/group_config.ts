@@ -5,6 +5,11 @@
 import type { BrokerConfig, ConfigSynonym, ConfigValues } from "./broker_config.ts";
 import { ConfigSource } from "./broker_config.ts";
 import { BROKER_CONFIGS, type BrokerConfigName, type BrokerNumberName } from "./broker/mod.ts";
+import {
+  DEAD_LETTER_PREFIX,
+  DEAD_LETTER_TOPIC,
+  deadLetterNameProblem,
+} from "./dead_letter_configs.ts";
 import { type ConfigKey, type ConfigKeys, declaredKey } from "./define.ts";
 import { GROUP_CONFIGS, type GroupConfigName } from "./group_configs.ts";
 import { canonicalValue, ConfigError, numberOf } from "./parse.ts";
@@ -104,6 +109,7 @@ export function checkGroupConfigs(overrides: ConfigValues, broker: BrokerConfig)
       throw new ConfigError(name, `${name} must be less than or equal to ${max}`);
     }
   }
+  checkDeadLetterTopic(overrides.get(DEAD_LETTER_TOPIC)?.trim() ?? "", broker);
   for (const kind of ["consumer", "share", "streams"] as const) {
     const timeout = `${kind}.session.timeout.ms` as const;
     const interval = `${kind}.heartbeat.interval.ms` as const;
@@ -111,4 +117,15 @@ export function checkGroupConfigs(overrides: ConfigValues, broker: BrokerConfig)
       throw new ConfigError(timeout, `${timeout} must be greater than ${interval}`);
     }
   }
+}
+
+function checkDeadLetterTopic(name: string, broker: BrokerConfig): void {
+  const problem = name === ""
+    ? null
+    : deadLetterNameProblem(name, broker.string(DEAD_LETTER_PREFIX));
+  if (problem === null) return;
+  throw new ConfigError(
+    DEAD_LETTER_TOPIC,
+    `Invalid value ${name} for configuration ${DEAD_LETTER_TOPIC}: ${problem}`,
+  );
 }

@@ -1,4 +1,5 @@
 /** Group-level configs for consumer, share and streams groups. */
+import { DEAD_LETTER_GROUP_CONFIGS } from "./dead_letter_configs.ts";
 import { boolean, type ConfigKeys, int, string, UNUSED } from "./define.ts";
 
 /**
@@ -126,6 +127,7 @@ export const GROUP_CONFIGS = {
     min: 0,
     unused: UNUSED.streamsGroups,
   }),
+  ...DEAD_LETTER_GROUP_CONFIGS,
 } as const satisfies ConfigKeys;
 
 export type GroupConfigName = keyof typeof GROUP_CONFIGS;

@@ -29,6 +29,8 @@ import type { NodeServiceHost } from "./service_host.ts";
 import type { ServiceRunner } from "./service_process/service_runner.ts";
 import { ClientTelemetry } from "../broker/telemetry/client_telemetry.ts";
 import type { PeerConnections } from "../peers/peer_connections.ts";
+import { DeadLetterWriter } from "../broker/share/dead_letters/dead_letter_writer.ts";
+import { deadLetterProducer } from "./dead_letter_producer.ts";
 import type { Environment } from "./environment.ts";
 
 export interface NodeComponents {
@@ -65,7 +67,7 @@ export function nodeServices(parts: NodeComponents): Services {
   const batchPool = createBatchPool(parts);
   const validatedTopics = new ValidatedTopics({ config, clock, pacer, batchPool, open });
   loader.onImage((image, changes) => validatedTopics.onImage(image, changes));
-  return {
+  const services: Services = {
     reports: {
       localReport: async (kind) =>
         await parts.serviceHost().reportCollector?.localReport(kind) ?? null,
@@ -88,9 +90,7 @@ export function nodeServices(parts: NodeComponents): Services {
     raft,
     groups,
     transactions,
-    shareCoordinator: parts.coordinators.shareCoordinator,
-    sharePersister: parts.coordinators.sharePersister,
-    shareLeader: createShareLeader(parts, batchPool),
+    ...createShareServices(parts, batchPool, () => services),
     writeMarker,
     txnPartitions,
     fetchSessions: new FetchSessions({
@@ -122,24 +122,34 @@ export function nodeServices(parts: NodeComponents): Services {
     }),
     advertisedApis,
   };
+  return services;
 }
 
-function createShareLeader(parts: NodeComponents, batchPool: BatchPool): ShareLeader {
-  const { config, pacer, replicas, cipher, metadata: { loader }, environment } = parts;
+function createShareServices(
+  parts: NodeComponents,
+  batchPool: BatchPool,
+  services: () => Services,
+): Pick<Services, "shareCoordinator" | "sharePersister" | "shareLeader" | "deadLetters"> {
+  const { config, pacer, replicas, cipher, metadata: { loader }, environment: { clock, areas } } =
+    parts;
+  const { shareCoordinator, sharePersister } = parts.coordinators;
+  const logger = areas.of("group");
+  const produce = deadLetterProducer(parts.serviceHost);
+  const deadLetters = new DeadLetterWriter({ clock, logger, services, produce });
   const shareLeader = new ShareLeader({
     config,
-    clock: environment.clock,
+    clock,
     pacer,
-    logger: environment.areas.of("group"),
+    logger,
     image: () => loader.image,
     replicas,
     cipher,
-    persister: parts.coordinators.sharePersister,
-    deadLetters: null,
+    persister: sharePersister,
+    deadLetters,
     newSearch: () => nonblockingSearch({ batchPool, pacer }),
   });
   loader.onImage((image, changes) => shareLeader.onImage(image, changes));
-  return shareLeader;
+  return { shareCoordinator, sharePersister, shareLeader, deadLetters };
 }
 
 /** A node on a test file system uses no threads, so that it stays deterministic. */

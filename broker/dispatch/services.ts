@@ -34,6 +34,7 @@ import type { ProducerIds } from "../handlers/shared/producer_ids.ts";
 import type { BatchPool } from "../produce/pool/batch_pool.ts";
 import type { ValidatedTopics } from "../produce/validated_topics.ts";
 import type { AddPartitionsToTxnManager } from "../transactions/add_partitions_to_txn_manager.ts";
+import type { DeadLetterWriter } from "../share/dead_letters/dead_letter_writer.ts";
 import type { ClientTelemetry } from "../telemetry/client_telemetry.ts";
 
 /** The range of versions that clients may use for an API. */
@@ -71,6 +72,7 @@ export interface Services {
   readonly sharePersister: ShareStatePersister;
   /** The share sessions, and the share-partitions of the partitions that this broker leads. */
   readonly shareLeader: ShareLeader;
+  readonly deadLetters: DeadLetterWriter;
   /** Writes transaction markers to partitions that this broker leads. */
   readonly writeMarker: WriteMarker;
   /** Adds or verifies partitions with the transaction coordinator, local or remote. */

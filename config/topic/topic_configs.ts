@@ -1,5 +1,6 @@
 /** Topic configs, and the broker configs that provide their defaults. */
 import type { BrokerConfigName } from "../broker/mod.ts";
+import { DEAD_LETTER_TOPIC_CONFIGS } from "../dead_letter_configs.ts";
 import {
   boolean,
   type ConfigKeys,
@@ -196,6 +197,7 @@ export const KAFKA_TOPIC_CONFIGS = {
 export const TOPIC_CONFIGS = {
   ...KAFKA_TOPIC_CONFIGS,
   ...CONFLUENT_TOPIC_CONFIGS,
+  ...DEAD_LETTER_TOPIC_CONFIGS,
   ...ENCRYPTION_TOPIC_CONFIGS,
   ...REMOTE_TOPIC_CONFIGS,
   ...SCHEMAS_TOPIC_CONFIGS,

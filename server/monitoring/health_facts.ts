@@ -58,6 +58,14 @@ function activeController({ services: { raft, clock, config } }: NodeView) {
   return { id: isDead ? NO_LEADER : leaderId, epoch };
 }
 
+/** Returns null unless dead letters cannot be written. */
+function deadLetterFacts({ services }: NodeView) {
+  const failures = services.deadLetters.failures.list();
+  if (failures.length === 0) return null;
+  const { groupId, error } = failures.at(-1)!;
+  return { blockedPartitions: failures.length, cause: `group ${groupId}: ${error}` };
+}
+
 /** Collects the facts incrementally, yielding to the event loop. */
 export function* healthFacts(view: NodeView) {
   const { state, services, eventLoop } = view;
@@ -83,6 +91,7 @@ export function* healthFacts(view: NodeView) {
     tieredStorage,
     missingKeys: [...logs.logEnvironment.cipher?.missing ?? []],
     internalTopics: view.internalTopics.problems(),
+    deadLetters: deadLetterFacts(view),
     toRecover: state.name === "recovering"
       ? Array.from(state.toRecover, ([path, left]) => ({ path, ...left }))
       : [],
@@ -93,11 +102,12 @@ export function* healthFacts(view: NodeView) {
 type StepsResult<S> = S extends Generator<void, infer R> ? R : never;
 export type HealthFacts = StepsResult<ReturnType<typeof healthFacts>>;
 
-/** Removes the messages of disk and store errors, because they contain the paths of partitions. */
+/** Removes the messages of errors, because they contain the names of topics and groups. */
 export function withoutNames(facts: HealthFacts): HealthFacts {
   const directories = facts.directories.map((directory) =>
     directory.cause === null ? directory : { ...directory, cause: "I/O error; see the node's log" }
   );
   const tieredStorage = facts.tieredStorage && tieringWithoutNames(facts.tieredStorage);
-  return { ...facts, directories, tieredStorage };
+  const deadLetters = facts.deadLetters && { ...facts.deadLetters, cause: "see the node's log" };
+  return { ...facts, directories, tieredStorage, deadLetters };
 }

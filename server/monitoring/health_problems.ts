@@ -19,6 +19,7 @@ export function findHealthProblems(facts: HealthFacts): Problem[] {
     ...facts.internalTopics,
     ...controllerProblems(facts),
     ...partitionProblems(facts),
+    ...deadLetterProblems(facts),
     ...loadProblems(facts),
   ];
 }
@@ -111,6 +112,21 @@ function* partitionProblems({ partitions, state }: HealthFacts): Iterable<Proble
         "followers.",
     };
   }
+}
+
+function* deadLetterProblems({ deadLetters }: HealthFacts): Iterable<Problem> {
+  if (deadLetters === null) return;
+  const { blockedPartitions: partitions, cause } = deadLetters;
+  yield {
+    code: "deadLettersBlocked",
+    values: { partitions },
+    problem: `Dead letters of ${
+      pluralize(partitions, "share-partition")
+    } cannot be written (${cause}).`,
+    remedy:
+      "Fix the dead-letter topic, or remove errors.deadletterqueue.topic.name from the group. " +
+      "Until then, the group stalls once its in-flight window is full.",
+  };
 }
 
 function* loadProblems({ eventLoopDelayMs }: HealthFacts): Iterable<Problem> {

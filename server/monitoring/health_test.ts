@@ -77,6 +77,7 @@ Deno.test("health: each problem is reported with a remedy", () => {
     tieredStorage: null,
     missingKeys: [],
     internalTopics: [],
+    deadLetters: null,
     toRecover: [],
     eventLoopDelayMs: 1,
   };

@@ -18,6 +18,7 @@ import { partitionFamilies } from "./families/partitions.ts";
 import { batchPoolFamilies } from "./families/batch_pool.ts";
 import { requestFamilies } from "./families/requests.ts";
 import { securityFamilies } from "./families/security.ts";
+import { shareStateFamilies } from "./families/share_state.ts";
 import { telemetryFamilies } from "./families/telemetry.ts";
 import { tieringFamilies } from "./families/tiering.ts";
 import { topicFamilies, trafficFamilies } from "./families/topics.ts";
@@ -109,6 +110,7 @@ export class Scrapes {
         ...connectionFamilies(view),
         ...securityFamilies(view),
         ...telemetryFamilies(view),
+        ...shareStateFamilies(view),
         ...await pacer.run(controllerFamilies(view)),
         ...brokerFamilies(view),
         ...quorumFamilies(view),

@@ -1,6 +1,7 @@
 /** Assigns each broker config to a section of the configuration reference. */
 import { AUTHORIZER_CONFIGS } from "../../config/broker/authorizer.ts";
 import { CLEANER_CONFIGS } from "../../config/broker/cleaner.ts";
+import { DEAD_LETTER_BROKER_CONFIGS } from "../../config/broker/dead_letters.ts";
 import { ENCRYPTION_CONFIGS } from "../../config/broker/encryption.ts";
 import { FETCH_CONFIGS } from "../../config/broker/fetch.ts";
 import { GROUP_CLASSIC_CONFIGS } from "../../config/broker/group_classic.ts";
@@ -55,6 +56,7 @@ export const CATEGORIES: readonly ConfigCategory[] = [
   { title: "Consumer groups", declarations: [GROUP_CLASSIC_CONFIGS, GROUP_CONSUMER_CONFIGS] },
   { title: "Share groups", declarations: [GROUP_SHARE_CONFIGS] },
   { title: "Share coordinator", declarations: [SHARE_COORDINATOR_CONFIGS] },
+  { title: "Dead-letter topics", declarations: [DEAD_LETTER_BROKER_CONFIGS] },
   { title: "Transactions and idempotence", declarations: [TRANSACTION_CONFIGS] },
   { title: "Quotas", declarations: [QUOTA_CONFIGS] },
   { title: "TLS", declarations: [SECURITY_SSL_CONFIGS] },

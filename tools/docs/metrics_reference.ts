@@ -13,6 +13,7 @@ import {
   PROCESS_METRICS,
 } from "../../server/monitoring/families/node.ts";
 import { PARTITION_METRICS } from "../../server/monitoring/families/partitions.ts";
+import { SHARE_STATE_METRICS } from "../../server/monitoring/families/share_state.ts";
 import { BATCH_POOL_METRICS } from "../../server/monitoring/families/batch_pool.ts";
 import { REQUEST_METRICS } from "../../server/monitoring/families/requests.ts";
 import { SECURITY_METRICS } from "../../server/monitoring/families/security.ts";
@@ -58,6 +59,11 @@ const CATEGORIES: readonly MetricCategory[] = [
     metrics: Object.values(CONTROLLER_METRICS),
   },
   { title: "Metadata quorum", metrics: Object.values(QUORUM_METRICS) },
+  {
+    title: "Share coordinator and dead letters",
+    note: "These are omitted until the cluster has had a share group.",
+    metrics: Object.values(SHARE_STATE_METRICS),
+  },
   { title: "Replication", metrics: Object.values(REPLICA_METRICS) },
   {
     title: "Topics",

@@ -1,0 +1,254 @@
+/**
+ * Writes the records that share groups could not process to their dead-letter topics (KIP-1191), at
+ * least once. A failed write rejects, and the share-partition retries it, so no record is dropped.
+ */
+import type { TopicImage } from "../../../cluster/image/metadata_image.ts";
+import type { Partition } from "../../../cluster/replicas/partition.ts";
+import type { ReplicaManager } from "../../../cluster/replicas/replica_manager.ts";
+import {
+  DEAD_LETTER_AUTO_CREATE,
+  DEAD_LETTER_CONSENT,
+} from "../../../config/dead_letter_configs.ts";
+import type {
+  DeadLetterRange,
+  DeadLetterSink,
+} from "../../../coordinator/share/dead_letter_sink.ts";
+import type { SharePartitionKey } from "../../../coordinator/share/persister.ts";
+import { coordinatorKey } from "../../../coordinator/share/state/keys.ts";
+import { type Clock, sleep } from "../../../lib/async/clock.ts";
+import { ConcurrencyLimit } from "../../../lib/async/concurrency_limit.ts";
+import type { LogOutput } from "../../../lib/logging/log_output.ts";
+import { RateLimitedWarning } from "../../../lib/logging/rate_limited_warning.ts";
+import { ErrorCode, errorName, KafkaError } from "../../../protocol/errors.ts";
+import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { BatchBuilder } from "../../../protocol/records/builder.ts";
+import type { ControllerChannel } from "../../dispatch/controller_channel.ts";
+import {
+  copiesRecords,
+  DeadLetterTopicError,
+  deadLetterTopicOf,
+  type Destination,
+  findDestination,
+  type Metadata,
+  requireAllowedName,
+} from "./destination.ts";
+import { DeadLetterFailures } from "./failures.ts";
+import { type Content, deadLetter, type Omission, type Origin, sizeOf } from "./letters.ts";
+import { type ReaderServices, SourceReader, type SourceRecord } from "./source_reader.ts";
+
+/** How many share-partitions write at a time. Each holds one source batch and a few MiB of copies. */
+const JOBS_MAX = 8;
+
+/** A batch is sent once it has this size, or once this many offsets have been visited. */
+const BATCH_BYTES = 256 * 1024;
+const OFFSETS_PER_BATCH_MAX = 500;
+
+/** How long a write waits for a topic that it has created to appear in this broker's metadata. */
+const CREATION_WAIT_MS_MAX = 5000;
+const CREATION_POLL_MS = 10;
+
+/** Appends a batch with acks=all, on any broker. Rejects if it may not be committed. */
+export type ProduceBatch = (
+  topic: TopicImage,
+  partition: number,
+  batch: Uint8Array,
+) => Promise<void>;
+
+export interface WriterServices extends ReaderServices, Metadata {
+  readonly replicas: ReplicaManager;
+  readonly controllerChannel: ControllerChannel;
+}
+
+export interface DeadLetterWriterOptions {
+  readonly clock: Clock;
+  readonly logger: LogOutput;
+  /** Not called before the first dead letter or `isEnabled`. */
+  readonly services: () => WriterServices;
+  readonly produce: ProduceBatch;
+}
+
+interface Request extends PromiseWithResolvers<void> {
+  readonly range: DeadLetterRange;
+}
+
+/** The ranges of one share-partition that are written together. */
+interface Job {
+  readonly key: SharePartitionKey;
+  readonly signal: AbortSignal;
+  readonly requests: Request[];
+}
+
+/** Returns undefined if the offset gets no dead letter. */
+function copyOf(
+  found: SourceRecord,
+  { cause }: DeadLetterRange,
+  isCopying: boolean,
+): Content | Omission | null | undefined {
+  if (found.kind === "record") return found.copy;
+  // An acquired range includes the gaps of compaction, but only a real record is rejected.
+  const wasRecord = found.kind === "deleted" ||
+    (found.kind === "compacted" && cause === "rejected");
+  if (!wasRecord) return undefined;
+  return isCopying ? "deleted" : null;
+}
+
+export class DeadLetterWriter implements DeadLetterSink {
+  /** Totals since the node started. */
+  readonly stats = { records: 0, omittedCopies: 0, failedWrites: 0 };
+  readonly failures: DeadLetterFailures;
+  private readonly jobs: ConcurrencyLimit;
+  /** The jobs that still accept ranges. */
+  private readonly gathering = new Map<string, Job>();
+  private readonly omissions: RateLimitedWarning;
+
+  constructor(private readonly options: DeadLetterWriterOptions) {
+    const { clock, logger } = options;
+    this.jobs = new ConcurrencyLimit(JOBS_MAX, clock);
+    this.failures = new DeadLetterFailures(clock, (groupId) => this.isEnabled(groupId));
+    this.omissions = new RateLimitedWarning("dead letter written without a copy", logger, clock);
+  }
+
+  isEnabled(groupId: string): boolean {
+    return deadLetterTopicOf(groupId, this.options.services().image) !== "";
+  }
+
+  /** Ranges that are passed together share their reads and their batches. */
+  write(key: SharePartitionKey, range: DeadLetterRange, signal: AbortSignal): Promise<void> {
+    const id = coordinatorKey(key);
+    let job = this.gathering.get(id);
+    if (job?.signal !== signal) {
+      const created = job = { key, signal, requests: [] };
+      this.gathering.set(id, created);
+      queueMicrotask(() => {
+        this.gathering.delete(id);
+        void this.run(id, created);
+      });
+    }
+    const request = { range, ...Promise.withResolvers<void>() };
+    job.requests.push(request);
+    return request.promise;
+  }
+
+  private async run(id: string, job: Job): Promise<void> {
+    job.requests.sort((a, b) => a.range.firstOffset - b.range.firstOffset);
+    try {
+      await this.jobs.run(() => this.writeJob(job));
+      this.failures.clear(id);
+      for (const { resolve } of job.requests) resolve();
+    } catch (error) {
+      if (job.signal.aborted) this.failures.clear(id);
+      else {
+        this.stats.failedWrites++;
+        const message = error instanceof Error ? error.message : String(error);
+        this.failures.record(id, { groupId: job.key.groupId, error: message });
+      }
+      // The ranges that were written completely have already been resolved.
+      for (const { reject } of job.requests) reject(error);
+    }
+  }
+
+  private async writeJob(job: Job): Promise<void> {
+    const { key: { groupId, topicId, partition: index }, signal } = job;
+    signal.throwIfAborted();
+    const services = this.options.services();
+    const name = deadLetterTopicOf(groupId, services.image);
+    const topic = services.image.topicsById.get(topicId)?.name;
+    const partition = topic === undefined ? undefined : services.replicas.find(topic, index);
+    if (partition?.topicId !== topicId) throw new KafkaError("NOT_LEADER_OR_FOLLOWER");
+    // A record of the dead-letter topic is already there, and writing it again would never end.
+    if (name === "" || name === topic) return;
+    await this.createIfMissing(name, partition);
+    await this.writeLetters(job, partition, findDestination(name, services));
+  }
+
+  /** The topic is encrypted if the first source topic is, so that it can hold its copies. */
+  private async createIfMissing(name: string, source: Partition): Promise<void> {
+    const services = this.options.services();
+    const { config, controllerChannel, clock } = services;
+    if (services.image.topicsByName.has(name) || !config.boolean(DEAD_LETTER_AUTO_CREATE)) return;
+    requireAllowedName(name, config);
+    const configs = Object.entries({
+      [DEAD_LETTER_CONSENT]: "true",
+      "cleanup.policy": "delete",
+      ...source.log.config.encrypted && { "takhin.encryption": "true" },
+    }).map(([name, value]) => ({ name, value }));
+    const timeoutMs = CREATION_WAIT_MS_MAX;
+    const topics = [{ name, numPartitions: -1, replicationFactor: -1, configs }];
+    const response = await controllerChannel.request(
+      CreateTopics,
+      { topics, timeoutMs },
+      timeoutMs,
+    );
+    const [{ errorCode, errorMessage }] = response.topics;
+    if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) {
+      const reason = errorMessage ?? errorName(errorCode);
+      throw new DeadLetterTopicError(`failed to create the dead-letter topic ${name}: ${reason}`);
+    }
+    const deadlineMs = clock.monotonic() + CREATION_WAIT_MS_MAX;
+    while (!services.image.topicsByName.has(name) && clock.monotonic() < deadlineMs) {
+      await sleep(clock, CREATION_POLL_MS);
+    }
+  }
+
+  private async writeLetters(job: Job, partition: Partition, to: Destination): Promise<void> {
+    const { key: { groupId, partition: index }, requests, signal } = job;
+    const services = this.options.services();
+    const origin = { groupId, topic: partition.topic, partition: index };
+    const copying = copiesRecords(groupId, services) ? to : null;
+    const ranges = requests.map(({ range }) => range);
+    const reader = new SourceReader({ services, partition, ranges, copying, signal });
+    let batch = new BatchBuilder();
+    let omitted: Omission[] = [];
+    let visited = 0;
+    const completed: Request[] = [];
+    const flush = async () => {
+      await this.send(batch, origin, to, signal);
+      this.recordOmissions(omitted, origin);
+      for (const { resolve } of completed.splice(0)) resolve();
+      [batch, omitted, visited] = [new BatchBuilder(), [], 0];
+    };
+    for (const request of requests) {
+      const { range } = request;
+      for (let offset = range.firstOffset; offset <= range.lastOffset; offset++) {
+        if (++visited > OFFSETS_PER_BATCH_MAX) await flush();
+        let copy = copyOf(await reader.lookUp(offset), range, copying !== null);
+        if (copy === undefined) continue;
+        let letter = deadLetter(origin, offset, range, copy);
+        if (copying !== null && sizeOf(letter) > to.capacityBytes) {
+          letter = deadLetter(origin, offset, range, copy = "too-large");
+        }
+        const isFull = batch.recordBytes + sizeOf(letter) > Math.min(BATCH_BYTES, to.capacityBytes);
+        if (isFull && batch.recordCount > 0) await flush();
+        batch.append({ ...letter, timestamp: services.clock.now() });
+        if (typeof copy === "string") omitted.push(copy);
+      }
+      completed.push(request);
+    }
+    await flush();
+  }
+
+  /** Checks the topic again, because its configs may have changed while the source was read. */
+  private async send(
+    batch: BatchBuilder,
+    { partition }: Origin,
+    { topic: { id, name }, isEncrypted }: Destination,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const services = this.options.services();
+    signal.throwIfAborted();
+    if (batch.recordCount === 0) return await services.pacer.rest();
+    const current = findDestination(name, services);
+    if (current.topic.id !== id || current.isEncrypted !== isEncrypted) {
+      throw new DeadLetterTopicError(`the dead-letter topic ${name} changed during the write`);
+    }
+    const index = partition % current.topic.partitions.length;
+    await this.options.produce(current.topic, index, batch.build());
+    this.stats.records += batch.recordCount;
+  }
+
+  private recordOmissions(omitted: readonly Omission[], { groupId, topic }: Origin): void {
+    if (omitted.length === 0) return;
+    this.stats.omittedCopies += omitted.length;
+    this.omissions.log({ group: groupId, topic, reason: omitted[0] });
+  }
+}
