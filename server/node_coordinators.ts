@@ -109,7 +109,9 @@ export class NodeCoordinators {
 
   /** Loads or unloads the groups of partitions that have started or stopped serving between two images. */
   onLeadershipChanged(): void {
-    if (this.isStarted) this.groups.start();
+    if (!this.isStarted) return;
+    this.shareCoordinator.start();
+    this.groups.start();
   }
 
   /** Shuts down gracefully, after completing in-flight writes. */

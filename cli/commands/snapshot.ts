@@ -338,7 +338,7 @@ export const snapshotRestore: Command = {
   notes: [
     "The snapshot is verified first. Topics keep their IDs, configs and offsets. If " +
     "__consumer_offsets",
-    "is restored too, groups keep their committed offsets.",
+    "is restored too, groups keep their committed offsets. Share groups also need __share_group_state.",
   ].join("\n"),
   run: (args) => reportingFailures(() => restore(args)),
 };

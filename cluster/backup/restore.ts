@@ -21,6 +21,7 @@ import { withoutTiering } from "../../storage/backup/tiered_topics.ts";
 import { bootstrapRecords } from "../controller/bootstrap.ts";
 import { writeMetadataLog } from "./metadata_log.ts";
 import { restoredRecords } from "./restored_records.ts";
+import { reconcileShareGroups } from "./share_groups.ts";
 
 export interface RestoreOptions {
   readonly files: FileSystem;
@@ -63,11 +64,12 @@ async function populateDirectory(options: RestoreOptions): Promise<RestoredBytes
   const { files, clock, random, dataDirectory, nodeId, clusterId } = options;
   const directoryId = randomUuid(random);
   const defaults = new BrokerConfig(new Map());
-  const restored = await restoreLogs({
-    ...options,
-    configOf: ({ configs }) =>
-      logConfigOf(new TopicConfig(new Map(Object.entries(configs)), defaults), defaults),
-  });
+  const configOf = ({ configs }: SnapshotTopic) =>
+    logConfigOf(new TopicConfig(new Map(Object.entries(configs)), defaults), defaults);
+  const restored = await restoreLogs({ ...options, configOf });
+  // A share group may have consumed records of an open transaction, which the snapshot omits.
+  const topics = options.topics.map((topic) => ({ ...topic, config: configOf(topic) }));
+  await reconcileShareGroups(options, dataDirectory, topics);
   options.onStep("writing the metadata log");
   const brokerEpoch = await writeMetadataLog({
     ...options,

@@ -13,6 +13,7 @@ import type { BatchCipher } from "../../storage/encryption/batch_cipher.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import { batchesInFile } from "../../storage/segment/batches_in_file.ts";
 import { LOG_SUFFIX } from "../../storage/segment/file_names.ts";
+import type { OffsetReset } from "../backup/share_groups.ts";
 
 export interface LogReading {
   readonly files: FileSystem;
@@ -76,14 +77,6 @@ function committedOffsets(reading: LogReading, log: PartitionLog): OffsetRecord[
 
 /** The latest value version, which has no expiration time. */
 const OFFSET_VALUE_VERSION = 4;
-
-export interface OffsetReset {
-  readonly group: string;
-  readonly topic: string;
-  readonly partition: number;
-  readonly from: number;
-  readonly to: number;
-}
 
 /**
  * Lowers the committed offsets that are beyond the end of their partition. The group would otherwise

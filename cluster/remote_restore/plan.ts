@@ -2,7 +2,7 @@
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { BatchCipher } from "../../storage/encryption/batch_cipher.ts";
-import type { LogConfig } from "../../storage/log/log_config.ts";
+import { type LogConfig, staysLocal } from "../../storage/log/log_config.ts";
 import { extentsOf, sumOf, totalsOf } from "../../storage/remote/manifest.ts";
 import type { MetadataStore } from "../../storage/remote/remote_io.ts";
 import type { StoreOwner } from "../../storage/remote/store_owner.ts";
@@ -43,7 +43,7 @@ export interface PlanOptions {
 export interface PlannedTopic {
   readonly id: string;
   readonly name: string;
-  /** Tiered records stay in the store, compacted ones are downloaded, and other topics are empty. */
+  /** Tiered records stay in the store, compacted and internal ones are downloaded, and other topics are empty. */
   readonly records: "tiered" | "downloaded" | "none";
   readonly logBytes: number;
   readonly config: LogConfig;
@@ -173,7 +173,7 @@ function planTopic(
     id,
     name,
     config,
-    records: config.remote === null ? "none" : config.compact ? "downloaded" : "tiered",
+    records: config.remote === null ? "none" : staysLocal(config) ? "downloaded" : "tiered",
     logBytes: sumOf(stored, ({ manifest }) => totalsOf(manifest).logBytes),
     partitions: partitions.map((partition, index) => ({
       replicas: placement.replicasOf(partition),

@@ -23,14 +23,10 @@ import {
   writeOffsetCheckpoint,
 } from "../../storage/text_formats.ts";
 import { partitionDirectoryName, type TopicPartition } from "../../storage/topic_partition.ts";
+import { type OffsetReset, reconcileShareGroups } from "../backup/share_groups.ts";
 import { mapConcurrently } from "./concurrently.ts";
 import { fencePartition } from "./fence.ts";
-import {
-  highestSchemaId,
-  type LogReading,
-  type OffsetReset,
-  resetOffsets,
-} from "./internal_logs.ts";
+import { highestSchemaId, type LogReading, resetOffsets } from "./internal_logs.ts";
 import { type PlannedTopic, RestoreError } from "./plan.ts";
 
 /**
@@ -81,6 +77,17 @@ export class LogsRestoration {
       await mapConcurrently(due, (each) => this.restore(each));
     }
     this.writeCheckpoints();
+    const restored = topics.map(({ name: topic, id, config, partitions }) => ({
+      name: topic,
+      id,
+      config,
+      partitions: partitions.map((_, partition) =>
+        this.logs.get(partitionDirectoryName({ topic, partition }))!
+      ),
+    }));
+    for (const reset of await reconcileShareGroups(this.options, this.directory, restored)) {
+      this.offsetResets.push(reset);
+    }
   }
 
   private async fence(

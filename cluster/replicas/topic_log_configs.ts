@@ -5,11 +5,19 @@ import {
   findInternalTopic,
   GROUP_METADATA_TOPIC,
   SCHEMAS_TOPIC,
+  SHARE_GROUP_STATE_TOPIC,
 } from "../../config/internal_topics.ts";
 import { remoteStoreOf } from "../../config/remote_store.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
 import { type LogConfig, logConfigOf, type RemoteLogConfig } from "../../storage/log/log_config.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
+
+/** These are always copied to the store, because a restore needs them. */
+const BACKED_UP_TOPICS: readonly string[] = [
+  GROUP_METADATA_TOPIC,
+  SHARE_GROUP_STATE_TOPIC,
+  SCHEMAS_TOPIC,
+];
 
 /** Group offsets are uploaded within this many task intervals. */
 const OFFSETS_LAG_INTERVALS = 2;
@@ -34,17 +42,16 @@ export class TopicLogConfigs {
     return cached;
   }
 
-  /** Group offsets and schemas are always copied to the store, because a restore needs them. */
   private backupOf(topic: string): RemoteLogConfig | null {
     const { config } = this;
-    const isCopied = (topic === GROUP_METADATA_TOPIC || topic === SCHEMAS_TOPIC) &&
+    const isCopied = BACKED_UP_TOPICS.includes(topic) &&
       remoteStoreOf(config) !== null && !config.boolean("takhin.remote.read.only");
     if (!isCopied) return null;
     const intervalMs = config.number("remote.log.manager.task.interval.ms");
     // Stored records may need a schema, so schemas do not wait.
     const intervals = topic === SCHEMAS_TOPIC ? 0 : OFFSETS_LAG_INTERVALS;
     const lagMs = Math.min(config.number("takhin.remote.lag.ms"), intervals * intervalMs);
-    return { copies: true, localRetentionMs: -1, localRetentionBytes: -1, lagMs };
+    return { copies: true, localRetentionMs: -1, localRetentionBytes: -1, lagMs, isBackup: true };
   }
 
   /** The log of an internal topic never applies an unsafe config, even before its repair is committed. */

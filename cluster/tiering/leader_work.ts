@@ -1,5 +1,6 @@
 /** The store operations of a partition's leader in one epoch. They run one at a time. */
 import { StoreError } from "../../lib/object_store/object_store.ts";
+import { staysLocal } from "../../storage/log/log_config.ts";
 import { EVICTED_MARKER, UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
 import { compareHistory } from "../../storage/remote/log_history.ts";
 import {
@@ -158,7 +159,7 @@ export class LeaderWork {
   /** The local records have been served. They replace the stored ones only if that loses no others. */
   private async handleDivergence(): Promise<void> {
     const { partition: { log }, writer, context: { logger, clock } } = this;
-    const isBackup = log.config.compact && log.logStartOffset >= log.localStartOffset;
+    const isBackup = staysLocal(log.config) && log.logStartOffset >= log.localStartOffset;
     if (isBackup || extentsOf(writer.manifest).length === 0) {
       logger.warn("replacing a remote copy that differs from the log", { log: log.name });
       return await writer.swap(emptied(writer.manifest, clock.now()));

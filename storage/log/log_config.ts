@@ -19,6 +19,13 @@ export interface RemoteLogConfig {
   readonly localRetentionBytes: number;
   /** The maximum time that a committed record exists only locally. */
   readonly lagMs: number;
+  /** Set for an internal topic whose coordinator reads only the local log. */
+  readonly isBackup?: true;
+}
+
+/** Whether the store has only a backup, and the whole log stays on the disk. */
+export function staysLocal({ compact, remote }: LogConfig): boolean {
+  return compact || remote?.isBackup === true;
 }
 
 export interface LogConfig {

@@ -3,6 +3,7 @@ import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../log/log.ts";
+import { staysLocal } from "../log/log_config.ts";
 import { continuationOffset, type Entry, type Manifest } from "./manifest.ts";
 import type { PartitionObjects } from "./partition_objects.ts";
 import type { RemoteIo } from "./remote_io.ts";
@@ -52,7 +53,7 @@ async function entryEndingAt(
 }
 
 /**
- * Rebuilds the log of a leader, which has no replica to copy from. A compacted log is downloaded.
+ * Rebuilds the log of a leader, which has no replica to copy from. A backed-up log is downloaded.
  * Transactions whose markers were not uploaded get new ones in `leaderEpoch`. The log is fsynced.
  */
 export async function rebuildAsLeader(
@@ -61,7 +62,7 @@ export async function rebuildAsLeader(
   nowMs: number,
 ): Promise<void> {
   const { log } = rebuild;
-  if (log.config.compact) await download(rebuild);
+  if (staysLocal(log.config)) await download(rebuild);
   else await restartFromStore(rebuild, Infinity);
   await completeTransactions(rebuild, leaderEpoch, nowMs);
   await log.sync();
