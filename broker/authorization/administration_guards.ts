@@ -1,16 +1,20 @@
 /** Authorizes topic creation and deletion, and the config APIs. */
 import { ConfigResourceType, topicNameOf } from "../../cluster/image/metadata_image.ts";
 import { apiKeyNameOf } from "../../config/api_keys.ts";
-import { duplicatesInSteps, filterInSteps, mapInSteps } from "../../lib/async/pacer.ts";
+import { duplicatesInSteps, filterInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode, errorMessage } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
-import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
+import {
+  DescribeConfigs,
+  type DescribeConfigsResponse,
+} from "../../protocol/messages/32_describe_configs.ts";
 import { AlterConfigs } from "../../protocol/messages/33_alter_configs.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import type { Api, Fields } from "../../protocol/schema/schema.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
+import { reportedGroup } from "../share/leader/in_flight_report.ts";
 import type { Access } from "./access.ts";
 import { authorizeEach, type Guard, guard, withDenied } from "./guard.ts";
 
@@ -132,7 +136,26 @@ function* authorizeResources<T extends ConfigResource>(
   return { allowed, failed };
 }
 
+/** In the report of a share group, each entry but the first is named after a topic. */
+function* withVisibleTopics(
+  response: DescribeConfigsResponse,
+  access: Access,
+): Steps<DescribeConfigsResponse> {
+  const [result] = response.results!;
+  const [header, ...entries] = result.configs!;
+  const visible = yield* filterInSteps(
+    entries,
+    ({ name }) => access.permitsQuietly("DESCRIBE", "TOPIC", name!),
+  );
+  return { ...response, results: [{ ...result, configs: [header, ...visible] }] };
+}
+
 const describeConfigs = guard(DescribeConfigs, function* (request, access) {
+  const groupId = reportedGroup(request);
+  if (groupId !== undefined) {
+    access.require("DESCRIBE", "GROUP", groupId);
+    return { request, complete: (response) => withVisibleTopics(response, access) };
+  }
   const { allowed, failed } = yield* authorizeResources(
     request.resources,
     "DESCRIBE_CONFIGS",

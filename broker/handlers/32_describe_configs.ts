@@ -13,6 +13,7 @@ import { inSteps } from "../dispatch/incremental.ts";
 import { ResourceCounter } from "./shared/repeated_resources.ts";
 import { Access } from "../authorization/access.ts";
 import { reportResponse, requestedReport } from "../configs/node_reports.ts";
+import { inFlightReport, reportedGroup } from "../share/leader/in_flight_report.ts";
 
 const KNOWN_TYPES: readonly number[] = Object.values(ConfigResourceType)
   .filter((type) => type !== ConfigResourceType.UNKNOWN);
@@ -101,6 +102,10 @@ export const describeConfigs = apiHandler({
       return context.services.reports.localReport(kind).then((report) =>
         reportResponse(request, report)
       );
+    }
+    const groupId = reportedGroup(request);
+    if (groupId !== undefined) {
+      return inSteps(context, inFlightReport(context.services.shareLeader, groupId));
     }
     return inSteps(context, describeAll(request, context));
   },

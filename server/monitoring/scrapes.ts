@@ -19,6 +19,7 @@ import { batchPoolFamilies } from "./families/batch_pool.ts";
 import { requestFamilies } from "./families/requests.ts";
 import { securityFamilies } from "./families/security.ts";
 import { shareStateFamilies } from "./families/share_state.ts";
+import { shareLeaderFamilies, sharePartitionFamilies } from "./families/share_partitions.ts";
 import { telemetryFamilies } from "./families/telemetry.ts";
 import { tieringFamilies } from "./families/tiering.ts";
 import { topicFamilies, trafficFamilies } from "./families/topics.ts";
@@ -122,12 +123,14 @@ export class Scrapes {
       families.push(...await pacer.run(tieringFamilies(view, selection)));
       if (showsNames) families.push(...await pacer.run(topicFamilies(view, selection)));
     }
+    families.push(...shareLeaderFamilies(view, selection));
     const groups = await groupFamilies(view, selection);
     families.push(...groups.sums);
     if (showsNames && isSelected(topic, group)) {
       families.push(...await pacer.run(partitionFamilies(view, selection)));
     }
     families.push(...groups.partitions);
+    if (showsNames) families.push(...await pacer.run(sharePartitionFamilies(view, selection)));
     return names.length === 0 ? families : families.filter(({ name }) => names.includes(name));
   }
 }

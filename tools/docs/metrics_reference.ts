@@ -17,6 +17,7 @@ import { SHARE_STATE_METRICS } from "../../server/monitoring/families/share_stat
 import { BATCH_POOL_METRICS } from "../../server/monitoring/families/batch_pool.ts";
 import { REQUEST_METRICS } from "../../server/monitoring/families/requests.ts";
 import { SECURITY_METRICS } from "../../server/monitoring/families/security.ts";
+import { SHARE_LEADER_METRICS } from "../../server/monitoring/families/share_partitions.ts";
 import { TELEMETRY_METRICS } from "../../server/monitoring/families/telemetry.ts";
 import { TIERING_METRICS } from "../../server/monitoring/families/tiering.ts";
 import { TOPIC_METRICS } from "../../server/monitoring/families/topics.ts";
@@ -89,6 +90,12 @@ const CATEGORIES: readonly MetricCategory[] = [
     title: "Consumer groups and lag",
     note: "The group's coordinator reports these.",
     metrics: [...Object.values(GROUP_METRICS), ...GROUP_STATE_METRICS],
+  },
+  {
+    title: "Share sessions and share-partitions",
+    note: "A partition leader reports these once a share consumer has fetched from it. A " +
+      "share-partition has series only while it is loaded.",
+    metrics: SHARE_LEADER_METRICS,
   },
   { title: "Security", metrics: Object.values(SECURITY_METRICS) },
   { title: "Client telemetry", metrics: Object.values(TELEMETRY_METRICS) },

@@ -116,13 +116,12 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
         : await findStartOffset(this, this.config.offsetReset, options);
       this.requireOpen();
       this.start(leaderEpoch, stored, startOffset);
-      stats.loads++;
-      stats.loadMs += this.lastUsedMs - startMs;
     } catch (error) {
       if (!(error instanceof KafkaError)) this.environment.logUnexpected(error);
       if (!this.isClosed) this.failure = error instanceof KafkaError ? error : toClientError(error);
       this.close();
     }
+    stats.recordLoad(options.clock.monotonic() - startMs);
     this.schedule();
   }
 

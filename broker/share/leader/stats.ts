@@ -3,6 +3,8 @@ import {
   type AcknowledgementBatch,
   AcknowledgeType,
 } from "../../../coordinator/share/partition/acknowledgements.ts";
+import { CounterStore } from "../../../metrics/counter_store.ts";
+import { LatencyHistogram } from "../../../metrics/durations.ts";
 
 /** Like the counters of Fetch, these count the partitions in requests. */
 export class TopicShareStats {
@@ -17,8 +19,12 @@ export class ShareStats {
   readonly acknowledged: number[] = Object.values(AcknowledgeType).map(() => 0);
   /** By topic name. It has only topics that exist. */
   readonly topics = new Map<string, TopicShareStats>();
-  loads = 0;
-  loadMs = 0;
+  /** Null until the first load has ended. */
+  loadTimes: LatencyHistogram | null = null;
+
+  recordLoad(ms: number): void {
+    (this.loadTimes ??= new LatencyHistogram(new CounterStore())).record(ms);
+  }
 
   of(topic: string): TopicShareStats {
     let stats = this.topics.get(topic);

@@ -1,0 +1,99 @@
+/** Reads a share group's in-flight records from the partition leaders. Only Takhin reports them. */
+import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
+import {
+  type ReportedRange,
+  SHARE_REPORT_KEY,
+  type SharePartitionReport,
+} from "../../protocol/share_report.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { ascending, ifAvailable, type MonitoredCluster } from "../availability.ts";
+import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
+import { partitionName } from "./group_offsets.ts";
+
+const GROUP_RESOURCE = 32;
+
+interface TopicPartition {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+export type InFlightRange = TopicPartition & ReportedRange;
+
+export interface InFlightRecords {
+  /** In the order of the requested partitions, and then by offset. */
+  readonly ranges: InFlightRange[];
+  /**
+   * The current start offset of each loaded share-partition, by `partitionName`. The stored one
+   * lags by one acknowledgement.
+   */
+  readonly startOffsets: ReadonlyMap<string, number>;
+  /** The partitions whose leader did not report all of their ranges. */
+  readonly unknown: { topic: string; partitions: number[] }[];
+}
+
+/** The entries of one broker's report, by `partitionName`. */
+type BrokerReport = Map<string, SharePartitionReport[]>;
+
+/** Returns null if the broker has no reports. Apache Kafka also requires DescribeConfigs on the group. */
+async function requestReport(
+  cluster: ClusterClient,
+  node: Node,
+  groupId: string,
+): Promise<BrokerReport | null> {
+  const resources = [
+    { resourceType: GROUP_RESOURCE, resourceName: groupId, configurationKeys: [SHARE_REPORT_KEY] },
+  ];
+  const { results: [{ errorCode, errorMessage, configs }] } = await cluster
+    .sendToNode(node, DescribeConfigs, { resources });
+  if (errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED) return null;
+  requireNoError(errorCode, errorMessage);
+  if (configs[0]?.name !== SHARE_REPORT_KEY) return null;
+  const report: BrokerReport = new Map();
+  for (const { name: topic, value } of configs.slice(1)) {
+    const entry: SharePartitionReport = JSON.parse(value!);
+    const name = partitionName(topic, entry.partition);
+    report.set(name, [...report.get(name) ?? [], entry]);
+  }
+  return report;
+}
+
+/** Needs Describe on the group and the topics. A partition that no consumer fetches has no ranges. */
+export async function inFlightRecords(
+  { cluster, monitor }: MonitoredCluster,
+  groupId: string,
+  partitions: readonly TopicPartition[],
+): Promise<InFlightRecords> {
+  const names = [...new Set(partitions.map(({ topic }) => topic))];
+  if (names.length === 0) return { ranges: [], startOffsets: new Map(), unknown: [] };
+  const { brokers, topics } = await cluster.metadata(names);
+  const leaders = new Map(
+    topics.flatMap(({ name, partitions }) =>
+      partitions.map((each) => [partitionName(name!, each.partitionIndex), each.leaderId])
+    ),
+  );
+  const leaderIds = new Set(leaders.values());
+  const reports = new Map<number | undefined, BrokerReport | null>();
+  await Promise.all(brokers.map(async ({ nodeId: id, host, port }) => {
+    if (!leaderIds.has(id)) return;
+    const node = { id, host, port };
+    const read = monitor.read(node, () => requestReport(cluster, node, groupId));
+    reports.set(id, await ifAvailable(read));
+  }));
+  const ranges: InFlightRange[] = [];
+  const startOffsets = new Map<string, number>();
+  const incomplete: TopicPartition[] = [];
+  for (const { topic, partition } of partitions) {
+    const name = partitionName(topic, partition);
+    const report = reports.get(leaders.get(name)) ?? null;
+    const entries = report?.get(name) ?? [];
+    if (report === null || entries[0]?.isComplete === false) incomplete.push({ topic, partition });
+    for (const entry of entries) {
+      if (entry.startOffset !== null) startOffsets.set(name, entry.startOffset);
+      for (const range of entry.ranges) ranges.push({ topic, partition, ...range });
+    }
+  }
+  const unknown = [...Map.groupBy(incomplete, ({ topic }) => topic)].map(([topic, each]) => (
+    { topic, partitions: ascending(each.map(({ partition }) => partition)) }
+  ));
+  return { ranges, startOffsets, unknown };
+}
