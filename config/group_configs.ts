@@ -1,6 +1,6 @@
 /** Group-level configs for consumer, share and streams groups. */
 import { DEAD_LETTER_GROUP_CONFIGS } from "./dead_letter_configs.ts";
-import { boolean, type ConfigKeys, int, string, UNUSED } from "./define.ts";
+import { boolean, type ConfigKeys, int, string } from "./define.ts";
 
 /**
  * The syntax of Java's `Duration.parse`: no months or years, and each component can have a sign.
@@ -103,29 +103,24 @@ export const GROUP_CONFIGS = {
       "Session timeout of the streams group, in milliseconds. A member that sends no heartbeat " +
       "for this long is removed.",
     min: 1,
-    unused: UNUSED.streamsGroups,
   }),
   "streams.heartbeat.interval.ms": int(5000, {
     doc: "Heartbeat interval of the streams group's members, in milliseconds.",
     min: 1,
-    unused: UNUSED.streamsGroups,
   }),
   "streams.assignment.interval.ms": int(1000, {
     doc: "Minimum interval between target assignment updates of the streams group, in " +
       "milliseconds; 0 disables the delay.",
     min: 0,
-    unused: UNUSED.streamsGroups,
   }),
   "streams.initial.rebalance.delay.ms": int(3000, {
     doc: "How long the coordinator waits for more members to join a new streams group before it " +
       "assigns tasks, in milliseconds.",
     min: 0,
-    unused: UNUSED.streamsGroups,
   }),
   "streams.num.standby.replicas": int(0, {
     doc: "Number of standby replicas for each task.",
     min: 0,
-    unused: UNUSED.streamsGroups,
   }),
   ...DEAD_LETTER_GROUP_CONFIGS,
 } as const satisfies ConfigKeys;

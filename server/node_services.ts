@@ -108,7 +108,7 @@ export function nodeServices(parts: NodeComponents): Services {
       ),
     producerIds,
     metadataBursts: new BurstLimiter(clock),
-    autoTopics: new AutoTopicCreator({ controllerChannel, config, logger }),
+    autoTopics: new AutoTopicCreator({ controllerChannel, config, clock, logger }),
     validatedTopics,
     batchPool,
     quotas,

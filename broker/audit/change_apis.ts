@@ -150,7 +150,7 @@ export const UNAUDITED_APIS: Readonly<Record<string, string>> = {
     OffsetForLeaderEpoch DescribeAcls DescribeConfigs DescribeLogDirs DescribeDelegationToken
     ListPartitionReassignments DescribeClientQuotas DescribeUserScramCredentials DescribeQuorum
     DescribeCluster DescribeProducers DescribeTransactions ListTransactions ConsumerGroupDescribe
-    ShareGroupDescribe DescribeShareGroupOffsets
+    ShareGroupDescribe DescribeShareGroupOffsets StreamsGroupDescribe
     ListConfigResources DescribeTopicPartitions GetTelemetrySubscriptions`,
   "routine traffic of producers and consumers": `Produce OffsetCommit JoinGroup Heartbeat LeaveGroup
     SyncGroup InitProducerId AddPartitionsToTxn AddOffsetsToTxn EndTxn TxnOffsetCommit
@@ -160,5 +160,5 @@ export const UNAUDITED_APIS: Readonly<Record<string, string>> = {
     AssignReplicasToDirs UpdateRaftVoter InitializeShareGroupState ReadShareGroupState
     WriteShareGroupState DeleteShareGroupState ReadShareGroupStateSummary`,
   "audited as authentication": "SaslHandshake SaslAuthenticate",
-  "the request that it causes or contains is audited": "Metadata Envelope",
+  "the request that it causes or contains is audited": "Metadata Envelope StreamsGroupHeartbeat",
 };

@@ -52,6 +52,7 @@ const BODIES: Readonly<Record<string, Record<string, unknown>>> = {
   ConsumerGroupDescribe: { groupIds: ["g"] },
   ShareGroupDescribe: { groupIds: ["g"] },
   DescribeShareGroupOffsets: { groups: [{ groupId: "g", topics: null }] },
+  StreamsGroupDescribe: { groupIds: ["g"] },
   Metadata: { topics: [{ name: "t" }] },
   DescribeTopicPartitions: { topics: [{ name: "t" }] },
   CreateTopics: { topics: [{ name: "u", numPartitions: 1, replicationFactor: 1 }] },

@@ -60,6 +60,7 @@ import {
 import { METADATA_GUARDS } from "./metadata_guards.ts";
 import { SHARE_GROUP_GUARDS } from "./share_group_guards.ts";
 import { SHARE_SESSION_GUARDS } from "./share_session_guards.ts";
+import { STREAMS_GROUP_GUARDS } from "./streams_group_guards.ts";
 import { TOPIC_GUARDS } from "./topic_guards.ts";
 import { TRANSACTION_GUARDS } from "./transaction_guards.ts";
 
@@ -143,6 +144,7 @@ const GUARDS: readonly Guard[] = [
   ...GROUP_GUARDS,
   ...SHARE_GROUP_GUARDS,
   ...SHARE_SESSION_GUARDS,
+  ...STREAMS_GROUP_GUARDS,
   ...TRANSACTION_GUARDS,
   ...ADMINISTRATION_GUARDS,
   fetch,

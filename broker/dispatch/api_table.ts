@@ -89,6 +89,8 @@ import { readShareGroupState } from "../handlers/84_read_share_group_state.ts";
 import { writeShareGroupState } from "../handlers/85_write_share_group_state.ts";
 import { deleteShareGroupState } from "../handlers/86_delete_share_group_state.ts";
 import { readShareGroupStateSummary } from "../handlers/87_read_share_group_state_summary.ts";
+import { streamsGroupHeartbeat } from "../handlers/88_streams_group_heartbeat.ts";
+import { streamsGroupDescribe } from "../handlers/89_streams_group_describe.ts";
 import { describeShareGroupOffsets } from "../handlers/90_describe_share_group_offsets.ts";
 import { alterShareGroupOffsets } from "../handlers/91_alter_share_group_offsets.ts";
 import { deleteShareGroupOffsets } from "../handlers/92_delete_share_group_offsets.ts";
@@ -181,6 +183,8 @@ const HANDLERS: readonly ApiHandler[] = [
   writeShareGroupState,
   deleteShareGroupState,
   readShareGroupStateSummary,
+  streamsGroupHeartbeat,
+  streamsGroupDescribe,
   describeShareGroupOffsets,
   alterShareGroupOffsets,
   deleteShareGroupOffsets,

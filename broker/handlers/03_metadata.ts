@@ -15,8 +15,6 @@ import {
   type MetadataRequest,
   type MetadataResponse,
 } from "../../protocol/messages/03_metadata.ts";
-import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
-import { parseVersions } from "../../protocol/schema/versions.ts";
 import { isInternalTopic, topicNameProblem } from "../../storage/topic_partition.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import {
@@ -24,13 +22,11 @@ import {
   CLUSTER_OPERATIONS,
   TOPIC_OPERATIONS,
 } from "./shared/authorized_operations.ts";
-import { forward } from "../dispatch/forwarding.ts";
+import { onBehalfOfClient } from "./shared/forwarded_creation.ts";
 import { inSteps } from "../dispatch/incremental.ts";
 import { nodeEndpoint } from "./shared/leader_hints.ts";
 import { isReachable, leaderFor, offlineReplicas } from "./shared/partition_metadata.ts";
 import { autoCreatesTopics } from "../../config/remote_store.ts";
-
-const { max: CREATE_TOPICS_VERSION } = parseVersions(CreateTopics.request.versions);
 
 /** The first version that supports topic IDs. */
 const TOPIC_IDS_VERSION = 12;
@@ -123,10 +119,7 @@ function createMissing(
     autoCreatesTopics(services.config);
   if (!mayCreate || names.length === 0) return;
   if (names.length <= AUTO_CREATED_TOPICS_MAX) {
-    // The request is forwarded on behalf of the client, so that it counts toward the client's
-    // quota.
-    const forwarded = { ...context, version: CREATE_TOPICS_VERSION };
-    services.autoTopics.create(names, (create) => forward(CreateTopics, create, forwarded));
+    services.autoTopics.create(names, onBehalfOfClient(context));
   } else {
     const fields = { topics: names.length };
     services.logger.warn("too many topics to auto-create in one request", fields);

@@ -12,8 +12,7 @@ import {
 
 export const GROUP_CLASSIC_CONFIGS = {
   "group.coordinator.rebalance.protocols": list("classic,consumer,streams", {
-    doc: "Rebalance protocols that the group coordinator enables. Takhin implements classic and " +
-      "consumer.",
+    doc: "Rebalance protocols that the group coordinator enables.",
     in: ["consumer", "classic", "share", "streams"],
     nonEmpty: true,
   }),

@@ -1,48 +1,40 @@
 /** Broker configs for Kafka Streams groups. */
-import { type ConfigKeys, int, MAX_INT, safeToIgnore, UNUSED } from "../define.ts";
+import { type ConfigKeys, int, MAX_INT } from "../define.ts";
 
 export const GROUP_STREAMS_CONFIGS = {
   "group.streams.max.size": int(MAX_INT, {
     doc: "Maximum number of members in a streams group.",
     min: 1,
-    ...safeToIgnore(UNUSED.streamsGroups),
   }),
   "group.streams.initial.rebalance.delay.ms": int(3000, {
     doc: "How long the coordinator waits for more members to join a new streams group before it " +
       "assigns tasks, in milliseconds.",
     min: 0,
-    ...safeToIgnore(UNUSED.streamsGroups),
   }),
   "group.streams.session.timeout.ms": int(45_000, {
     doc: "Default session timeout, in milliseconds. A member that sends no heartbeat for this " +
       "long is removed from its group.",
     min: 1,
-    ...safeToIgnore(UNUSED.streamsGroups),
   }),
   "group.streams.min.session.timeout.ms": int(45_000, {
     doc: "Lower bound for the group config streams.session.timeout.ms, in milliseconds.",
     min: 1,
-    ...safeToIgnore(UNUSED.streamsGroups),
   }),
   "group.streams.max.session.timeout.ms": int(60_000, {
     doc: "Upper bound for the group config streams.session.timeout.ms, in milliseconds.",
     min: 1,
-    ...safeToIgnore(UNUSED.streamsGroups),
   }),
   "group.streams.heartbeat.interval.ms": int(5000, {
     doc: "Default interval between the heartbeats of a group member, in milliseconds.",
     min: 1,
-    ...safeToIgnore(UNUSED.streamsGroups),
   }),
   "group.streams.min.heartbeat.interval.ms": int(5000, {
     doc: "Lower bound for the group config streams.heartbeat.interval.ms, in milliseconds.",
     min: 1,
-    ...safeToIgnore(UNUSED.streamsGroups),
   }),
   "group.streams.max.heartbeat.interval.ms": int(15_000, {
     doc: "Upper bound for the group config streams.heartbeat.interval.ms, in milliseconds.",
     min: 1,
-    ...safeToIgnore(UNUSED.streamsGroups),
   }),
   "group.streams.assignment.interval.ms": int(1000, {
     doc:
@@ -50,26 +42,21 @@ export const GROUP_STREAMS_CONFIGS = {
       "0 disables the delay.",
     min: 0,
     update: "cluster-wide",
-    ...safeToIgnore(UNUSED.streamsGroups),
   }),
   "group.streams.min.assignment.interval.ms": int(0, {
     doc: "Lower bound for the group config streams.assignment.interval.ms, in milliseconds.",
     min: 0,
-    ...safeToIgnore(UNUSED.streamsGroups),
   }),
   "group.streams.max.assignment.interval.ms": int(15_000, {
     doc: "Upper bound for the group config streams.assignment.interval.ms, in milliseconds.",
     min: 0,
-    ...safeToIgnore(UNUSED.streamsGroups),
   }),
   "group.streams.num.standby.replicas": int(0, {
     doc: "Number of standby replicas for each task.",
     min: 0,
-    ...safeToIgnore(UNUSED.streamsGroups),
   }),
   "group.streams.max.standby.replicas": int(2, {
     doc: "Upper bound for the group config streams.num.standby.replicas.",
     min: 0,
-    ...safeToIgnore(UNUSED.streamsGroups),
   }),
 } as const satisfies ConfigKeys;

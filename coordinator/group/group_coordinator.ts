@@ -29,6 +29,8 @@ export { GROUP_METADATA_TOPIC };
 
 /** The `group.version` feature level that enables the consumer protocol (KIP-848). */
 const CONSUMER_PROTOCOL_LEVEL = 1;
+/** The `streams.version` feature level that enables streams groups (KIP-1071). */
+const STREAMS_PROTOCOL_LEVEL = 1;
 
 function translateError(error: unknown): unknown {
   return error instanceof KafkaError ? toClientError(error) : error;
@@ -52,6 +54,8 @@ export class GroupCoordinator {
   readonly share: ShareStateOperations;
   /** How often a heartbeat has bumped the epoch of a share group. */
   shareRebalances = 0;
+  /** How often a heartbeat has bumped the epoch of a streams group. */
+  streamsRebalances = 0;
   private readonly runtime: CoordinatorRuntime<GroupRecord, GroupShard>;
 
   constructor(private readonly options: GroupCoordinatorOptions) {
@@ -68,7 +72,12 @@ export class GroupCoordinator {
       leaderLog: (partition) => leaderLog(replicas.find(GROUP_METADATA_TOPIC, partition)),
       format: groupRecords,
       createShard: (context) =>
-        new GroupShard(context, this.settings, () => this.shareRebalances++),
+        new GroupShard(
+          context,
+          this.settings,
+          () => this.shareRebalances++,
+          () => this.streamsRebalances++,
+        ),
       appendLingerMs: () => config.number("group.coordinator.append.linger.ms"),
       compression: () => config.number("offsets.topic.compression.codec") as CompressionId,
       commitTimeoutMs: () => config.number("offsets.commit.timeout.ms"),
@@ -86,6 +95,13 @@ export class GroupCoordinator {
   /** Whether share groups (KIP-932) are enabled. */
   get isShareProtocolEnabled(): boolean {
     return (this.options.image().features.get("share.version") ?? 0) > 0;
+  }
+
+  /** Whether streams groups (KIP-1071) are enabled. */
+  get isStreamsProtocolEnabled(): boolean {
+    const { config, image } = this.options;
+    return config.list("group.coordinator.rebalance.protocols").includes("streams") &&
+      (image().features.get("streams.version") ?? 0) >= STREAMS_PROTOCOL_LEVEL;
   }
 
   /**

@@ -7,12 +7,18 @@ export interface GroupFilter {
   readonly kinds: ReadonlySet<string>;
 }
 
+/** Kafka's filter spells one state differently from its responses. Both spellings are accepted. */
+function normalizedState(state: string): string {
+  const name = state.toLowerCase().trim();
+  return name === "not_ready" ? "notready" : name;
+}
+
 export function* groupFilter(
   states: readonly string[],
   kinds: readonly string[],
 ): Steps<GroupFilter> {
   return {
-    states: yield* setInSteps(states.values().map((state) => state.toLowerCase().trim())),
+    states: yield* setInSteps(states.values().map(normalizedState)),
     kinds: yield* setInSteps(kinds.values().map((kind) => kind.toLowerCase())),
   };
 }

@@ -93,6 +93,31 @@ export class GroupSettings {
     return this.groupConfig(groupId, "share.assignment.interval.ms");
   }
 
+  /** The maximum number of members in a streams group. */
+  get streamsSizeMax(): number {
+    return this.config.number("group.streams.max.size");
+  }
+
+  streamsSessionTimeoutMs(groupId: string): number {
+    return this.groupConfig(groupId, "streams.session.timeout.ms");
+  }
+
+  streamsHeartbeatIntervalMs(groupId: string): number {
+    return this.groupConfig(groupId, "streams.heartbeat.interval.ms");
+  }
+
+  streamsAssignmentIntervalMs(groupId: string): number {
+    return this.groupConfig(groupId, "streams.assignment.interval.ms");
+  }
+
+  streamsInitialRebalanceDelayMs(groupId: string): number {
+    return this.groupConfig(groupId, "streams.initial.rebalance.delay.ms");
+  }
+
+  streamsStandbyReplicas(groupId: string): number {
+    return this.groupConfig(groupId, "streams.num.standby.replicas");
+  }
+
   private groupConfig(groupId: string, name: GroupConfigName): number {
     const overrides = configsOf(this.image(), ConfigResourceType.GROUP, groupId);
     return numberOf(groupConfigText(name, overrides, this.config)!);

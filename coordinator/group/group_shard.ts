@@ -19,6 +19,7 @@ import type { DeletedTopic } from "./offsets/deletion.ts";
 import { OffsetManager } from "./offsets/offset_manager.ts";
 import { repairReplacedGroups } from "./replaced_groups.ts";
 import { ShareGroups } from "./share/share_groups.ts";
+import { StreamsGroups } from "./streams/streams_groups.ts";
 
 const EXPIRATION_TIMER = "expire offsets";
 const DELETED_TOPICS_TIMER = "delete offsets of deleted topics";
@@ -32,6 +33,7 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
   readonly classic: ClassicGroups;
   readonly consumer: ConsumerGroups;
   readonly share: ShareGroups;
+  readonly streams: StreamsGroups;
   readonly offsets: OffsetManager;
   /**
    * Deleted topics whose offsets still need tombstones. Only commits before `endOffset` in the log
@@ -46,11 +48,13 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
     private readonly context: ShardContext<GroupRecord>,
     private readonly settings: GroupSettings,
     onShareRebalance: () => void = () => {},
+    onStreamsRebalance: () => void = () => {},
   ) {
     const environment: GroupEnvironment = { context, settings, groups: this.groups };
     this.classic = new ClassicGroups(environment);
     this.consumer = new ConsumerGroups(environment);
     this.share = new ShareGroups(environment, this.consumer.hasher, onShareRebalance);
+    this.streams = new StreamsGroups(environment, this.consumer.hasher, onStreamsRebalance);
     connectProtocols(environment, this.classic, this.consumer);
     this.offsets = new OffsetManager(environment, {
       createGroup: (groupId) => this.classic.getOrCreate(groupId),
@@ -81,8 +85,7 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
       case "ShareGroupStatePartitionMetadata":
         return this.share.replay(record);
       default:
-        // Streams groups are not supported. Their records from Kafka stay in the log.
-        return;
+        return this.streams.replay(record);
     }
   }
 
@@ -96,6 +99,7 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
     this.classic.onLoaded();
     this.consumer.onLoaded();
     this.share.onLoaded();
+    this.streams.onLoaded();
     this.scheduleExpiration();
   }
 
@@ -111,6 +115,7 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
   onImage(image: MetadataImage, changes: ImageChanges): void {
     this.consumer.onImage(image, changes);
     this.share.onImage(image, changes);
+    this.streams.onImage(image, changes);
     if (changes.removedTopics.size === 0) return;
     this.removals.push({ topics: changes.removedTopics, endOffset: this.offsets.endOffset });
     this.context.timers.scheduleIfAbsent(DELETED_TOPICS_TIMER, 0, () => {

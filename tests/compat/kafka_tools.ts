@@ -27,6 +27,7 @@ const CLASSES = {
   "kafka-producer-perf-test": "org.apache.kafka.tools.ProducerPerformance",
   "kafka-reassign-partitions": "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
   "kafka-share-groups": "org.apache.kafka.tools.consumer.group.ShareGroupCommand",
+  "kafka-streams-groups": "org.apache.kafka.tools.streams.StreamsGroupCommand",
   "kafka-topics": "org.apache.kafka.tools.TopicCommand",
   "kafka-transactions": "org.apache.kafka.tools.TransactionsCommand",
 } as const;

@@ -25,6 +25,7 @@ import { serializers } from "./parts/serializers.ts";
 import { metadataSnapshots } from "./parts/metadata_snapshots.ts";
 import { strayLogs } from "./parts/stray_logs.ts";
 import { streams } from "./parts/streams.ts";
+import { streamsGroups } from "./parts/streams_groups.ts";
 import { tiered } from "./parts/tiered.ts";
 import { tools } from "./parts/tools.ts";
 import { topicSnapshots } from "./parts/topic_snapshots.ts";
@@ -205,6 +206,16 @@ export const PARTS: Readonly<Record<string, Part>> = {
     lane: "parallel",
     seconds: { small: 50, full: 90 },
     protects: ["coordinator/", "broker/transactions/"],
+  },
+  streams_groups: {
+    run: streamsGroups,
+    lane: "parallel",
+    seconds: { small: 1, full: 240 },
+    protects: [
+      "coordinator/group/streams/",
+      "coordinator/group/modern/",
+      "tests/compat/streams_groups/",
+    ],
   },
   alerts: {
     run: alerts,

@@ -7,6 +7,7 @@ import { FETCH_CONFIGS } from "../../config/broker/fetch.ts";
 import { GROUP_CLASSIC_CONFIGS } from "../../config/broker/group_classic.ts";
 import { GROUP_CONSUMER_CONFIGS } from "../../config/broker/group_consumer.ts";
 import { GROUP_SHARE_CONFIGS } from "../../config/broker/group_share.ts";
+import { GROUP_STREAMS_CONFIGS } from "../../config/broker/group_streams.ts";
 import { HTTP_PROXY_CONFIGS } from "../../config/broker/http_proxies.ts";
 import { LOG_CONFIGS } from "../../config/broker/log.ts";
 import { LOG_DIR_CONFIGS } from "../../config/broker/log_dirs.ts";
@@ -55,6 +56,7 @@ export const CATEGORIES: readonly ConfigCategory[] = [
   { title: "Metadata quorum", declarations: [QUORUM_CONFIGS, METADATA_CONFIGS] },
   { title: "Consumer groups", declarations: [GROUP_CLASSIC_CONFIGS, GROUP_CONSUMER_CONFIGS] },
   { title: "Share groups", declarations: [GROUP_SHARE_CONFIGS] },
+  { title: "Streams groups", declarations: [GROUP_STREAMS_CONFIGS] },
   { title: "Share coordinator", declarations: [SHARE_COORDINATOR_CONFIGS] },
   { title: "Dead-letter topics", declarations: [DEAD_LETTER_BROKER_CONFIGS] },
   { title: "Transactions and idempotence", declarations: [TRANSACTION_CONFIGS] },

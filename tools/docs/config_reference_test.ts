@@ -59,7 +59,7 @@ Deno.test("subjectOf: throws for a key without a section", () => {
 
 Deno.test("ignored keys: keys with a common prefix are listed once, in lines of at most 100 columns", () => {
   const text = ignoredKeysList();
-  for (const pattern of ["group.share.*"]) assert(text.includes(`\`${pattern}\``));
+  assert(text.includes("`sasl.login.refresh.*`"));
   assertEquals(text.split("\n").filter((line) => line.length > 100), []);
 });
 

@@ -7,6 +7,7 @@ import {
 } from "../../server/monitoring/families/cluster.ts";
 import { CONNECTION_METRICS } from "../../server/monitoring/families/connections.ts";
 import { GROUP_METRICS, GROUP_STATE_METRICS } from "../../server/monitoring/families/groups.ts";
+import { STREAMS_GROUP_METRICS } from "../../server/monitoring/families/streams_groups.ts";
 import {
   DIRECTORY_METRICS,
   NODE_METRICS,
@@ -89,7 +90,11 @@ const CATEGORIES: readonly MetricCategory[] = [
   {
     title: "Consumer groups and lag",
     note: "The group's coordinator reports these.",
-    metrics: [...Object.values(GROUP_METRICS), ...GROUP_STATE_METRICS],
+    metrics: [
+      ...Object.values(GROUP_METRICS),
+      ...GROUP_STATE_METRICS,
+      ...Object.values(STREAMS_GROUP_METRICS),
+    ],
   },
   {
     title: "Share sessions and share-partitions",

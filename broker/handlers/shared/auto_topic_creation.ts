@@ -1,8 +1,9 @@
-/** Auto topic creation, triggered by Metadata requests and coordinator lookups. */
+/** Auto topic creation, triggered by Metadata requests, coordinator lookups and streams groups. */
 import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { CLEANUP_POLICY, findInternalTopic } from "../../../config/internal_topics.ts";
+import type { Clock } from "../../../lib/async/clock.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
-import { ErrorCode } from "../../../protocol/errors.ts";
+import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import {
   CreateTopics,
   type CreateTopicsRequest,
@@ -13,7 +14,13 @@ import type { ControllerChannel } from "../../dispatch/controller_channel.ts";
 type CreatableTopic = CreateTopicsRequest["topics"][number];
 
 /** Selects the controller's default partition count or replication factor. */
-const CONTROLLER_DEFAULT = -1;
+export const CONTROLLER_DEFAULT = -1;
+
+/** The number of topics whose last failure is retained. The oldest is evicted first. */
+const FAILURES_MAX = 1_000;
+const FAILURE_CHARS_MAX = 1_000;
+/** The number of failed topics that are logged per request. */
+const LOGGED_FAILURES_MAX = 10;
 
 /** As in Kafka, an internal topic uses this broker's configs, not the controller's. */
 function autoTopic(name: string, config: BrokerConfig): CreatableTopic {
@@ -35,6 +42,7 @@ export type SendCreateTopics = (
 ) => Promise<Decoded<typeof CreateTopics.response>>;
 
 export interface AutoTopicCreatorOptions {
+  readonly clock: Clock;
   readonly controllerChannel: ControllerChannel;
   readonly config: BrokerConfig;
   readonly logger: LogOutput;
@@ -49,26 +57,70 @@ export class AutoTopicCreator {
   private readonly inFlight = new Set<string>();
   /** The last logged failure, so that it is not repeated for every request. */
   private lastFailure = "";
+  private readonly failures = new Map<string, { error: string; retryAtMs: number }>();
 
   constructor(private readonly options: AutoTopicCreatorOptions) {}
 
   /** Sends the request as this node, unless `send` is given. The caller never waits for the result. */
   create(names: readonly string[], send?: SendCreateTopics): void {
     const { controllerChannel, config } = this.options;
-    const missing = names.filter((name) => !this.inFlight.has(name));
-    if (missing.length === 0) return;
-    const timeoutMs = config.number("request.timeout.ms");
-    const topics = missing.map((name) => autoTopic(name, config));
-    const request = { topics, timeoutMs, validateOnly: false };
-    const pending = send?.(request) ?? controllerChannel.request(CreateTopics, request, timeoutMs);
-    for (const name of missing) this.inFlight.add(name);
+    this.start(
+      names.filter((name) => !this.inFlight.has(name)).map((name) => autoTopic(name, config)),
+      send ?? ((request) => controllerChannel.request(CreateTopics, request, request.timeoutMs)),
+    );
+  }
+
+  /**
+   * Like `create`, for topics that the caller defines. A topic that fails is not retried for
+   * `backoffMs`. Returns the topics that are in that backoff, with their errors.
+   */
+  createWithBackoff(
+    topics: readonly CreatableTopic[],
+    send: SendCreateTopics,
+    backoffMs: number,
+  ): [name: string, error: string][] {
+    const { failures, options: { clock } } = this;
+    const errors: [string, string][] = [];
+    const nowMs = clock.monotonic();
+    const due = topics.filter(({ name }) => {
+      const failure = failures.get(name);
+      if (failure === undefined || failure.retryAtMs <= nowMs) return !this.inFlight.has(name);
+      errors.push([name, failure.error]);
+      return false;
+    });
+    this.start(due, send, (name, error) => {
+      failures.delete(name);
+      const retryAtMs = clock.monotonic() + backoffMs;
+      failures.set(name, { error: error.slice(0, FAILURE_CHARS_MAX), retryAtMs });
+      if (failures.size > FAILURES_MAX) failures.delete(failures.keys().next().value!);
+    });
+    return errors;
+  }
+
+  private start(
+    topics: CreatableTopic[],
+    send: SendCreateTopics,
+    onFailure?: (name: string, error: string) => void,
+  ): void {
+    if (topics.length === 0) return;
+    const timeoutMs = this.options.config.number("request.timeout.ms");
+    const pending = send({ topics, timeoutMs, validateOnly: false });
+    const names = topics.map(({ name }) => name);
+    for (const name of names) this.inFlight.add(name);
     pending.then((response) => {
-      for (const { name, errorCode, errorMessage } of response.topics) {
-        const failed = errorCode !== 0 && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS;
-        if (failed) this.logFailure(name!, errorMessage ?? "");
-      }
-    }, (error) => this.logFailure(missing.join(), String(error))).finally(() => {
-      for (const name of missing) this.inFlight.delete(name);
+      const failed = response.topics.filter(({ errorCode }) =>
+        errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS
+      );
+      failed.forEach(({ name, errorCode, errorMessage }, i) => {
+        const error = errorMessage || errorName(errorCode);
+        if (i < LOGGED_FAILURES_MAX) this.logFailure(name, error);
+        onFailure?.(name, error);
+      });
+    }, (error) => {
+      this.logFailure(names.slice(0, LOGGED_FAILURES_MAX).join(), String(error));
+      for (const name of names) onFailure?.(name, String(error));
+    }).finally(() => {
+      for (const name of names) this.inFlight.delete(name);
     });
   }
 

@@ -1,9 +1,10 @@
 import { BrokerConfig } from "../../../config/broker_config.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
-import { AutoTopicCreator } from "./auto_topic_creation.ts";
+import { AutoTopicCreator, type SendCreateTopics } from "./auto_topic_creation.ts";
 import type { ControllerChannel } from "../../dispatch/controller_channel.ts";
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 
 Deno.test("auto topic creation: has one request in flight per topic, and logs a repeated failure once", async () => {
   const requests: PromiseWithResolvers<unknown>[] = [];
@@ -16,6 +17,7 @@ Deno.test("auto topic creation: has one request in flight per topic, and logs a 
       },
     } as unknown as ControllerChannel,
     config: new BrokerConfig(new Map()),
+    clock: new ManualClock(),
     logger,
   });
   const rejectLast = async () => {
@@ -34,4 +36,30 @@ Deno.test("auto topic creation: has one request in flight per topic, and logs a 
   requests.at(-1)!.reject(new KafkaError("REQUEST_TIMED_OUT"));
   await new Promise((resolve) => setTimeout(resolve, 0));
   assertEquals(logger.of("failed to auto-create topic").length, 2);
+});
+
+Deno.test("auto topic creation: a defined topic that fails reports its error and is retried after the backoff", async () => {
+  const clock = new ManualClock();
+  const topics = new AutoTopicCreator({
+    controllerChannel: {} as ControllerChannel,
+    config: new BrokerConfig(new Map()),
+    clock,
+    logger: new LogRecorder(),
+  });
+  const sent: string[][] = [];
+  const send: SendCreateTopics = (request) => {
+    sent.push(request.topics.map(({ name }) => name));
+    return Promise.reject(new Error("no controller"));
+  };
+  const create = (...names: string[]) => {
+    const rest = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
+    return topics.createWithBackoff(names.map((name) => ({ name, ...rest })), send, 100);
+  };
+  assertEquals([create("a"), create("a")], [[], []]);
+  await new Promise((resolve) => setTimeout(resolve, 0));
+  clock.advance(99);
+  assertEquals(create("a", "b"), [["a", "Error: no controller"]]);
+  clock.advance(1);
+  assertEquals(create("a"), []);
+  assertEquals(sent, [["a"], ["b"], ["a"]]);
 });

@@ -2,13 +2,13 @@
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import type { CommitOrigin, CommitPartitionCheck } from "../group.ts";
 import { epochsOf } from "../modern/assignment.ts";
+import {
+  ALLOW_ALL_PARTITIONS,
+  MEMBER_EPOCH_VERSION,
+  needsNoMember,
+} from "../modern/offset_checks.ts";
 import type { ConsumerGroup } from "./consumer_group.ts";
 import type { ConsumerMember } from "./member.ts";
-
-/** The first OffsetCommit version that supports member epochs. */
-const MEMBER_EPOCH_VERSION = 9;
-
-const ALLOW_ALL_PARTITIONS: CommitPartitionCheck = () => {};
 
 /** Classic members see the member epoch as their generation. */
 function epochTerm(member: ConsumerMember): string {
@@ -25,12 +25,8 @@ function epochError(member: ConsumerMember, detail: string): KafkaError {
  * a consumer protocol member commits with a version that predates member epochs.
  */
 export function checkCommit(group: ConsumerGroup, origin: CommitOrigin): CommitPartitionCheck {
-  const { memberId, instanceId, generationOrEpoch: epoch, isTransactional, version } = origin;
-  if (epoch < 0 && group.isEmpty) return ALLOW_ALL_PARTITIONS;
-  // Producers that predate KIP-447 send no member information.
-  if (isTransactional && epoch === -1 && memberId === "" && instanceId === null) {
-    return ALLOW_ALL_PARTITIONS;
-  }
+  if (needsNoMember(group, origin)) return ALLOW_ALL_PARTITIONS;
+  const { memberId, generationOrEpoch: epoch, isTransactional, version } = origin;
   const member = group.requireMember(memberId);
   if (!isTransactional && member.classic === null && version < MEMBER_EPOCH_VERSION) {
     throw new KafkaError(

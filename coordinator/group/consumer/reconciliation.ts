@@ -5,10 +5,12 @@
  */
 import { KafkaError } from "../../../protocol/errors.ts";
 import {
+  addPartition,
   type Assignment,
   epochsOf,
   mayOwnAny,
   NO_ASSIGNMENT,
+  splitAssignment,
   type Target,
   targetOf,
   type TopicPartitions,
@@ -54,36 +56,9 @@ export function reconcile(member: ConsumerMember, input: Reconciliation): Consum
   }
 }
 
-/** Splits an assignment by a predicate. */
-function split(
-  assignment: Assignment,
-  isRetained: (topicId: string, partition: number) => boolean,
-): { retained: Map<string, Map<number, number>>; dropped: Map<string, Map<number, number>> } {
-  const retained = new Map<string, Map<number, number>>();
-  const dropped = new Map<string, Map<number, number>>();
-  for (const [topicId, epochs] of assignment) {
-    for (const [partition, epoch] of epochs) {
-      const side = isRetained(topicId, partition) ? retained : dropped;
-      add(side, topicId, partition, epoch);
-    }
-  }
-  return { retained, dropped };
-}
-
-function add(
-  assignment: Map<string, Map<number, number>>,
-  topicId: string,
-  partition: number,
-  epoch: number,
-): void {
-  const epochs = assignment.get(topicId);
-  if (epochs === undefined) assignment.set(topicId, new Map([[partition, epoch]]));
-  else epochs.set(partition, epoch);
-}
-
 /** Revokes only the partitions of topics that the member no longer subscribes to. */
 function withoutUnsubscribed(member: ConsumerMember, input: Reconciliation): ConsumerMember {
-  const { retained, dropped } = split(
+  const { retained, dropped } = splitAssignment(
     member.assigned,
     (topicId) => input.subscribedTopicIds.has(topicId),
   );
@@ -97,7 +72,7 @@ function withoutUnsubscribed(member: ConsumerMember, input: Reconciliation): Con
 function union(a: Assignment, b: Assignment): Assignment {
   const both = new Map([...a].map(([topicId, epochs]) => [topicId, new Map(epochs)]));
   for (const [topicId, epochs] of b) {
-    for (const [partition, epoch] of epochs) add(both, topicId, partition, epoch);
+    for (const [partition, epoch] of epochs) addPartition(both, topicId, partition, epoch);
   }
   return both;
 }
@@ -110,7 +85,7 @@ function nextAssignment(
 ): ConsumerMember {
   const isInTarget = (topicId: string, partition: number) =>
     input.subscribedTopicIds.has(topicId) && targetOf(input.target, topicId).has(partition);
-  const { retained, dropped } = split(member.assigned, isInTarget);
+  const { retained, dropped } = splitAssignment(member.assigned, isInTarget);
   const previousMemberEpoch = member.memberEpoch;
   if (dropped.size > 0 && mayOwnAny(input.owned, dropped)) {
     return {
@@ -149,7 +124,7 @@ function assignReleased(
     for (const partition of partitions) {
       if (assigned.get(topicId)?.has(partition)) continue;
       if (input.isOwned(topicId, partition) && !revoking.has(partition)) allReleased = false;
-      else add(assigned, topicId, partition, input.targetEpoch);
+      else addPartition(assigned, topicId, partition, input.targetEpoch);
     }
   }
   return allReleased;

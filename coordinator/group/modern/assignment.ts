@@ -149,3 +149,30 @@ export function ownsOnly(
     return epochs !== undefined && partitions.every((partition) => epochs.has(partition));
   });
 }
+
+/** Splits an assignment by a predicate. */
+export function splitAssignment(
+  assignment: Assignment,
+  isRetained: (topicId: string, partition: number) => boolean,
+): { retained: Map<string, Map<number, number>>; dropped: Map<string, Map<number, number>> } {
+  const retained = new Map<string, Map<number, number>>();
+  const dropped = new Map<string, Map<number, number>>();
+  for (const [topicId, epochs] of assignment) {
+    for (const [partition, epoch] of epochs) {
+      const side = isRetained(topicId, partition) ? retained : dropped;
+      addPartition(side, topicId, partition, epoch);
+    }
+  }
+  return { retained, dropped };
+}
+
+export function addPartition(
+  assignment: Map<string, Map<number, number>>,
+  topicId: string,
+  partition: number,
+  epoch: number,
+): void {
+  const epochs = assignment.get(topicId);
+  if (epochs === undefined) assignment.set(topicId, new Map([[partition, epoch]]));
+  else epochs.set(partition, epoch);
+}

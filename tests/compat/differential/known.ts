@@ -74,6 +74,31 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     reason: "an authorization error names the missing permission",
   },
   {
+    label: /^StreamsGroupHeartbeat .*permissions/,
+    path: /^errorMessage$/,
+    reason: "an authorization error names the missing permission",
+  },
+  {
+    label: /^StreamsGroupHeartbeat .* malformed: .* joins$/,
+    path: /^error(Code|Message)$/,
+    reason: "a malformed topology or tag list is reported as invalid, not as UNKNOWN_SERVER_ERROR",
+  },
+  {
+    label: /^StreamsGroupHeartbeat .* has missed its tasks$/,
+    path: /^(active|standby|warmup)Tasks$/,
+    reason: "a member that reports other tasks than its assignment receives the assignment again",
+  },
+  {
+    label: /^StreamsGroupHeartbeat .* full group: m0 rejoins$/,
+    path: /./,
+    reason: "a member of a full streams group may rejoin",
+  },
+  {
+    label: /^ListGroups .* streams failed creation: NotReady$/,
+    path: /^groups/,
+    reason: "the state filter accepts NotReady as well as not_ready",
+  },
+  {
     label: /^CreateAcls .* (type 1|pattern [12]|operation 1|permission 1), as admin$/,
     path: /error(Code|Message)$/,
     reason: "an ACL for ANY or MATCH is INVALID_REQUEST, not UNKNOWN_SERVER_ERROR",

@@ -35,6 +35,7 @@ import { testPermissions } from "./security/permissions.ts";
 import { testSinglePermissions } from "./security/single_permissions.ts";
 import { testTokens } from "./security/tokens.ts";
 import { testUsersAndAcls } from "./security/users_and_acls.ts";
+import { testStreamsGroups, testStreamsPermissions } from "./streams/mod.ts";
 import { testThrottling } from "./throttling/mod.ts";
 import { testTransactions } from "./transactions/mod.ts";
 import { classifyDifferences, compareResponses, type Difference } from "./report.ts";
@@ -71,6 +72,7 @@ const SUITES: Record<string, (target: Target) => Promise<void>> = {
   classicGroups: testClassicGroups,
   groupOffsets: testGroupOffsets,
   consumerGroups: testConsumerGroups,
+  streamsGroups: testStreamsGroups,
   groupTimeouts: testGroupTimeouts,
   randomGroups: testRandomGroups,
   transactions: testTransactions,
@@ -78,6 +80,7 @@ const SUITES: Record<string, (target: Target) => Promise<void>> = {
   permissions: testPermissions,
   singlePermissions: testSinglePermissions,
   aclRules: testAclRules,
+  streamsPermissions: testStreamsPermissions,
   openAclRules: testAclRules,
   authentication: testAuthentication,
   tokens: testTokens,

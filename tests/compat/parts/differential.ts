@@ -28,7 +28,7 @@ const DEDICATED_PAIRS: Readonly<Record<string, readonly string[]>> = {
   ],
   differential_transactions: ["transactions"],
   differential_log_dirs: ["logDirs"],
-  differential_security: ["permissions", "singlePermissions", "aclRules"],
+  differential_security: ["permissions", "singlePermissions", "aclRules", "streamsPermissions"],
   differential_open: ["openAclRules"],
   differential_authentication: ["authentication", "tokens", "usersAndAcls"],
 };

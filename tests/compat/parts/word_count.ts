@@ -9,7 +9,10 @@ import { removeDirectory } from "../paths.ts";
 import { mustRun } from "../processes.ts";
 import { CheckError, requireTrue } from "../report.ts";
 import { RunningProgram } from "../running_program.ts";
-import type { BrokerUnderTest } from "../broker_under_test.ts";
+
+interface Cluster {
+  readonly bootstrap: string;
+}
 
 /** The input that is produced at a time, between two scenario steps. */
 const CHUNK = { lines: 10_000, wordsPerLine: 8 };
@@ -34,7 +37,7 @@ export class Instance implements AsyncDisposable {
   constructor(
     private readonly name: string,
     private readonly directory: string,
-    private readonly broker: BrokerUnderTest,
+    private readonly broker: Cluster,
     private readonly settings: Readonly<Record<string, string>>,
   ) {}
 
@@ -45,7 +48,8 @@ export class Instance implements AsyncDisposable {
   async start(membership: keyof typeof MEMBERSHIPS): Promise<void> {
     const config = {
       ...this.settings,
-      ...MEMBERSHIPS[membership],
+      // In a streams group, the broker sets the session timeout.
+      ...this.settings["group.protocol"] === "streams" ? {} : MEMBERSHIPS[membership],
       "bootstrap.servers": this.broker.bootstrap,
       "client.id": this.name,
       "state.dir": this.stateDirectory,
@@ -89,7 +93,7 @@ export class Input {
   private words = 0;
 
   constructor(
-    private readonly broker: BrokerUnderTest,
+    private readonly broker: Cluster,
     private readonly path: string,
     private readonly changelog: string,
   ) {}
@@ -154,7 +158,7 @@ export class Input {
  * increase, which indicates a lost or duplicate update.
  */
 async function readCounts(
-  { bootstrap }: BrokerUnderTest,
+  { bootstrap }: Cluster,
   topic: string,
   format: string,
 ): Promise<Map<string, number>> {

@@ -24,7 +24,7 @@ import {
   waitForCoordinatorMetadata,
 } from "./setup.ts";
 
-async function runWithTopics(
+export async function runWithTopics(
   target: Target,
   scenarios: readonly Scenario[],
   ready = () => Promise.resolve(),

@@ -19,4 +19,9 @@ export const NODE_CONFIGS: Readonly<Record<string, string>> = {
   "group.consumer.assignment.interval.ms": "0",
   "group.consumer.min.session.timeout.ms": String(SESSION_MS_MIN),
   "group.consumer.min.heartbeat.interval.ms": "500",
+  "group.streams.max.size": String(GROUP_SIZE_MAX),
+  "group.streams.initial.rebalance.delay.ms": "0",
+  "group.streams.assignment.interval.ms": "0",
+  "group.streams.min.session.timeout.ms": String(SESSION_MS_MIN),
+  "group.streams.min.heartbeat.interval.ms": "500",
 };

@@ -127,6 +127,8 @@ function groupRequests(topics: readonly Body[]): Requests {
     OffsetDelete: [{ groupId: "g", topics }],
     ConsumerGroupHeartbeat: [{ groupId: "other" }],
     ConsumerGroupDescribe: [{ groupIds: ["other"] }],
+    StreamsGroupHeartbeat: [{ groupId: "other" }],
+    StreamsGroupDescribe: [{ groupIds: ["other"] }],
   };
 }
 

@@ -1,0 +1,43 @@
+/** Removes members that leave or time out. */
+import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
+import type { CoordinatorResult } from "../../runtime/shard.ts";
+import type { GroupEnvironment } from "../group_store.ts";
+import { MemberTimeouts } from "../modern/member_timeouts.ts";
+import { memberTombstones } from "../modern/records.ts";
+import { MemberState, type StreamsMember } from "./member.ts";
+import { epochRecord } from "./records.ts";
+import { StreamsGroup } from "./streams_group.ts";
+
+export class Fencing extends MemberTimeouts<StreamsGroup, StreamsMember> {
+  constructor(env: GroupEnvironment) {
+    super(env, StreamsGroup);
+  }
+
+  restartSession(groupId: string, memberId: string): void {
+    const timeoutMs = this.env.settings.streamsSessionTimeoutMs(groupId);
+    this.scheduleSessionTimeout(groupId, memberId, timeoutMs);
+  }
+
+  /** The rebalance timeout runs only while the member has tasks to revoke. */
+  restartRebalanceTimeout(groupId: string, member: StreamsMember): void {
+    if (member.state !== MemberState.UNREVOKED_TASKS) {
+      return this.timersOf(groupId).cancel("rebalance", member.memberId);
+    }
+    const { rebalanceTimeoutMs } = member.metadata;
+    this.scheduleRebalanceTimeout(groupId, { ...member, rebalanceTimeoutMs });
+  }
+
+  /** Removes a member and bumps the group epoch, so that its tasks are reassigned. */
+  fence(group: StreamsGroup, { memberId }: StreamsMember): GroupRecord[] {
+    const { groupId, groupEpoch } = group;
+    this.timersOf(groupId).cancelAll(memberId);
+    return [...memberTombstones(group, memberId), epochRecord(groupId, groupEpoch + 1, group)];
+  }
+
+  protected fenceExpired(
+    group: StreamsGroup,
+    member: StreamsMember,
+  ): CoordinatorResult<GroupRecord> {
+    return { records: this.fence(group, member), response: undefined };
+  }
+}

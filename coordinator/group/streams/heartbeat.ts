@@ -1,0 +1,263 @@
+/**
+ * Handles StreamsGroupHeartbeat (88, KIP-1071), with which members join, stay alive, acknowledge
+ * tasks and leave.
+ */
+import { KafkaError } from "../../../protocol/errors.ts";
+import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
+import type {
+  StreamsGroupHeartbeatRequest as Request,
+  StreamsGroupHeartbeatResponse,
+} from "../../../protocol/messages/88_streams_group_heartbeat.ts";
+import type { CoordinatorResult } from "../../runtime/shard.ts";
+import type { RequestOrigin } from "../group.ts";
+import type { GroupEnvironment } from "../group_store.ts";
+import { fencedMemberEpoch, isValidMemberEpoch } from "../modern/epochs.ts";
+import { MemberEpoch } from "../modern/modern_group.ts";
+import { partitionsByEndpoint } from "./endpoints.ts";
+import type { Fencing } from "./fencing.ts";
+import { newMember, sameAssignmentState, sameMetadata, type StreamsMember } from "./member.ts";
+import type { Rebalancing } from "./rebalancing.ts";
+import { reconcile } from "./reconciliation.ts";
+import { assignmentRecord, memberRecord, topologyRecord } from "./records.ts";
+import { StreamsGroup } from "./streams_group.ts";
+import {
+  listTasks,
+  type OwnedTasks,
+  ownedTasksOf,
+  ownsExactly,
+  ownsOnlyTasks,
+  ROLES,
+  sameTasks,
+} from "./tasks.ts";
+import type { ConfiguredTopology } from "./topology/configured_topology.ts";
+import { type Status, StatusCode } from "./topology/status.ts";
+import { type TopicInfo, Topology } from "./topology/topology.ts";
+import { abbreviate } from "./topology/topology_check.ts";
+
+export interface HeartbeatResult {
+  readonly response: StreamsGroupHeartbeatResponse & {
+    readonly heartbeatIntervalMs: number;
+    readonly status: readonly Status[];
+  };
+  /** The internal topics that the request handler must create. */
+  readonly missingTopics: readonly TopicInfo[];
+}
+
+/** A heartbeat's effect on its member. */
+interface Step {
+  readonly group: StreamsGroup;
+  readonly topology: Topology;
+  readonly owned: OwnedTasks | null;
+  readonly before: StreamsMember;
+  readonly after: StreamsMember;
+}
+
+export class HeartbeatHandler {
+  constructor(
+    private readonly env: GroupEnvironment,
+    private readonly rebalancing: Rebalancing,
+    private readonly fencing: Fencing,
+  ) {}
+
+  /**
+   * Handles a request that has passed `checkStreamsGroupHeartbeat`. Throws GROUP_ID_NOT_FOUND,
+   * GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, INVALID_REQUEST or
+   * STREAMS_INVALID_TOPOLOGY.
+   */
+  handle(origin: RequestOrigin, request: Request): CoordinatorResult<GroupRecord, HeartbeatResult> {
+    const { groupId, memberId, memberEpoch } = request;
+    if (memberEpoch === MemberEpoch.LEAVE) return this.leave(request);
+    const records: GroupRecord[] = [];
+    const isJoining = memberEpoch === MemberEpoch.JOIN;
+    const group = isJoining ? this.groupToJoin(request, records) : this.requireGroup(groupId);
+    const owned = ownedTasksOf(request);
+    const before = isJoining
+      ? group.members.get(memberId) ?? newMember(memberId)
+      : existingMember(group, request, owned);
+    const updated = applyRequest(before, origin, request);
+    const memberChanged = !sameMetadata(before.metadata, updated.metadata);
+    if (memberChanged) records.push(memberRecord(groupId, updated));
+    const topology = resolveTopology(group, request, records);
+    const inputs = this.rebalancing.currentInputs(group, topology);
+    const { problem, missingTopics } = inputs.configured;
+    if (problem === null && owned !== null) checkOwnedTasks(owned, inputs.configured);
+    const groupEpoch = this.rebalancing.updateEpoch(group, inputs, memberChanged, records);
+    const target = this.rebalancing.updateTarget(group, updated, groupEpoch, inputs, records);
+    const after = reconcile(updated, { ...target, owned, owners: group.owners });
+    if (!sameAssignmentState(before, after)) {
+      records.push(assignmentRecord(groupId, after));
+      this.fencing.restartRebalanceTimeout(groupId, after);
+    }
+    this.fencing.restartSession(groupId, memberId);
+    if (request.shutdownApplication) group.shutdownRequestedBy ??= memberId;
+    const status = [staleTopology(after, topology), target.delay, problem, shutdownRequest(group)]
+      .filter((each) => each !== null && each !== undefined);
+    const response = {
+      memberId,
+      memberEpoch: after.memberEpoch,
+      heartbeatIntervalMs: this.env.settings.streamsHeartbeatIntervalMs(groupId),
+      status,
+      ...this.assignmentFields(request, { group, topology, owned, before, after }),
+    };
+    return { records, response: { response, missingTopics } };
+  }
+
+  private assignmentFields(
+    request: Request,
+    step: Step,
+  ): Omit<StreamsGroupHeartbeatResponse, "status"> {
+    const { group, topology, owned, before, after } = step;
+    const isChanged = request.memberEpoch === MemberEpoch.JOIN ||
+      !sameTasks(before.assigned, after.assigned);
+    if (isChanged && after.metadata.userEndpoint !== null) group.endpointInformationEpoch++;
+    // A member that runs other tasks may have missed a response. Kafka would never repeat it.
+    const sendsTasks = isChanged || (owned !== null && !ownsExactly(owned, after.assigned));
+    const { endpointInformationEpoch: epoch } = group;
+    // A new group is created again when its records are replayed, and then starts at 0.
+    const isStored = this.env.groups.find(group.groupId) === group;
+    return {
+      ...sendsTasks ? listTasks(after.assigned) : {},
+      endpointInformationEpoch: isStored ? epoch : 0,
+      partitionsByUserEndpoint: epoch === request.endpointInformationEpoch
+        ? null
+        : partitionsByEndpoint(
+          new Map(group.members).set(after.memberId, after).values(),
+          topology,
+          this.env.context.image(),
+        ),
+    };
+  }
+
+  private leave(request: Request): CoordinatorResult<GroupRecord, HeartbeatResult> {
+    const { groupId, memberId, memberEpoch } = request;
+    const group = requireStreamsGroup(this.env, groupId);
+    // The request also applies if the failing member has already been fenced.
+    if (request.shutdownApplication && !group.isEmpty) group.shutdownRequestedBy ??= memberId;
+    const records = this.fencing.fence(group, group.requireMember(memberId));
+    const response = { memberId, memberEpoch, heartbeatIntervalMs: 0, status: [] };
+    return { records, response: { response, missingTopics: [] } };
+  }
+
+  private requireGroup(groupId: string): StreamsGroup {
+    if (this.env.groups.find(groupId) !== undefined) return requireStreamsGroup(this.env, groupId);
+    throw new KafkaError("GROUP_ID_NOT_FOUND", `Streams group ${groupId} not found.`);
+  }
+
+  /**
+   * A new group is stored when its first member's records are replayed. It replaces an empty classic
+   * group, and keeps that group's offsets.
+   */
+  private groupToJoin({ groupId, memberId }: Request, records: GroupRecord[]): StreamsGroup {
+    const { groups, settings, context } = this.env;
+    const found = groups.find(groupId);
+    if (found === undefined) return new StreamsGroup(groupId);
+    if (found.kind === "classic" && found.isEmpty) {
+      for (const record of found.tombstones()) records.push(record);
+      found.cancelTimers(context.timers);
+      return new StreamsGroup(groupId);
+    }
+    const group = requireStreamsGroup(this.env, groupId);
+    group.requireCapacity(memberId, settings.streamsSizeMax);
+    return group;
+  }
+}
+
+/** Returns the group, or throws GROUP_ID_NOT_FOUND. */
+export function requireStreamsGroup({ groups }: GroupEnvironment, groupId: string): StreamsGroup {
+  const group = groups.require(groupId);
+  if (group instanceof StreamsGroup) return group;
+  throw new KafkaError("GROUP_ID_NOT_FOUND", `Group ${groupId} is not a streams group.`);
+}
+
+function existingMember(
+  group: StreamsGroup,
+  { memberId, memberEpoch }: Request,
+  owned: OwnedTasks | null,
+): StreamsMember {
+  const member = group.requireMember(memberId);
+  const ownsOnlyAssigned = () => ownsOnlyTasks(owned, member.assigned);
+  if (isValidMemberEpoch(member, memberEpoch, ownsOnlyAssigned)) return member;
+  throw fencedMemberEpoch("streams", member, memberEpoch);
+}
+
+/** Applies a request to a member. Omitted fields keep their values. */
+function applyRequest(
+  member: StreamsMember,
+  origin: RequestOrigin,
+  request: Request,
+): StreamsMember {
+  const { metadata: before } = member;
+  const { rebalanceTimeoutMs, userEndpoint: endpoint } = request;
+  // Nested structures are copied to drop their unknown tagged fields.
+  const tags = request.clientTags?.map(({ key, value }) => ({ key, value }));
+  const metadata = {
+    ...before,
+    rackId: request.rackId ?? before.rackId,
+    clientId: origin.clientId,
+    clientHost: origin.clientHost,
+    rebalanceTimeoutMs: rebalanceTimeoutMs === -1 ? before.rebalanceTimeoutMs : rebalanceTimeoutMs,
+    topologyEpoch: request.topology?.epoch ?? before.topologyEpoch,
+    processId: request.processId ?? before.processId,
+    userEndpoint: endpoint ? { host: endpoint.host, port: endpoint.port } : before.userEndpoint,
+    clientTags: tags?.sort((a, b) => a.key < b.key ? -1 : 1) ?? before.clientTags,
+  };
+  return { ...member, metadata };
+}
+
+/** Returns the group's topology, or stores the request's if the group has none. */
+function resolveTopology(group: StreamsGroup, request: Request, records: GroupRecord[]): Topology {
+  const { topology: stored } = group;
+  const { topology: sent } = request;
+  if (stored !== null) {
+    if (sent === null || sent.epoch < stored.epoch || stored.equals(sent)) return stored;
+    throw new KafkaError(
+      "INVALID_REQUEST",
+      "Topology updates are not supported yet. To change the topology, stop all instances and " +
+        "delete the group.",
+    );
+  }
+  if (sent === null) {
+    throw new KafkaError(
+      "FENCED_MEMBER_EPOCH",
+      "The group has no topology. The member must rejoin.",
+    );
+  }
+  group.cache = null;
+  records.push(topologyRecord(group.groupId, sent));
+  return new Topology(sent);
+}
+
+function checkOwnedTasks(owned: OwnedTasks, { tasks }: ConfiguredTopology): void {
+  for (const { topicId: id, partitions } of ROLES.flatMap((role) => owned[role])) {
+    const taskCount = tasks.get(id)?.taskCount;
+    if (taskCount === undefined) {
+      const message = `Subtopology ${abbreviate(id)} does not exist in the topology.`;
+      throw new KafkaError("INVALID_REQUEST", message);
+    }
+    const invalid = partitions.find((partition) => partition < 0 || partition >= taskCount);
+    if (invalid === undefined) continue;
+    throw new KafkaError(
+      "INVALID_REQUEST",
+      `Task ${invalid} for subtopology ${abbreviate(id)} is invalid. Number of tasks for this ` +
+        `subtopology: ${taskCount}`,
+    );
+  }
+}
+
+function staleTopology({ metadata }: StreamsMember, { epoch }: Topology): Status | null {
+  if (metadata.topologyEpoch >= epoch) return null;
+  return {
+    statusCode: StatusCode.STALE_TOPOLOGY,
+    statusDetail: `The member's topology epoch ${metadata.topologyEpoch} is behind the group's ` +
+      `topology epoch ${epoch}.`,
+  };
+}
+
+function shutdownRequest({ shutdownRequestedBy: memberId }: StreamsGroup): Status | null {
+  if (memberId === null) return null;
+  return {
+    statusCode: StatusCode.SHUTDOWN_APPLICATION,
+    statusDetail: `Streams group member ${abbreviate(memberId)} encountered a fatal error and ` +
+      "requested a shutdown for the entire application.",
+  };
+}

@@ -1,0 +1,235 @@
+/**
+ * The `sticky` task assignor (KIP-1071). It balances tasks over the members, moves as few as
+ * possible, and never gives a process the same task twice. Ties are broken by ID, so the result has
+ * the properties of Kafka's but can differ from it.
+ */
+import { MinHeap } from "../../../lib/collections/min_heap.ts";
+import type { TargetTasks } from "./tasks.ts";
+import type { SubtopologyTasks } from "./topology/configured_topology.ts";
+
+export interface AssignorMember {
+  readonly memberId: string;
+  /** Members are the stream threads of a process. */
+  readonly processId: string;
+  readonly previous: TargetTasks;
+}
+
+interface Process {
+  readonly rank: number;
+  readonly members: Member[];
+  taskCount: number;
+  /** Built on first use, and dropped when a specific member gets a task. */
+  membersByLoad: MinHeap<Member> | null;
+}
+
+interface Member {
+  readonly rank: number;
+  readonly process: Process;
+  readonly active: Map<string, Set<number>>;
+  readonly standby: Map<string, Set<number>>;
+  taskCount: number;
+}
+
+interface Task {
+  readonly subtopologyId: string;
+  readonly partition: number;
+  readonly isStateful: boolean;
+  previousOwner: Member | null;
+  previousStandbys: Member[] | null;
+  /** The process with the active task. */
+  owner: Process | null;
+  standbys: Process[] | null;
+}
+
+const loadOf = ({ taskCount, members }: Process) => taskCount / members.length;
+const byProcessLoad = (a: Process, b: Process) => loadOf(a) - loadOf(b) || a.rank - b.rank;
+const byMemberLoad = (a: Member, b: Member) => a.taskCount - b.taskCount || a.rank - b.rank;
+
+/** Whether the process has the task in any role. */
+const holds = (process: Process, task: Task) =>
+  task.owner === process || task.standbys?.includes(process) === true;
+
+/** The number of tasks per member, recomputed for the other members whenever one reaches it. */
+class Quota {
+  constructor(private tasks: number, private members: number) {}
+
+  private get limit(): number {
+    return this.members === 0 ? 0 : Math.ceil(this.tasks / this.members);
+  }
+
+  admits(member: Member): boolean {
+    return member.taskCount < this.limit;
+  }
+
+  onAssigned({ taskCount }: Member): void {
+    if (taskCount !== this.limit) return;
+    this.members--;
+    this.tasks -= taskCount;
+  }
+}
+
+/** Returns each member's target, keyed by member ID. `subtopologies` must be in ascending order. */
+export function assignTasks(
+  specs: readonly AssignorMember[],
+  subtopologies: ReadonlyMap<string, SubtopologyTasks>,
+  standbyReplicas: number,
+): Map<string, TargetTasks> {
+  const tasks = createTasks(subtopologies);
+  const processes = new Map<string, Process>();
+  const members = new Map<string, Member>();
+  for (const spec of specs.toSorted((a, b) => a.memberId < b.memberId ? -1 : 1)) {
+    let process = processes.get(spec.processId);
+    if (process === undefined) {
+      process = { rank: processes.size, members: [], taskCount: 0, membersByLoad: null };
+      processes.set(spec.processId, process);
+    }
+    const rank = members.size;
+    const member: Member = { rank, process, active: new Map(), standby: new Map(), taskCount: 0 };
+    process.members.push(member);
+    members.set(spec.memberId, member);
+    forEachTask(spec.previous.active, tasks, (task) => task.previousOwner = member);
+    forEachTask(
+      spec.previous.standby,
+      tasks,
+      (task) => (task.previousStandbys ??= []).push(member),
+    );
+  }
+  if (members.size > 0) {
+    const all = [...tasks.values()].flat();
+    new Placement(all, [...processes.values()], members.size, standbyReplicas).run();
+  }
+  return new Map(Array.from(members, ([id, { active, standby }]) => [id, { active, standby }]));
+}
+
+function createTasks(subtopologies: ReadonlyMap<string, SubtopologyTasks>): Map<string, Task[]> {
+  const tasks = new Map<string, Task[]>();
+  for (const [subtopologyId, { taskCount, isStateful }] of subtopologies) {
+    const list: Task[] = [];
+    for (let partition = 0; partition < taskCount; partition++) {
+      list.push({
+        subtopologyId,
+        partition,
+        isStateful,
+        previousOwner: null,
+        previousStandbys: null,
+        owner: null,
+        standbys: null,
+      });
+    }
+    tasks.set(subtopologyId, list);
+  }
+  return tasks;
+}
+
+/** Skips the tasks that no longer exist. */
+function forEachTask(
+  ids: TargetTasks["active"],
+  tasks: ReadonlyMap<string, readonly Task[]>,
+  visit: (task: Task) => void,
+): void {
+  for (const [subtopologyId, partitions] of ids) {
+    const list = tasks.get(subtopologyId) ?? [];
+    for (const partition of partitions) if (list[partition] !== undefined) visit(list[partition]);
+  }
+}
+
+/**
+ * Previous holders are served in partition order, so that a member keeps the same partitions of all
+ * subtopologies. The remaining tasks are placed in subtopology order, which spreads each of them.
+ */
+class Placement {
+  private readonly byPartition: readonly Task[];
+  private readonly activeQuota: Quota;
+  private readonly totalQuota: Quota;
+
+  constructor(
+    private readonly bySubtopology: readonly Task[],
+    private readonly processes: readonly Process[],
+    memberCount: number,
+    private readonly standbyReplicas: number,
+  ) {
+    this.byPartition = bySubtopology.toSorted((a, b) => a.partition - b.partition);
+    const standbyCount = bySubtopology.filter((task) => task.isStateful).length * standbyReplicas;
+    this.activeQuota = new Quota(bySubtopology.length, memberCount);
+    this.totalQuota = new Quota(bySubtopology.length + standbyCount, memberCount);
+  }
+
+  run(): void {
+    this.placeActiveTasks();
+    if (this.standbyReplicas > 0) this.placeStandbyTasks();
+  }
+
+  private placeActiveTasks(): void {
+    for (const task of this.byPartition) this.keep(task, task.previousOwner, this.activeQuota);
+    for (const task of this.byPartition) {
+      if (task.owner === null) this.keep(task, bestPreviousStandby(task), this.activeQuota);
+    }
+    const queue = new MinHeap(this.processes, byProcessLoad);
+    for (const task of this.bySubtopology) {
+      if (task.owner === null) this.placeOnLeastLoaded(task, queue);
+    }
+  }
+
+  private placeStandbyTasks(): void {
+    // Replicas beyond one per other process have nowhere to go.
+    const replicas = Math.min(this.standbyReplicas, this.processes.length - 1);
+    const needsReplica = (task: Task) => task.isStateful && (task.standbys?.length ?? 0) < replicas;
+    for (const task of this.byPartition.toReversed()) {
+      while (needsReplica(task)) {
+        const isKept = this.keep(task, task.previousOwner, this.totalQuota) ||
+          this.keep(task, bestPreviousStandby(task), this.totalQuota);
+        if (!isKept) break;
+      }
+    }
+    const queue = new MinHeap(this.processes, byProcessLoad);
+    for (const task of this.bySubtopology.toReversed()) {
+      while (needsReplica(task)) this.placeOnLeastLoaded(task, queue);
+    }
+  }
+
+  /** Gives the task to a previous holder, and returns false if that member cannot take it. */
+  private keep(task: Task, member: Member | null, quota: Quota): boolean {
+    if (member === null || holds(member.process, task) || !quota.admits(member)) return false;
+    member.process.membersByLoad = null;
+    this.add(task, member);
+    return true;
+  }
+
+  /** At least one process must not hold the task yet. */
+  private placeOnLeastLoaded(task: Task, queue: MinHeap<Process>): void {
+    const skipped: Process[] = [];
+    let process = queue.pop()!;
+    for (; holds(process, task); process = queue.pop()!) skipped.push(process);
+    const members = process.membersByLoad ??= new MinHeap(process.members, byMemberLoad);
+    const member = members.pop()!;
+    this.add(task, member);
+    members.push(member);
+    queue.push(process);
+    for (const each of skipped) queue.push(each);
+  }
+
+  /** The first placement of a task is the active one. */
+  private add(task: Task, member: Member): void {
+    const isActive = task.owner === null;
+    if (isActive) task.owner = member.process;
+    else (task.standbys ??= []).push(member.process);
+    const tasks = isActive ? member.active : member.standby;
+    const partitions = tasks.get(task.subtopologyId);
+    if (partitions === undefined) tasks.set(task.subtopologyId, new Set([task.partition]));
+    else partitions.add(task.partition);
+    member.taskCount++;
+    member.process.taskCount++;
+    if (isActive) this.activeQuota.onAssigned(member);
+    this.totalQuota.onAssigned(member);
+  }
+}
+
+/** Returns the least loaded previous standby holder whose process does not have the task. */
+function bestPreviousStandby(task: Task): Member | null {
+  let best: Member | null = null;
+  for (const member of task.previousStandbys ?? []) {
+    if (holds(member.process, task)) continue;
+    if (best === null || byMemberLoad(member, best) < 0) best = member;
+  }
+  return best;
+}

@@ -1,0 +1,14 @@
+/** The statuses of a StreamsGroupHeartbeat response. They do not fail the heartbeat. */
+export const StatusCode = {
+  STALE_TOPOLOGY: 0,
+  MISSING_SOURCE_TOPICS: 1,
+  INCORRECTLY_PARTITIONED_TOPICS: 2,
+  MISSING_INTERNAL_TOPICS: 3,
+  SHUTDOWN_APPLICATION: 4,
+  ASSIGNMENT_DELAYED: 5,
+} as const;
+
+export interface Status {
+  readonly statusCode: number;
+  readonly statusDetail: string;
+}
