@@ -176,7 +176,7 @@ export class ClusterClient {
   }
 
   private isAdvertised(address: Address): boolean {
-    return this.addresses.values().some((each) => addressKey(each) === addressKey(address));
+    return [...this.addresses.values()].some((each) => addressKey(each) === addressKey(address));
   }
 
   /** Sends a request to a broker's advertised address. Throws `ConnectionError` if it hangs and is fenced. */

@@ -11,6 +11,11 @@ export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
+/** Like `toBase64`, which Node.js 20 lacks, for code that the client libraries use. */
+export function base64Of(bytes: Uint8Array): string {
+  return asBuffer(bytes).toString("base64");
+}
+
 export function bytesEqual(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, i) => byte === b[i]);
 }

@@ -6,7 +6,7 @@
  *
  *   --modules DIR   Additional `node_modules` directory to resolve packages from
  *   --output DIR    Directory to replace with the result (default: dist)
- *   --program-only  Omit the entry points for embedding
+ *   --program-only  Omit the entry points for embedding, and the client libraries
  */
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { join, relative, resolve, sep } from "node:path";
@@ -15,10 +15,12 @@ import { parseArgs } from "node:util";
 import { build } from "esbuild";
 import {
   ASSETS,
+  CLIENT_LIBRARIES,
   LIBRARY,
   NATIVE_PACKAGES,
   PROGRAM,
   relocateReferences,
+  SHARED_TYPES,
   WORKERS,
 } from "./contents.js";
 
@@ -55,16 +57,12 @@ const references = {
   },
 };
 
-await rm(output, { recursive: true, force: true });
-await build({
+const common = {
   absWorkingDir: root,
-  entryPoints: Object.entries(entries).map(([out, file]) => ({ in: file, out })),
-  outdir: output,
   bundle: true,
   splitting: true,
   format: "esm",
   platform: "node",
-  target: "esnext",
   // Identifiers are not minified, so that stack traces stay readable. `keepNames` would achieve that
   // too, but it redefines the name of each closure whenever one is created, even on the request path.
   minifyWhitespace: true,
@@ -78,7 +76,31 @@ await build({
     js:
       'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);',
   },
+};
+
+/** The client libraries share chunks with each other, but not with the broker, which needs Deno. */
+async function buildClientLibraries() {
+  const libraries = Object.entries(CLIENT_LIBRARIES);
+  await build({
+    ...common,
+    entryPoints: libraries.map(([out, directory]) => ({ in: `${directory}mod.ts`, out })),
+    outdir: join(output, "sdk"),
+    target: "node20",
+    inject: ["npm/polyfills.js"],
+  });
+  for (const file of [...SHARED_TYPES, ...libraries.map(([, path]) => `${path}api.d.ts`)]) {
+    await cp(join(root, file), join(output, file));
+  }
+}
+
+await rm(output, { recursive: true, force: true });
+await build({
+  ...common,
+  entryPoints: Object.entries(entries).map(([out, file]) => ({ in: file, out })),
+  outdir: output,
+  target: "esnext",
 });
+if (!options["program-only"]) await buildClientLibraries();
 
 for (const [name, directory] of Object.entries(ASSETS)) {
   await cp(join(root, directory), join(output, name), { recursive: true });

@@ -18,6 +18,20 @@ export const PROGRAM = { main: "main.ts" };
 export const LIBRARY = { mod: "mod.ts", embedded: "npm/embedded.ts" };
 
 /**
+ * Client libraries that run in the application's process on Node.js 20, Bun and Deno, without the broker. Each
+ * directory has the entry point `mod.ts` and the published types `api.d.ts`, and is exported as `takhin/NAME`
+ * (see `exports` in `package.json`). Only the npm package has them, in `dist/sdk/`.
+ * @type {Table}
+ */
+export const CLIENT_LIBRARIES = { queue: "sdk/queue/" };
+
+/**
+ * Declarations that the libraries' `api.d.ts` files import.
+ * @type {readonly string[]}
+ */
+export const SHARED_TYPES = ["sdk/connection.d.ts"];
+
+/**
  * The main modules of workers and child processes.
  * @type {Table}
  */

@@ -4,6 +4,7 @@ import { assertEquals, assertThrows } from "../lib/testing/assert.ts";
 import packageJson from "../package.json" with { type: "json" };
 import {
   ASSETS,
+  CLIENT_LIBRARIES,
   LIBRARY,
   NATIVE_PACKAGES,
   PROGRAM,
@@ -17,7 +18,10 @@ const IMPORT = /(?:\bfrom\s+|\bimport\s*\(\s*|^import\s+)"([^"\s]+)"/gm;
 
 /** The modules that the entry points reach, by path, and the packages that they import. */
 function shippedSources(): { modules: Map<string, string>; packages: Set<string> } {
-  const paths = new Set(Object.values({ ...PROGRAM, ...LIBRARY, ...WORKERS }));
+  const paths = new Set([
+    ...Object.values({ ...PROGRAM, ...LIBRARY, ...WORKERS }),
+    ...Object.values(CLIENT_LIBRARIES).map((directory) => `${directory}mod.ts`),
+  ]);
   const modules = new Map<string, string>();
   const packages = new Set<string>();
   for (const path of paths) {
@@ -79,6 +83,15 @@ Deno.test("contents: the npm package depends on the native packages, at the lock
     new Set(Object.entries(packageJson.dependencies).map((entry) => `npm:${entry.join("@")}`)),
     new Set(NATIVE_PACKAGES.map((name) => imports[name])),
   );
+});
+
+Deno.test("contents: the npm package exports each client library with its types", () => {
+  const { ".": _, "./package.json": __, ...libraries } = packageJson.exports;
+  const expected = Object.entries(CLIENT_LIBRARIES).map(([name, directory]) => [
+    `./${name}`,
+    { types: `./dist/${directory}api.d.ts`, default: `./dist/sdk/${name}.js` },
+  ]);
+  assertEquals(libraries, Object.fromEntries(expected));
 });
 
 Deno.test("relocateReferences() points workers and assets to their locations in dist/", () => {

@@ -6,14 +6,8 @@ import type { Connect, SessionSocket, Socket } from "../lib/net/sockets.ts";
 import { secureAsClient, type TlsClientSettings } from "../lib/tls/tls_client.ts";
 import { TlsError } from "../lib/tls/tls_settings.ts";
 import { closeSocket } from "../lib/tls/tls_stream.ts";
-import { decodeFrame, encodeFrame } from "../peers/frames.ts";
-import { Writer } from "../protocol/codec/writer.ts";
-import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";
-import {
-  authenticateClient,
-  type SaslCredentials,
-  type SaslTransport,
-} from "./sasl/client_authentication.ts";
+import { authenticateClient, type SaslCredentials } from "./sasl/client_authentication.ts";
+import { SocketTransport } from "./sasl/socket_transport.ts";
 
 export interface ClientSecurity {
   /** Null for a plaintext connection. */
@@ -25,45 +19,6 @@ export interface ClientSecurity {
 export interface SecurityFailure {
   readonly step: "tls" | "authentication";
   readonly error: unknown;
-}
-
-/** The maximum size of a SASL response. */
-const RESPONSE_BYTES_MAX = 1024 * 1024;
-
-/** Sends one request at a time on a socket that has no read loop yet. */
-class SocketTransport implements SaslTransport {
-  private correlationId = 0;
-
-  constructor(private readonly socket: Socket) {}
-
-  async request<Q extends Fields, S extends Fields>(
-    api: Api<Q, S>,
-    version: number,
-    body: Draft<Message<Q>>,
-  ): Promise<Decoded<Message<S>>> {
-    const writer = new Writer();
-    const header = { correlationId: this.correlationId++, clientId: null };
-    encodeFrame(api, version, header, body, writer);
-    const bytes = writer.copy();
-    for (let sent = 0; sent < bytes.length;) {
-      sent += await this.socket.write(bytes.subarray(sent));
-    }
-    const length = new DataView((await this.read(4)).buffer).getInt32(0);
-    if (length < 4 || length > RESPONSE_BYTES_MAX) {
-      throw new Error(`invalid response size during authentication: ${length} bytes`);
-    }
-    return decodeFrame(api, version, await this.read(length));
-  }
-
-  private async read(length: number): Promise<Uint8Array<ArrayBuffer>> {
-    const bytes = new Uint8Array(length);
-    for (let at = 0; at < length;) {
-      const read = await this.socket.read(bytes.subarray(at));
-      if (read === null) throw new Error("the server closed the connection during authentication");
-      at += read;
-    }
-    return bytes;
-  }
 }
 
 /**

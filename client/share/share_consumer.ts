@@ -5,6 +5,7 @@
 import { awaitWithTimeout, type Clock, systemClock } from "../../lib/async/clock.ts";
 import { type Random, systemRandom } from "../../lib/random.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
+import { errorMessage, errorName, KafkaError } from "../../protocol/errors.ts";
 import { addressKey } from "../address.ts";
 import { type ClusterClient, isRetriableError, type Node } from "../cluster.ts";
 import type {
@@ -249,7 +250,13 @@ export class ShareConsumer implements AsyncDisposable {
     if (this.isClosed) return true;
     const nodes = new Map(brokers.map(({ nodeId: id, host, port }) => [id, { id, host, port }]));
     const routes = new Map<ShareSession, SharePartition[]>();
-    let isComplete = true;
+    // The coordinator silently assigns nothing for a topic that does not exist.
+    const missing = topics.find(({ errorCode }) => errorCode !== 0);
+    let isComplete = missing === undefined;
+    if (missing !== undefined) {
+      const message = `topic ${missing.name}: ${errorMessage(missing.errorCode)}`;
+      this.report(new KafkaError(errorName(missing.errorCode), message));
+    }
     for (const { topicId, partitions } of assignment) {
       const topic = topics.find((each) => each.topicId === topicId);
       const leaders = new Map(

@@ -6,7 +6,8 @@
  * This needs the stream's `_handle` and `_writeState`, which are undocumented. `canReuseContexts`
  * therefore tests them on first use. The garbage collector frees the contexts of a worker that ends.
  */
-import { constants, createInflateRaw, createZstdDecompress } from "node:zlib";
+// Node.js 20 has no Zstandard functions, so importing them by name would fail there.
+import zlib, { constants, createInflateRaw } from "node:zlib";
 import { OutputBuffer, withOutputBuffer } from "./output_buffer.ts";
 
 /** The runtime's default output chunk size. */
@@ -130,12 +131,12 @@ export class ReusedCompressor {
 
 let isSupported: boolean | undefined;
 
-/** Whether this runtime's streams behave as `ReusedContext` expects. */
+/** Whether this runtime's streams behave as `ReusedContext` expects. Only Deno's are tried. */
 export function canReuseContexts(): boolean {
-  return isSupported ??=
+  return isSupported ??= typeof Deno !== "undefined" &&
     passesSelfTest(new ReusedContext("zlib", createInflateRaw), "4b0400", "4b04") &&
     passesSelfTest(
-      new ReusedContext("zstd", createZstdDecompress),
+      new ReusedContext("zstd", zlib.createZstdDecompress),
       "28b52ffd200109000061",
       "ffffffffffff",
     );

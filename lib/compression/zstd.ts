@@ -2,13 +2,8 @@
  * Zstandard. The synchronous, size-limited functions use the runtime's zlib, and the asynchronous
  * ones use `@mongodb-js/zstd`. ADR 3 explains why the system's libzstd is not used.
  */
-import {
-  constants,
-  createZstdCompress,
-  createZstdDecompress,
-  zstdCompressSync,
-  zstdDecompressSync,
-} from "node:zlib";
+// Node.js 20 has no Zstandard functions, so importing them by name would fail there.
+import zlib from "node:zlib";
 import { asBuffer, plainBytes } from "../bytes.ts";
 import type { Implementation } from "./implementation.ts";
 import { appendOneShot, type OutputBuffer } from "./output_buffer.ts";
@@ -19,6 +14,14 @@ import {
   ReusedCompressor,
   ReusedContext,
 } from "./reused_context.ts";
+
+const {
+  constants,
+  createZstdCompress,
+  createZstdDecompress,
+  zstdCompressSync,
+  zstdDecompressSync,
+} = zlib;
 
 /** The largest window that the reused decompression context may allocate, and so retain. */
 const REUSED_WINDOW_BYTES_MAX = 8 * 1024 * 1024;

@@ -10,6 +10,8 @@ export type LibraryPaths = Partial<Record<typeof Deno.build.os, readonly string[
 export function systemLibrary<T>(paths: LibraryPaths, load: (path: string) => T): () => T | null {
   let loaded: T | null | undefined;
   const find = () => {
+    // The client libraries also run on Node.js and Bun.
+    if (typeof Deno === "undefined") return null;
     for (const path of paths[Deno.build.os] ?? []) {
       try {
         return load(path);

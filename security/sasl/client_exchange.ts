@@ -2,6 +2,7 @@
  * The client side of the SASL mechanisms, used by commands and by nodes that connect to other
  * nodes.
  */
+import { base64Of, bytesEqual } from "../../lib/bytes.ts";
 import type { Random } from "../../lib/random.ts";
 import { GssapiInitiator } from "../../lib/crypto/gssapi_initiator.ts";
 import { GssapiError } from "../../lib/crypto/gssapi_library.ts";
@@ -75,7 +76,7 @@ async function* scram(
   { user, password, isToken }: Credentials,
   random: Random,
 ): AsyncGenerator<Uint8Array, void, Uint8Array> {
-  const clientNonce = random.bytes(NONCE_BYTES).toBase64();
+  const clientNonce = base64Of(random.bytes(NONCE_BYTES));
   const bare = `n=${encodeName(user)},r=${clientNonce}${isToken ? ",tokenauth=true" : ""}`;
   const first = yield scramBytes(`n,,${bare}`);
   const { nonce, salt, iterations } = parseServerFirst(first);
@@ -89,9 +90,9 @@ async function* scram(
   const withoutProof = `c=biws,r=${nonce}`;
   const signed = `${bare},${new TextDecoder().decode(first)},${withoutProof}`;
   const proof = xor(clientKey, hmac(mechanism, digest(mechanism, clientKey), signed));
-  const final = yield scramBytes(`${withoutProof},p=${proof.toBase64()}`);
-  const expected = hmac(mechanism, serverKeyOf(mechanism, salted), signed).toBase64();
-  if (parseServerFinal(final).toBase64() !== expected) {
+  const final = yield scramBytes(`${withoutProof},p=${base64Of(proof)}`);
+  const expected = hmac(mechanism, serverKeyOf(mechanism, salted), signed);
+  if (!bytesEqual(parseServerFinal(final), expected)) {
     throw new SaslAuthenticationError("Invalid server signature in server final message");
   }
 }

@@ -20,6 +20,7 @@ import { authentication } from "./parts/authentication.ts";
 import { matrix } from "./parts/matrix.ts";
 import { packages } from "./parts/packages.ts";
 import { proxy } from "./parts/proxy.ts";
+import { queue } from "./parts/queue.ts";
 import { registry } from "./parts/registry.ts";
 import { serializers } from "./parts/serializers.ts";
 import { metadataSnapshots } from "./parts/metadata_snapshots.ts";
@@ -128,6 +129,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
       "server/start_",
       "server/local_cluster/",
     ],
+  },
+  queue: {
+    run: queue,
+    lane: "parallel",
+    seconds: { small: 0, full: 130 },
+    protects: ["sdk/", "client/share/", "npm/", "package.json", "tests/compat/queue/"],
   },
   executable: {
     run: executable,

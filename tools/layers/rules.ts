@@ -49,6 +49,8 @@ export const LAYERS: readonly Layer[] = [
   { path: "coordinator", imports: [...BASE, "storage", "raft", "cluster"], isPure: true },
   { path: "broker", imports: CORE },
   { path: "client", imports: [...BASE, "peers", "security"] },
+  // The client libraries run in applications, so they must not reach any code of the broker.
+  { path: "sdk", imports: ["lib", "protocol", "security", "client"] },
   { path: "services/host", imports: [...BASE, "security", "cluster"] },
   { path: "services/host.ts", imports: [...BASE, "storage", "cluster", "client", "services/host"] },
   { path: "services/http", imports: SERVICE_BASE },

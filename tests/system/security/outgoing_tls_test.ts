@@ -25,5 +25,10 @@ Deno.test("only the wrappers that verify certificates use the runtime's TLS clie
     const text = Deno.readTextFileSync(new URL(path, ROOT));
     return RUNTIME_CLIENTS.some((pattern) => pattern.test(text));
   });
-  assertEquals(users.sort(), ["lib/net/http_client.ts", "lib/tls/runtime_tls_client.ts"]);
+  assertEquals(users.sort(), [
+    "lib/net/http_client.ts",
+    "lib/tls/runtime_tls_client.ts",
+    // It runs only on Node.js and Bun.
+    "sdk/runtime/node_connect.ts",
+  ]);
 });

@@ -1,0 +1,31 @@
+/** The connection options of Takhin's JavaScript libraries. */
+
+export interface TlsOptions {
+  /** The CAs that may sign the brokers' certificates, as PEM (default: the runtime's CAs). */
+  readonly ca?: string;
+  /** The client's certificate chain and private key for mutual TLS, as PEM. */
+  readonly cert?: string;
+  readonly key?: string;
+}
+
+export type SaslOptions =
+  | {
+    readonly mechanism: "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512";
+    readonly username: string;
+    readonly password: string;
+  }
+  | {
+    readonly mechanism: "OAUTHBEARER";
+    /** Returns a valid access token. It is called for each new connection. */
+    readonly token: () => string | Promise<string>;
+  };
+
+export interface ConnectionOptions {
+  /** Comma-separated `host:port` addresses (default: `localhost:9092`). */
+  readonly bootstrapServers?: string;
+  /** Identifies the application in the broker's logs, metrics and quotas. */
+  readonly clientId?: string;
+  /** Enables TLS. The broker's certificate and host name are always verified. */
+  readonly tls?: boolean | TlsOptions;
+  readonly sasl?: SaslOptions;
+}

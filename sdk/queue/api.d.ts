@@ -1,0 +1,131 @@
+/** A job queue on a Kafka topic and a share group. It works with Takhin and Apache Kafka 4.2 or later. */
+import type { ConnectionOptions } from "../connection.d.ts";
+
+export type { ConnectionOptions, SaslOptions, TlsOptions } from "../connection.d.ts";
+
+/** Converts between a job's data and its record's value. */
+export interface Codec<T> {
+  encode(data: T): Uint8Array;
+  /** A job is rejected if this throws. `value` is null for a tombstone. */
+  decode(value: Uint8Array | null): T;
+}
+
+export interface QueueOptions<T> extends ConnectionOptions {
+  /** The share group of the workers (default: the topic's name). Each group receives every job. */
+  readonly group?: string;
+  /** Default: JSON. */
+  readonly codec?: Codec<T>;
+}
+
+/** An omitted option leaves its config unchanged. */
+export interface SetupOptions {
+  /** Applies only if the topic is created (default: the broker's `num.partitions`). */
+  readonly partitions?: number;
+  /** Applies to the topics that are created (default: the broker's `default.replication.factor`). */
+  readonly replicationFactor?: number;
+  /** Configs of the topic, such as `retention.ms`. They apply only if it is created. */
+  readonly topicConfigs?: Readonly<Record<string, string>>;
+  /** How often a job is delivered at most: 2 to 10 unless the broker allows more (default: 5). */
+  readonly deliveryLimit?: number;
+  /** How long the job of an unresponsive worker stays locked: 15 to 60 seconds (default: 30). */
+  readonly lockDurationMs?: number;
+  /** The delay before the first retry. It doubles with each further one. Requires Takhin. */
+  readonly backoffMs?: number;
+  /** The longest delay before a retry. Requires Takhin. */
+  readonly backoffMaxMs?: number;
+  /**
+   * The topic that receives rejected jobs, and jobs that reach the delivery limit. Its name must start with
+   * `dlq.` unless the broker sets another prefix. Apache Kafka 4.3 does not support it.
+   */
+  readonly deadLetterTopic?: string;
+  /** Other configs of the group, such as `share.isolation.level`. They override the options above. */
+  readonly groupConfigs?: Readonly<Record<string, string>>;
+}
+
+export interface AddOptions {
+  /** Selects the partition. Jobs with the same key can still run concurrently and out of order. */
+  readonly key?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+export interface JobPosition {
+  /** `topic:partition:offset`. It is the same in every delivery, so it can serve as an idempotency key. */
+  readonly id: string;
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+export interface JobInfo extends JobPosition {
+  readonly key: string | null;
+  /** The last value of each header, decoded as UTF-8. */
+  readonly headers: Readonly<Record<string, string | null>>;
+  /** When the job was added, as Unix time in milliseconds. */
+  readonly timestamp: number;
+  /** 1 for the first attempt. */
+  readonly deliveryCount: number;
+}
+
+export interface Job<T> extends JobInfo {
+  readonly data: T;
+  /** Aborted with a `LockLostError` if the lock is lost. Another worker may then run the job. */
+  readonly signal: AbortSignal;
+}
+
+/** Return to accept the job. Throw `RejectError` to reject it, or anything else to release it for a retry. */
+export type Handler<T> = (job: Job<T>) => unknown;
+
+export interface WorkerOptions<T> {
+  /** How many jobs run concurrently (default: 1). */
+  readonly concurrency?: number;
+  /** Called once the broker has stored that a job was accepted. */
+  readonly onCompleted?: (job: Job<T>) => void;
+  /**
+   * Receives the errors of handlers, `LockLostError`, `AcknowledgementError`, and connection errors, which have
+   * no job. The worker keeps running (default: `console.error`).
+   */
+  readonly onError?: (error: Error, job?: JobInfo) => void;
+}
+
+export interface StopOptions {
+  /** How long to wait for running jobs. The remaining ones are aborted and released (default: 30,000). */
+  readonly timeoutMs?: number;
+}
+
+export interface Worker {
+  /** Stops fetching jobs, waits for the acquired ones to finish, and leaves the group. */
+  stop(options?: StopOptions): Promise<void>;
+}
+
+export class Queue<T = unknown> {
+  /** Connects on first use. */
+  constructor(topic: string, options?: QueueOptions<T>);
+  readonly topic: string;
+  readonly group: string;
+  /**
+   * Creates the missing topics and configures the group to start at the earliest job. Call it before the group's
+   * first worker starts. It is safe to call on every startup.
+   */
+  setup(options?: SetupOptions): Promise<void>;
+  /** Resolves once all in-sync replicas have the job. Concurrent calls are sent in batches. */
+  add(data: T, options?: AddOptions): Promise<JobPosition>;
+  /** Starts a worker, which keeps the process alive until it is stopped. */
+  work(handler: Handler<T>, options?: WorkerOptions<T>): Worker;
+  /** Stops this queue's workers, waits for the pending calls, and disconnects. */
+  close(options?: StopOptions): Promise<void>;
+}
+
+/** Throw it from a handler if a retry cannot succeed. The job goes to the dead-letter topic, if there is one. */
+export class RejectError extends Error {}
+
+/** The job's lock expired or its connection was lost, so the broker may deliver the job again. */
+export class LockLostError extends Error {
+  private constructor();
+}
+
+/** The broker did not confirm a job's result, so it may deliver the job again. */
+export class AcknowledgementError extends Error {
+  private constructor();
+  /** "failed" if the result was certainly not stored. */
+  readonly outcome: "failed" | "unknown";
+}

@@ -1,0 +1,20 @@
+/** The entry point of `takhin/queue`. `api.d.ts` has its documentation and its published types. */
+export { AcknowledgementError, LockLostError } from "../../client/share/acquired_record.ts";
+export { Queue } from "./queue.ts";
+export { RejectError } from "./worker.ts";
+export type {
+  AddOptions,
+  Codec,
+  ConnectionOptions,
+  Handler,
+  Job,
+  JobInfo,
+  JobPosition,
+  QueueOptions,
+  SaslOptions,
+  SetupOptions,
+  StopOptions,
+  TlsOptions,
+  Worker,
+  WorkerOptions,
+} from "./api.d.ts";

@@ -1,0 +1,114 @@
+/** A topic and a share group, used as a job queue. `api.d.ts` documents the members. */
+import { setImmediate } from "node:timers";
+import type { ClusterClient } from "../../client/cluster.ts";
+import { Producer } from "../../client/producer/producer.ts";
+import type { RecordInput } from "../../protocol/records/builder.ts";
+import { clientFactory } from "../runtime/clients.ts";
+import { keepingAlive } from "../runtime/clock.ts";
+import type * as api from "./api.d.ts";
+import { jsonCodec, positionOf, recordOf } from "./jobs.ts";
+import { explainMissingTopic, setUpQueue } from "./setup.ts";
+import { QueueWorker } from "./worker.ts";
+
+/** A worker receives the whole batch for each job that it acquires, so batches are small. */
+const BATCH_RECORDS_MAX = 100;
+
+export class Queue<T = unknown> implements api.Queue<T> {
+  readonly group: string;
+  readonly #codec: api.Codec<T>;
+  readonly #openCluster: () => ClusterClient;
+  readonly #cluster: ClusterClient;
+  readonly #workers = new Set<api.Worker>();
+  readonly #calls = new Set<Promise<unknown>>();
+  #producer: Promise<Producer> | null = null;
+  #closing: Promise<void> | null = null;
+  /** Set once the workers have stopped. Until then, their handlers may still add jobs. */
+  #isClosed = false;
+
+  constructor(readonly topic: string, options: api.QueueOptions<T> = {}) {
+    if (typeof topic !== "string" || topic === "") {
+      throw new TypeError("The first argument of new Queue() must be the name of a topic");
+    }
+    this.group = options.group ?? topic;
+    this.#codec = options.codec ?? jsonCodec();
+    this.#openCluster = clientFactory(options, "takhin-queue");
+    this.#cluster = this.#openCluster();
+  }
+
+  setup(options: api.SetupOptions = {}): Promise<void> {
+    return this.#track(() => setUpQueue(this.#cluster, this, options));
+  }
+
+  add(data: T, options: api.AddOptions = {}): Promise<api.JobPosition> {
+    return this.#track(() => this.#send(recordOf(this.#codec.encode(data), options)));
+  }
+
+  work(handler: api.Handler<T>, options: api.WorkerOptions<T> = {}): api.Worker {
+    if (this.#closing !== null) throw new Error(`Queue ${this.topic} is closed`);
+    if (typeof handler !== "function") {
+      throw new TypeError("The first argument of work() must be a function");
+    }
+    const worker: api.Worker = new QueueWorker({
+      ...options,
+      openCluster: this.#openCluster,
+      topic: this.topic,
+      group: this.group,
+      codec: this.#codec,
+      handler,
+      onStopped: () => this.#workers.delete(worker),
+    });
+    this.#workers.add(worker);
+    return worker;
+  }
+
+  close(options: api.StopOptions = {}): Promise<void> {
+    return this.#closing ??= this.#shutDown(options);
+  }
+
+  async #shutDown(options: api.StopOptions): Promise<void> {
+    await Promise.all(Array.from(this.#workers, (worker) => worker.stop(options)));
+    this.#isClosed = true;
+    // Each call reports its own failure to its caller.
+    await Promise.allSettled(this.#calls);
+    this.#cluster.close();
+  }
+
+  async #track<R>(run: () => Promise<R>): Promise<R> {
+    if (this.#isClosed) throw new Error(`Queue ${this.topic} is closed`);
+    const call = keepingAlive(run());
+    this.#calls.add(call);
+    try {
+      return await call;
+    } finally {
+      this.#calls.delete(call);
+    }
+  }
+
+  async #send(record: RecordInput): Promise<api.JobPosition> {
+    const producer = await (this.#producer ??= this.#startProducer().catch((error) => {
+      this.#producer = null;
+      throw explainMissingTopic(error, this.topic);
+    }));
+    while (producer.isFull) await producer.waitForCapacity();
+    return await new Promise((resolve, reject) => {
+      producer.enqueue(record, undefined, (result) => {
+        if (result instanceof Error) reject(result);
+        else resolve(positionOf(this.topic, result.partition, result.offset));
+      });
+    });
+  }
+
+  /** The topic is not created automatically, because its group would then start at the end and skip this job. */
+  async #startProducer(): Promise<Producer> {
+    const producer = new Producer(this.#cluster, {
+      topic: this.topic,
+      allowAutoTopicCreation: false,
+      linger: () => new Promise((resolve) => setImmediate(resolve)),
+      batchRecordsMax: BATCH_RECORDS_MAX,
+      random: Math.random,
+    });
+    await this.#cluster.withRetries(() => this.#cluster.topic(this.topic));
+    await producer.start();
+    return producer;
+  }
+}

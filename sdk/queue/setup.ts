@@ -1,0 +1,140 @@
+/** Creates a queue's topics and configures its share group. */
+import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
+import { ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
+import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
+import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
+import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
+import type { SetupOptions } from "./api.d.ts";
+
+const TOPIC_RESOURCE = 2;
+const GROUP_RESOURCE = 32;
+const SET_OPERATION = 0;
+const BROKER_DEFAULT = -1;
+const CREATE_TIMEOUT_MS = 20_000;
+
+const OFFSET_RESET = "share.auto.offset.reset";
+const DEAD_LETTER_CONSENT = { "errors.deadletterqueue.group.enable": "true" };
+
+type Configs = Readonly<Record<string, string>>;
+
+const entriesOf = (configs: Configs) =>
+  Object.entries(configs).map(([name, value]) => ({ name, value }));
+
+function groupConfigsOf(options: SetupOptions): Configs {
+  const { deadLetterTopic } = options;
+  const configs = Object.entries({
+    [OFFSET_RESET]: "earliest",
+    "share.delivery.count.limit": options.deliveryLimit,
+    "share.record.lock.duration.ms": options.lockDurationMs,
+    "takhin.share.retry.backoff.ms": options.backoffMs,
+    "takhin.share.retry.backoff.max.ms": options.backoffMaxMs,
+    "errors.deadletterqueue.topic.name": deadLetterTopic,
+    "errors.deadletterqueue.copy.record.enable": deadLetterTopic === undefined ? undefined : true,
+    ...options.groupConfigs,
+  }).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(configs.map(([name, value]) => [name, String(value)]));
+}
+
+function requireSuccess(
+  action: string,
+  result: { readonly errorCode: number; readonly errorMessage: string | null },
+): void {
+  const reason = result.errorMessage || errorMessage(result.errorCode);
+  const hint = result.errorCode === ErrorCode.INVALID_CONFIG &&
+      /^Unknown .*(?:takhin\.|errors\.deadletterqueue\.)/.test(reason)
+    ? " (this broker does not support backoffMs, backoffMaxMs or deadLetterTopic)"
+    : "";
+  requireNoError(result.errorCode, `Failed to ${action}: ${reason}${hint}`);
+}
+
+/** Returns whether the topic was created. An existing topic needs no permission to create it. */
+async function createIfMissing(
+  cluster: ClusterClient,
+  name: string,
+  { partitions, replicationFactor, topicConfigs = {} }: SetupOptions,
+): Promise<boolean> {
+  const isCreated = await cluster.withRetries(async () => {
+    if ((await cluster.metadata([name])).topics[0].errorCode === ErrorCode.NONE) return false;
+    const { topics: [result] } = await cluster.request(CreateTopics, {
+      topics: [{
+        name,
+        numPartitions: partitions ?? BROKER_DEFAULT,
+        replicationFactor: replicationFactor ?? BROKER_DEFAULT,
+        configs: entriesOf(topicConfigs),
+      }],
+      timeoutMs: CREATE_TIMEOUT_MS,
+    });
+    if (result.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return false;
+    requireSuccess(`create topic ${name}`, result);
+    return true;
+  });
+  await cluster.withRetries(() => cluster.topic(name));
+  return isCreated;
+}
+
+function setConfigs(
+  cluster: ClusterClient,
+  resourceType: number,
+  resourceName: string,
+  configs: Configs,
+): Promise<void> {
+  const changes = entriesOf(configs).map((each) => ({ ...each, configOperation: SET_OPERATION }));
+  return cluster.withRetries(async () => {
+    const { responses: [result] } = await cluster.request(IncrementalAlterConfigs, {
+      resources: [{ resourceType, resourceName, configs: changes }],
+    });
+    const kind = resourceType === GROUP_RESOURCE ? "group" : "topic";
+    requireSuccess(`configure ${kind} ${resourceName}`, result);
+  });
+}
+
+/**
+ * Brokers apply a config some time after the controller has stored it. A leader that has not applied this one
+ * would start the group at the end of the topic, and skip the existing jobs.
+ */
+function awaitOffsetReset(cluster: ClusterClient, group: string, expected: string): Promise<void> {
+  const resources = [{
+    resourceType: GROUP_RESOURCE,
+    resourceName: group,
+    configurationKeys: [OFFSET_RESET],
+  }];
+  return cluster.withRetries(async () => {
+    for (const node of await cluster.nodes()) {
+      const { results: [result] } = await cluster.sendToNode(node, DescribeConfigs, { resources });
+      requireSuccess(`describe the configs of group ${group}`, result);
+      if (result.configs.find(({ name }) => name === OFFSET_RESET)?.value === expected) continue;
+      const message = `Broker ${node.id} has not applied the configs of group ${group} yet`;
+      throw new KafkaError("REQUEST_TIMED_OUT", message);
+    }
+  });
+}
+
+/** The topic is created last, so that a running worker cannot fetch from it with the old configs. */
+export async function setUpQueue(
+  cluster: ClusterClient,
+  { topic, group }: { readonly topic: string; readonly group: string },
+  options: SetupOptions,
+): Promise<void> {
+  const { deadLetterTopic, replicationFactor } = options;
+  if (deadLetterTopic !== undefined) {
+    const deadLetters = { partitions: 1, replicationFactor, topicConfigs: DEAD_LETTER_CONSENT };
+    if (!await createIfMissing(cluster, deadLetterTopic, deadLetters)) {
+      await setConfigs(cluster, TOPIC_RESOURCE, deadLetterTopic, DEAD_LETTER_CONSENT);
+    }
+  }
+  const configs = groupConfigsOf(options);
+  await setConfigs(cluster, GROUP_RESOURCE, group, configs);
+  await awaitOffsetReset(cluster, group, configs[OFFSET_RESET]);
+  await createIfMissing(cluster, topic, options);
+}
+
+/** Explains UNKNOWN_TOPIC_OR_PARTITION, and returns other errors unchanged. */
+export function explainMissingTopic(error: unknown, topic: string): unknown {
+  if (!(error instanceof KafkaError) || error.errorName !== "UNKNOWN_TOPIC_OR_PARTITION") {
+    return error;
+  }
+  return new KafkaError(
+    error.errorName,
+    `Topic ${topic} does not exist. Call queue.setup() first.`,
+  );
+}

@@ -1,0 +1,96 @@
+/** Creates Kafka clients from `ConnectionOptions`, on any of the supported runtimes. */
+import { ClusterClient, parseAddress } from "../../client/cluster.ts";
+import type { Connect } from "../../lib/net/sockets.ts";
+import { systemRandom } from "../../lib/random.ts";
+import {
+  authenticateClient,
+  type SaslCredentials,
+} from "../../security/sasl/client_authentication.ts";
+import { SocketTransport } from "../../security/sasl/socket_transport.ts";
+import type { ConnectionOptions, SaslOptions, TlsOptions } from "../connection.d.ts";
+import { portableClock } from "./clock.ts";
+import { nodeConnect } from "./node_connect.ts";
+
+const DEFAULT_BOOTSTRAP_SERVERS = "localhost:9092";
+
+const MECHANISMS: readonly string[] = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"];
+
+function denoConnect(tls: TlsOptions | null): Connect {
+  if (tls === null) return Deno.connect;
+  const { ca = null, cert, key } = tls;
+  const identity = cert === undefined ? null : { certificates: cert, key: key! };
+  return async (options) => {
+    // This module loads only on Deno.
+    const { secureAsClient } = await import("../../lib/tls/tls_client.ts");
+    const socket = await Deno.connect(options);
+    const settings = { authorities: ca, identity, checksHost: true };
+    return await closingOnAbort(
+      socket,
+      options.signal,
+      secureAsClient(socket, options.hostname, settings),
+    );
+  };
+}
+
+/** Closes the socket if the step fails or times out, which also ends its pending read. */
+async function closingOnAbort<T>(
+  socket: { close(): void },
+  signal: AbortSignal | undefined,
+  step: Promise<T>,
+): Promise<T> {
+  const aborted = Promise.withResolvers<never>();
+  const abort = () => aborted.reject(signal!.reason);
+  signal?.addEventListener("abort", abort);
+  try {
+    return await Promise.race([step, aborted.promise]);
+  } catch (error) {
+    try {
+      socket.close();
+    } catch {
+      // A failed TLS handshake has closed it already.
+    }
+    throw error;
+  } finally {
+    signal?.removeEventListener("abort", abort);
+  }
+}
+
+async function credentialsOf(sasl: SaslOptions): Promise<SaslCredentials> {
+  const { mechanism } = sasl;
+  return mechanism === "OAUTHBEARER"
+    ? { mechanism, user: "", password: await sasl.token() }
+    : { mechanism, user: sasl.username, password: sasl.password };
+}
+
+function withSasl(connect: Connect, sasl: SaslOptions): Connect {
+  return async (options) => {
+    const socket = await connect(options);
+    const authenticated = credentialsOf(sasl).then((credentials) =>
+      authenticateClient(new SocketTransport(socket), credentials, systemRandom)
+    );
+    const sessionMs = await closingOnAbort(socket, options.signal, authenticated);
+    return sessionMs === 0 ? socket : Object.assign(socket, { sessionMs });
+  };
+}
+
+/** Returns a function that creates a client. Throws if an option is invalid. */
+export function clientFactory(
+  options: ConnectionOptions,
+  defaultClientId: string,
+): () => ClusterClient {
+  const { bootstrapServers = DEFAULT_BOOTSTRAP_SERVERS, clientId = defaultClientId } = options;
+  const { sasl } = options;
+  bootstrapServers.split(",").forEach(parseAddress);
+  const tls = options.tls === true ? {} : options.tls || null;
+  if ((tls?.cert === undefined) !== (tls?.key === undefined)) {
+    throw new TypeError("Mutual TLS requires both tls.cert and tls.key");
+  }
+  if (sasl !== undefined && !MECHANISMS.includes(sasl.mechanism)) {
+    throw new TypeError(
+      `Invalid sasl.mechanism "${sasl.mechanism}": use one of ${MECHANISMS.join(", ")}`,
+    );
+  }
+  const transport = typeof Deno === "undefined" ? nodeConnect(tls) : denoConnect(tls);
+  const connect = sasl === undefined ? transport : withSasl(transport, sasl);
+  return () => new ClusterClient({ bootstrapServers, clientId, clock: portableClock, connect });
+}
