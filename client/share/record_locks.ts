@@ -57,7 +57,7 @@ export class Lock implements AcquiredRecord {
   constructor(
     readonly owner: RecordLocks,
     { topic, topicId, partition }: SharePartition,
-    readonly record: Record,
+    public record: Record,
     readonly deliveryCount: number,
   ) {
     this.topic = topic;

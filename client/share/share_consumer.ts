@@ -165,6 +165,23 @@ export class ShareConsumer implements AsyncDisposable {
     return result;
   }
 
+  /** Puts back records that the caller cannot use yet. The next `receive` returns them first. */
+  requeue(records: readonly AcquiredRecord[]): void {
+    this.buffer = (records as Lock[]).concat(this.buffer);
+    this.received.notify();
+  }
+
+  /** Releases the records that are acquired but not returned. Rejects like `acknowledge`. */
+  async releaseBuffered(): Promise<void> {
+    const held = this.buffer.splice(0).filter((lock) => lock.isHeld);
+    await Promise.all(held.map((lock) => this.acknowledge(lock, "release")));
+  }
+
+  /** Frees a record's key, value and headers, which keep their entire fetch response in memory. */
+  dropData(record: AcquiredRecord): void {
+    (record as Lock).record = { ...record.record, key: null, value: null, headers: [] };
+  }
+
   /**
    * Stops fetching. `receive` returns the records that are already acquired, and then none. Releasing them
    * instead would use up a delivery attempt.

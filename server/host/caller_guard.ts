@@ -7,6 +7,8 @@ import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import { LeaveGroup } from "../../protocol/messages/13_leave_group.ts";
 import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_group_heartbeat.ts";
+import { ShareGroupHeartbeat } from "../../protocol/messages/76_share_group_heartbeat.ts";
+import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { revocationError } from "../../services/host/caller.ts";
 import { HttpAudit } from "../audit/http_audit.ts";
@@ -19,7 +21,8 @@ const LEAVE_EPOCH = -1;
 /** A revoked consumer may still leave its group, so that its partitions are reassigned immediately. */
 function leavesGroup({ key }: Api, body: object): boolean {
   if (key === LeaveGroup.key) return true;
-  return key === ConsumerGroupHeartbeat.key && "memberEpoch" in body &&
+  return (key === ConsumerGroupHeartbeat.key || key === ShareGroupHeartbeat.key) &&
+    "memberEpoch" in body &&
     body.memberEpoch === LEAVE_EPOCH;
 }
 
@@ -45,7 +48,7 @@ export class CallerGuard {
 
   /** Whether responses of this API need `checkResponse`. */
   checksResponse({ key }: Api): boolean {
-    return key === Fetch.key || key === ListOffsets.key;
+    return key === Fetch.key || key === ShareFetch.key || key === ListOffsets.key;
   }
 
   /** Returns the response, or a copy without the partitions that cannot be decrypted. Throws `KafkaError`. */
@@ -53,7 +56,8 @@ export class CallerGuard {
     const { services, caller } = this.options;
     const explained = explainDecryptionFailures(services, caller, key, response);
     // A fetch that waited may contain records that were produced after the revocation.
-    if (key === Fetch.key) this.requireValidCredential();
+    if (key === Fetch.key || key === ShareFetch.key) this.requireValidCredential();
+    if (key === ShareFetch.key) this.fetchGuard.checkShareResponse(response as object);
     return explained;
   }
 

@@ -37,17 +37,24 @@ export class FetchGuard {
   /** Throws `KafkaError` if the request could bypass masking. */
   check({ key }: Api, body: object): void {
     if (!this.options.appliesMasks && (key === Fetch.key || key === ShareFetch.key)) {
-      this.requireUnmasked(key, body as Draft<typeof Fetch.request>);
+      this.requireUnmasked(body as Draft<typeof Fetch.request>);
     }
     if (key === Produce.key) this.denySchemaTopicWrites(body as Draft<typeof Produce.request>);
   }
 
-  private requireUnmasked(apiKey: number, request: Draft<typeof Fetch.request>): void {
+  /** A share session also returns records of topics that earlier requests named. Throws like `check`. */
+  checkShareResponse(response: object): void {
+    const { responses: topics } = response as Draft<typeof ShareFetch.response>;
+    if (this.options.appliesMasks) return;
+    this.requireUnmasked({ topics: topics?.map(({ topicId }) => ({ topicId })) });
+  }
+
+  private requireUnmasked(request: Draft<typeof Fetch.request>): void {
     const { services: { config, image }, caller } = this.options;
     const masks = masksForRole(config, caller.role);
     if (masks.length === 0) return;
     // A session returns records of topics that the request does not name.
-    if (apiKey !== Fetch.key || (request.sessionId ?? 0) !== 0) {
+    if ((request.sessionId ?? 0) !== 0) {
       throw new ReadDeniedError(
         "Fetch sessions are not available while takhin.mask.fields is set.",
       );

@@ -11,6 +11,7 @@ import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema
 import type { Client } from "../../broker/network/client.ts";
 import { CloseConnectionError, type RequestProcessor } from "../../broker/network/connection.ts";
 import { ResponseStream } from "../../broker/network/response.ts";
+import { usesShareSession } from "./share_sessions.ts";
 
 /** The size prefix of a request, which the processor skips. */
 export const LENGTH_BYTES = 4;
@@ -30,6 +31,8 @@ export async function waitWhileMuted({ mutedUntilMs }: Client, clock: Clock): Pr
 
 export class LocalConnection implements PeerConnection {
   private readonly waiting = new Set<Client>();
+  /** The client of all share session requests, which come one at a time. It disconnects on `close`. */
+  private shareClient: Client | null = null;
   isClosed = false;
 
   constructor(private readonly options: LocalConnectionOptions) {}
@@ -40,14 +43,14 @@ export class LocalConnection implements PeerConnection {
     version: number,
     body: Draft<Message<Q>>,
   ): Promise<Decoded<Message<S>>> {
-    const client = this.options.client();
+    const client = this.clientFor(api);
     const writer = new Writer();
     encodeFrame(api, version, { correlationId: 0, clientId: client.clientId }, body, writer);
     return decodeFrame(api, version, await this.exchange(api, writer.copy(), client));
   }
 
   /** Takes a request with its size prefix, and returns the response without one. Throws like `request`. */
-  async exchange(api: Api, frame: Uint8Array, client = this.options.client()): Promise<Uint8Array> {
+  async exchange(api: Api, frame: Uint8Array, client = this.clientFor(api)): Promise<Uint8Array> {
     if (this.isClosed) throw new ConnectionError("the connection is closed");
     const { process, clock } = this.options;
     const startMs = clock.monotonic();
@@ -63,13 +66,19 @@ export class LocalConnection implements PeerConnection {
       throw error instanceof CloseConnectionError ? new ConnectionError(error.message) : error;
     } finally {
       this.waiting.delete(client);
-      client.markDisconnected();
+      if (client !== this.shareClient) client.markDisconnected();
     }
+  }
+
+  private clientFor(api: { readonly key: number }): Client {
+    const { client } = this.options;
+    return usesShareSession(api) ? this.shareClient ??= client() : client();
   }
 
   /** Completes waiting requests with the data that is available. */
   close(): void {
     this.isClosed = true;
     for (const client of this.waiting) client.markDisconnected();
+    if (this.shareClient?.isDisconnected === false) this.shareClient.markDisconnected();
   }
 }

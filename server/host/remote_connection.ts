@@ -8,6 +8,7 @@ import { withDefaults } from "../../protocol/codec/defaults.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
+import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
 import { failed, throttled } from "../../broker/dispatch/handle_request.ts";
 import type { RequestContext } from "../../broker/dispatch/api_handler.ts";
 import { apiEntry, protectedHandler } from "../../broker/dispatch/api_table.ts";
@@ -16,6 +17,7 @@ import { messageBytes } from "../../broker/network/response.ts";
 import { RequestThrottle } from "../../broker/quotas/request_throttle.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
 import { waitWhileMuted } from "./local_connection.ts";
+import { usesShareSession } from "./share_sessions.ts";
 
 export interface RemoteConnectionOptions {
   readonly connection: PeerConnection;
@@ -29,6 +31,7 @@ export class RemoteConnection implements PeerConnection {
   constructor(private readonly options: RemoteConnectionOptions) {}
 
   private inFlight = 0;
+  private hasShareSession = false;
   private isReleased = false;
 
   get isClosed(): boolean {
@@ -58,10 +61,11 @@ export class RemoteConnection implements PeerConnection {
       ...baseHandler,
       handle: async (request) => {
         this.inFlight++;
+        this.hasShareSession ||= usesShareSession(api);
         try {
           const limited = throttle === null ? request : withinQuota(api, request, throttle);
           const response = await connection.request(api, version, limited as Draft<Message<Q>>);
-          if (api.key === Fetch.key) {
+          if (isFetch(api)) {
             throttle?.recordRemoteFetch(messageBytes(api.response, version, response));
           }
           return response;
@@ -104,15 +108,17 @@ export class RemoteConnection implements PeerConnection {
     if (this.isReleased) return;
     this.isReleased = true;
     const { connection, release } = this.options;
-    // In-flight requests would block the next user of the connection.
-    if (this.inFlight > 0) connection.close();
+    // In-flight requests would block the next user of the connection, and a share session would keep its locks.
+    if (this.inFlight > 0 || this.hasShareSession) connection.close();
     else release(connection);
   }
 }
 
-/** Caps a Fetch request's `maxBytes` at what the client's quota allows in one response. */
-function withinQuota<T extends object>({ key }: Api, request: T, throttle: RequestThrottle): T {
-  if (key !== Fetch.key) return request;
+const isFetch = ({ key }: { readonly key: number }) => key === Fetch.key || key === ShareFetch.key;
+
+/** Caps a fetch's `maxBytes` at what the client's quota allows in one response. */
+function withinQuota<T extends object>(api: Api, request: T, throttle: RequestThrottle): T {
+  if (!isFetch(api)) return request;
   const { maxBytes } = request as { maxBytes?: number };
   return { ...request, maxBytes: Math.min(maxBytes!, throttle.fetchBytesMax) };
 }

@@ -34,6 +34,9 @@ import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_grou
 import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group_describe.ts";
 import { ListConfigResources } from "../../protocol/messages/74_list_config_resources.ts";
 import { DescribeTopicPartitions } from "../../protocol/messages/75_describe_topic_partitions.ts";
+import { ShareGroupHeartbeat } from "../../protocol/messages/76_share_group_heartbeat.ts";
+import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
+import { ShareAcknowledge } from "../../protocol/messages/79_share_acknowledge.ts";
 import type { Api, Draft } from "../../protocol/schema/schema.ts";
 import { type Role, roleIncludes } from "../../services/host/caller.ts";
 
@@ -72,6 +75,10 @@ const APIS_BY_ROLE: Readonly<Record<Exclude<Role, "admin">, readonly { readonly 
       AddOffsetsToTxn,
       EndTxn,
       TxnOffsetCommit,
+      // Even without an acknowledgement, each delivery uses up one of the record's attempts.
+      ShareGroupHeartbeat,
+      ShareFetch,
+      ShareAcknowledge,
     ],
   };
 

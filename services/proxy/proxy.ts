@@ -5,6 +5,7 @@ import { documentOperation } from "./http/openapi.ts";
 import { Services } from "./services.ts";
 import { consumerOperations } from "./v2/consumers.ts";
 import { produceOperations as produceOperationsV2 } from "./v2/produce.ts";
+import { shareConsumerOperations } from "./v2/share_consumers.ts";
 import { TOPIC_OPERATIONS as TOPIC_OPERATIONS_V2 } from "./v2/topics.ts";
 import { ACL_OPERATIONS } from "./v3/acls.ts";
 import { CLUSTER_OPERATIONS } from "./v3/clusters.ts";
@@ -27,6 +28,7 @@ export class RestProxy implements HttpServiceHandler {
       ...TOPIC_OPERATIONS_V2,
       ...produceOperationsV2(this.services),
       ...consumerOperations(this.services),
+      ...shareConsumerOperations(this.services),
       ...CONFIG_OPERATIONS,
       ...PARTITION_OPERATIONS,
       ...produceOperations(this.services),

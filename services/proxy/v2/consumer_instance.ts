@@ -16,7 +16,7 @@ import type { Format } from "./media_types.ts";
 const AUTO_COMMIT_MS = 5_000;
 
 /** The maximum total size of the keys and values in one response. */
-const RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
+export const RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
  * The maximum wait for records, whatever the client requests. A disconnected client goes unnoticed
@@ -28,7 +28,7 @@ const WAIT_MS_MAX = 4 * 60 * 1000;
 const POLL_MS_MAX = 250;
 
 /** The number of records converted between yields to the event loop. */
-const RECORDS_PER_SLICE = 500;
+export const RECORDS_PER_SLICE = 500;
 
 export interface InstanceSettings {
   readonly format: Format;
@@ -65,8 +65,21 @@ interface ConvertedRecord<T> {
   readonly converted: T;
 }
 
-function bytesOf({ record: { key, value } }: ConsumerRecord): number {
+export function bytesOf({ record: { key, value } }: ConsumerRecord): number {
   return (key?.length ?? 0) + (value?.length ?? 0);
+}
+
+/** Masked topics cannot be fetched at all, but a dead letter from one can be stored in any topic. */
+export function requireUnmaskedOrigin(
+  masks: readonly Mask[],
+  { topic, partition, record }: ConsumerRecord,
+): void {
+  for (const origin of originTopics(record.headers)) {
+    if (!masks.some((mask) => appliesToTopic(mask, origin))) continue;
+    throw ReadDeniedError.masked(
+      `The dead letter at offset ${record.offset} of ${topic}-${partition}`,
+    );
+  }
 }
 
 export class ConsumerInstance implements AsyncDisposable {
@@ -276,7 +289,7 @@ export class ConsumerInstance implements AsyncDisposable {
           checkedTopic = polled.topic;
           continue; // The partition may have been revoked in the meantime.
         }
-        this.requireUnmaskedOrigin(polled);
+        requireUnmaskedOrigin(this.masks, polled);
         const result = convert(polled);
         records.push({ polled, converted: result instanceof Promise ? await result : result });
       } catch (error) {
@@ -289,16 +302,6 @@ export class ConsumerInstance implements AsyncDisposable {
       if (records.length % RECORDS_PER_SLICE === 0) await serviceHost.pacer.rest();
     }
     return bytes;
-  }
-
-  /** Masked topics cannot be fetched at all, but a dead letter from one can be stored in any topic. */
-  private requireUnmaskedOrigin({ topic, partition, record }: ConsumerRecord): void {
-    for (const origin of originTopics(record.headers)) {
-      if (!this.masks.some((mask) => appliesToTopic(mask, origin))) continue;
-      throw ReadDeniedError.masked(
-        `The dead letter at offset ${record.offset} of ${topic}-${partition}`,
-      );
-    }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,11 +1,12 @@
 /**
- * The consumer instances on this node. Each belongs to the principal that created it, and expires
+ * The consumer and share consumer instances on this node. Each belongs to the principal that created it, and expires
  * when idle.
  */
 import { type Caller, type RetainedCaller, roleIncludes, type ServiceHost } from "../../host.ts";
 import { every, type Timer } from "../../../lib/async/clock.ts";
 import { HttpError } from "../http/errors.ts";
 import { ConsumerInstance, type InstanceSettings } from "./consumer_instance.ts";
+import { ShareInstance, type ShareSettings } from "./share_instance.ts";
 
 /** An instance is closed after this long without a request. */
 const IDLE_MS_MAX = 5 * 60 * 1000;
@@ -27,8 +28,10 @@ function keyOf({ principal: { type, name } }: Caller, group: string, instance: s
   return JSON.stringify([type, name, group, instance]);
 }
 
+type Instance = ConsumerInstance | ShareInstance;
+
 interface Entry {
-  readonly instance: ConsumerInstance;
+  readonly instance: Instance;
   /** The instance depends on the credential that used it last, so that a client can refresh its token. */
   readonly owner: RetainedCaller;
   readonly unwatch: () => void;
@@ -42,6 +45,22 @@ export class ConsumerInstances implements AsyncDisposable {
 
   /** Throws an `HttpError` if the name is in use or the node has too many instances. */
   create(caller: Caller, groupId: string, name: string, settings: InstanceSettings): void {
+    const options = { serviceHost: this.serviceHost, groupId, settings };
+    this.add(caller, groupId, name, (caller) => new ConsumerInstance({ ...options, caller }));
+  }
+
+  /** Throws like `create`. */
+  createShare(caller: Caller, groupId: string, name: string, settings: ShareSettings): void {
+    const options = { serviceHost: this.serviceHost, groupId, settings };
+    this.add(caller, groupId, name, (caller) => new ShareInstance({ ...options, caller }));
+  }
+
+  private add(
+    caller: Caller,
+    groupId: string,
+    name: string,
+    open: (owner: Caller) => Instance,
+  ): void {
     const key = keyOf(caller, groupId, name);
     if (this.instances.has(key)) {
       throw new HttpError(
@@ -61,7 +80,7 @@ export class ConsumerInstances implements AsyncDisposable {
     const { serviceHost } = this;
     const owner = serviceHost.retain(caller);
     const entry: Entry = {
-      instance: new ConsumerInstance({ serviceHost, caller: owner.caller, groupId, settings }),
+      instance: open(owner.caller),
       owner,
       unwatch: serviceHost.watchAccess(
         owner.caller,
@@ -75,7 +94,16 @@ export class ConsumerInstances implements AsyncDisposable {
 
   /** Throws an `HttpError` if the instance does not exist or has a higher role than the caller. */
   find(caller: Caller, group: string, name: string): ConsumerInstance {
-    return this.entryOf(caller, group, name).instance;
+    const { instance } = this.entryOf(caller, group, name);
+    if (instance instanceof ConsumerInstance) return instance;
+    throw instanceNotFound();
+  }
+
+  /** Throws like `find`. */
+  findShare(caller: Caller, group: string, name: string): ShareInstance {
+    const { instance } = this.entryOf(caller, group, name);
+    if (instance instanceof ShareInstance) return instance;
+    throw instanceNotFound();
   }
 
   private entryOf(caller: Caller, group: string, name: string): Entry {
@@ -96,8 +124,10 @@ export class ConsumerInstances implements AsyncDisposable {
     return entry;
   }
 
-  async delete(caller: Caller, group: string, name: string): Promise<void> {
-    await this.remove(keyOf(caller, group, name), this.entryOf(caller, group, name));
+  /** Closes an instance that `find` or `findShare` has just returned. */
+  async close(instance: Instance): Promise<void> {
+    const [key, entry] = this.instances.entries().find(([, each]) => each.instance === instance)!;
+    await this.remove(key, entry);
   }
 
   private async remove(key: string, { instance, owner, unwatch }: Entry): Promise<void> {

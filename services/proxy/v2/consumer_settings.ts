@@ -5,7 +5,7 @@ import type { StartPosition } from "../../../client/consumer/reader.ts";
 import { unprocessable } from "../http/errors.ts";
 import { INT32, optional, STRING, validate } from "../http/validation.ts";
 import type { InstanceSettings } from "./consumer_instance.ts";
-import { FORMATS } from "./media_types.ts";
+import { type Format, FORMATS } from "./media_types.ts";
 import { NEW_CONSUMER } from "./requests.ts";
 
 /** The default of `consumer.request.timeout.ms`. */
@@ -52,12 +52,16 @@ function parseBytesMin(bytes: number | undefined): number | undefined {
   );
 }
 
+export function parseFormat(text = "binary"): Format {
+  const format = FORMATS.find((each) => each === text.toLowerCase());
+  if (format === undefined) throw unprocessable("Invalid format type.");
+  return format;
+}
+
 /** Throws an `HttpError` for an invalid setting. */
 export function parseSettings(body: unknown): { name: string; settings: InstanceSettings } {
   const fields = validate(NEW_CONSUMER, body ?? {});
-  const requested = (fields.format ?? "binary").toLowerCase();
-  const format = FORMATS.find((each) => each === requested);
-  if (format === undefined) throw unprocessable("Invalid format type.");
+  const format = parseFormat(fields.format);
   const bytesMin = parseBytesMin(
     fields["fetch.min.bytes"] ??
       validate(OPTIONAL_INT32, fields.responseMinBytes, ["responseMinBytes"]),

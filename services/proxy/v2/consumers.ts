@@ -37,12 +37,17 @@ const INSTANCE = "/consumers/{group}/instances/{instance}";
 /**
  * Every route accepts the record media types, so that a client can always send the same headers.
  */
-const MEDIA_TYPES: Pick<ProxyOperation, "bodyTypes" | "contentTypes"> = {
+export const MEDIA_TYPES: Pick<ProxyOperation, "bodyTypes" | "contentTypes"> = {
   bodyTypes: [V2_TYPE, ...RECORD_TYPES],
   contentTypes: [V2_TYPE, ...RECORD_TYPES],
 };
 
-async function bodyOf(call: Call): Promise<unknown> {
+/** Records are returned in the binary format by default. */
+export const RECORDS_TYPES: Pick<ProxyOperation, "contentTypes"> = {
+  contentTypes: [RECORD_TYPES[0], V2_TYPE, ...RECORD_TYPES.slice(1)],
+};
+
+export async function bodyOf(call: Call): Promise<unknown> {
   const body = await call.json();
   if (body === undefined) throw missingBody();
   return body;
@@ -145,22 +150,26 @@ async function seekTo(
 }
 
 /** Parses an integer query parameter. Zero or a negative value means no limit. */
-function parseLimit(call: Call, name: string): number | undefined {
+export function parseLimit(call: Call, name: string): number | undefined {
   const text = call.query(name);
   if (text === null) return undefined;
   if (!/^[+-]?\d{1,15}$/.test(text)) throw notFound();
   return Number(text) > 0 ? Number(text) : undefined;
 }
 
+/** An instance exists only on this node, so its URL must not be that of a load balancer. */
+export function instanceLinks(call: Call): Links {
+  const root = call.serviceHost.config.text("takhin.proxy.url");
+  return root === null ? call.links : new Links(root);
+}
+
 function createInstance({ instances }: Services, call: Call, body: unknown) {
   const { name, settings } = parseSettings(body);
   const group = call.param("group");
   instances.create(call.httpContext.caller, group, name, settings);
-  const root = call.serviceHost.config.text("takhin.proxy.url");
-  const links = root === null ? call.links : new Links(root);
   return {
     instance_id: name,
-    base_uri: links.to("consumers", group, "instances", name),
+    base_uri: instanceLinks(call).to("consumers", group, "instances", name),
   };
 }
 
@@ -209,7 +218,7 @@ const INSTANCE_OPERATIONS: readonly InstanceOperation[] = [
     method: "get",
     path: "/records",
     summary: "Fetch records",
-    contentTypes: [RECORD_TYPES[0], V2_TYPE, ...RECORD_TYPES.slice(1)],
+    ...RECORDS_TYPES,
     query: LIMITS,
     response: CONSUMER_RECORDS,
     run(instance, call, services) {
@@ -259,14 +268,17 @@ const INSTANCE_OPERATIONS: readonly InstanceOperation[] = [
   },
 ];
 
+function instanceOf({ instances }: Services, call: Call): ConsumerInstance {
+  return instances.find(call.httpContext.caller, call.param("group"), call.param("instance"));
+}
+
 function onInstance(services: Services, operation: InstanceOperation): ProxyOperation {
   return {
     ...MEDIA_TYPES,
     ...operation,
     path: INSTANCE + operation.path,
     async run(call) {
-      const { caller } = call.httpContext;
-      const instance = services.instances.find(caller, call.param("group"), call.param("instance"));
+      const instance = instanceOf(services, call);
       try {
         return await operation.run(instance, call, services);
       } catch (error) {
@@ -293,12 +305,7 @@ export function consumerOperations(services: Services): readonly ProxyOperation[
       path: INSTANCE,
       ...MEDIA_TYPES,
       summary: "Delete a consumer instance",
-      run: (call) =>
-        services.instances.delete(
-          call.httpContext.caller,
-          call.param("group"),
-          call.param("instance"),
-        ),
+      run: (call) => services.instances.close(instanceOf(services, call)),
     },
     ...INSTANCE_OPERATIONS.map((operation) => onInstance(services, operation)),
   ];
