@@ -1,4 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
+import { startAtEarliest } from "../../tests/support/share_groups.ts";
 import { ProxyNode } from "./testing/proxy_node.ts";
 
 const DOCUMENT = Deno.readTextFileSync(
@@ -18,7 +19,7 @@ async function run(code: string): Promise<string> {
 Deno.test("docs/develop/rest-proxy.md: the examples produce, consume and report lag as documented", async () => {
   await using proxy = await ProxyNode.start();
   const address = proxy.url.replace("http://", "");
-  const [write, stream, read, manage] = EXAMPLES.map((each) =>
+  const [write, stream, read, receive, manage] = EXAMPLES.map((each) =>
     each.replaceAll("127.0.0.1:8082", address)
   );
   assertEquals(JSON.parse(await run(write)).error_code, 200);
@@ -28,5 +29,7 @@ Deno.test("docs/develop/rest-proxy.md: the examples produce, consume and report 
   assertEquals(codes, [200, 200, 200]);
   const records = JSON.parse(/\[.*\]/.exec(await run(read))![0]);
   assertEquals(records.map(({ value }: { value: { id: number } }) => value.id), [1, 2, 3, 4]);
+  await startAtEarliest(await proxy.node.connect(), "packing");
+  assertEquals((await run(receive)).match(/"error_code":\w+/g), Array(2).fill('"error_code":null'));
   assertEquals(/"lag":\d+/.exec(await run(manage))?.[0], '"lag":0');
 });

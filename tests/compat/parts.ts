@@ -133,7 +133,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   queue: {
     run: queue,
     lane: "parallel",
-    seconds: { small: 0, full: 130 },
+    seconds: { small: 0, full: 150 },
     protects: ["sdk/", "client/share/", "npm/", "package.json", "tests/compat/queue/"],
   },
   executable: {

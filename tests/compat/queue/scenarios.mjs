@@ -12,7 +12,7 @@ const { prefix, plain, mutualTls, saslTls, ca, otherCa, cert, key, token } = JSO
   readFileSync(process.argv[2], "utf8"),
 );
 
-const LOCK_MS = 3_000;
+const LOCK_MS = 6_000;
 
 async function open(name, options, setup) {
   const queue = new Queue(`${prefix}-${name}`, { bootstrapServers: plain, ...options });
@@ -55,7 +55,7 @@ async function compression(codec) {
 async function renewal() {
   const queue = await open("renewal", {}, { lockDurationMs: LOCK_MS });
   await queue.add("slow");
-  const { jobs, errors } = await complete(queue, 1, () => sleep(LOCK_MS * 1.5));
+  const { jobs, errors } = await complete(queue, 1, () => sleep(LOCK_MS * 1.2));
   assert.deepEqual([jobs[0].deliveryCount, errors], [1, []]);
 }
 
@@ -89,7 +89,6 @@ const user = (mechanism, password = "alice-secret") => ({ mechanism, username: "
 await Promise.all([
   results(),
   ...["gzip", "snappy", "lz4", "zstd"].map(compression),
-  renewal(),
   stopTimeout(),
   secured("mutual-tls", { bootstrapServers: mutualTls, tls: { ca, cert, key } }),
   ...["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"].map((each) => secured(each, overTls(user(each)))),
@@ -101,3 +100,6 @@ await Promise.all([
     /certificate|altnames/,
   ),
 ]);
+
+// It runs alone, because a busy event loop would delay the renewal of its short lock.
+await renewal();

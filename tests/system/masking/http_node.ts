@@ -1,5 +1,6 @@
 /** A node with the console, the schema registry and the REST proxy, called over HTTP with API keys. */
 import type { Role } from "../../../services/host.ts";
+import { startAtEarliest } from "../../support/share_groups.ts";
 import { type Configs, createTopic, TestBroker } from "../../support/test_broker.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { apiKeyConfig, ROLES } from "../../../config/api_keys.ts";
@@ -115,6 +116,19 @@ export class HttpNode implements AsyncDisposable {
     const accept = `application/vnd.kafka.${format}.v2+json`;
     const reply = await this.call("GET", `${instance}/records`, undefined, { ...headers, accept });
     await this.call("DELETE", instance, undefined, headers);
+    return reply;
+  }
+
+  /** Receives once with a new REST proxy share consumer. Returns the first reply that is not a success, if any. */
+  async receive(topic: string): Promise<Reply> {
+    const headers = { "content-type": PROXY_V2 };
+    const group = `group-${this.consumers++}`;
+    await startAtEarliest(await this.node.connect(), group);
+    const path = `/proxy/share-consumers/${group}`;
+    const created = await this.call("POST", path, { name: "c", topics: [topic] }, headers);
+    if (created.status !== 200) return created;
+    const reply = await this.call("GET", `${path}/instances/c/records?timeout=60000`);
+    await this.call("DELETE", `${path}/instances/c`);
     return reply;
   }
 

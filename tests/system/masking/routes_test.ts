@@ -174,6 +174,11 @@ const PROBES: Readonly<Record<string, Probe>> = {
     }
     return replies.map(({ text }) => text).join("\n");
   },
+  "GET /proxy/share-consumers/:group/instances/:instance/records": async (fixture) => {
+    const { status, text } = await fixture.receive("orders");
+    assertEquals(status, fixture.role === "admin" ? 200 : 403, text);
+    return text;
+  },
   "RPC /takhin.console.v1.RecordService/ListRecords": byRpc((client, options, format) =>
     client.listRecords({ topic: "orders", ...formatOptions(format) }, options)
   ),
@@ -319,6 +324,8 @@ Deno.test("masking: a dead letter keeps the masks of its origin, and can be repl
   assertMatch((await fixture.call("GET", `${dead}/records`)).text, /\*\*\*/);
   assertEquals((await fixture.call("POST", `${dead}/export`, { text: SECRET })).text, "");
   assertEquals((await fixture.consume({ topics: ["dead"] })).status, 403);
+  const [received] = JSON.parse((await fixture.receive("dead")).text);
+  assertEquals([received.value, received.error_code], [null, 40301]);
   const copied = JSON.parse((await fixture.call("POST", `${dead}/resend`, { to: "scratch" })).text);
   assertEquals([copied.topics, copied.refused], [[], 1]);
   assertEquals((await fixture.call("POST", `${TOPIC}/resend`, { to: "scratch" })).status, 403);
