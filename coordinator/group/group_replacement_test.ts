@@ -145,3 +145,16 @@ Deno.test("group types: a replaced share group does not return after its success
   assertEquals([shard.groups.size, liveShareRecords(runtime.records)], [0, []]);
   assertEquals(isLoadableByKafka(runtime.records), true);
 });
+
+Deno.test("group types: a consumer group that took a streams group's ID stays loadable after its tombstones expire", () => {
+  const streams = groupRecords.record("StreamsGroupMetadata", KEY, { epoch: 3 });
+  const freed = groupRecords.tombstone("GroupMetadata", { group: "g" });
+  const log = [streams, OFFSET, freed, ...CONSUMER_GROUP];
+  const cleaned = (records: readonly GroupRecord[]) =>
+    compact(records).filter(({ value }) => value !== null);
+  assertEquals(isLoadableByKafka(cleaned(log)), false);
+  const { runtime: { records }, shard } = load(log);
+  assertEquals([shard.groups.find("g")?.kind, shard.offsets.size], ["consumer", 1]);
+  const stages = [records, compact(records), cleaned(records)];
+  assertEquals(stages.map(isLoadableByKafka), [true, true, true]);
+});

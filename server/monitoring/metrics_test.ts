@@ -4,6 +4,7 @@ import { Produce } from "../../protocol/messages/00_produce.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
+import { ShareGroupHeartbeat } from "../../protocol/messages/76_share_group_heartbeat.ts";
 import {
   batchOf,
   fetchPartitions,
@@ -171,6 +172,20 @@ Deno.test("metrics: consumer lag is the end offset minus the committed offset", 
   });
   assertEquals(metrics.family("kafka_consumergroup_members"), { '{consumergroup="g"}': 0 });
   assertEquals(metrics.value("kafka_coordinator_group_groupmetadatamanager_numgroupsempty"), 1);
+});
+
+Deno.test("metrics: share groups are counted by state, with their rebalances", async () => {
+  await using observed = await observedNode();
+  const { client, scrape } = observed;
+  const join = { groupId: "g", memberId: "m", memberEpoch: 0, subscribedTopicNames: ["a"] };
+  await waitUntil(async () => {
+    await client.request(FindCoordinator, 2, { key: "g", keyType: 0 });
+    return (await client.request(ShareGroupHeartbeat, 1, join)).errorCode === ErrorCode.NONE;
+  });
+  const metrics = await scrape();
+  const prefix = "kafka_server_group_coordinator_metrics_share_group";
+  assertEquals(metrics.family(`${prefix}_count`), { '{state="Empty"}': 0, '{state="Stable"}': 1 });
+  assertEquals(metrics.value(`${prefix}_rebalance_count_total`), 1);
 });
 
 Deno.test("metrics: deleting a topic removes its series but keeps the totals", async () => {

@@ -12,7 +12,7 @@ import {
 } from "./families/cluster.ts";
 import { connectionFamilies } from "./families/connections.ts";
 import { groupFamilies } from "./families/groups.ts";
-import { streamsGroupFamilies } from "./families/streams_groups.ts";
+import { groupTypeFamilies } from "./families/group_types.ts";
 import { nodeFamilies } from "./families/node.ts";
 import { serviceProcessFamilies } from "./families/service_process.ts";
 import { partitionFamilies } from "./families/partitions.ts";
@@ -117,7 +117,7 @@ export class Scrapes {
         ...brokerFamilies(view),
         ...quorumFamilies(view),
         ...await pacer.run(replicaFamilies(view)),
-        ...await streamsGroupFamilies(view),
+        ...await groupTypeFamilies(view),
       );
     }
     if (isSelected(topic, group)) {

@@ -7,7 +7,7 @@ import {
 } from "../../server/monitoring/families/cluster.ts";
 import { CONNECTION_METRICS } from "../../server/monitoring/families/connections.ts";
 import { GROUP_METRICS, GROUP_STATE_METRICS } from "../../server/monitoring/families/groups.ts";
-import { STREAMS_GROUP_METRICS } from "../../server/monitoring/families/streams_groups.ts";
+import { GROUP_TYPE_METRICS } from "../../server/monitoring/families/group_types.ts";
 import {
   DIRECTORY_METRICS,
   NODE_METRICS,
@@ -93,7 +93,7 @@ const CATEGORIES: readonly MetricCategory[] = [
     metrics: [
       ...Object.values(GROUP_METRICS),
       ...GROUP_STATE_METRICS,
-      ...Object.values(STREAMS_GROUP_METRICS),
+      ...GROUP_TYPE_METRICS,
     ],
   },
   {

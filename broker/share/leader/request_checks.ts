@@ -1,11 +1,10 @@
 /** The checks that ShareFetch and ShareAcknowledge have in common, in Kafka's order. */
 import type { TopicImage } from "../../../cluster/image/metadata_image.ts";
+import { isValidMemberId } from "../../../coordinator/group/share/member.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { Access } from "../../authorization/access.ts";
 import type { RequestContext } from "../../dispatch/api_handler.ts";
 import { areShareGroupsEnabled } from "./share_leader.ts";
-
-const MEMBER_ID_LENGTH_MAX = 36;
 
 interface Member {
   readonly groupId: string;
@@ -18,7 +17,7 @@ export function requireMember(
   { services }: RequestContext,
 ): Member {
   if (!areShareGroupsEnabled(services.image)) throw new KafkaError("UNSUPPORTED_VERSION");
-  if (groupId === null || !memberId || memberId.length > MEMBER_ID_LENGTH_MAX) {
+  if (groupId === null || memberId === null || !isValidMemberId(memberId)) {
     throw new KafkaError("INVALID_REQUEST");
   }
   return { groupId, memberId };

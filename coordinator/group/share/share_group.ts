@@ -9,6 +9,8 @@ import { Subscriptions } from "../modern/subscriptions.ts";
 import type { ShareMember } from "./member.ts";
 import { assignableTopics, NO_STATE_PARTITIONS, type StatePartitions } from "./state_partitions.ts";
 
+export const SHARE_GROUP_STATES = ["Empty", "Stable"] as const;
+
 export function epochRecord(groupId: string, epoch: number, metadataHash: bigint): GroupRecord {
   return groupRecords.record("ShareGroupMetadata", { groupId }, { epoch, metadataHash });
 }
@@ -45,7 +47,7 @@ export class ShareGroup extends ModernGroup<ShareMember, Target> {
     return false;
   }
 
-  get stateName(): "Empty" | "Stable" {
+  get stateName(): typeof SHARE_GROUP_STATES[number] {
     return this.isEmpty ? "Empty" : "Stable";
   }
 
