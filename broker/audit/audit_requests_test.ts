@@ -42,6 +42,8 @@ const REQUESTS: Record<string, object> = {
   UpdateFeatures: { featureUpdates: [{ feature: "named" }] },
   DeleteRecords: { topics: [{ name: "named", partitions }] },
   OffsetDelete: { groupId: "named", topics: [{ name: "t", partitions }] },
+  AlterShareGroupOffsets: { groupId: "g", topics: [{ topicName: "named", partitions }] },
+  DeleteShareGroupOffsets: { groupId: "g", topics: [{ topicName: "named" }] },
   AlterPartitionReassignments: { topics: [{ name: "named", partitions }] },
   AlterReplicaLogDirs: { dirs: [{ path: "/d", topics: [{ name: "named", partitions: [0] }] }] },
   ElectLeaders: { topicPartitions: [{ topic: "named", partitions: [0] }] },
