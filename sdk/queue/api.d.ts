@@ -1,4 +1,4 @@
-/** A job queue on a Kafka topic and a share group. It works with Takhin and Apache Kafka 4.2 or later. */
+/** A job queue on a Kafka topic and a share group. It works with Takhin and Apache Kafka 4.3. */
 import type { ConnectionOptions } from "../connection.d.ts";
 
 export type { ConnectionOptions, SaslOptions, TlsOptions } from "../connection.d.ts";
@@ -31,7 +31,7 @@ export interface SetupOptions {
   readonly lockDurationMs?: number;
   /** The delay before the first retry. It doubles with each further one. Requires Takhin. */
   readonly backoffMs?: number;
-  /** The longest delay before a retry. Requires Takhin. */
+  /** The longest delay before a retry (default: 300,000). Requires Takhin. */
   readonly backoffMaxMs?: number;
   /**
    * The topic that receives rejected jobs, and jobs that reach the delivery limit. Its name must start with
