@@ -131,23 +131,24 @@ export const shareFetch = apiHandler({
       ? sessions.open(groupId, memberId, client)
       : sessions.resume(groupId, memberId, epoch);
     if (session === null) return await rejectSessionLater(request, context);
+    const checks = new PartitionChecks(ShareFetch.name, context);
+    // A throttled client must not acquire records that it would not receive.
+    const mayFetch = epoch !== FINAL_EPOCH && maxRecords > 0 && maxBytes > 0 &&
+      throttle?.isFetchQuotaExceeded !== true;
+    const fetch = mayFetch
+      ? new ShareFetchOperation(request, session, checks, context, deadlineMs)
+      : null;
+    session.beginFetch(fetch);
     if (epoch !== FINAL_EPOCH) {
       const updating = inSteps(context, session.update(request));
       if (updating instanceof Promise) await updating;
     }
-    const checks = new PartitionChecks(ShareFetch.name, context);
     // Records are acquired after the commit. The response waits for it anyway, and their locks
     // could otherwise expire before they are sent.
     const acknowledged = hasAcknowledgements
       ? await acknowledge(request, session, checks, context)
       : [];
     if (epoch === FINAL_EPOCH) session.close();
-    // A throttled client must not acquire records that it would not receive.
-    const mayFetch = !session.isClosed && maxRecords > 0 && maxBytes > 0 &&
-      throttle?.isFetchQuotaExceeded !== true;
-    const fetch = mayFetch
-      ? new ShareFetchOperation(request, session, checks, context, deadlineMs)
-      : null;
     if (fetch !== null) await fetch.run();
     throttle?.recordRemoteFetch((fetch?.bytes ?? 0) + OVERHEAD_BYTES);
     return inSteps(context, buildResponse(acknowledged, fetch, session, context));

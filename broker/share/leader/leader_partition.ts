@@ -36,6 +36,9 @@ const LINGER_MS_MAX = 300_000;
  */
 const UNVERIFIED_IDLE_MS_MAX = 2000;
 
+/** The largest `MinBytes` that a request can specify. */
+const COUNTED_BYTES_MAX = 0x7fffffff;
+
 export interface WaitingShareFetch {
   /** Called when the share-partition may have records for the fetch, or has been unloaded. */
   serve(source: LeaderPartition): Steps<void>;
@@ -73,6 +76,8 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
   private lastUsedMs = 0;
   /** Whether the last read returned nothing, so that the next waiting fetch need not try. */
   private isStalled = false;
+  /** The last result of `countBytes`, which all fetches that wait for `MinBytes` share. */
+  private counted: { offset: number; changeCount: number; bytes: number } | null = null;
   private linger: Timer | null = null;
   private onChange: (() => void) | null = null;
 
@@ -231,11 +236,15 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
   }
 
   /** Requires `hasRecords`. Throws `KafkaError`. */
-  countBytes(bytesMax: number): number {
+  countBytes(): number {
     const offset = this.loaded!.fetchOffset!;
-    const { isolation } = this.config;
-    const request = { offset, wantedOffset: offset, isolation, bytesMax, decryptedBytesMax: 0 };
-    return this.inRange(request, () => this.reader.countBytes(request)) ?? 0;
+    const { counted, partition: { changeCount }, config: { isolation } } = this;
+    if (counted?.offset === offset && counted.changeCount === changeCount) return counted.bytes;
+    const limits = { bytesMax: COUNTED_BYTES_MAX, decryptedBytesMax: 0 };
+    const request = { offset, wantedOffset: offset, isolation, ...limits };
+    const bytes = this.inRange(request, () => this.reader.countBytes(request)) ?? 0;
+    this.counted = bytes === 0 ? null : { offset, changeCount, bytes };
+    return bytes;
   }
 
   /** Throws `KafkaError` if the records cannot be read. */

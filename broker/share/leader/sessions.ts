@@ -70,6 +70,12 @@ export class ShareSession implements LockOwner, Task {
     if (client.isDisconnected) this.close();
   }
 
+  /** Ends the earlier fetch, whose client has given up on it and would not process its records. */
+  beginFetch(fetch: ShareSession["fetch"]): void {
+    this.fetch?.complete();
+    this.fetch = fetch;
+  }
+
   advanceEpoch(): void {
     this.epoch = this.epoch === EPOCH_MAX ? 1 : this.epoch + 1;
   }

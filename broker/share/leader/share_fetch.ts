@@ -61,10 +61,9 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
       !services.shareLeader.isStopped;
   }
 
+  /** Acquires nothing unless this is still the session's current fetch. */
   async run(): Promise<void> {
     const { session, context } = this;
-    session.fetch?.complete();
-    session.fetch = this;
     try {
       const mayWait = this.deadlineMs > context.services.clock.monotonic();
       const scanning = this.inSteps(this.scan(mayWait));
@@ -149,7 +148,7 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
   private defer(partition: SessionPartition): void {
     const { source } = partition;
     try {
-      if (source?.hasRecords) this.deferred.set(partition, source.countBytes(this.bytesMin));
+      if (source?.hasRecords) this.deferred.set(partition, source.countBytes());
     } catch (error) {
       this.fail(partition, source!.partition.topic, error);
     }

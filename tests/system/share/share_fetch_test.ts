@@ -53,7 +53,9 @@ Deno.test("share sessions: a restart keeps the records, and closing releases tho
   await produce(node, "a", "b");
   const [old, a, b] = [await node.member("a"), await node.member("a"), await node.member("b")];
   assertEquals(await old.ranges(), ["0-1#1"]);
-  assertEquals(await a.ranges({ maxWaitMs: 0 }), []);
+  const abandoned = old.ranges();
+  await node.untilWaiting(1);
+  assertEquals([await a.ranges({ maxRecords: 0 }), await abandoned], [[], []]);
   old.client.close();
   const forgottenTopicsData = [{ topicId: node.topicId, partitions: [0] }];
   assertEquals(await a.ranges({ topics: [], forgottenTopicsData }), []);
