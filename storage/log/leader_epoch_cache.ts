@@ -25,11 +25,35 @@ export function epochAt(epochs: readonly EpochEntry[], offset: number): number {
   return epochs.findLast(({ startOffset }) => startOffset <= offset)?.epoch ?? UNDEFINED_EPOCH;
 }
 
+/** Returns `entries`, preceded by those of `epochs` that start before them. */
+function withEarlier(
+  entries: readonly EpochEntry[],
+  epochs: readonly EpochEntry[],
+): readonly EpochEntry[] {
+  if (epochs.length === 0) return entries;
+  const [first, ...later] = entries;
+  const earlier = epochs.filter(({ epoch, startOffset }) =>
+    first === undefined || (epoch <= first.epoch && startOffset < first.startOffset)
+  );
+  if (earlier.length === 0) return entries;
+  return [...earlier, ...earlier.at(-1)!.epoch === first?.epoch ? later : entries];
+}
+
+/** The file retains this many epochs below the log start offset. Loading drops them. */
+const DELETED_EPOCHS_MAX = 64;
+
+const NO_EPOCHS: readonly EpochEntry[] = [];
+
 export class LeaderEpochCache {
   private entries: readonly EpochEntry[];
-  /** The entries in the fsynced file, or null if unknown. */
+  /** The entries in the fsynced file, apart from deleted ones, or null if unknown. */
   private written: readonly EpochEntry[] | null;
   private startRaised = false;
+  /**
+   * The entries below the log start offset. The file retains them until `persistStart` or a clean
+   * shutdown rewrites it, because a crash can restore their records.
+   */
+  private deleted = NO_EPOCHS;
   /** The background write in progress, if any. */
   private replacing: Promise<void> | null = null;
   private isAbandoned = false;
@@ -48,10 +72,13 @@ export class LeaderEpochCache {
     return joinPath(this.directory, LEADER_EPOCH_CHECKPOINT);
   }
 
+  private get fileEntries(): readonly EpochEntry[] {
+    return withEarlier(this.entries, this.deleted);
+  }
+
   private write(): void {
-    this.files.writeFileAtomic(this.path, leaderEpochBytes(this.entries), true);
+    this.files.writeFileAtomic(this.path, leaderEpochBytes(this.fileEntries), true);
     this.written = this.entries;
-    this.startRaised = false;
     this.hasTemporaryFile = false; // The atomic write used the same temporary file.
   }
 
@@ -100,22 +127,19 @@ export class LeaderEpochCache {
   /** Copies the entries of another log's cache, without writing the file. */
   copyFrom(other: LeaderEpochCache): void {
     this.entries = other.entries;
+    this.deleted = other.deleted;
   }
 
   /** Adds the epochs that precede the earliest one, or all of them if there is none. */
   prepend(epochs: readonly EpochEntry[]): void {
-    const [first, ...later] = this.entries;
-    const earlier = epochs.filter(({ epoch, startOffset }) =>
-      first === undefined || (epoch <= first.epoch && startOffset < first.startOffset)
-    );
-    if (earlier.length === 0) return;
-    this.entries = [...earlier, ...earlier.at(-1)!.epoch === first?.epoch ? later : this.entries];
+    this.entries = withEarlier(this.entries, epochs);
   }
 
   /** Drops epochs that start at or after `endOffset`. The caller must persist the change. */
   truncateFromEnd(endOffset: number): void {
     const retained = this.entries.filter(({ startOffset }) => startOffset < endOffset);
     if (retained.length < this.entries.length) this.entries = retained;
+    if (retained.length === 0) this.deleted = NO_EPOCHS;
   }
 
   /** Whether the log start offset has moved past epochs that the file may still have. */
@@ -168,19 +192,21 @@ export class LeaderEpochCache {
   }
 
   private async replace(): Promise<void> {
-    const { entries, path } = this;
+    const { entries, fileEntries, path } = this;
     this.written = null;
-    const isWritten = await this.files.replaceInBackground(path, leaderEpochBytes(entries));
+    const isWritten = await this.files.replaceInBackground(path, leaderEpochBytes(fileEntries));
     if (isWritten) this.written ??= entries; // Unless a later `write` has superseded it.
     else if (this.isAbandoned || this.written !== null) return;
     else if (path !== this.path) await this.replace(); // The log was moved during the write.
     else throw new MissingDirectoryError(path);
   }
 
-  /** Like `persistInBackground`, but only if the log start offset has moved past an epoch. */
+  /** Drops the epochs below the log start offset from the file, once that offset is checkpointed. */
   async persistStart(): Promise<void> {
     if (!this.startRaised) return;
     this.startRaised = false;
+    this.deleted = NO_EPOCHS;
+    this.written = null;
     try {
       await this.persistInBackground();
     } catch (error) {
@@ -226,6 +252,8 @@ export class LeaderEpochCache {
     const before = this.entries.filter((entry) => entry.startOffset <= startOffset);
     const first = before.at(-1);
     if (first === undefined || (before.length === 1 && first.startOffset === startOffset)) return;
+    this.deleted = this.fileEntries.filter((entry) => entry.startOffset < startOffset)
+      .slice(-DELETED_EPOCHS_MAX);
     this.entries = [{ epoch: first.epoch, startOffset }, ...this.entries.slice(before.length)];
     this.startRaised = true;
   }

@@ -109,22 +109,22 @@ Deno.test("leader epochs: truncateFromEnd() drops epochs that start at or after 
   assertEquals(truncate(0), []);
 });
 
-Deno.test("leader epochs: truncateFromStart() drops earlier epochs and adjusts the first start offset", () => {
-  const raise = (startOffset: number, ...entries: [number, number][]) => {
+Deno.test("leader epochs: truncateFromStart() drops earlier epochs and adjusts the first start offset", async () => {
+  const raise = async (startOffset: number, ...entries: [number, number][]) => {
     const { files, epochs } = cacheOf(...entries);
     epochs.truncateFromStart(startOffset);
-    epochs.persist();
+    await epochs.persistStart();
     assertEquals(entriesOf(new LeaderEpochCache(files, "/data/demo-0")), entriesOf(epochs));
     return entriesOf(epochs);
   };
   const entries: [number, number][] = [[1, 5], [3, 10], [5, 20]];
-  assertEquals(raise(4, ...entries), [[1, 5], [3, 10], [5, 20]]);
-  assertEquals(raise(5, ...entries), [[1, 5], [3, 10], [5, 20]]);
-  assertEquals(raise(7, ...entries), [[1, 7], [3, 10], [5, 20]]);
-  assertEquals(raise(10, ...entries), [[3, 10], [5, 20]]);
-  assertEquals(raise(19, ...entries), [[3, 19], [5, 20]]);
-  assertEquals(raise(99, ...entries), [[5, 99]]);
-  assertEquals(raise(99), []);
+  assertEquals(await raise(4, ...entries), [[1, 5], [3, 10], [5, 20]]);
+  assertEquals(await raise(5, ...entries), [[1, 5], [3, 10], [5, 20]]);
+  assertEquals(await raise(7, ...entries), [[1, 7], [3, 10], [5, 20]]);
+  assertEquals(await raise(10, ...entries), [[3, 10], [5, 20]]);
+  assertEquals(await raise(19, ...entries), [[3, 19], [5, 20]]);
+  assertEquals(await raise(99, ...entries), [[5, 99]]);
+  assertEquals(await raise(99), []);
 });
 
 Deno.test("leader epochs: an epoch ends at the start offset of the next one (KIP-101)", () => {
@@ -169,4 +169,17 @@ Deno.test("leader epochs: a background write that completes during close leaves 
   epochs.endClosing();
   assertEquals(entriesOf(new LeaderEpochCache(systemFiles, directory)), [[1, 0]]);
   Deno.removeSync(directory, { recursive: true });
+});
+
+Deno.test("leader epochs: the file retains deleted epochs until the log start is checkpointed", async () => {
+  const { files, epochs } = cacheOf([1, 0], [2, 7]);
+  epochs.truncateFromStart(8);
+  epochs.assign(3, 10);
+  epochs.assign(4, 12);
+  epochs.truncateFromStart(13);
+  await epochs.persistInBackground();
+  assertEquals(entriesOf(epochs), [[4, 13]]);
+  assertEquals(files.readText(PATH), "0\n4\n1 0\n2 7\n3 10\n4 12\n");
+  await epochs.persistStart();
+  assertEquals(files.readText(PATH), "0\n1\n4 13\n");
 });
