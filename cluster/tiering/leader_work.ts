@@ -107,7 +107,7 @@ export class LeaderWork {
     const { partition, writer } = this;
     await partition.truncation;
     writer.requireLeading();
-    this.requireManifest();
+    this.requireEvictedRecords();
     if (this.mustFence) await writer.swap(writer.manifest);
     const history = compareHistory(partition.log, writer.manifest);
     const hasAppended = !partition.isHeld && partition.log.logEndOffset > this.epochStartOffset;
@@ -143,16 +143,17 @@ export class LeaderWork {
       (writer.exists && predatesDisabling(writer.manifest, partition, this.context));
   }
 
-  /** Treating the wrong store as an empty one would drop all evicted records from the log. */
-  private requireManifest(): void {
-    const { log } = this.partition;
-    const hasEvicted = log.hasMarker(EVICTED_MARKER) && log.logStartOffset < log.localStartOffset;
-    if (this.writer.exists || !hasEvicted) return;
+  /** Accepting the wrong store, or an old copy, would drop all evicted records from the log. */
+  private requireEvictedRecords(): void {
+    const { partition: { log }, writer: { exists, manifest } } = this;
+    const missingOffset = Math.max(log.logStartOffset, continuationOffset(manifest));
+    if (!log.hasMarker(EVICTED_MARKER) || missingOffset >= log.localStartOffset) return;
     throw new StoreError(
       "missing",
-      `the object store has no manifest for ${log.name}, whose offsets ${log.logStartOffset} to ` +
-        `${log.localStartOffset - 1} were uploaded; check takhin.remote.url, or accept their ` +
-        `loss by deleting the records before offset ${log.localStartOffset}`,
+      `the object store has ${exists ? "an incomplete" : "no"} manifest for ${log.name}, whose ` +
+        `offsets ${missingOffset} to ${log.localStartOffset - 1} are not on the disk either; ` +
+        "check takhin.remote.url, or accept their loss by deleting the records before offset " +
+        log.localStartOffset,
     );
   }
 

@@ -5,6 +5,7 @@
 import type { LogHealth } from "./log_health.ts";
 import type { LogParts } from "./log_parts.ts";
 import { attempt, type NonblockingRead } from "../segment/nonblocking_read.ts";
+import { onRemoteRecordsDeleted } from "./remote_markers.ts";
 import { type ExpiredSegments, expiredSegments } from "./retention.ts";
 
 /** The number of segments deleted per event loop iteration. Each takes about ten system calls. */
@@ -13,6 +14,7 @@ const SEGMENTS_PER_ITERATION = 4;
 /** Advances the log start offset, which makes earlier records unreadable. */
 export function advanceLogStart(parts: LogParts, offset: number): void {
   parts.offsets.raiseStart(offset);
+  if (offset >= parts.segments.first.baseOffset) onRemoteRecordsDeleted(parts);
   parts.leaderEpochs.truncateFromStart(offset);
   parts.producerState.onLogStartIncremented(offset);
 }

@@ -16,6 +16,7 @@ import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { LogHealth } from "./log_health.ts";
 import type { LogParts } from "./log_parts.ts";
+import { onRemoteRecordsDeleted } from "./remote_markers.ts";
 import { attempt, type NonblockingRead, UncachedError } from "../segment/nonblocking_read.ts";
 import { replayInSteps } from "../recovery/recover_producers.ts";
 
@@ -188,6 +189,7 @@ function* reloadProducers(parts: LogParts, read: NonblockingRead | null): Steps<
 
 function* truncateFullyInSteps(parts: LogParts, offset: number): Steps<void> {
   yield* dropSegments(parts, parts.segments.first.baseOffset);
+  onRemoteRecordsDeleted(parts);
   restartAt(parts, offset);
   parts.leaderEpochs.truncateFromEnd(0);
 }

@@ -6,7 +6,7 @@ import { joinPath } from "../../lib/fs/files.ts";
 import type { LogConfig } from "./log_config.ts";
 import type { LogParts } from "./log_parts.ts";
 
-/** Some records exist only in the store, so a store without a manifest must be the wrong one. */
+/** Some records exist only in the store, so a store that lacks them must be the wrong one. */
 export const EVICTED_MARKER = "remote.evicted";
 
 /** The store may have records that this log lacks, so it must not lead before they are compared. */
@@ -22,6 +22,16 @@ export function markersAmong(names: ReadonlySet<string>): readonly string[] {
 /** A compacted log is entirely local, unless segments were evicted under an earlier policy. */
 export function isTiered({ remote, compact }: LogConfig, markers: readonly string[]): boolean {
   return remote !== null && (!compact || markers.includes(EVICTED_MARKER));
+}
+
+/**
+ * Call it before deleting the local segments below the log start offset. If a crash then restores
+ * an earlier start, the records that are missing from the store are known to have been deleted.
+ */
+export function onRemoteRecordsDeleted(parts: LogParts): void {
+  // A compacted log with this marker is tiered, and must remain so until its config changes.
+  if (parts.segments.config.compact || !parts.markers.includes(EVICTED_MARKER)) return;
+  setMarker(parts, EVICTED_MARKER, false);
 }
 
 export function setMarker(parts: LogParts, marker: string, isSet: boolean): void {

@@ -110,3 +110,47 @@ TieredCluster.test(
     assertEquals(await topic.offsetAt(EARLIEST), 7);
   },
 );
+
+TieredCluster.test(
+  "an older copy of the bucket fails closed, and the current one restores all records",
+  {},
+  async (cluster) => {
+    const topic = await cluster.topic("t");
+    await topic.writeAndEvict(6);
+    const older = cluster.newStore();
+    for (const [key, object] of cluster.store.objects) older.objects.set(key, object);
+    const keys = older.keys(topic.prefix);
+    await topic.writeAndEvict(10);
+    await cluster.stop(1);
+    cluster.node(1).store = older;
+    await cluster.start(1);
+    await cluster.untilProblem(/incomplete manifest for t-0, whose offsets \d+ to 14/);
+    await cluster.runTasks();
+    assertEquals([topic.log().logStartOffset, older.keys(topic.prefix)], [0, keys]);
+
+    await cluster.stop(1);
+    cluster.node(1).store = cluster.store;
+    await cluster.start(1);
+    await topic.assertReadable();
+  },
+);
+
+TieredCluster.test(
+  "records that expire during an outage stay deleted if a crash restores the log start offset",
+  {},
+  async (cluster) => {
+    const topic = await cluster.topic("t");
+    await topic.writeAndEvict(6);
+    cluster.store.isDown = true;
+    await topic.write(15);
+    await topic.alter({ "retention.ms": "1" });
+    await cluster.until("the records expire", () => topic.log().localStartOffset === 21);
+    await topic.alter({ "retention.ms": "-1" });
+    cluster.node(1).crash("killed");
+    cluster.store.isDown = false;
+    await cluster.start(1);
+    await topic.writeAndEvict(6);
+    await topic.assertReadable(21);
+    await cluster.untilNoProblems();
+  },
+);
