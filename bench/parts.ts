@@ -28,6 +28,8 @@ import { unbatched } from "./parts/unbatched.ts";
 import type { TextSection } from "./result_types.ts";
 import type { Results } from "./results.ts";
 import { scaleResults } from "./scale/scale.ts";
+import { shareScale } from "./share/scale.ts";
+import { shareThroughput } from "./share/throughput.ts";
 import { storageResults } from "./storage.ts";
 import { tiered } from "./tiered/tiered.ts";
 
@@ -100,6 +102,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   responsiveness: part("client latency during long-running operations", responsiveness),
   connections: part("memory of 5,000 idle connections", connections),
   groups: part("1,000 consumer groups that only send heartbeats", groups),
+  share: part("Java share consumers; CPU", shareThroughput),
   isolation: part("producer latency during heavy HTTP requests", isolation, "comparesCheckouts"),
   schemas: part("the schema registry and the REST proxy", schemas),
   console: part("metrics and pages with 5,000 topics", consolePart),
@@ -110,6 +113,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
     (_rounds, directory, { partitions }) => scaleResults(directory, partitions),
     "extra",
   ),
+  "share-scale": part("1,000 share consumers; 10,000 share-partitions", shareScale, "extra"),
   overload: standalone(
     "how long a producer waits while other clients overload a secured node",
     (_rounds, directory, { only }) => overloadResults(directory, only),
