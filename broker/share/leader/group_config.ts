@@ -22,12 +22,18 @@ export interface ShareGroupConfig extends ShareSettings {
 export class ShareGroupConfigs {
   private readonly parsed = new WeakMap<ConfigsOfResource, ShareGroupConfig>();
 
+  /** The last lookup, which a fetch repeats for each of its partitions. */
+  private last: { image: MetadataImage; groupId: string; config: ShareGroupConfig } | null = null;
+
   constructor(private readonly broker: BrokerConfig) {}
 
   of(image: MetadataImage, groupId: string): ShareGroupConfig {
+    const { last } = this;
+    if (last?.image === image && last.groupId === groupId) return last.config;
     const overrides = configsOf(image, ConfigResourceType.GROUP, groupId);
     let config = this.parsed.get(overrides);
     if (config === undefined) this.parsed.set(overrides, config = this.parse(overrides));
+    this.last = { image, groupId, config };
     return config;
   }
 

@@ -111,7 +111,10 @@ export class ShareNode implements AsyncDisposable {
   ): Promise<ShareNode> {
     const node = await start({ ...ONE_STATE_PARTITION, ...broker });
     const admin = await node.connect();
-    const topicId = await createTopic(admin, "t", { partitions, configs: topic });
+    const topicId = await createTopic(admin, "t", {
+      partitions,
+      configs: { "retention.ms": "-1", ...topic },
+    });
     const started = new ShareNode(node, admin, topicId);
     await started.services.sharePersister.initialize(started.key, 1, startOffset);
     return started;
