@@ -45,7 +45,7 @@ Deno.test("streams heartbeat check: rejects unsupported, missing and oversized f
     [{ memberEpoch: -3 }, /MemberEpoch is -3/],
     [{ ...later, activeTasks: null }, /all must be non-null/],
     [{ memberEpoch: 1 }, /Topology can only be provided/],
-    [{ ...later, activeTasks: tasks(TASKS_MAX + 1) }, /at most 50000 tasks/],
+    [{ ...later, activeTasks: tasks(TASKS_MAX + 1) }, /at most 20000 tasks/],
     [{ clientTags: [TAG, TAG] }, /Client tag k is listed more than once/],
     [{ clientTags: times(CLIENT_TAGS_MAX + 1, TAG) }, /at most 1000 client tags/],
   ]);

@@ -7,13 +7,13 @@ import { type ExistingCount, PartitionCountError, PartitionCounts } from "./part
 import { type Status, StatusCode } from "./status.ts";
 import { inputsOf, internalTopicsOf, type TopicInfo, type Topology } from "./topology.ts";
 
-/** The assignor runs without yielding, and one member's tasks must fit in one record. */
-export const TASKS_MAX = 50_000;
+/** The assignor runs without yielding, and a target assignment must fit in one record batch. */
+export const TASKS_MAX = 20_000;
 /**
  * The sum of every task's input topics. A heartbeat response can list each of them, for interactive
  * queries.
  */
-export const INPUT_PARTITIONS_MAX = 200_000;
+export const INPUT_PARTITIONS_MAX = 100_000;
 
 const LISTED_TOPICS_MAX = 3;
 

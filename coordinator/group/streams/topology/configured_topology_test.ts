@@ -93,8 +93,8 @@ Deno.test("topology: a count passes through the longest chain of subtopologies",
 
 Deno.test("topology: too many tasks or input partitions are reported before anything is created", () => {
   const huge = { repartitionSourceTopics: [topicInfo("r", { partitions: 2 ** 31 - 1 })] };
-  const wide = { sourceTopics: ["a", "b", "c", "d", "e"] };
-  const topics = { a: TASKS_MAX, b: 1, c: 1, d: 1, e: 1 };
+  const wide = { sourceTopics: ["a", "b", "c", "d", "e", "f"] };
+  const topics = { a: TASKS_MAX, b: 1, c: 1, d: 1, e: 1, f: 1 };
   for (const [part, message] of [[huge, /2147483647 tasks/], [wide, /input partitions/]] as const) {
     const { problem, missingTopics } = configure(topics, part);
     assertEquals([problem?.statusCode, missingTopics], [
