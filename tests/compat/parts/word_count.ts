@@ -3,6 +3,7 @@
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
+import { sleep } from "../../support/sleep.ts";
 import { eventually } from "../eventually.ts";
 import { javaCommand } from "../nodes.ts";
 import { removeDirectory } from "../paths.ts";
@@ -16,6 +17,8 @@ interface Cluster {
 
 /** The input that is produced at a time, between two scenario steps. */
 const CHUNK = { lines: 10_000, wordsPerLine: 8 };
+/** The input that is produced repeatedly while a fault is injected. */
+const TRICKLE = { lines: 50, intervalMs: 200 };
 const VOCABULARY = 3000;
 const SEED = 848;
 
@@ -99,10 +102,31 @@ export class Input {
   ) {}
 
   /** Produces one chunk. */
-  async write(): Promise<void> {
-    const lines = Array.from({ length: CHUNK.lines }, () => this.line());
+  async write(lineCount = CHUNK.lines): Promise<void> {
+    const lines = Array.from({ length: lineCount }, () => this.line());
     await Deno.writeTextFile(this.path, lines.join(""));
-    await mustRun(["kcat", "-P", "-b", this.broker.bootstrap, "-t", "lines", "-l", this.path]);
+    const producer = ["-P", "-b", this.broker.bootstrap, "-X", "enable.idempotence=true"];
+    // Without -E, kcat exits when it loses its connections.
+    await mustRun(["kcat", "-E", ...producer, "-t", "lines", "-l", this.path]);
+  }
+
+  /** Produces input while `action` runs, and returns when all of it is counted. */
+  async writeDuring(action: () => Promise<unknown>): Promise<string> {
+    const before = this.words;
+    let isDone = false;
+    const trickle = async () => {
+      while (!isDone) {
+        await this.write(TRICKLE.lines);
+        await sleep(TRICKLE.intervalMs);
+      }
+    };
+    const run = async () => {
+      await this.waitUntilCounted(before + 1);
+      await action();
+    };
+    await Promise.all([trickle(), run().finally(() => isDone = true)]);
+    await this.waitUntilCounted();
+    return `${this.words - before} words`;
   }
 
   /** Produces one chunk and returns as soon as some of its words are counted. */

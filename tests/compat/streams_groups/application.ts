@@ -13,7 +13,7 @@ export const SETTINGS = {
   "application.id": APPLICATION,
   "group.protocol": "streams",
   "processing.guarantee": "exactly_once_v2",
-  "commit.interval.ms": "100",
+  "commit.interval.ms": "500",
 };
 
 export const BROKER_CONFIG = {

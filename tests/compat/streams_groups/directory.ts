@@ -18,6 +18,9 @@ import {
   stableGroup,
 } from "./application.ts";
 
+/** The input that is produced on each broker. */
+const LINES = 1_000;
+
 export async function moveDirectory(report: Report, tools: KafkaTools): Promise<void> {
   const directory = await emptyDirectory(dataDirectory("streams-groups-directory"));
   const site = await createSite(directory, BROKER_CONFIG);
@@ -35,7 +38,7 @@ export async function moveDirectory(report: Report, tools: KafkaTools): Promise<
     const before = await describe();
     await node.stop();
     node = await start(site);
-    await input.write();
+    await input.write(LINES);
     await input.waitUntilCounted();
     // Derived partition counts are described after the first heartbeat.
     await eventually(
@@ -48,7 +51,7 @@ export async function moveDirectory(report: Report, tools: KafkaTools): Promise<
   await report.checkInOrder({
     "an instance counts words on Kafka": async () => {
       await first.start("leave");
-      await input.write();
+      await input.write(LINES);
       await stableGroup(bootstrap, ["first"]);
       await input.waitUntilCounted();
     },

@@ -41,38 +41,28 @@ export async function survivesKills(report: Report, tools: KafkaTools): Promise<
       const standbys = members.flatMap(({ assignment }) => assignment.standbyTasks)
         .flatMap(({ partitions }) => partitions);
       requireTrue(standbys.length === PARTITIONS, `the standby partitions are ${standbys}`);
-      await input.write();
-      await input.waitUntilCounted();
     },
     "counting resumes after each node is killed": async () => {
       const details: string[] = [];
       for (let i = 0; i < NODES; i++) {
-        details.push(await input.writeAndAwaitProgress());
-        await input.write();
-        await cluster.killAndStart();
-        await input.waitUntilCounted();
+        details.push(await input.writeDuring(() => cluster.killAndStart()));
       }
       return details.join(", ");
     },
-    "one instance takes over after the other instance and a node are killed": async () => {
-      const detail = await input.writeAndAwaitProgress();
-      await input.write();
-      await second.kill();
-      await cluster.killAndStart();
-      await stableGroup(cluster.bootstrap, ["first"]);
-      await input.waitUntilCounted();
-      return `killed ${detail}`;
-    },
-    "an instance without local state takes over after a kill during a rebalance": async () => {
-      await second.deleteState();
-      await second.start("leave");
-      await input.write();
-      await cluster.killAndStart();
-      await input.write();
-      await first.kill();
-      await stableGroup(cluster.bootstrap, ["second"]);
-      await input.waitUntilCounted();
-    },
+    "one instance takes over after the other instance and a node are killed": () =>
+      input.writeDuring(async () => {
+        await second.kill();
+        await cluster.killAndStart();
+        await stableGroup(cluster.bootstrap, ["first"]);
+      }),
+    "an instance without local state takes over after kills during its rebalance": () =>
+      input.writeDuring(async () => {
+        await second.deleteState();
+        await second.start("leave");
+        await cluster.killAndStart();
+        await first.kill();
+        await stableGroup(cluster.bootstrap, ["second"]);
+      }),
     "every final count of the streams group is exact": async () => {
       await second.stop();
       return await input.requireCounts();
