@@ -1,17 +1,23 @@
-/** The headers that Kafka Connect, Kafka Streams, Spring and Spring Cloud Stream add to a dead letter. */
+/**
+ * The headers that Kafka Connect, Kafka Streams, Spring, Spring Cloud Stream and share groups
+ * (KIP-1191) add to a dead letter.
+ */
 import type { Record } from "../protocol/records/read.ts";
+
+const SHARE_PREFIX = "__dlq.errors.";
 
 /** The headers that name the topic a record came from, in lowercase. */
 export const ORIGIN_HEADERS: readonly string[] = [
   "__connect.errors.topic",
   "__streams.errors.topic",
+  `${SHARE_PREFIX}topic`,
   "kafka_dlt-original-topic",
   "x-original-topic",
 ];
 
 /** All headers that describe the failure. */
 export const FAILURE_HEADERS =
-  /^(?:__connect\.errors\.|__streams\.errors\.|kafka_dlt-|x-original-|x-exception)/i;
+  /^(?:__connect\.errors\.|__streams\.errors\.|__dlq\.errors\.|kafka_dlt-|x-original-|x-exception)/i;
 
 const ORIGIN_HEADER_LENGTHS = new Set(ORIGIN_HEADERS.map(({ length }) => length));
 const NO_TOPICS: readonly string[] = [];
@@ -31,4 +37,38 @@ export function originTopics(headers: Record["headers"]): readonly string[] {
     (topics ??= []).push(decoder.decode(value));
   }
   return topics ?? NO_TOPICS;
+}
+
+/** The record that a share group rejected, or failed to process within its delivery limit. */
+export interface ShareOrigin {
+  readonly group: string;
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+/** Returns null unless the record has a complete and valid set of KIP-1191 headers. */
+export function shareOrigin(headers: Record["headers"]): ShareOrigin | null {
+  const values = new Map<string, string>();
+  for (const [bytes, value] of headers) {
+    const name = decoder.decode(bytes);
+    if (value === null || !name.startsWith(SHARE_PREFIX)) continue;
+    values.set(name.slice(SHARE_PREFIX.length), decoder.decode(value));
+  }
+  const [group, topic, partition = "", offset = ""] = ["group", "topic", "partition", "offset"]
+    .map((name) => values.get(name));
+  if (group === undefined || topic === undefined) return null;
+  if (!/^\d{1,9}$/.test(partition) || !/^\d{1,15}$/.test(offset)) return null;
+  return { group, topic, partition: Number(partition), offset: Number(offset) };
+}
+
+const REPLAY_SUFFIX = ".takhin-replay";
+
+/** The share group whose start offsets are the position of a group's dead-letter replay. */
+export function replayGroupId(groupId: string): string {
+  return groupId + REPLAY_SUFFIX;
+}
+
+export function isReplayGroupId(groupId: string): boolean {
+  return groupId.endsWith(REPLAY_SUFFIX);
 }

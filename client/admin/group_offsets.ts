@@ -1,7 +1,8 @@
-/** Fetches and commits a group's offsets. */
+/** Fetches, commits and deletes a group's committed offsets. */
 import { ErrorCode } from "../../protocol/errors.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";
+import { OffsetDelete } from "../../protocol/messages/47_offset_delete.ts";
 import { type ClusterClient, requireNoError } from "../cluster.ts";
 
 /**
@@ -81,6 +82,13 @@ const COORDINATOR_ERRORS: readonly number[] = [
   ErrorCode.NOT_COORDINATOR,
 ];
 
+/** Throws a retriable `KafkaError` if a result has one of the coordinator's errors. */
+export function retryOnCoordinatorError(results: readonly { readonly errorCode: number }[]): void {
+  for (const { errorCode } of results) {
+    if (COORDINATOR_ERRORS.includes(errorCode)) requireNoError(errorCode);
+  }
+}
+
 /** An offset to commit, with optional metadata. */
 export interface OffsetAndMetadata extends PartitionOffset {
   readonly metadata?: string;
@@ -117,9 +125,24 @@ export function commitOffsets(
         .filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
         .map(({ partitionIndex: partition, errorCode }) => ({ topic, partition, errorCode }))
     );
-    for (const { errorCode } of failed) {
-      if (COORDINATOR_ERRORS.includes(errorCode)) requireNoError(errorCode);
-    }
+    retryOnCoordinatorError(failed);
     return failed;
   });
+}
+
+/** Throws `KafkaError`: GROUP_SUBSCRIBED_TO_TOPIC if a member still consumes the topic. */
+export async function deleteCommittedOffsets(
+  cluster: ClusterClient,
+  groupId: string,
+  topic: string,
+  partitions: readonly number[],
+): Promise<void> {
+  const response = await cluster.sendToCoordinator(groupId, OffsetDelete, {
+    groupId,
+    topics: [{ name: topic, partitions: partitions.map((partitionIndex) => ({ partitionIndex })) }],
+  });
+  requireNoError(response.errorCode);
+  for (const { errorCode } of response.topics.flatMap(({ partitions }) => partitions)) {
+    requireNoError(errorCode);
+  }
 }

@@ -19,6 +19,7 @@ import type { BrokerMonitor } from "../broker_monitor.ts";
 import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
 
 export const GROUP_TYPES = ["Classic", "Consumer", "Share", "Streams"] as const;
+export type GroupType = typeof GROUP_TYPES[number];
 
 export const GROUP_STATES = [
   "PreparingRebalance",
@@ -51,6 +52,31 @@ export interface ListedGroup {
 /** Partitions by topic, both sorted. */
 export type Assignment = ReadonlyMap<string, readonly number[]>;
 
+/** Task IDs, such as `0_1` for partition 1 of subtopology 0. */
+export interface StreamsTasks {
+  readonly active: readonly string[];
+  readonly standby: readonly string[];
+  readonly warmup: readonly string[];
+}
+
+export interface StreamsMember {
+  /** Identifies the application instance. Each of its threads is a member. */
+  readonly processId: string;
+  readonly topologyEpoch: number;
+  /** The address for interactive queries (`application.server`). */
+  readonly endpoint: { readonly host: string; readonly port: number } | null;
+  readonly tasks: StreamsTasks;
+  readonly targetTasks: StreamsTasks;
+}
+
+export interface Subtopology {
+  readonly id: string;
+  readonly sourceTopics: readonly string[];
+  readonly repartitionSourceTopics: readonly string[];
+  readonly repartitionSinkTopics: readonly string[];
+  readonly changelogTopics: readonly string[];
+}
+
 export interface GroupMember {
   readonly memberId: string;
   readonly groupInstanceId: string | null;
@@ -58,10 +84,10 @@ export interface GroupMember {
   readonly clientHost: string;
   /**
    * Null if the assignment does not use the consumer format, as with Kafka Connect or a custom
-   * protocol.
+   * protocol. In a streams group, these are the input partitions of the active tasks.
    */
   readonly assignment: Assignment | null;
-  /** This and the following fields are set only for the consumer protocol (KIP-848). */
+  /** This and the following fields are null in a classic group. */
   readonly rackId: string | null;
   readonly memberEpoch: number | null;
   readonly targetAssignment: Assignment | null;
@@ -69,11 +95,13 @@ export interface GroupMember {
   readonly memberType: "classic" | "consumer" | null;
   readonly subscribedTopicNames: readonly string[] | null;
   readonly subscribedTopicRegex: string | null;
+  /** Set only in a streams group. */
+  readonly streams?: StreamsMember;
 }
 
 export interface GroupDescription {
   readonly groupId: string;
-  readonly type: "Classic" | "Consumer";
+  readonly type: GroupType;
   readonly state: string;
   readonly protocolType: string;
   /** The assignor or other protocol that the members selected; empty if none is selected. */
@@ -83,6 +111,8 @@ export interface GroupDescription {
   readonly groupEpoch: number | null;
   readonly assignmentEpoch: number | null;
   readonly members: readonly GroupMember[];
+  /** Set only for a streams group. */
+  readonly topology?: { readonly epoch: number; readonly subtopologies: readonly Subtopology[] };
 }
 
 /** Which groups to list; an empty list means all. */
@@ -168,7 +198,7 @@ function mergeListings(
 
 /**
  * Describes a classic or consumer group. Throws `KafkaError`: GROUP_ID_NOT_FOUND if the group does
- * not exist or has another type.
+ * not exist or has another type. `describeAnyGroup` accepts all types.
  */
 export function describeGroup(cluster: ClusterClient, groupId: string): Promise<GroupDescription> {
   return cluster.withRetries(async () => {
@@ -289,7 +319,7 @@ export function classicDescription(
   };
 }
 
-function toAssignment(
+export function toAssignment(
   topics: readonly { readonly topicName: string; readonly partitions: readonly number[] }[],
 ): Assignment {
   return new Map(

@@ -8,9 +8,8 @@ import {
 import { ErrorCode } from "../../protocol/errors.ts";
 import { ascending, ifAvailable, type MonitoredCluster } from "../availability.ts";
 import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
+import { GROUP_RESOURCE } from "./group_configs.ts";
 import { partitionName } from "./group_offsets.ts";
-
-const GROUP_RESOURCE = 32;
 
 interface TopicPartition {
   readonly topic: string;

@@ -35,8 +35,12 @@ import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group
 import { ListConfigResources } from "../../protocol/messages/74_list_config_resources.ts";
 import { DescribeTopicPartitions } from "../../protocol/messages/75_describe_topic_partitions.ts";
 import { ShareGroupHeartbeat } from "../../protocol/messages/76_share_group_heartbeat.ts";
+import { ShareGroupDescribe } from "../../protocol/messages/77_share_group_describe.ts";
 import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
 import { ShareAcknowledge } from "../../protocol/messages/79_share_acknowledge.ts";
+import { StreamsGroupDescribe } from "../../protocol/messages/89_streams_group_describe.ts";
+import { DescribeShareGroupOffsets } from "../../protocol/messages/90_describe_share_group_offsets.ts";
+import { AlterShareGroupOffsets } from "../../protocol/messages/91_alter_share_group_offsets.ts";
 import type { Api, Draft } from "../../protocol/schema/schema.ts";
 import { type Role, roleIncludes } from "../../services/host/caller.ts";
 
@@ -62,6 +66,9 @@ const APIS_BY_ROLE: Readonly<Record<Exclude<Role, "admin">, readonly { readonly 
       DescribeTransactions,
       ListTransactions,
       ConsumerGroupDescribe,
+      ShareGroupDescribe,
+      StreamsGroupDescribe,
+      DescribeShareGroupOffsets,
       ListConfigResources,
       DescribeTopicPartitions,
     ],
@@ -70,6 +77,7 @@ const APIS_BY_ROLE: Readonly<Record<Exclude<Role, "admin">, readonly { readonly 
     write: [
       Produce,
       OffsetCommit,
+      AlterShareGroupOffsets,
       InitProducerId,
       AddPartitionsToTxn,
       AddOffsetsToTxn,

@@ -1,0 +1,63 @@
+/** Reads the configs of a group. A group need not exist to have configs. */
+import { KafkaError } from "../../protocol/errors.ts";
+import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
+import { type ClusterClient, requireNoError } from "../cluster.ts";
+
+export const GROUP_RESOURCE = 32;
+const GROUP_CONFIG_SOURCE = 8;
+
+/** KIP-1191. */
+export const DEAD_LETTER_TOPIC_CONFIG = "errors.deadletterqueue.topic.name";
+
+export interface GroupConfig {
+  readonly name: string;
+  readonly value: string | null;
+  /** False if the value is a default. */
+  readonly isSet: boolean;
+}
+
+/** Returns the named configs, or all of them, sorted. Throws `KafkaError`. */
+export async function groupConfigs(
+  cluster: ClusterClient,
+  groupId: string,
+  names: readonly string[] | null = null,
+): Promise<GroupConfig[]> {
+  const { results: [result] } = await cluster.request(DescribeConfigs, {
+    resources: [{ resourceType: GROUP_RESOURCE, resourceName: groupId, configurationKeys: names }],
+  });
+  requireNoError(result.errorCode, result.errorMessage);
+  return result.configs
+    .map(({ name, value, configSource }) => ({
+      name,
+      value,
+      isSet: configSource === GROUP_CONFIG_SOURCE,
+    }))
+    .sort((a, b) => a.name < b.name ? -1 : 1);
+}
+
+/** Returns a share group's dead-letter topic, or null if it has none. Throws `KafkaError`. */
+export async function deadLetterTopic(
+  cluster: ClusterClient,
+  groupId: string,
+): Promise<string | null> {
+  const [config] = await groupConfigs(cluster, groupId, [DEAD_LETTER_TOPIC_CONFIG]);
+  return config?.value || null;
+}
+
+/** Like `deadLetterTopic`, for callers that may lack DescribeConfigs on the group. */
+export async function visibleDeadLetterTopic(
+  cluster: ClusterClient,
+  groupId: string,
+): Promise<{ readonly deadLetterTopic: string | null; readonly isDeadLetterTopicKnown: boolean }> {
+  try {
+    return {
+      deadLetterTopic: await deadLetterTopic(cluster, groupId),
+      isDeadLetterTopicKnown: true,
+    };
+  } catch (error) {
+    const isDenied = error instanceof KafkaError &&
+      error.errorName === "GROUP_AUTHORIZATION_FAILED";
+    if (!isDenied) throw error;
+    return { deadLetterTopic: null, isDeadLetterTopicKnown: false };
+  }
+}

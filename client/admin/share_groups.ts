@@ -1,0 +1,155 @@
+/** Describes share groups (KIP-932), and reads, resets and deletes their offsets. */
+import { ErrorCode } from "../../protocol/errors.ts";
+import { ShareGroupDescribe } from "../../protocol/messages/77_share_group_describe.ts";
+import { DescribeShareGroupOffsets } from "../../protocol/messages/90_describe_share_group_offsets.ts";
+import { AlterShareGroupOffsets } from "../../protocol/messages/91_alter_share_group_offsets.ts";
+import { DeleteShareGroupOffsets } from "../../protocol/messages/92_delete_share_group_offsets.ts";
+import type { Decoded } from "../../protocol/schema/schema.ts";
+import { type ClusterClient, requireNoError } from "../cluster.ts";
+import {
+  comparePartitions,
+  type FailedCommit,
+  type PartitionOffset,
+  retryOnCoordinatorError,
+} from "./group_offsets.ts";
+import { type GroupDescription, toAssignment } from "./groups.ts";
+
+/** Throws `KafkaError`: GROUP_ID_NOT_FOUND if the group does not exist or has another type. */
+export async function describeShareGroup(
+  cluster: ClusterClient,
+  groupId: string,
+): Promise<GroupDescription> {
+  const coordinator = await cluster.coordinator(groupId);
+  const { groups: [group] } = await cluster.sendToCoordinator(groupId, ShareGroupDescribe, {
+    groupIds: [groupId],
+  });
+  requireNoError(group.errorCode, group.errorMessage);
+  return {
+    groupId,
+    type: "Share",
+    state: group.groupState,
+    protocolType: "share",
+    assignor: group.assignorName,
+    coordinator,
+    groupEpoch: group.groupEpoch,
+    assignmentEpoch: group.assignmentEpoch,
+    members: group.members.map((member) => ({
+      memberId: member.memberId,
+      groupInstanceId: null,
+      clientId: member.clientId,
+      clientHost: member.clientHost,
+      assignment: toAssignment(member.assignment.topicPartitions),
+      rackId: member.rackId,
+      memberEpoch: member.memberEpoch,
+      targetAssignment: null,
+      memberType: null,
+      subscribedTopicNames: member.subscribedTopicNames,
+      subscribedTopicRegex: null,
+    })),
+  };
+}
+
+/** A share group's position in one partition. */
+export interface ShareOffset {
+  readonly topic: string;
+  readonly topicId: string;
+  readonly partition: number;
+  /**
+   * The stored start offset. Finished records may follow it. Null until the first fetch has applied
+   * `share.auto.offset.reset`, and if `errorCode` is set.
+   */
+  readonly startOffset: number | null;
+  /** The number of records that are neither acknowledged nor archived, or null if it is unknown. */
+  readonly lag: number | null;
+  /** Set if the state cannot be read, for example because its share coordinator is unavailable. */
+  readonly errorCode: number;
+}
+
+/** Converts a group from a DescribeShareGroupOffsets response. The result is sorted. */
+export function toShareOffsets(
+  { topics }: Decoded<typeof DescribeShareGroupOffsets.response>["groups"][number],
+): ShareOffset[] {
+  return topics.flatMap(({ topicName: topic, topicId, partitions }) =>
+    partitions.map(({ partitionIndex: partition, startOffset, lag, errorCode }) => {
+      const isKnown = errorCode === ErrorCode.NONE && startOffset >= 0;
+      return {
+        topic,
+        topicId,
+        partition,
+        startOffset: isKnown ? startOffset : null,
+        lag: isKnown && lag >= 0 ? lag : null,
+        errorCode,
+      };
+    })
+  ).sort(comparePartitions);
+}
+
+/**
+ * Returns a group's offsets in all its partitions; none if the group does not exist. Throws
+ * `KafkaError`.
+ */
+export function shareOffsets(cluster: ClusterClient, groupId: string): Promise<ShareOffset[]> {
+  return cluster.withRetries(async () => {
+    const { groups: [group] } = await cluster.sendToCoordinator(
+      groupId,
+      DescribeShareGroupOffsets,
+      { groups: [{ groupId, topics: null }] },
+    );
+    requireNoError(group.errorCode, group.errorMessage);
+    return toShareOffsets(group);
+  });
+}
+
+/**
+ * Sets start offsets, which discards the delivery state of those partitions, and returns the
+ * partitions that failed. Creates the group if it does not exist. Throws `KafkaError`:
+ * NON_EMPTY_GROUP, or GROUP_ID_NOT_FOUND for a group of another type.
+ */
+export function alterShareOffsets(
+  cluster: ClusterClient,
+  groupId: string,
+  offsets: readonly PartitionOffset[],
+): Promise<FailedCommit[]> {
+  const topics = Array.from(Map.groupBy(offsets, ({ topic }) => topic), ([topicName, ofTopic]) => ({
+    topicName,
+    partitions: ofTopic.map(({ partition, offset }) => ({
+      partitionIndex: partition,
+      startOffset: offset,
+    })),
+  }));
+  return cluster.withRetries(async () => {
+    const response = await cluster.sendToCoordinator(groupId, AlterShareGroupOffsets, {
+      groupId,
+      topics,
+    });
+    requireNoError(response.errorCode, response.errorMessage);
+    const failed = response.responses.flatMap(({ topicName: topic, partitions }) =>
+      partitions
+        .filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
+        .map(({ partitionIndex: partition, errorCode }) => ({ topic, partition, errorCode }))
+    );
+    retryOnCoordinatorError(failed);
+    return failed;
+  });
+}
+
+/**
+ * Deletes an empty group's state for all partitions of a topic. Throws `KafkaError`:
+ * NON_EMPTY_GROUP, or UNKNOWN_TOPIC_OR_PARTITION if the group has no state for the topic.
+ */
+export async function deleteShareOffsets(
+  cluster: ClusterClient,
+  groupId: string,
+  topicName: string,
+): Promise<void> {
+  const [result] = await cluster.withRetries(async () => {
+    const response = await cluster.sendToCoordinator(groupId, DeleteShareGroupOffsets, {
+      groupId,
+      topics: [{ topicName }],
+    });
+    requireNoError(response.errorCode, response.errorMessage);
+    retryOnCoordinatorError(response.responses);
+    return response.responses;
+  });
+  requireNoError(result.errorCode, result.errorMessage);
+}
