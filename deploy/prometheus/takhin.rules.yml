@@ -152,7 +152,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The lag of consumer group {{ $labels.consumergroup }} on topic {{ $labels.topic }} is unknown, so its lag alerts cannot fire."
-          action: "Some partitions of the topic are unavailable. Find them with takhin cluster status."
+          action: "Some partitions of the topic are unavailable. Find them with takhin cluster status. A share group's lag is also unknown until its first fetch."
 
       - alert: TakhinGroupBehind
         expr: >-
@@ -164,7 +164,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Consumer group {{ $labels.consumergroup }} has a lag of {{ $value | humanizeDuration }} on topic {{ $labels.topic }}."
-          action: "Add consumers, up to one per partition, or speed up their processing."
+          action: "Add consumers (up to one per partition, except in a share group), or speed up their processing."
 
       - alert: TakhinGroupStands
         expr: >-

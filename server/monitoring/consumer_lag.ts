@@ -49,6 +49,15 @@ export class GroupLags {
     if (lag === UNKNOWN_LAG) unknown[i]++;
     else lags[i] += lag;
   }
+
+  addPartition(group: string, topic: string, index: number, offset: number, lag: number): void {
+    const { groups, topics, indexes, offsets, lags } = this.partitions;
+    groups.push(group);
+    topics.push(topic);
+    indexes.push(index);
+    offsets.push(offset);
+    lags.push(lag);
+  }
 }
 
 /** The open logs of a node whose high watermark is current, by topic and partition. */
@@ -111,7 +120,7 @@ export function* findRemote(
  */
 export function* readLags(shard: GroupShard, options: LagOptions, found: GroupLags): Steps<void> {
   const { logs, remoteEnds, group: onlyGroup, topic: onlyTopic, withPartitions } = options;
-  const { groups, partitions } = found;
+  const { groups } = found;
   let group = "";
   const visit = (topic: string, partition: number, offset: number) => {
     if (onlyTopic !== null && topic !== onlyTopic) return;
@@ -119,12 +128,7 @@ export function* readLags(shard: GroupShard, options: LagOptions, found: GroupLa
       remoteEnds.get(topic)?.get(partition);
     const lag = end === undefined ? UNKNOWN_LAG : Math.max(0, end - offset);
     found.addLag(group, topic, lag);
-    if (!withPartitions) return;
-    partitions.groups.push(group);
-    partitions.topics.push(topic);
-    partitions.indexes.push(partition);
-    partitions.offsets.push(offset);
-    partitions.lags.push(lag);
+    if (withPartitions) found.addPartition(group, topic, partition, offset, lag);
   };
   for (const { groupId, stateName, memberCount } of shard.groups.all) {
     yield;

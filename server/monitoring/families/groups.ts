@@ -1,4 +1,4 @@
-/** Consumer group counts and consumer lag, with the metric names of kafka_exporter. */
+/** The counts and lag of groups of all types, with the metric names of kafka_exporter. */
 import { isReadOnlyCluster } from "../../../cluster/image/read_only_mode.ts";
 import type { GroupShard } from "../../../coordinator/group/group_shard.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
@@ -8,6 +8,12 @@ import { findRemote, GroupLags, logsByTopic, readLags, UNKNOWN_LAG } from "../co
 import type { NodeView } from "../node_view.ts";
 import { fetchRemoteOffsets } from "../../../broker/fetch/remote_offsets.ts";
 import type { Selection } from "../selection.ts";
+import {
+  addShareLags,
+  findRemoteShared,
+  readSharePositions,
+  type SharePositions,
+} from "../share_lag.ts";
 
 /**
  * The classic group states that Kafka has metrics for. Other states count only toward the total.
@@ -42,7 +48,7 @@ export const GROUP_METRICS = {
   ]),
   offset: gauge(
     "kafka_consumergroup_current_offset",
-    "Committed offset of the group on the partition.",
+    "Committed offset of the group on the partition, or the start offset of a share group.",
     ["consumergroup", "topic", "partition"],
   ),
   count: gauge(GROUP_COUNT, "Number of groups that this node coordinates."),
@@ -59,15 +65,34 @@ interface GroupSnapshot {
   readonly partitionCount: number;
 }
 
+/** Returns no positions while a share coordinator is loading, so that other groups keep their lag. */
+async function readShareGroups(
+  { shareCoordinator, image }: NodeView["services"],
+  selection: Selection,
+): Promise<{ positions: SharePositions; count: number }> {
+  const positions: SharePositions = new Map();
+  if (!selection.showsNames) return { positions, count: 0 };
+  try {
+    const counts = await shareCoordinator
+      .readAll((shard) => readSharePositions(shard, image, selection, positions));
+    return { positions, count: counts.reduce((sum, count) => sum + count, 0) };
+  } catch (error) {
+    if (error instanceof KafkaError) return { positions: new Map(), count: 0 };
+    throw error;
+  }
+}
+
 /** Returns null while a coordinator is loading, because partial results would be misleading. */
 async function readGroups(
   { services, brokers }: NodeView,
-  { group, topic, showsNames }: Selection,
+  selection: Selection,
 ): Promise<GroupSnapshot | null> {
+  const { group, topic, showsNames } = selection;
   const { groups, pacer, config, image } = services;
   try {
     const counts = await groups.readAll(countOffsets);
-    const partitionCount = counts.reduce((sum, count) => sum + count, 0);
+    const shared = await readShareGroups(services, selection);
+    const partitionCount = counts.reduce((sum, count) => sum + count, shared.count);
     const isDetail = group !== null || topic !== null;
     // With more partitions, the per-partition families would exceed the series limit anyway.
     const withPartitions = showsNames &&
@@ -76,11 +101,13 @@ async function readGroups(
     const remote = new Map<string, Set<number>>();
     if (showsNames && (image.brokers.size > 1 || isReadOnlyCluster(image))) {
       await groups.readAll((shard) => findRemote(shard, { logs, group, topic }, remote));
+      await pacer.run(findRemoteShared(shared.positions, logs, remote));
     }
     const ends = await fetchRemoteOffsets(remote, "latest", services, brokers);
     const options = { logs, remoteEnds: ends, group, topic, withPartitions };
     const lags = new GroupLags();
     await groups.readAll((shard) => readLags(shard, options, lags));
+    await pacer.run(addShareLags(shared.positions, options, lags));
     return { lags, partitionCount: isDetail ? lags.partitions.lags.length : partitionCount };
   } catch (error) {
     if (error instanceof KafkaError) return null;
@@ -147,7 +174,7 @@ export async function groupFamilies(
         GROUP_METRICS.offset,
         partitionCount,
         partitionLabels,
-        (i) => partitions.offsets[i],
+        (i) => partitions.offsets[i] < 0 ? null : partitions.offsets[i],
       ),
     ],
   };
