@@ -19,12 +19,14 @@ import { debugBundle } from "./commands/debug_bundle.ts";
 import { dumpLog } from "./commands/dump_log.ts";
 import { exportCommand } from "./commands/export.ts";
 import { groupDelete, groupDescribe, groupList, groupMembers } from "./commands/group.ts";
+import { groupAlter, groupShowConfigs } from "./commands/group_config.ts";
+import { groupReplay } from "./commands/group_replay.ts";
 import { importCommand } from "./commands/import.ts";
 import { logRepair } from "./commands/log_repair.ts";
 import { produce } from "./commands/produce.ts";
 import { remoteStatus, remoteVerify } from "./commands/remote/inspect.ts";
 import { remoteRestore } from "./commands/remote/restore.ts";
-import { groupResetOffsets } from "./commands/reset_offsets.ts";
+import { groupDeleteOffsets, groupResetOffsets } from "./commands/reset_offsets.ts";
 import { snapshotCreate, snapshotRestore, snapshotVerify } from "./commands/snapshot.ts";
 import { runProgram } from "./run_program.ts";
 import {
@@ -60,7 +62,11 @@ export const COMMANDS: readonly Command[] = [
   groupList,
   groupDescribe,
   groupMembers,
+  groupShowConfigs,
+  groupAlter,
   groupResetOffsets,
+  groupDeleteOffsets,
+  groupReplay,
   groupDelete,
   schemaList,
   schemaShow,

@@ -6,6 +6,7 @@ import {
   partitionsUnavailableError,
   readGroup,
 } from "../../client/availability.ts";
+import { describeAnyGroup } from "../../client/admin/any_group.ts";
 import {
   committedOffsets,
   comparePartitions,
@@ -14,7 +15,6 @@ import {
 import {
   type Assignment,
   deleteGroup,
-  describeGroup,
   GROUP_STATES,
   GROUP_TYPES,
   type GroupDescription,
@@ -37,6 +37,7 @@ import { CONNECT_OPTIONS, withCluster, withMonitoredCluster } from "../connectio
 import { printable } from "../../lib/text/printable.ts";
 import { printError, printLine } from "../format/output.ts";
 import { type Cell, table } from "../format/table.ts";
+import { printShareStatus, shareStatus } from "./share_group.ts";
 
 /**
  * Parses an option's comma-separated values into Kafka's spelling. Throws `ArgumentError` for an
@@ -77,7 +78,7 @@ async function warnOfFencedBrokers({ cluster }: MonitoredCluster): Promise<void>
 
 export const groupList: Command = {
   name: "group list",
-  summary: "List consumer groups",
+  summary: "List consumer, share and streams groups",
   usage: "group list [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
@@ -146,7 +147,7 @@ interface TopicPartitions {
 }
 
 function describe(monitored: MonitoredCluster, groupId: string): Promise<GroupDescription> {
-  return readGroup(monitored, groupId, () => describeGroup(monitored.cluster, groupId));
+  return readGroup(monitored, groupId, () => describeAnyGroup(monitored.cluster, groupId));
 }
 
 /** Returns a sorted row for each partition that is assigned or has a committed offset. */
@@ -217,50 +218,77 @@ function headline({ coordinator: { id, host, port }, ...group }: GroupDescriptio
   return printable(parts.join("  "));
 }
 
+function printTopology({ topology }: GroupDescription): void {
+  if (topology === undefined) return;
+  const list = (topics: readonly string[]) => topics.join(",") || null;
+  printLine(`\nTopology (epoch ${topology.epoch}):`);
+  printTable(
+    ["SUBTOPOLOGY", "SOURCE-TOPICS", "REPARTITION-SOURCES", "REPARTITION-SINKS", "CHANGELOGS"],
+    topology.subtopologies.map((each) => [
+      each.id,
+      list(each.sourceTopics),
+      list(each.repartitionSourceTopics),
+      list(each.repartitionSinkTopics),
+      list(each.changelogTopics),
+    ]),
+  );
+}
+
+function printPartitions(partitions: readonly PartitionRow[]): void {
+  printTable(
+    [
+      "TOPIC",
+      "PARTITION",
+      "CURRENT-OFFSET",
+      "LOG-END-OFFSET",
+      "LAG",
+      "CONSUMER-ID",
+      "HOST",
+      "CLIENT-ID",
+    ],
+    partitions.map((row) => [
+      row.topic,
+      row.partition,
+      row.committedOffset,
+      row.logEndOffset,
+      row.lag,
+      row.memberId,
+      row.clientHost,
+      row.clientId,
+    ]),
+  );
+}
+
 export const groupDescribe: Command = {
   name: "group describe",
-  summary: "Show a group's state, committed offsets and lag",
+  summary: "Show a group's state, offsets and lag",
   usage: "group describe GROUP [OPTION]...",
   options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
-  notes: 'If a partition is unavailable, its end offset and lag are "-" and the exit code is 1.',
+  notes: [
+    "For a share group, also shows the dead-letter topic and the in-flight records. For a streams",
+    "group, also shows the topology.",
+    'If a partition is unavailable, its end offset and lag are "-" and the exit code is 1.',
+  ].join("\n"),
   run(args) {
     const groupId = onlyArgument(args, "group ID");
     return withMonitoredCluster(args, async (monitored) => {
       const description = await describe(monitored, groupId);
-      const { partitions, unavailablePartitions } = await partitionRows(monitored, description);
-      const errors = unavailablePartitions.map(({ topic, partitions }) =>
-        partitionsUnavailableError(topic, partitions)
-      );
+      const read = description.type === "Share" ? shareStatus : partitionRows;
+      const status = await read(monitored, description);
       if (args.has("json")) {
         const { groupId: group, members, ...fields } = description;
-        const numbers = { members: members.length, partitions, unavailablePartitions };
-        printLine(JSON.stringify({ group, ...fields, ...numbers }));
-        return reportIncomplete(errors);
+        printLine(JSON.stringify({ group, ...fields, members: members.length, ...status }));
+      } else {
+        printLine(headline(description));
+        if ("inFlight" in status) printShareStatus(status);
+        else printPartitions(status.partitions);
+        printTopology(description);
       }
-      printLine(headline(description));
-      printTable(
-        [
-          "TOPIC",
-          "PARTITION",
-          "CURRENT-OFFSET",
-          "LOG-END-OFFSET",
-          "LAG",
-          "CONSUMER-ID",
-          "HOST",
-          "CLIENT-ID",
-        ],
-        partitions.map((row) => [
-          row.topic,
-          row.partition,
-          row.committedOffset,
-          row.logEndOffset,
-          row.lag,
-          row.memberId,
-          row.clientHost,
-          row.clientId,
-        ]),
+      return reportIncomplete(
+        status.unavailablePartitions.map(({ topic, partitions }) =>
+          partitionsUnavailableError(topic, partitions)
+        ),
       );
-      return reportIncomplete(errors);
     });
   },
 };
@@ -285,7 +313,22 @@ function memberJson(groupId: string, member: GroupMember): string {
   });
 }
 
+function printStreamsMembers(members: readonly GroupMember[]): void {
+  const list = (tasks: readonly string[]) => tasks.join(",") || null;
+  const header = ["CONSUMER-ID", "HOST", "CLIENT-ID", "PROCESS-ID", "CURRENT-EPOCH"];
+  header.push("ACTIVE-TASKS", "STANDBY-TASKS", "TARGET-ACTIVE-TASKS");
+  printTable(
+    header,
+    members.map(({ memberId, clientHost, clientId, memberEpoch, streams }) => {
+      const { processId, tasks, targetTasks } = streams!;
+      const taskLists = [tasks.active, tasks.standby, targetTasks.active].map(list);
+      return [memberId, clientHost, clientId, processId, memberEpoch, ...taskLists];
+    }),
+  );
+}
+
 function printMembers({ type, assignmentEpoch, members }: GroupDescription): void {
+  if (type === "Streams") return printStreamsMembers(members);
   const header = ["CONSUMER-ID", "HOST", "CLIENT-ID", "GROUP-INSTANCE-ID", "#PARTITIONS"];
   header.push("CURRENT-ASSIGNMENT");
   const isConsumer = type === "Consumer";
@@ -310,7 +353,7 @@ function printMembers({ type, assignmentEpoch, members }: GroupDescription): voi
 
 export const groupMembers: Command = {
   name: "group members",
-  summary: "Show a group's members and their assignments",
+  summary: "Show a group's members and their assignments or tasks",
   usage: "group members GROUP [OPTION]...",
   options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
   run(args) {
@@ -328,7 +371,7 @@ export const groupMembers: Command = {
 
 export const groupDelete: Command = {
   name: "group delete",
-  summary: "Delete empty groups and their committed offsets",
+  summary: "Delete empty groups and their offsets",
   usage: "group delete GROUP... [OPTION]...",
   options: CONNECT_OPTIONS,
   notes:

@@ -1,18 +1,24 @@
 /**
- * `group reset-offsets`: plans and prints a group's new offsets and, with `--execute`, commits
- * them.
+ * `group reset-offsets|delete-offsets`: plans and prints a change to a group's offsets and, with
+ * `--execute`, applies it.
  */
 import { type MonitoredCluster, readGroup, requireOffsets } from "../../client/availability.ts";
 import type { ClusterClient } from "../../client/cluster.ts";
 import {
-  commitOffsets,
-  type CommittedOffset,
-  committedOffsets,
+  deleteGroupOffsets,
+  describeAnyGroup,
+  type GroupOffset,
+  groupOffsets,
+  type GroupRef,
+  offsetsToDelete,
+  resetGroupOffsets,
+} from "../../client/admin/any_group.ts";
+import {
   comparePartitions,
   partitionName,
   type PartitionOffset,
 } from "../../client/admin/group_offsets.ts";
-import { describeGroup, listAvailableGroups } from "../../client/admin/groups.ts";
+import { type GroupDescription, listAvailableGroups } from "../../client/admin/groups.ts";
 import { EARLIEST, LATEST } from "../../client/consumer/reader.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { decodeText } from "../../lib/text/text_encoding.ts";
@@ -125,20 +131,27 @@ async function scopeFrom(args: Arguments, groupId: string): Promise<Scope> {
   return { rows };
 }
 
+function describe(monitored: MonitoredCluster, groupId: string): Promise<GroupDescription> {
+  return readGroup(monitored, groupId, () => describeAnyGroup(monitored.cluster, groupId));
+}
+
 /**
  * Rejects an active group, whose members would overwrite the new offsets, and a group of an
  * unsupported type. A group that does not exist yet is accepted, so that offsets can be set before
  * its first member joins.
  */
-async function requireNoMembers(monitored: MonitoredCluster, groupId: string): Promise<void> {
+async function groupToReset(
+  monitored: MonitoredCluster,
+  groupId: string,
+  isShare: boolean,
+): Promise<GroupRef> {
   const { cluster, monitor } = monitored;
   try {
-    const { state, members } = await readGroup(
-      monitored,
-      groupId,
-      () => describeGroup(cluster, groupId),
-    );
-    if (state === "Empty") return;
+    const { type, state, members } = await describe(monitored, groupId);
+    if (isShare && type !== "Share") {
+      throw new InputError(`--share: group ${groupId} already exists and has the type ${type}`);
+    }
+    if (state === "Empty") return { groupId, type };
     throw new KafkaError(
       "NON_EMPTY_GROUP",
       `group ${groupId} is ${state} with ${pluralize(members.length, "member")}; offsets ` +
@@ -150,10 +163,11 @@ async function requireNoMembers(monitored: MonitoredCluster, groupId: string): P
     const { groups } = await listAvailableGroups(cluster, { states: [], types: [] }, monitor);
     if (groups.some((group) => group.groupId === groupId)) throw error;
     printError(`Group ${groupId} does not exist yet; committing offsets creates it.`);
+    return { groupId, type: isShare ? "Share" : "Classic" };
   }
 }
 
-type Committed = ReadonlyMap<string, CommittedOffset>;
+type Committed = ReadonlyMap<string, GroupOffset>;
 
 /** Resolves the scope to partitions. Throws if a partition does not exist. */
 async function selectPartitions(
@@ -241,11 +255,11 @@ function clampToLog(offset: number, start: number, end: number, name: string): n
 /** Commits the offsets. Returns the successful resets and reports the failed ones. */
 async function execute(
   cluster: ClusterClient,
-  groupId: string,
+  group: GroupRef,
   resets: readonly OffsetReset[],
 ): Promise<OffsetReset[]> {
   const failed = new Set<string>();
-  for (const { topic, partition, errorCode } of await commitOffsets(cluster, groupId, resets)) {
+  for (const { topic, partition, errorCode } of await resetGroupOffsets(cluster, group, resets)) {
     const name = partitionName(topic, partition);
     failed.add(name);
     const joined = errorCode === ErrorCode.UNKNOWN_MEMBER_ID;
@@ -292,6 +306,7 @@ export const groupResetOffsets: Command = {
       value: "FILE",
       summary: "Reset to the offsets in a CSV file: topic,partition,offset",
     },
+    share: { summary: "If the group does not exist, create a share group" },
     execute: { summary: "Commit the new offsets (default: dry run)" },
     export: { summary: "Print the new offsets as CSV for --from-file" },
   },
@@ -302,6 +317,8 @@ export const groupResetOffsets: Command = {
     "The group must have no active members. Offsets outside the log are clamped to its start " +
     "or end.",
     "If a selected partition is unavailable, nothing is committed.",
+    "In a share group, this sets the start offsets and discards all delivery counts and",
+    "acknowledgements of those partitions.",
     "To back up the current offsets, use `--all-topics --shift 0 --export`.",
   ].join("\n"),
   async run(args) {
@@ -310,8 +327,8 @@ export const groupResetOffsets: Command = {
     const scope = await scopeFrom(args, groupId);
     return await withMonitoredCluster(args, async (monitored) => {
       const { cluster } = monitored;
-      await requireNoMembers(monitored, groupId);
-      const committed = await committedOffsets(cluster, groupId);
+      const group = await groupToReset(monitored, groupId, args.has("share"));
+      const committed = await groupOffsets(cluster, group);
       const selected = await selectPartitions(cluster, scope, groupId, committed);
       selected.sort(comparePartitions);
       const resets: OffsetReset[] = [];
@@ -324,11 +341,52 @@ export const groupResetOffsets: Command = {
         printError("Dry run: nothing was changed. Add --execute to commit these offsets.");
         return ExitCode.OK;
       }
-      const applied = await execute(cluster, groupId, resets);
+      const applied = await execute(cluster, group, resets);
       printResets(applied, asFile);
       if (applied.length < resets.length) return ExitCode.FAILED;
       printError(
         `Reset the offsets of ${pluralize(applied.length, "partition")}.`,
+      );
+      return ExitCode.OK;
+    });
+  },
+};
+
+export const groupDeleteOffsets: Command = {
+  name: "group delete-offsets",
+  summary: "Delete a group's offsets for a topic (dry run without --execute)",
+  usage: "group delete-offsets GROUP --topic TOPIC [OPTION]...",
+  options: {
+    ...CONNECT_OPTIONS,
+    topic: {
+      value: "TOPIC[:0,1,...]",
+      letter: "t",
+      summary: "Delete the offsets of this topic, or only of these partitions",
+    },
+    execute: { summary: "Delete the offsets (default: dry run)" },
+  },
+  notes: "No member may consume the topic. A share group must have no members, and its offsets " +
+    "can\nonly be deleted for a whole topic.",
+  run(args) {
+    const groupId = onlyArgument(args, "group ID");
+    const scope = args.text("topic");
+    if (scope === undefined) throw new ArgumentError("specify --topic");
+    const { topic, partitions } = topicScope(scope);
+    return withMonitoredCluster(args, async (monitored) => {
+      const { cluster } = monitored;
+      const group = await describe(monitored, groupId);
+      const offsets = await offsetsToDelete(cluster, group, topic, partitions ?? undefined);
+      if (offsets.length === 0) {
+        throw new InputError(`group ${groupId} has no offsets for ${scope}`);
+      }
+      if (args.has("execute")) await deleteGroupOffsets(cluster, group, offsets);
+      const rows = offsets.sort(comparePartitions)
+        .map(({ partition, offset }) => [topic, partition, offset]);
+      table(["TOPIC", "PARTITION", "OFFSET"], rows).forEach(printLine);
+      printError(
+        args.has("execute")
+          ? `Deleted the offsets of ${pluralize(offsets.length, "partition")}.`
+          : "Dry run: nothing was changed. Add --execute to delete these offsets.",
       );
       return ExitCode.OK;
     });

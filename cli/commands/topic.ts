@@ -212,14 +212,20 @@ export const topicDelete: Command = {
     }),
 };
 
-async function alterConfigs(cluster: ClusterClient, name: string, args: Arguments) {
+/** Applies `--config` and `--delete-config` to a topic or a group. */
+export async function alterConfigs(
+  cluster: ClusterClient,
+  resourceType: number,
+  name: string,
+  args: Arguments,
+): Promise<void> {
   const set = configsFrom(args).map(([name, value]) => ({ name, value, configOperation: SET }));
   const deleted = args.texts("delete-config")
     .map((name) => ({ name, value: null, configOperation: DELETE }));
   const configs = [...set, ...deleted];
   if (configs.length === 0) return;
   const response = await cluster.request(IncrementalAlterConfigs, {
-    resources: [{ resourceType: TOPIC_RESOURCE, resourceName: name, configs }],
+    resources: [{ resourceType, resourceName: name, configs }],
   });
   requireNoError(response.responses[0].errorCode, response.responses[0].errorMessage);
 }
@@ -249,7 +255,7 @@ export const topicAlter: Command = {
           "nothing to alter; specify --partitions, --config or --delete-config",
         );
       }
-      await alterConfigs(cluster, name, args);
+      await alterConfigs(cluster, TOPIC_RESOURCE, name, args);
       if (count !== undefined) {
         const response = await cluster.request(CreatePartitions, {
           topics: [{ name, count, assignments: null }],

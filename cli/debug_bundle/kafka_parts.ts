@@ -1,7 +1,9 @@
 /** Bundle parts collected through the Kafka protocol: topics, groups, producers and the quorum. */
 import type { ClusterClient, Node } from "../../client/cluster.ts";
+import { describeAnyGroup } from "../../client/admin/any_group.ts";
 import { committedOffsets } from "../../client/admin/group_offsets.ts";
-import { describeGroup, listAvailableGroups } from "../../client/admin/groups.ts";
+import { listAvailableGroups } from "../../client/admin/groups.ts";
+import { shareOffsets } from "../../client/admin/share_groups.ts";
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { ConfigSource } from "../../config/broker_config.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
@@ -67,13 +69,18 @@ async function* groupDescriptions(cluster: ClusterClient): AsyncGenerator<string
   });
   if (unavailableCoordinators.length > 0) yield line({ unavailableCoordinators });
   for (const { groupId } of groups) {
+    const group = await describeAnyGroup(cluster, groupId);
+    if (group.type === "Share") {
+      yield line({ ...group, shareOffsets: await shareOffsets(cluster, groupId) });
+      continue;
+    }
     // Offset metadata is omitted, because clients can store arbitrary data in it.
     const committed = await committedOffsets(cluster, groupId);
     const offsets = Array.from(
       committed.values(),
       ({ topic, partition, offset }) => [topic, partition, offset],
     );
-    yield line({ ...await describeGroup(cluster, groupId), offsets });
+    yield line({ ...group, offsets });
   }
 }
 

@@ -1,4 +1,5 @@
 /** The browser test suites. Each suite gets its own node. */
+import { QUICK_GROUPS } from "../support/group_fixtures.ts";
 import { GROUPS } from "./groups.ts";
 import { APPEARANCE } from "./appearance.ts";
 import { RECORDS } from "./records.ts";
@@ -6,6 +7,7 @@ import { OUTAGE } from "./outage.ts";
 import { KEYS, PROXIED, RESTART } from "./deployment.ts";
 import { PRODUCE } from "./produce.ts";
 import { SCHEMAS } from "./schemas.ts";
+import { SHARE_GROUPS } from "./share_groups.ts";
 import type { Scenarios } from "./steps.ts";
 import { TOPICS } from "./topics.ts";
 import { TRANSFERS } from "./transfers.ts";
@@ -19,7 +21,7 @@ export const SUITES = {
   topics: { scenarios: { ...TOPICS, ...OUTAGE } },
   messages: { scenarios: { ...RECORDS, ...TRANSFERS } },
   produce: { settings: { "takhin.mask.fields": "masked:email" }, scenarios: PRODUCE },
-  groups: { scenarios: GROUPS },
+  groups: { settings: QUICK_GROUPS, scenarios: { ...GROUPS, ...SHARE_GROUPS } },
   schemas: { scenarios: SCHEMAS },
   looks: { scenarios: APPEARANCE },
   restart: { scenarios: RESTART },

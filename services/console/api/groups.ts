@@ -1,4 +1,4 @@
-/** Schemas for consumer groups: `/groups`. */
+/** Schemas for groups of all types: `/groups`. */
 import { z } from "zod";
 import {
   Count,
@@ -24,6 +24,9 @@ export const GroupsQuery = z.strictObject({
   state: queryList(z.string().max(50), 20).optional().meta({
     description: "Return only groups in these states",
   }),
+  type: queryList(z.enum(["Classic", "Consumer", "Share", "Streams"]), 4).optional().meta({
+    description: "Return only groups of these types",
+  }),
   topic: TopicName.optional().meta({
     description: "Return only groups with committed offsets for this topic",
   }),
@@ -44,13 +47,19 @@ const UnavailableGroupPartitions = z.array(TopicPartitions).meta({
 
 export const Group = z.object({
   groupId: z.string(),
-  type: z.string().meta({ example: "Consumer" }),
+  type: z.string().meta({
+    description: "Classic, Consumer, Share or Streams",
+    example: "Consumer",
+  }),
   protocolType: z.string().meta({ example: "consumer" }),
   state: z.string().meta({ example: "Stable" }),
   coordinator: z.number().int(),
   members: Count.nullable(),
   topics: Count.nullable().meta({ description: "Topics with committed offsets" }),
-  lag: Count.nullable().meta({ description: "Consumer lag in records" }),
+  lag: Count.nullable().meta({
+    description: "Consumer lag in records. For a share group, the records that are neither " +
+      "acknowledged nor archived, in the partitions that have a start offset",
+  }),
   lagSeconds: z.number().nullable().meta({
     description: "Time lag: the age of the oldest unconsumed record",
   }),
@@ -62,6 +71,64 @@ export const Groups = listOf(Group, "Groups").extend({
   unavailableCoordinators: UnavailableCoordinators,
 }).meta({ id: "Groups" });
 export type Groups = z.infer<typeof Groups>;
+
+const TaskIds = z.array(
+  z.string().meta({
+    description: "Subtopology ID and partition",
+    example: "0_1",
+  }),
+);
+
+export const StreamsMember = z.object({
+  processId: z.string().meta({ description: "The application instance that runs this thread" }),
+  endpoint: z.string().nullable().meta({ description: "Address for interactive queries" }),
+  activeTasks: TaskIds,
+  standbyTasks: TaskIds,
+  warmupTasks: TaskIds,
+}).meta({ id: "StreamsMember" });
+
+export const Subtopology = z.object({
+  id: z.string(),
+  sourceTopics: z.array(z.string()),
+  repartitionSourceTopics: z.array(z.string()),
+  repartitionSinkTopics: z.array(z.string()),
+  changelogTopics: z.array(z.string()),
+}).meta({ id: "Subtopology" });
+export type Subtopology = z.infer<typeof Subtopology>;
+
+export const Topology = z.object({ epoch: z.number().int(), subtopologies: z.array(Subtopology) })
+  .meta({ id: "Topology" });
+export type Topology = z.infer<typeof Topology>;
+
+/** Consecutive offsets that are unfinished and have the same state. */
+export const InFlightRange = z.object({
+  topic: z.string(),
+  partition: PartitionIndex,
+  firstOffset: Offset,
+  lastOffset: Offset,
+  state: z.enum(["acquired", "available", "archiving"]).meta({
+    description: "Locked by a member, waiting for redelivery, or being written to the " +
+      "dead-letter topic",
+  }),
+  deliveryCount: Count,
+  memberId: z.string().nullable(),
+  deadline: Timestamp.nullable().meta({
+    description: "When the lock expires, or when the retry backoff ends",
+  }),
+}).meta({ id: "InFlightRange" });
+export type InFlightRange = z.infer<typeof InFlightRange>;
+
+export const ShareDetails = z.object({
+  deadLetterTopic: z.string().nullable(),
+  isDeadLetterTopicKnown: z.boolean().meta({
+    description: "False if you lack DescribeConfigs on the group",
+  }),
+  inFlight: z.array(InFlightRange),
+  inFlightUnknown: z.array(TopicPartitions).meta({
+    description: "Partitions whose leader did not report all of their in-flight records",
+  }),
+}).meta({ id: "ShareDetails" });
+export type ShareDetails = z.infer<typeof ShareDetails>;
 
 export const GroupMember = z.object({
   memberId: z.string(),
@@ -78,13 +145,16 @@ export const GroupMember = z.object({
   }),
   subscribed: z.array(z.string()).nullable(),
   subscribedPattern: z.string().nullable(),
+  streams: StreamsMember.optional().meta({ description: "Only in a streams group" }),
 }).meta({ id: "GroupMember" });
 export type GroupMember = z.infer<typeof GroupMember>;
 
 export const GroupPartition = z.object({
   topic: z.string(),
   partition: PartitionIndex,
-  committed: Offset.nullable(),
+  committed: Offset.nullable().meta({
+    description: "The committed offset, or a share group's start offset",
+  }),
   metadata: z.string().nullable().meta({
     description: "Metadata that the consumer committed with the offset",
   }),
@@ -93,7 +163,9 @@ export const GroupPartition = z.object({
   lag: Count.nullable(),
   lagSeconds: z.number().nullable(),
   trend: Trend.nullable(),
-  memberId: z.string().nullable(),
+  memberId: z.string().nullable().meta({
+    description: "Null in a share group, where several members can consume a partition",
+  }),
   problems: z.array(Notice).meta({ description: "Likely reasons why consumption is stalled" }),
 }).meta({ id: "GroupPartition" });
 export type GroupPartition = z.infer<typeof GroupPartition>;
@@ -104,6 +176,8 @@ export const GroupDetails = Group.extend({
   memberDetails: z.array(GroupMember),
   partitions: z.array(GroupPartition),
   problems: z.array(Notice),
+  share: ShareDetails.optional().meta({ description: "Only for a share group" }),
+  topology: Topology.optional().meta({ description: "Only for a streams group" }),
 }).meta({ id: "GroupDetails" });
 export type GroupDetails = z.infer<typeof GroupDetails>;
 
@@ -163,8 +237,12 @@ export const OffsetTarget = z.discriminatedUnion("to", [
 ]).meta({ id: "OffsetTarget" });
 export type OffsetTarget = z.infer<typeof OffsetTarget>;
 
-export const SetOffsets = z.strictObject({ targets: z.array(OffsetTarget).min(1).max(10_000) })
-  .meta({ id: "SetOffsets" });
+export const SetOffsets = z.strictObject({
+  targets: z.array(OffsetTarget).min(1).max(10_000),
+  share: z.boolean().optional().meta({
+    description: "If the group does not exist, create a share group instead of a consumer group",
+  }),
+}).meta({ id: "SetOffsets" });
 export type SetOffsets = z.infer<typeof SetOffsets>;
 
 export const GroupChangeQuery = z.strictObject({ ...dryRunQuery });

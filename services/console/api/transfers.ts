@@ -188,7 +188,7 @@ export const ResendRequest = z.strictObject({
   header: z.string().min(1).max(1_000).optional().meta({
     description:
       "Header that holds the original topic (default: detect the headers of Kafka Connect, " +
-      "Kafka Streams and Spring)",
+      "Kafka Streams, Spring and share groups)",
   }),
   filter: RecordFilter.optional().meta({
     description: "Replay only records that match this filter",
@@ -224,3 +224,19 @@ export const Resent = z.object({
   }),
 }).meta({ id: "Resent" });
 export type Resent = z.infer<typeof Resent>;
+
+export const GroupReplayRequest = ResendRequest.pick({ from: true, until: true }).extend({
+  topic: TopicName.optional().meta({
+    description: "Dead-letter topic (default: the group's errors.deadletterqueue.topic.name)",
+  }),
+}).meta({ id: "GroupReplayRequest" });
+export type GroupReplayRequest = z.infer<typeof GroupReplayRequest>;
+
+export const GroupReplayed = Resent.extend({
+  topic: z.string().meta({ description: "The dead-letter topic" }),
+  blockedPartitions: z.array(PartitionIndex).meta({
+    description: "Partitions of the dead-letter topic that stopped at one of `problems`, such as " +
+      "a missing permission. The next replay retries that record; other problems are skipped",
+  }),
+}).meta({ id: "GroupReplayed" });
+export type GroupReplayed = z.infer<typeof GroupReplayed>;

@@ -5,17 +5,23 @@
  */
 import { ReadDeniedError } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { FAILURE_HEADERS, ORIGIN_HEADERS } from "../../../client/dead_letters.ts";
+import {
+  FAILURE_HEADERS,
+  ORIGIN_HEADERS,
+  type ShareOrigin,
+  shareOrigin,
+} from "../../../client/dead_letters.ts";
+import { requireWriteAccess } from "../../../client/record_files/import/target.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { ResendRequest, Resent } from "../api/transfers.ts";
 import { Problem, toProblem } from "../http/problem.ts";
-import type { Matcher } from "../search/matcher.ts";
 import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../../../client/consumer/remote_fetch.ts";
 import type { Masks } from "./masks.ts";
-import { headerJson, type RecordView } from "./record_view.ts";
+import { headerJson } from "./record_view.ts";
+import { hasCopy, ShareSources, type SourceLookup } from "./share_sources.ts";
 import { partitionsOf } from "./start_offsets.ts";
 import { storedBatches, type StoredRecord } from "./stored_records.ts";
 import type { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
@@ -39,16 +45,23 @@ export interface ReplayOptions {
   readonly request: ResendRequest;
   readonly dryRun: boolean;
   readonly masks: Masks;
-  readonly matcher: Matcher;
-  readonly view: RecordView;
+  /** Selects the dead letters to replay. */
+  readonly matches: (record: StoredRecord) => boolean | Promise<boolean>;
+  /**
+   * Stops a partition at a record that a later attempt may be able to replay, so that `position`
+   * does not pass it (default: skip the record).
+   */
+  readonly stopsIfBlocked?: boolean;
+  /** The number of problems to list (default: 100). One request reads at most `BYTES_MAX`. */
+  readonly problemsMax?: number;
   readonly yielder: EventLoopYielder;
 }
 
 const lenient = new TextDecoder();
 
-type Offsets = Map<number, number>;
+export type Offsets = Map<number, number>;
 
-const offsetsJson = (offsets: Offsets) =>
+export const offsetsJson = (offsets: Offsets) =>
   Object.fromEntries(Array.from(offsets, ([partition, offset]) => [partition, String(offset)]));
 
 function unmaskedTarget(topic: string): string {
@@ -57,6 +70,11 @@ function unmaskedTarget(topic: string): string {
 }
 
 export class DeadLetterReplay {
+  /** The next offset to replay in each partition, once `run` has resolved. */
+  position: Offsets = new Map();
+  /** The partitions that `stopsIfBlocked` has stopped. */
+  readonly blockedPartitions: number[] = [];
+  private readonly sources: ShareSources;
   private readonly producers = new Map<string, Producer | KafkaError>();
   private readonly counts = new Map<string, number>();
   private readonly delivered = new Map<string, number>();
@@ -69,7 +87,9 @@ export class DeadLetterReplay {
   private records = 0;
   private bytes = 0;
 
-  constructor(private readonly options: ReplayOptions) {}
+  constructor(private readonly options: ReplayOptions) {
+    this.sources = new ShareSources(options.client);
+  }
 
   /** Throws `KafkaError`. */
   async run(): Promise<Resent> {
@@ -82,7 +102,7 @@ export class DeadLetterReplay {
       offsets === undefined
         ? listOffsets(client, topic, partitions, time)
         : new Map(Object.entries(offsets).map(([key, at]) => [Number(key), Number(at)]));
-    const from = await offsetsOrDefault(request.from, EARLIEST);
+    const from = this.position = await offsetsOrDefault(request.from, EARLIEST);
     const until = await offsetsOrDefault(request.until, LATEST);
     try {
       for (const partition of from.keys()) await this.resend(partition, from, until);
@@ -118,12 +138,12 @@ export class DeadLetterReplay {
   }
 
   private get isFull(): boolean {
-    return this.records >= RECORDS_MAX || this.bytes >= BYTES_MAX;
+    return this.records >= RECORDS_MAX || this.bytes + this.sources.bytes >= BYTES_MAX;
   }
 
   /** Replays one partition until its end offset or the request's limits are reached. */
   private async resend(partition: number, from: Offsets, until: Offsets): Promise<void> {
-    const { client, topic, matcher, view, yielder } = this.options;
+    const { client, topic, matches, stopsIfBlocked, yielder } = this.options;
     const end = until.get(partition) ?? 0;
     for (let offset = from.get(partition)!; offset < end && !this.isFull;) {
       const fetched = await fetchFromEitherTier(client, { topic, partition, offset }, {
@@ -148,9 +168,13 @@ export class DeadLetterReplay {
         }
         for (const record of batch.records) {
           if (record.offset >= end) break;
-          const isSent = record.transaction !== "aborted" &&
-            matcher.matches(await view.decode(record));
-          if (isSent) await this.send(partition, record);
+          if (this.isFull) return void from.set(partition, record.offset);
+          const isSent = record.transaction !== "aborted" && await matches(record);
+          if (isSent && await this.send(partition, record) === "blocked" && stopsIfBlocked) {
+            this.blockedPartitions.push(partition);
+            until.set(partition, record.offset);
+            return void from.set(partition, record.offset);
+          }
           await yielder.yieldIfDue();
         }
         offset = Math.min(end, batch.nextOffset);
@@ -162,7 +186,8 @@ export class DeadLetterReplay {
 
   private reject(partition: number, offset: string, message: string): void {
     this.rejectedCount++;
-    if (this.problems.length < PROBLEMS_MAX) this.problems.push({ partition, offset, message });
+    const { problemsMax = PROBLEMS_MAX } = this.options;
+    if (this.problems.length < problemsMax) this.problems.push({ partition, offset, message });
   }
 
   private originOf({ headers }: StoredRecord, masks: Masks): string | null {
@@ -177,42 +202,72 @@ export class DeadLetterReplay {
     return rendered.masked ? null : rendered.data;
   }
 
-  private async send(partition: number, record: StoredRecord): Promise<void> {
-    const { dryRun, request: { keepHeaders } } = this.options;
+  /** Resolves to `blocked` if the record was not replayed, but a later attempt may succeed. */
+  private async send(partition: number, record: StoredRecord): Promise<"done" | "blocked"> {
+    const { client, dryRun, request: { keepHeaders } } = this.options;
     const position = { partition, offset: String(record.offset) };
+    const reject = (outcome: "done" | "blocked", message: string) => {
+      this.reject(partition, position.offset, message);
+      return outcome;
+    };
     const masks = this.options.masks.forRecord(record);
     const origin = this.originOf(record, masks);
     if (origin === null) {
       const message =
         "No header identifies the original topic. Specify the header or a destination topic";
-      return this.reject(position.partition, position.offset, message);
+      return reject("blocked", message);
     }
-    if (!masks.alsoApplyTo(origin)) {
-      return this.reject(position.partition, position.offset, unmaskedTarget(origin));
-    }
+    if (!masks.alsoApplyTo(origin)) return reject("blocked", unmaskedTarget(origin));
     const producer = await this.producerFor(origin);
     if (producer instanceof KafkaError) {
-      return this.reject(position.partition, position.offset, `${origin}: ${producer.message}`);
+      const isDenied = producer.errorName === "TOPIC_AUTHORIZATION_FAILED";
+      return reject(isDenied ? "blocked" : "done", `${origin}: ${producer.message}`);
     }
+    const share = shareOrigin(record.headers);
+    const source = share && await this.findShareSource(record, share, origin);
+    if (source?.kind === "lost") return reject("done", source.reason);
+    if (source?.kind === "blocked") return reject("blocked", source.reason);
     this.records++;
     this.counts.set(origin, (this.counts.get(origin) ?? 0) + 1);
-    if (dryRun) return;
-    const headers = keepHeaders
-      ? record.headers
-      : record.headers.filter(([name]) => !FAILURE_HEADERS.test(lenient.decode(name)));
-    const input = { key: record.key, value: record.value, headers, timestamp: record.timestamp };
+    if (dryRun) return "done";
+    const isFailure = ([name]: StoredRecord["headers"][number]) =>
+      FAILURE_HEADERS.test(lenient.decode(name));
+    const original = source?.kind === "found" ? source.record : null;
+    const headers = original === null
+      ? record.headers.filter((header) => keepHeaders || !isFailure(header))
+      : [...original.headers, ...keepHeaders ? record.headers.filter(isFailure) : []];
+    // Retention could delete an old job before the share group receives it again.
+    const timestamp = source === null ? record.timestamp : Math.round(client.clock.now());
+    const { key, value } = original ?? record;
+    const input = { key, value, headers, timestamp };
     this.sourcePositions.set(input, position);
-    await producer.send(input);
+    const isPlaced = share?.topic === origin && share.partition < producer.partitionCount;
+    await producer.send(input, isPlaced ? share.partition : undefined);
+    return "done";
+  }
+
+  private async findShareSource(
+    record: StoredRecord,
+    origin: ShareOrigin,
+    destination: string,
+  ): Promise<SourceLookup> {
+    if (destination === origin.topic) return await this.sources.find(origin, record);
+    if (hasCopy(record)) return { kind: "copy" };
+    // The source may be encrypted or masked, so its records are only written back to it.
+    const reason = "The dead letter has no copy of the record, so it can only be replayed to " +
+      "its original topic";
+    return { kind: "lost", reason };
   }
 
   /** Returns the topic's producer, or the error if the topic cannot be written to. */
   private async producerFor(topic: string): Promise<Producer | KafkaError> {
     const cached = this.producers.get(topic);
     if (cached !== undefined) return cached;
-    const { client, dryRun } = this.options;
+    const { client, dryRun, stopsIfBlocked } = this.options;
     let producer: Producer | KafkaError;
     try {
       await client.topic(topic);
+      if (stopsIfBlocked) await requireWriteAccess(client, topic);
       producer = new Producer(client, {
         topic,
         onRejected: (record, error) => {

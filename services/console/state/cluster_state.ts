@@ -37,16 +37,15 @@ export class ClusterState {
   /** Growth rates of end offsets, by topic ID. */
   readonly rates: Rates;
   readonly identities: ProducerIdentities;
+  /** The share groups whose dead letters this node is replaying. */
+  readonly replayingGroups = new Set<string>();
 
   constructor(private readonly serviceHost: ServiceHost) {
     const { clock, pacer } = serviceHost;
     this.client = serviceHost.internalClient("console");
-    const monitor = new BrokerMonitor({
-      open: () => serviceHost.internalClient("console"),
-      clock,
-      localId: serviceHost.nodeId,
-    });
-    const nodes = this.nodes = new Nodes(this.client, monitor, pacer, clock);
+    const open = () => serviceHost.internalClient("console");
+    const monitor = new BrokerMonitor({ open, clock, localId: serviceHost.nodeId });
+    const nodes = this.nodes = new Nodes(this.client, monitor, pacer, clock, open);
     const sizeOf = ({ size }: { readonly size: number }) => size;
     const hasAllGroups = ({ unavailableCoordinators }: GroupListing | TopicConsumers) =>
       unavailableCoordinators.length === 0;

@@ -2,7 +2,7 @@
 import { ifAvailable } from "../../../client/availability.ts";
 import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import { type ClusterClient, type Node } from "../../../client/cluster.ts";
-import { type Clock, sleep } from "../../../lib/async/clock.ts";
+import { awaitWithTimeout, type Clock, sleep } from "../../../lib/async/clock.ts";
 import type { Pacer } from "../../../lib/async/pacer.ts";
 import { isRetriable } from "../../../protocol/errors.ts";
 
@@ -19,6 +19,7 @@ export class Nodes {
     readonly monitor: BrokerMonitor,
     private readonly pacer: Pacer,
     private readonly clock: Clock,
+    private readonly open: () => ClusterClient,
   ) {}
 
   /**
@@ -69,6 +70,18 @@ export class Nodes {
 
   private async queryOne<R>(node: Node, query: () => Promise<readonly R[]>): Promise<readonly R[]> {
     return await ifAvailable(this.monitor.read(node, query)) ?? [];
+  }
+
+  /**
+   * Runs a read for which a healthy broker may wait for another one. It gets a dedicated client, so
+   * that it blocks no other request. Resolves to null after `timeoutMs`.
+   */
+  async readWithin<T>(
+    timeoutMs: number,
+    read: (client: ClusterClient) => Promise<T>,
+  ): Promise<T | null> {
+    using client = this.open();
+    return await awaitWithTimeout(this.clock, timeoutMs, read(client));
   }
 
   /** Runs a read that depends on one broker. Resolves to null if that broker is unavailable. */

@@ -57,6 +57,7 @@ const API: Readonly<Record<string, RouteCase>> = {
   "post /groups/{group}/offsets": {
     ...{ needs: "write", body: { targets: [{ to: "earliest", topic: "t" }] } },
   },
+  "post /groups/{group}/replay": { needs: "write", query: DRY, body: { topic: "t" } },
   "get /groups": { needs: "view" },
   "get /groups/{group}": { needs: "view" },
   "get /groups/{group}/history": { needs: "view" },

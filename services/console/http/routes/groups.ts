@@ -1,4 +1,4 @@
-/** Routes for consumer groups. */
+/** Routes for consumer groups, share groups and streams groups. */
 import { z } from "zod";
 import { PAGE_LIMIT } from "../../api/common.ts";
 import {
@@ -25,7 +25,7 @@ const path = "/groups/{group}";
 /** A Kafka string has at most 32,767 bytes, and error messages quote the ID. */
 const GROUP_ID_BYTES_MAX = 32_600;
 
-const params = z.strictObject({
+export const GroupParams = z.strictObject({
   group: z.string().min(1).refine(
     (id) => new TextEncoder().encode(id).length <= GROUP_ID_BYTES_MAX,
     {
@@ -33,6 +33,8 @@ const params = z.strictObject({
     },
   ).meta({ description: "Group ID", example: "billing" }),
 });
+
+const params = GroupParams;
 
 const list = operation({
   method: "get",
@@ -77,6 +79,7 @@ const history = operation({
   path: `${path}/history`,
   tag,
   summary: "Get a group's lag over the last hour",
+  description: "A share group has no commit history, so it has no samples.",
   role: "view",
   params,
   response: GroupHistory,
@@ -96,8 +99,8 @@ const set = operation({
   query: GroupChangeQuery,
   body: SetOffsets,
   response: OffsetsSet,
-  run: ({ params: { group }, query: { dryRun = false }, body: { targets } }, context) =>
-    setOffsets(context, group, targets, dryRun),
+  run: ({ params: { group }, query: { dryRun = false }, body }, context) =>
+    setOffsets(context, group, body, dryRun),
 });
 
 const removeOffsets = operation({

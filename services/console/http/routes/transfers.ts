@@ -2,6 +2,8 @@
 import { z } from "zod";
 import { TopicName } from "../../api/common.ts";
 import {
+  GroupReplayed,
+  GroupReplayRequest,
   ImportFailure,
   ImportId,
   ImportQuery,
@@ -18,7 +20,11 @@ import { getImports } from "../../records/imports.ts";
 import { DeadLetterReplay } from "../../records/dead_letter_replay.ts";
 import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
 import { createMaskingClient, createRecordView, topicMasks } from "../../records/view_of.ts";
+import { replayGroup } from "../../records/group_replay.ts";
+import type { StoredRecord } from "../../records/stored_records.ts";
+import { getClusterState } from "../../state/cluster_state.ts";
 import { Matcher } from "../../search/matcher.ts";
+import { GroupParams } from "./groups.ts";
 import { operation } from "../operation.ts";
 import { Problem } from "../problem.ts";
 
@@ -135,12 +141,43 @@ const resend = operation({
       request: body,
       dryRun,
       masks,
-      matcher,
-      view,
+      matches: async (record: StoredRecord) => matcher.matches(await view.decode(record)),
       yielder,
     };
     return await new DeadLetterReplay(options).run();
   },
 });
 
-export const TRANSFER_OPERATIONS = [importAll, listImports, showImport, resend];
+const replay = operation({
+  method: "post",
+  path: "/groups/{group}/replay",
+  tag: "Groups",
+  summary: "Replay a share group's dead letters to their original topics",
+  description: "Every group that consumes those topics receives the records again. The position " +
+    "is stored, so a later replay sends only new dead letters. Each request replays a limited " +
+    "number of records. Repeat it with the returned `next` until that is null.",
+  role: "write",
+  params: GroupParams,
+  query: ResendQuery,
+  body: GroupReplayRequest,
+  response: GroupReplayed,
+  async run(
+    { params: { group: groupId }, query: { dryRun = false }, body: request },
+    { serviceHost, caller },
+  ) {
+    using client = createMaskingClient(serviceHost, caller);
+    const masksOf = (topic: string) => topicMasks(serviceHost, caller, topic);
+    const yielder = new EventLoopYielder(serviceHost);
+    const run = () => replayGroup({ client, groupId, request, dryRun, masksOf, yielder });
+    if (dryRun) return await run();
+    const { replayingGroups } = getClusterState(serviceHost);
+    if (replayingGroups.has(groupId)) {
+      const message = `A replay of group "${groupId}" is in progress. Wait for it to finish.`;
+      throw new Problem(409, "INVALID_REQUEST", message);
+    }
+    replayingGroups.add(groupId);
+    return await run().finally(() => replayingGroups.delete(groupId));
+  },
+});
+
+export const TRANSFER_OPERATIONS = [importAll, listImports, showImport, resend, replay];

@@ -2,22 +2,23 @@
 import { requireOffsets } from "../../../../client/availability.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
 import {
-  commitOffsets,
-  type CommittedOffset,
-  committedOffsets,
+  deleteGroupOffsets,
+  describeAnyGroup,
+  type GroupOffset,
+  groupOffsets,
+  type GroupRef,
+  offsetsToDelete,
+  resetGroupOffsets,
+} from "../../../../client/admin/any_group.ts";
+import {
   comparePartitions,
   type OffsetAndMetadata,
   partitionName,
 } from "../../../../client/admin/group_offsets.ts";
-import {
-  deleteGroup,
-  describeGroup,
-  type GroupDescription,
-} from "../../../../client/admin/groups.ts";
+import { deleteGroup, type GroupDescription } from "../../../../client/admin/groups.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
-import { OffsetDelete } from "../../../../protocol/messages/47_offset_delete.ts";
 import type { Notice } from "../../api/common.ts";
-import type { GroupDeleted, OffsetsSet, OffsetTarget } from "../../api/groups.ts";
+import type { GroupDeleted, OffsetsSet, OffsetTarget, SetOffsets } from "../../api/groups.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
 import { fromCoordinator } from "./group_reads.ts";
@@ -25,26 +26,36 @@ import { requireTopic } from "../topics/topic_changes.ts";
 import { NO_RECORD, requireAvailable, topicOffsets } from "../topics/topic_offsets.ts";
 
 function describe(context: CallerContext, groupId: string): Promise<GroupDescription> {
-  return fromCoordinator(context, groupId, () => describeGroup(context.cluster, groupId));
+  return fromCoordinator(context, groupId, () => describeAnyGroup(context.cluster, groupId));
 }
 
 /**
  * Throws NON_EMPTY_GROUP. Active members would continue from their positions and overwrite the
  * offsets.
  */
-async function requireNoMembers(context: CallerContext, groupId: string): Promise<void> {
+function requireNoMembers({ groupId, members, state }: GroupDescription): void {
+  if (members.length === 0) return;
+  const message = `Group "${groupId}" is ${state} with ${members.length} members`;
+  throw new KafkaError("NON_EMPTY_GROUP", message);
+}
+
+/** Offsets can be set for a group before its first member joins. Throws NON_EMPTY_GROUP. */
+async function groupToReset(
+  context: CallerContext,
+  groupId: string,
+  isShare: boolean,
+): Promise<GroupRef> {
   try {
-    const { members, state } = await describe(context, groupId);
-    if (members.length === 0) return;
-    const message = `Group "${groupId}" is ${state} with ${members.length} members`;
-    throw new KafkaError("NON_EMPTY_GROUP", message);
+    const group = await describe(context, groupId);
+    requireNoMembers(group);
+    return group;
   } catch (error) {
-    // Offsets can be set for a group before its first member joins.
     if (!(error instanceof KafkaError) || error.errorName !== "GROUP_ID_NOT_FOUND") throw error;
+    return { groupId, type: isShare ? "Share" : "Classic" };
   }
 }
 
-type Committed = ReadonlyMap<string, CommittedOffset>;
+type Committed = ReadonlyMap<string, GroupOffset>;
 
 interface OffsetReset {
   readonly topic: string;
@@ -198,12 +209,12 @@ function auditReset(
 export async function setOffsets(
   context: CallerContext,
   groupId: string,
-  targets: readonly OffsetTarget[],
+  { targets, share = false }: SetOffsets,
   dryRun: boolean,
 ): Promise<OffsetsSet> {
   const { cluster } = context;
-  await requireNoMembers(context, groupId);
-  const committed = await committedOffsets(cluster, groupId);
+  const group = await groupToReset(context, groupId, share);
+  const committed = await groupOffsets(cluster, group);
   const warnings: Notice[] = [];
   const resets = new Map<string, OffsetReset>();
   for (const target of targets) {
@@ -218,15 +229,14 @@ export async function setOffsets(
       partition,
       offset: after,
     }));
-    const failed = await commitOffsets(cluster, groupId, offsets);
+    const failed = await resetGroupOffsets(cluster, group, offsets);
     const unchanged = new Set(
       failed.map(({ topic, partition }) => partitionName(topic, partition)),
     );
-    auditReset(
-      context,
-      groupId,
-      offsets.filter(({ topic, partition }) => !unchanged.has(partitionName(topic, partition))),
-    );
+    const changed = offsets
+      .filter(({ topic, partition }) => !unchanged.has(partitionName(topic, partition)));
+    // The broker audits AlterShareGroupOffsets itself.
+    if (group.type !== "Share") auditReset(context, groupId, changed);
     if (failed.length > 0) requireNoError(failed[0].errorCode);
   }
   return {
@@ -242,8 +252,8 @@ export async function setOffsets(
   };
 }
 
-function deletedOffsets(committed: Iterable<CommittedOffset>): GroupDeleted["partitions"] {
-  return [...committed].sort(comparePartitions)
+function deletedOffsets(committed: Iterable<GroupOffset>): GroupDeleted["partitions"] {
+  return [...committed].filter(({ offset }) => offset !== null).sort(comparePartitions)
     .map(({ topic, partition, offset }) => ({ topic, partition, committed: String(offset) }));
 }
 
@@ -253,9 +263,9 @@ export async function removeGroup(
   dryRun: boolean,
 ): Promise<GroupDeleted> {
   const { cluster } = context;
-  await describe(context, groupId);
-  await requireNoMembers(context, groupId);
-  const committed = await committedOffsets(cluster, groupId);
+  const group = await describe(context, groupId);
+  requireNoMembers(group);
+  const committed = await groupOffsets(cluster, group);
   if (!dryRun) await deleteGroup(cluster, groupId);
   return { dryRun, warnings: [], groupId, partitions: deletedOffsets(committed.values()) };
 }
@@ -268,22 +278,9 @@ export async function deleteOffsets(
   dryRun: boolean,
 ): Promise<GroupDeleted> {
   const { cluster } = context;
-  await describe(context, groupId);
-  const matching = [...(await committedOffsets(cluster, groupId)).values()].filter((each) =>
-    each.topic === topic && partitions?.includes(each.partition) !== false
-  );
-  if (!dryRun && matching.length > 0) {
-    const response = await cluster.sendToCoordinator(groupId, OffsetDelete, {
-      groupId,
-      topics: [{
-        name: topic,
-        partitions: matching.map(({ partition: partitionIndex }) => ({ partitionIndex })),
-      }],
-    });
-    requireNoError(response.errorCode);
-    for (const { errorCode } of response.topics.flatMap(({ partitions }) => partitions)) {
-      requireNoError(errorCode);
-    }
-  }
+  const group = await describe(context, groupId);
+  if (group.type === "Share") requireNoMembers(group);
+  const matching = await offsetsToDelete(cluster, group, topic, partitions);
+  if (!dryRun) await deleteGroupOffsets(cluster, group, matching);
   return { dryRun, warnings: [], groupId, partitions: deletedOffsets(matching) };
 }

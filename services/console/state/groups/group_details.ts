@@ -6,21 +6,20 @@ import {
   comparePartitions,
   partitionName,
 } from "../../../../client/admin/group_offsets.ts";
-import {
-  type Assignment,
-  describeGroup,
-  type GroupDescription,
-} from "../../../../client/admin/groups.ts";
+import { describeAnyGroup } from "../../../../client/admin/any_group.ts";
+import type { Assignment, GroupDescription, GroupMember } from "../../../../client/admin/groups.ts";
 import { LATEST } from "../../../../client/consumer/reader.ts";
 import type { TopicPartition } from "../../../../client/consumer/fetch.ts";
+import { isReplayGroupId } from "../../../../client/dead_letters.ts";
 import type { Notice } from "../../api/common.ts";
-import type { GroupDetails, GroupPartition } from "../../api/groups.ts";
+import type { Group, GroupDetails, GroupPartition, Topology } from "../../api/groups.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { type ClusterState, getClusterState } from "../cluster_state.ts";
 import type { CommittedTopic } from "./group_offsets.ts";
 import { fromCoordinator } from "./group_reads.ts";
 import { buildGroupRows } from "./group_rows.ts";
 import { firstUnconsumed, lagAt, secondsSince } from "./lag.ts";
+import { NO_MEMBER, shareDetails } from "./share_details.ts";
 import { describeProducers } from "../topics/producers.ts";
 import {
   type Offsets,
@@ -97,14 +96,7 @@ async function stallReasons(
   const position = firstUnconsumed(topic, offsets, partition, committed);
   if (position === null) return [];
   const problems: Notice[] = [];
-  if (hasMembers && !hasOwner) {
-    problems.push({
-      code: "noMember",
-      message: "This partition is not assigned to any member of the group.",
-      remedy: "Check that the members subscribe to this topic.",
-      values: {},
-    });
-  }
+  if (hasMembers && !hasOwner) problems.push(NO_MEMBER);
   const stableEnd = stable[partition];
   if (stableEnd !== null && committed >= stableEnd && stableEnd < offsets.ends[partition]!) {
     problems.push(...await openTransaction(context, topic, partition));
@@ -123,7 +115,27 @@ async function stallReasons(
   return problems;
 }
 
-function groupProblems({ state, members }: GroupDescription, lag: number | null): Notice[] {
+function groupProblems(
+  { groupId, state, members }: GroupDescription,
+  lag: number | null,
+): Notice[] {
+  if (state === "NotReady") {
+    return [{
+      code: "topologyNotReady",
+      message: "No tasks are assigned, because a topic of the topology is missing or has the " +
+        "wrong number of partitions.",
+      remedy: "Create the source topics. The application's log names the topic and the cause.",
+      values: {},
+    }];
+  }
+  if (isReplayGroupId(groupId)) {
+    return [{
+      code: "replayPosition",
+      message: "This group stores the position of a dead-letter replay, and needs no members.",
+      remedy: "If you delete it or rewind its offsets, the next replay sends those records again.",
+      values: {},
+    }];
+  }
   if (members.length > 0 || lag === null || lag === 0) return [];
   return [{
     code: "noMembers",
@@ -214,14 +226,16 @@ async function partitionRow(
   };
 }
 
-export async function groupDetails(context: CallerContext, groupId: string): Promise<GroupDetails> {
+/** The details of a group that commits offsets. */
+async function committedDetails(
+  context: CallerContext,
+  group: GroupDescription,
+): Promise<{ row: Group; partitions: GroupPartition[] }> {
   const { serviceHost, cluster } = context;
+  const { groupId } = group;
   const state = getClusterState(serviceHost);
-  const [group, committed] = await fromCoordinator(context, groupId, () =>
-    Promise.all([
-      describeGroup(cluster, groupId),
-      committedOffsets(cluster, groupId),
-    ]));
+  const read = () => committedOffsets(cluster, groupId);
+  const committed = await fromCoordinator(context, groupId, read);
   const owners = ownersOf(group);
   const topicPartitions = partitionsOf(group, committed);
   const topics = [...new Set(topicPartitions.map(({ topic }) => topic))]
@@ -241,23 +255,60 @@ export async function groupDetails(context: CallerContext, groupId: string): Pro
   const partitions = await Promise.all(
     topicPartitions.map((each) => partitionRow(context, snapshot, each)),
   );
+  return { row, partitions };
+}
+
+function memberJson({ streams, ...member }: GroupMember): GroupDetails["memberDetails"][number] {
+  return {
+    memberId: member.memberId,
+    instanceId: member.groupInstanceId,
+    clientId: member.clientId,
+    host: member.clientHost.replace(/^\//, ""),
+    rack: member.rackId,
+    epoch: member.memberEpoch,
+    assignment: toTopicPartitions(member.assignment),
+    target: toTopicPartitions(member.targetAssignment),
+    subscribed: member.subscribedTopicNames === null ? null : [...member.subscribedTopicNames],
+    subscribedPattern: member.subscribedTopicRegex,
+    ...streams && {
+      streams: {
+        processId: streams.processId,
+        endpoint: streams.endpoint && `${streams.endpoint.host}:${streams.endpoint.port}`,
+        activeTasks: [...streams.tasks.active],
+        standbyTasks: [...streams.tasks.standby],
+        warmupTasks: [...streams.tasks.warmup],
+      },
+    },
+  };
+}
+
+function topologyJson(
+  { epoch, subtopologies }: NonNullable<GroupDescription["topology"]>,
+): Topology {
+  return {
+    epoch,
+    subtopologies: subtopologies.map((each) => ({
+      id: each.id,
+      sourceTopics: [...each.sourceTopics],
+      repartitionSourceTopics: [...each.repartitionSourceTopics],
+      repartitionSinkTopics: [...each.repartitionSinkTopics],
+      changelogTopics: [...each.changelogTopics],
+    })),
+  };
+}
+
+export async function groupDetails(context: CallerContext, groupId: string): Promise<GroupDetails> {
+  const describe = () => describeAnyGroup(context.cluster, groupId);
+  const group = await fromCoordinator(context, groupId, describe);
+  const details = group.type === "Share" ? shareDetails : committedDetails;
+  const { row, ...parts } = await details(context, group);
   return {
     ...row,
     assignor: group.assignor,
     epoch: group.groupEpoch,
-    memberDetails: group.members.map((member) => ({
-      memberId: member.memberId,
-      instanceId: member.groupInstanceId,
-      clientId: member.clientId,
-      host: member.clientHost.replace(/^\//, ""),
-      rack: member.rackId,
-      epoch: member.memberEpoch,
-      assignment: toTopicPartitions(member.assignment),
-      target: toTopicPartitions(member.targetAssignment),
-      subscribed: member.subscribedTopicNames === null ? null : [...member.subscribedTopicNames],
-      subscribedPattern: member.subscribedTopicRegex,
-    })),
-    partitions,
+    memberDetails: group.members.map(memberJson),
+    ...parts,
     problems: groupProblems(group, row.lag),
+    ...group.topology && { topology: topologyJson(group.topology) },
   };
 }

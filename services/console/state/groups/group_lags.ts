@@ -13,6 +13,7 @@ interface GroupLag {
   readonly lag: number;
   readonly unconsumed: readonly Position[];
   readonly unavailable: TopicPartitions[];
+  readonly isComplete: boolean;
 }
 
 export function lagOf(
@@ -21,6 +22,7 @@ export function lagOf(
   offsets: ReadonlyMap<string, TopicOffsets>,
 ): GroupLag {
   let lag = 0;
+  let isComplete = true;
   const unconsumed: Position[] = [];
   const unavailable: TopicPartitions[] = [];
   for (const each of committed) {
@@ -31,9 +33,10 @@ export function lagOf(
       unavailable.push({ topic: topic.name, partitions: ascending(inTopic.unavailable) });
     }
     lag += inTopic.lag;
+    isComplete &&= inTopic.isComplete;
     unconsumed.push(...inTopic.unconsumed);
   }
-  return { lag, unconsumed, unavailable };
+  return { lag, unconsumed, unavailable, isComplete };
 }
 
 /** Both are a `lowerBound`. */
@@ -77,9 +80,8 @@ function* secondsOf(
   lags: ReadonlyMap<string, GroupLag>,
 ): Steps<Map<string, ReportedLag>> {
   const found = new Map<string, ReportedLag>();
-  for (const [groupId, { lag, unconsumed, unavailable }] of lags) {
+  for (const [groupId, { lag, unconsumed, isComplete }] of lags) {
     yield;
-    const isComplete = unavailable.length === 0;
     found.set(groupId, {
       lag: lowerBound(lag, isComplete),
       seconds: lowerBound(secondsSince(state, unconsumed), isComplete),

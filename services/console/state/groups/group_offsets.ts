@@ -8,6 +8,7 @@ import { ErrorCode } from "../../../../protocol/errors.ts";
 import { OffsetFetch } from "../../../../protocol/messages/09_offset_fetch.ts";
 import { ListGroups } from "../../../../protocol/messages/16_list_groups.ts";
 import type { Nodes } from "../nodes.ts";
+import { fetchShareTopics, type ShareProgress } from "./share_offsets.ts";
 
 /** Sized so that a request takes a few milliseconds to handle. */
 const GROUPS_PER_REQUEST = 200;
@@ -30,7 +31,10 @@ export interface CommittedTopic {
   readonly groupId: string;
   readonly topic: string;
   readonly partitions: readonly number[];
+  /** For a share group, the first unfinished offsets, or the stored start offsets if those are unknown. */
   readonly offsets: readonly number[];
+  /** Set only for a share group, whose lag omits finished records. Parallel to `partitions`. */
+  readonly share?: readonly ShareProgress[];
 }
 
 export interface GroupListing {
@@ -74,7 +78,11 @@ export async function fetchCommittedOffsets(
 ): Promise<Map<string, readonly CommittedTopic[]>> {
   const committed = new Map<string, readonly CommittedTopic[]>();
   let remaining = OFFSETS_MAX;
-  const byNode = Map.groupBy(groups, ({ coordinator }) => coordinator);
+  const all = [...groups];
+  const byNode = Map.groupBy(
+    all.filter(({ type }) => type !== "Share"),
+    ({ coordinator }) => coordinator,
+  );
   await nodes.query(byNode, GROUPS_PER_REQUEST, async (node, chunk) => {
     if (remaining <= 0) return [];
     const request = { groups: chunk.map(({ groupId }) => ({ groupId, topics: null })) };
@@ -100,6 +108,10 @@ export async function fetchCommittedOffsets(
     }
     return [];
   });
+  const shareGroups = all.filter(({ type }) => type === "Share");
+  for (const [groupId, topics] of await fetchShareTopics(nodes, shareGroups, remaining)) {
+    committed.set(groupId, topics);
+  }
   return committed;
 }
 

@@ -1,9 +1,12 @@
 /** Builds the rows of the group list. */
 import type { Caller, ServiceHost } from "../../../host.ts";
 import { ascending } from "../../../../client/availability.ts";
+import type { ClusterClient, Node } from "../../../../client/cluster.ts";
 import type { Steps } from "../../../../lib/async/pacer.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
+import { ShareGroupDescribe } from "../../../../protocol/messages/77_share_group_describe.ts";
+import { StreamsGroupDescribe } from "../../../../protocol/messages/89_streams_group_describe.ts";
 import type { SortOrder } from "../../api/common.ts";
 import type { Group, GROUP_SORTS, Groups } from "../../api/groups.ts";
 import { type ClusterState, getClusterState } from "../cluster_state.ts";
@@ -16,6 +19,20 @@ import { type TopicOffsets, topicOffsets } from "../topics/topic_offsets.ts";
 
 /** The number of groups per describe request. */
 const GROUPS_PER_REQUEST = 50;
+
+/** Each type of group has its own API. */
+function describeGroups(client: ClusterClient, node: Node, type: string, groupIds: string[]) {
+  switch (type) {
+    case "Consumer":
+      return client.sendToNode(node, ConsumerGroupDescribe, { groupIds });
+    case "Share":
+      return client.sendToNode(node, ShareGroupDescribe, { groupIds });
+    case "Streams":
+      return client.sendToNode(node, StreamsGroupDescribe, { groupIds });
+    default:
+      return client.sendToNode(node, DescribeGroups, { groups: groupIds });
+  }
+}
 
 /** Returns the number of members of each group. */
 async function memberCounts(
@@ -30,9 +47,7 @@ async function memberCounts(
   const describe = async (type: string, byNode: ReadonlyMap<number, readonly ListedGroup[]>) => {
     await nodes.query(byNode, GROUPS_PER_REQUEST, async (node, chunk) => {
       const ids = chunk.map(({ groupId }) => groupId);
-      const { groups } = type === "Consumer"
-        ? await nodes.client.sendToNode(node, ConsumerGroupDescribe, { groupIds: ids })
-        : await nodes.client.sendToNode(node, DescribeGroups, { groups: ids });
+      const { groups } = await describeGroups(nodes.client, node, type, ids);
       for (const { groupId, errorCode, members } of groups) {
         if (errorCode === 0) counts.set(groupId, members.length);
       }
@@ -40,7 +55,6 @@ async function memberCounts(
     });
   };
   for (const [type, ofType] of Map.groupBy(active, ({ type }) => type)) {
-    if (type !== "Consumer" && type !== "Classic") continue;
     await describe(type, Map.groupBy(ofType, ({ coordinator }) => coordinator));
   }
   return counts;
@@ -66,11 +80,12 @@ export async function buildGroupRows(
   await state.times.load(lags.flatMap(({ unconsumed }) => unconsumed));
   return groups.map((group, i) => {
     const { lag, unconsumed, unavailable } = lags[i];
-    const isComplete = committed.has(group.groupId) && unavailable.length === 0;
+    const ofGroup = committed.get(group.groupId);
+    const isComplete = ofGroup !== undefined && lags[i].isComplete;
     return {
       ...group,
       members: members.get(group.groupId) ?? null,
-      topics: committed.get(group.groupId)?.length ?? null,
+      topics: ofGroup?.length ?? null,
       lag: lowerBound(lag, isComplete),
       lagSeconds: lowerBound(secondsSince(state, unconsumed), isComplete),
       trend: isComplete ? state.trends.observe(group.groupId, lag) : null,
@@ -125,6 +140,7 @@ async function sortValues(
 export interface GroupListOptions {
   readonly q?: string;
   readonly state?: readonly string[];
+  readonly type?: readonly string[];
   readonly topic?: string;
   readonly sort?: Sort;
   readonly order?: SortOrder;
@@ -134,14 +150,15 @@ export interface GroupListOptions {
 
 function* visibleGroups(
   groups: Iterable<ListedGroup>,
-  { q = "", state: states }: GroupListOptions,
+  { q = "", state: states, type: types }: GroupListOptions,
   canDescribe: (groupId: string) => boolean,
 ): Steps<ListedGroup[]> {
   const text = q.toLowerCase();
   const visible: ListedGroup[] = [];
   for (const group of groups) {
     yield;
-    const { groupId, state } = group;
+    const { groupId, state, type } = group;
+    if (types !== undefined && !types.includes(type)) continue;
     if (states !== undefined && !states.includes(state)) continue;
     if (groupId.toLowerCase().includes(text) && canDescribe(groupId)) visible.push(group);
   }

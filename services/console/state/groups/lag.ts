@@ -41,6 +41,7 @@ export function secondsSince(
   if (positions.length === 0) return 0;
   let oldest: number | null = null;
   for (const position of positions) {
+    if (position.isInexact) return null;
     const time = times.at(position);
     // A remote record is probably the oldest one, so the other partitions would understate the lag.
     if (time === null && times.isPending(position)) return null;
@@ -49,34 +50,56 @@ export function secondsSince(
   return oldest === null ? null : Math.max(0, Math.round(now - oldest) / 1000);
 }
 
+/**
+ * Like `firstUnconsumed`, for the partition at index `i` of `committed`. A share group can have no lag
+ * although its offset is below the end.
+ */
+export function oldestRecord(
+  { partitions, offsets: committed, share }: CommittedTopic,
+  i: number,
+  topic: TopicImage,
+  offsets: TopicOffsets,
+): Position | null {
+  if (share !== undefined && !share[i].lag) return null;
+  const position = firstUnconsumed(topic, offsets, partitions[i], committed[i]);
+  return position && share?.[i].isOffsetExact === false
+    ? { ...position, isInexact: true }
+    : position;
+}
+
 export interface TopicLag {
   /** The sum over the available partitions. */
   readonly lag: number;
   readonly unconsumed: readonly Position[];
   /** Partitions with a committed offset whose end offset is unknown. */
   readonly unavailable: readonly number[];
+  /** False if a partition is unavailable, or if a share group has no start offset in it yet. */
+  readonly isComplete: boolean;
 }
 
 /** Returns a group's lag in one topic. */
 export function topicLag(
-  { partitions, offsets: committed }: CommittedTopic,
+  committed: CommittedTopic,
   topic: TopicImage,
   offsets: TopicOffsets,
 ): TopicLag {
+  const { partitions, share } = committed;
   let lag = 0;
   const unconsumed: Position[] = [];
   const unavailable: number[] = [];
   for (const [i, partition] of partitions.entries()) {
-    const partitionLag = lagAt(committed[i], offsets, partition);
+    const partitionLag = share ? share[i].lag : lagAt(committed.offsets[i], offsets, partition);
+    if (share?.[i].isUnread) continue;
     if (partitionLag === null) unavailable.push(partition);
     else lag += partitionLag;
-    const position = firstUnconsumed(topic, offsets, partition, committed[i]);
+    const position = oldestRecord(committed, i, topic, offsets);
     if (position !== null) unconsumed.push(position);
   }
-  return { lag, unconsumed, unavailable };
+  const isComplete = unavailable.length === 0 && !share?.some(({ isUnread }) => isUnread);
+  return { lag, unconsumed, unavailable, isComplete };
 }
 
 /** A group's lag in a topic, as a `lowerBound`. */
-export function reportedLag({ lag, unavailable }: TopicLag): number | null {
-  return lowerBound(lag, unavailable.length === 0);
+export function reportedLag({ lag, isComplete }: TopicLag): number | null {
+  return lowerBound(lag, isComplete);
 }

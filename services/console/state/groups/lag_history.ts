@@ -4,7 +4,7 @@
  */
 import { ascending } from "../../../../client/availability.ts";
 import { committedOffsets, type PartitionOffset } from "../../../../client/admin/group_offsets.ts";
-import { describeGroup } from "../../../../client/admin/groups.ts";
+import { describeAnyGroup } from "../../../../client/admin/any_group.ts";
 import { LATEST } from "../../../../client/consumer/reader.ts";
 import type { GroupHistory } from "../../api/groups.ts";
 import type { CallerContext } from "../caller_context.ts";
@@ -67,7 +67,7 @@ export async function groupHistory(context: CallerContext, groupId: string): Pro
     groupId,
     () => committedOffsets(cluster, groupId),
   );
-  if (committed.size === 0) await describeGroup(cluster, groupId);
+  if (committed.size === 0) await describeAnyGroup(cluster, groupId);
   const now = Math.round(serviceHost.clock.now());
   const names = new Set([...committed.values()].map(({ topic }) => topic));
   const topics = [...names].flatMap((name) => serviceHost.topics.get(name) ?? []);

@@ -5,7 +5,7 @@ import type { SortOrder } from "../../api/common.ts";
 import type { Topic, TOPIC_SORTS, Topics } from "../../api/topics.ts";
 import { type ClusterState, getClusterState } from "../cluster_state.ts";
 import type { CommittedTopic, TopicConsumers } from "../groups/group_offsets.ts";
-import { firstUnconsumed, reportedLag, secondsSince, topicLag } from "../groups/lag.ts";
+import { oldestRecord, reportedLag, secondsSince, topicLag } from "../groups/lag.ts";
 import { type LogSizes, sizeOf } from "./log_sizes.ts";
 import { topicTiering } from "./tiered_sizes.ts";
 import { type Entry, paginate, type SortValue } from "../page.ts";
@@ -47,18 +47,19 @@ function slowestByPartition(
   offsets: TopicOffsets,
   consumers: readonly CommittedTopic[],
 ): SlowestConsumer[] {
-  const last = new Map<number, { readonly committed: CommittedTopic; readonly offset: number }>();
+  const last = new Map<number, { committed: CommittedTopic; i: number; offset: number }>();
   for (const committed of consumers) {
     for (const [i, partition] of committed.partitions.entries()) {
+      if (committed.share !== undefined && !committed.share[i].lag) continue;
       const offset = committed.offsets[i];
       const previous = last.get(partition);
       if (previous === undefined || offset < previous.offset) {
-        last.set(partition, { committed, offset });
+        last.set(partition, { committed, i, offset });
       }
     }
   }
-  return Array.from(last).flatMap(([partition, { committed, offset }]) => {
-    const position = firstUnconsumed(topic, offsets, partition, offset);
+  return [...last.values()].flatMap(({ committed, i }) => {
+    const position = oldestRecord(committed, i, topic, offsets);
     return position === null ? [] : [{ committed, position }];
   });
 }

@@ -2,6 +2,6 @@ import type { RouteProps } from "../router.ts";
 import { GroupPage } from "./groups/group.tsx";
 import { GroupList } from "./groups/list.tsx";
 
-export default function Groups({ rest: [id] }: RouteProps) {
-  return id === undefined ? <GroupList /> : <GroupPage id={id} />;
+export default function Groups({ rest: [id, tab] }: RouteProps) {
+  return id === undefined ? <GroupList /> : <GroupPage id={id} tab={tab} />;
 }

@@ -127,6 +127,14 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     message: "消费组有积压，但没有活跃成员。",
     remedy: "请启动消费者；如不再需要，可删除该消费组。",
   }),
+  topologyNotReady: () => ({
+    message: "拓扑中有主题不存在或分区数不正确，因此未分配任何任务。",
+    remedy: "请创建源主题。具体的主题和原因见应用日志。",
+  }),
+  replayPosition: () => ({
+    message: "此组用于保存死信重投的进度，不需要成员。",
+    remedy: "删除此组或回退其位移后，下次重投会再次发送这些消息。",
+  }),
   largeBatch: ({ bytes }) => ({
     message: `下一个消息批次的大小为 ${bytes} 字节。`,
     remedy: "请为消费者分配足够的内存。",

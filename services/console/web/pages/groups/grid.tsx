@@ -25,6 +25,13 @@ function columnsOf(text: ReturnType<typeof useGroupsText>, total: FormatTotal): 
       ),
     },
     {
+      id: "type",
+      title: text.type,
+      width: "96px",
+      minGridWidth: 900,
+      cell: ({ type }) => type === "Share" ? text.Share : type,
+    },
+    {
       id: "state",
       title: text.state,
       width: "minmax(110px, 1fr)",

@@ -1,137 +1,73 @@
-/** A consumer group's page: its lag, likely causes, and offset resets. */
+/** A group's page: its lag, likely causes, and offset resets. Share and streams groups have tabs. */
 import { useState } from "react";
 import type { Notice } from "../../../api/common.ts";
-import type { GroupDetails, GroupMember, GroupPartition } from "../../../api/groups.ts";
+import type { GroupDetails } from "../../../api/groups.ts";
 import { useHasRole } from "../../data/me.ts";
 import { path } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
-import { count, duration } from "../../format.ts";
+import { duration } from "../../format.ts";
 import { linkTo, navigate } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
 import { useGroupsText } from "../../text/groups.ts";
 import { useTotal, useUnavailableText } from "../../text/unavailable.ts";
 import { Button } from "../../ui/button.tsx";
-import { type Column, Grid } from "../../ui/grid.tsx";
 import { EmptyState, Notice as InlineNotice, PageError, ServerNotice } from "../../ui/notice.tsx";
-import { Page } from "../../ui/page.tsx";
-import { Tooltip } from "../../ui/tooltip.tsx";
+import { Page, Tabs } from "../../ui/page.tsx";
+import { ReplayGroup } from "./replay.tsx";
+import { GroupConfigs } from "./configs.tsx";
 import { DeleteGroup } from "./delete.tsx";
+import { InFlight } from "./in_flight.tsx";
 import { LagChart } from "./lag_chart.tsx";
+import { Members } from "./members.tsx";
+import { GroupPartitions } from "./partitions.tsx";
 import { ResetOffsets } from "./reset_offsets.tsx";
-import { GroupState, TimeLag } from "./state.tsx";
+import { GroupState, GroupTypeTag } from "./state.tsx";
+import { TopologyView } from "./topology.tsx";
 
 const useText = texts({
   groups: "Consumer groups",
-  members: (n: number) => pluralize(n, "member"),
+  memberCount: (n: number) => pluralize(n, "member"),
   totalLag: (records: string) => `Lag: ${pluralize(records, "record")}`,
   totalTimeLag: (time: string) => `Time lag: ${time}`,
   resetOffsets: "Reset offsets…",
   delete: "Delete",
-  topic: "Topic",
-  partition: "Partition",
-  committed: "Committed offset",
-  end: "End offset",
-  lag: "Lag",
-  timeLag: "Time lag",
-  member: "Member",
-  unassigned: "unassigned",
+  replay: "Replay dead letters…",
+  deadLetterTopic: "Dead-letter topic: ",
+  partitions: "Partitions",
+  "in-flight": "In flight",
+  members: "Members",
+  topology: "Topology",
+  settings: "Configuration",
   affectedPartitions: (partitions: string) => `Partitions: ${partitions}`,
   notFound: (id: string) => `Consumer group ${id} not found`,
   notFoundHint: "An empty group is deleted automatically when its offsets expire.",
-  noOffsets: "No committed offsets",
-  noOffsetsHint: "This group has not committed any offsets yet.",
 }, {
   groups: "消费组",
-  members: (n: number) => `${n} 个成员`,
+  memberCount: (n: number) => `${n} 个成员`,
   totalLag: (records: string) => `积压：${records} 条消息`,
   totalTimeLag: (time: string) => `积压时间：${time}`,
   resetOffsets: "重置消费位移…",
   delete: "删除",
-  topic: "主题",
-  partition: "分区",
-  committed: "已提交位移",
-  end: "结束位移",
-  lag: "积压",
-  timeLag: "积压时间",
-  member: "成员",
-  unassigned: "未分配",
+  replay: "死信重投…",
+  deadLetterTopic: "死信主题：",
+  partitions: "分区",
+  "in-flight": "处理中",
+  members: "成员",
+  topology: "拓扑",
+  settings: "配置",
   affectedPartitions: (partitions: string) => `分区：${partitions}`,
   notFound: (id: string) => `消费组 ${id} 不存在`,
   notFoundHint: "没有成员的消费组会在位移过期后自动删除。",
-  noOffsets: "暂无已提交位移",
-  noOffsetsHint: "该消费组尚未提交任何位移。",
 });
 
 const POLL_INTERVAL_MS = 2_000;
 
-function columnsOf(
-  text: ReturnType<typeof useText>,
-  members: ReadonlyMap<string, GroupMember>,
-): Column<GroupPartition>[] {
-  return [
-    {
-      id: "topic",
-      title: text.topic,
-      width: "minmax(130px, 2fr)",
-      cell: ({ topic }) => <a href={linkTo(["topics", topic])} tabIndex={-1}>{topic}</a>,
-    },
-    {
-      id: "partition",
-      title: text.partition,
-      width: "80px",
-      isNumber: true,
-      cell: ({ partition }) => partition,
-    },
-    {
-      id: "committed",
-      title: text.committed,
-      width: "minmax(126px, 1fr)",
-      isNumber: true,
-      minGridWidth: 640,
-      cell: ({ committed }) => committed === null ? "–" : count(committed),
-    },
-    {
-      id: "end",
-      title: text.end,
-      width: "minmax(90px, 1fr)",
-      isNumber: true,
-      minGridWidth: 720,
-      cell: ({ end }) => end === null ? "–" : count(end),
-    },
-    {
-      id: "lag",
-      title: text.lag,
-      width: "minmax(76px, 1fr)",
-      isNumber: true,
-      cell: ({ lag }) => lag === null ? "–" : count(lag),
-    },
-    {
-      id: "seconds",
-      title: text.timeLag,
-      width: "minmax(176px, 1.4fr)",
-      isNumber: true,
-      minGridWidth: 480,
-      cell: ({ lagSeconds, trend }) => <TimeLag seconds={lagSeconds} trend={trend} />,
-    },
-    {
-      id: "member",
-      title: text.member,
-      width: "minmax(130px, 1.6fr)",
-      minGridWidth: 880,
-      cell: ({ memberId }) => {
-        const member = memberId === null ? undefined : members.get(memberId);
-        if (member === undefined) return <span className="muted">{text.unassigned}</span>;
-        return (
-          <Tooltip text={member.memberId}>
-            <span>
-              {member.clientId} <span className="muted">{member.host}</span>
-            </span>
-          </Tooltip>
-        );
-      },
-    },
-  ];
-}
+const TABS: Readonly<Record<string, readonly Tab[]>> = {
+  Share: ["partitions", "in-flight", "members", "settings"],
+  Streams: ["partitions", "members", "topology", "settings"],
+};
+type Tab = "partitions" | "in-flight" | "members" | "topology" | "settings";
+type DialogName = "offsets" | "replay" | "delete";
 
 /** At most this many partitions are listed per problem. */
 const LISTED_MAX = 20;
@@ -161,21 +97,31 @@ function GroupSummary({ group }: { readonly group: GroupDetails }) {
   const common = useGroupsText();
   const outage = useUnavailableText();
   const total = useTotal();
+  // A share group's lag is also unknown in a partition that it has not fetched from yet.
+  const missing = group.share
+    ? group.partitions.filter(({ lag }) => lag === null)
+    : group.unavailablePartitions;
+  const deadLetterTopic = group.share?.deadLetterTopic;
   return (
     <>
+      <GroupTypeTag type={group.type} />
       <GroupState state={group.state} />
-      <span>{text.members(group.memberDetails.length)}</span>
+      <span>{text.memberCount(group.memberDetails.length)}</span>
       <span className="number">
-        {group.lag === null
-          ? outage.lagUnknown
-          : text.totalLag(total(group.lag, group.unavailablePartitions))}
+        {group.lag === null ? outage.lagUnknown : text.totalLag(total(group.lag, missing))}
       </span>
       {group.lagSeconds !== null && group.lagSeconds > 0 && (
         <span className="number">
-          {text.totalTimeLag(total(group.lagSeconds, group.unavailablePartitions, duration))}
+          {text.totalTimeLag(total(group.lagSeconds, missing, duration))}
         </span>
       )}
       {group.trend !== null && (group.lag ?? 0) > 0 && <span>{common[group.trend]}</span>}
+      {deadLetterTopic && (
+        <span>
+          {text.deadLetterTopic}
+          <a href={linkTo(["topics", deadLetterTopic])}>{deadLetterTopic}</a>
+        </span>
+      )}
     </>
   );
 }
@@ -204,12 +150,20 @@ function GroupProblems({ group }: { readonly group: GroupDetails }) {
   );
 }
 
-function GroupActions({ onOpen }: { readonly onOpen: (dialog: "offsets" | "delete") => void }) {
+interface GroupActionsProps {
+  readonly group: GroupDetails;
+  readonly onOpen: (dialog: DialogName) => void;
+}
+
+function GroupActions({ group, onOpen }: GroupActionsProps) {
   const text = useText();
   const canWrite = useHasRole("write");
   const canDelete = useHasRole("admin");
   return (
     <>
+      {canWrite && group.share?.deadLetterTopic && (
+        <Button onClick={() => onOpen("replay")}>{text.replay}</Button>
+      )}
       {canWrite && <Button onClick={() => onOpen("offsets")}>{text.resetOffsets}</Button>}
       {canDelete && (
         <Button
@@ -223,9 +177,41 @@ function GroupActions({ onOpen }: { readonly onOpen: (dialog: "offsets" | "delet
   );
 }
 
-export function GroupPage({ id }: { readonly id: string }) {
+interface GroupContentProps {
+  readonly group: GroupDetails;
+  readonly tab?: string;
+  readonly isStale: boolean;
+}
+
+function GroupContent({ group, tab, isStale }: GroupContentProps) {
   const text = useText();
-  const [openDialog, setOpenDialog] = useState<"offsets" | "delete" | null>(null);
+  const { groupId, share, topology } = group;
+  const tabs = TABS[group.type] ?? [];
+  const current = tabs.find((each) => each === tab) ?? "partitions";
+  const members = new Map(group.memberDetails.map((member) => [member.memberId, member]));
+  return (
+    <>
+      <GroupProblems group={group} />
+      {tabs.length > 0 && (
+        <Tabs
+          label={groupId}
+          tabs={tabs.map((id) => ({ id, title: text[id], link: linkTo(["groups", groupId, id]) }))}
+          current={current}
+        />
+      )}
+      {current === "partitions" && !share && <LagChart group={group} isStale={isStale} />}
+      {current === "partitions" && <GroupPartitions group={group} />}
+      {current === "in-flight" && share && <InFlight share={share} members={members} />}
+      {current === "members" && <Members group={group} />}
+      {current === "topology" && topology && <TopologyView topology={topology} />}
+      {current === "settings" && <GroupConfigs group={group} />}
+    </>
+  );
+}
+
+export function GroupPage({ id, tab }: { readonly id: string; readonly tab?: string }) {
+  const text = useText();
+  const [openDialog, setOpenDialog] = useState<DialogName | null>(null);
   const resource = path("groups", id);
   const { data: group, error, reload } = useResource<GroupDetails>(resource, {
     pollMs: POLL_INTERVAL_MS,
@@ -239,28 +225,15 @@ export function GroupPage({ id }: { readonly id: string }) {
       </Page>
     );
   }
-  const members = new Map(group?.memberDetails.map((member) => [member.memberId, member]));
   return (
     <Page
       title={id}
       breadcrumb={breadcrumb}
       summary={group ? <GroupSummary group={group} /> : <span></span>}
-      actions={group && <GroupActions onOpen={setOpenDialog} />}
+      actions={group && <GroupActions group={group} onOpen={setOpenDialog} />}
     >
       {error && <PageError error={error} onRetry={reload} />}
-      {group && <GroupProblems group={group} />}
-      {group && group.partitions.length === 0 && (
-        <EmptyState icon="groups" title={text.noOffsets}>{text.noOffsetsHint}</EmptyState>
-      )}
-      {group && <LagChart group={group} isStale={error !== null} />}
-      {group && group.partitions.length > 0 && (
-        <Grid
-          label={id}
-          columns={columnsOf(text, members)}
-          rows={group.partitions}
-          keyOf={({ topic, partition }) => `${topic}-${partition}`}
-        />
-      )}
+      {group && <GroupContent group={group} tab={tab} isStale={error !== null} />}
       {openDialog === "offsets" && group && (
         <ResetOffsets
           group={group}
@@ -271,9 +244,11 @@ export function GroupPage({ id }: { readonly id: string }) {
           }}
         />
       )}
+      {openDialog === "replay" && <ReplayGroup id={id} onClose={() => setOpenDialog(null)} />}
       {openDialog === "delete" && (
         <DeleteGroup
           id={id}
+          isShare={group?.type === "Share"}
           onClose={() => setOpenDialog(null)}
           onDone={() => {
             void refresh("groups");

@@ -35,6 +35,7 @@ const useText = texts({
   shiftHint: "Use a negative number to rewind, such as -100",
   reset: "Reset",
   active: "This group has active members. Stop its consumers before you reset offsets.",
+  share: "A reset discards the acknowledgements and delivery counts of these partitions.",
   topicColumn: "Topic",
   partitionColumn: "Partition",
   before: "Current",
@@ -60,6 +61,7 @@ const useText = texts({
   shiftHint: "负数表示回退，例如 -100",
   reset: "重置",
   active: "该消费组仍有活跃成员。请先停止消费者，再重置位移。",
+  share: "重置会清除这些分区的确认状态和投递次数。",
   topicColumn: "主题",
   partitionColumn: "分区",
   before: "当前",
@@ -251,6 +253,7 @@ export function ResetOffsets({ group, onClose, onDone }: ResetOffsetsProps) {
   return (
     <ChangeDialog
       title={text.title(group.groupId)}
+      description={group.share && text.share}
       isWide
       changes={changes ?? null}
       plan={plan}

@@ -19,6 +19,13 @@ export function GroupState({ state }: { readonly state: string }) {
   return <span className={`state ${color}`}>{stateName(state)}</span>;
 }
 
+/** Marks share groups and streams groups. Other types are ordinary consumer groups. */
+export function GroupTypeTag({ type }: { readonly type: string }) {
+  const text = useGroupsText();
+  if (type !== "Share" && type !== "Streams") return null;
+  return <span className="tag" data-kind="accent">{text[type]}</span>;
+}
+
 interface TimeLagProps {
   readonly seconds: number | null;
   readonly trend: Trend | null;

@@ -21,7 +21,7 @@ import { DeleteTopics } from "./delete.tsx";
 import { PurgeTopics } from "./purge.tsx";
 import { ImportRecords } from "./import.tsx";
 import { Partitions } from "./partitions.tsx";
-import { ReplayDeadLetters } from "./replay.tsx";
+import { ReplayDeadLetters } from "../groups/replay.tsx";
 import { TopicGroups } from "./topic_groups.tsx";
 import { TopicConfigs } from "./topic_configs.tsx";
 

@@ -1,6 +1,6 @@
-/** Replays a dead-letter topic to the records' original topics, one batch at a time. */
-import { useEffect, useRef, useState } from "react";
-import type { ResendRequest, Resent } from "../../../api/transfers.ts";
+/** Replays a dead-letter topic, or one share group's dead letters, one batch at a time. */
+import { type ReactNode, useEffect, useRef, useState } from "react";
+import type { GroupReplayed, ResendRequest, Resent } from "../../../api/transfers.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { path, request, RequestError } from "../../data/request.ts";
 import { count } from "../../format.ts";
@@ -9,13 +9,20 @@ import { pluralize, texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
 import { TextField } from "../../ui/field.tsx";
-import { ErrorNotice } from "../../ui/notice.tsx";
+import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 
 const useText = texts({
   title: (topic: string) => `Replay ${topic}`,
   description:
     "Produces each record to its original topic, taken from the dead-letter headers that " +
-    "Kafka Connect, Kafka Streams and Spring Kafka write.",
+    "Kafka Connect, Kafka Streams, Spring Kafka and share groups write.",
+  groupTitle: (id: string) => `Replay the dead letters of ${id}`,
+  groupDescription: "Produces this group's dead letters to their original topics. Dead letters " +
+    "that an earlier replay of this group has handled are skipped.",
+  everyGroup: "Every group that consumes these topics receives the records again.",
+  blocked:
+    "The replay stops at a record that cannot be replayed yet. Fix the cause and replay again.",
+  skip: "Skip these records",
   target: "Target topic",
   targetDefault: "Original topic",
   header: "Original topic header",
@@ -36,7 +43,12 @@ const useText = texts({
 }, {
   title: (topic: string) => `重新投递 ${topic} 中的死信`,
   description:
-    "根据 Kafka Connect、Kafka Streams 和 Spring Kafka 写入的死信消息头，将每条消息重新投递到原主题。",
+    "根据 Kafka Connect、Kafka Streams、Spring Kafka 和共享组写入的死信消息头，将每条消息重新投递到原主题。",
+  groupTitle: (id: string) => `重新投递 ${id} 的死信`,
+  groupDescription: "将该共享组的死信重新投递到原主题。此前已重投过的死信会被跳过。",
+  everyGroup: "消费这些主题的所有消费组都会再次收到这些消息。",
+  blocked: "重投会停在一条暂时无法投递的消息处。请排除原因后再次重投。",
+  skip: "跳过这些消息",
   target: "目标主题",
   targetDefault: "原主题",
   header: "原主题消息头",
@@ -56,12 +68,19 @@ const useText = texts({
   done: (n: number) => `已重新投递 ${count(n)} 条消息。`,
 });
 
-type ReplayReport = Pick<Resent, "topics" | "refused" | "problems" | "next">;
+type ReplayReport =
+  & Pick<Resent, "topics" | "refused" | "problems" | "next">
+  & Partial<Pick<GroupReplayed, "topic" | "blockedPartitions">>;
 
 /** At most this many rejected records are listed. */
 const PROBLEMS_MAX = 100;
 
-const EMPTY_REPORT: ReplayReport = { topics: [], refused: 0, problems: [], next: null };
+const EMPTY_REPORT: ReplayReport = {
+  topics: [],
+  refused: 0,
+  problems: [],
+  next: null,
+};
 
 function mergeReports(before: ReplayReport, after: ReplayReport): ReplayReport {
   const counts = new Map(before.topics.map(({ topic, records }) => [topic, records]));
@@ -73,6 +92,8 @@ function mergeReports(before: ReplayReport, after: ReplayReport): ReplayReport {
     refused: before.refused + after.refused,
     problems: [...before.problems, ...after.problems].slice(0, PROBLEMS_MAX),
     next: after.next,
+    topic: after.topic,
+    blockedPartitions: [...before.blockedPartitions ?? [], ...after.blockedPartitions ?? []],
   };
 }
 
@@ -82,7 +103,7 @@ function totalOf({ topics }: ReplayReport): number {
 
 function ReportView({ from, report }: { readonly from: string; readonly report: ReplayReport }) {
   const text = useText();
-  const { topics, refused, problems } = report;
+  const { topics, refused, problems, blockedPartitions = [] } = report;
   return (
     <>
       <ul className="rows">
@@ -108,13 +129,9 @@ function ReportView({ from, report }: { readonly from: string; readonly report: 
           </ul>
         </>
       )}
+      {blockedPartitions.length > 0 && <Notice>{text.blocked}</Notice>}
     </>
   );
-}
-
-interface ReplayDeadLettersProps {
-  readonly topic: string;
-  readonly onClose: () => void;
 }
 
 /** Sends one request after another until the replay ends. After an error, `start` continues from there. */
@@ -178,46 +195,92 @@ function ReplayStatus({ topic, planned, sent, isDone }: ReplayStatusProps) {
             {planned !== null && planned.next !== null && <p className="muted">{text.more}</p>}
           </>
         )}
-      {planned !== null && totalOf(planned) > 0 && <p className="muted">{text.recordsRemain}</p>}
+      {planned !== null && totalOf(planned) > 0 && (
+        <>
+          <p>{text.everyGroup}</p>
+          {/* A group's dead-letter topic may also have the records of other groups. */}
+          {planned.topic === undefined && <p className="muted">{text.recordsRemain}</p>}
+        </>
+      )}
     </section>
   );
 }
 
-export function ReplayDeadLetters({ topic, onClose }: ReplayDeadLettersProps) {
+interface ReplayDialogProps {
+  readonly title: string;
+  readonly description: string;
+  readonly url: string;
+  readonly body: ResendRequest;
+  /** The dead-letter topic, unless the response names it. */
+  readonly topic?: string;
+  readonly form?: ReactNode;
+  readonly onClose: () => void;
+}
+
+function ReplayDialog({ title, description, url, body, topic, form, onClose }: ReplayDialogProps) {
   const text = useText();
-  const [to, setTo] = useState("");
-  const [header, setHeader] = useState("");
-  const url = path("topics", topic, "resend");
-  const body: ResendRequest = { to: to.trim() || undefined, header: header.trim() || undefined };
   const { sent, isSending, error, start } = useReplay(url, body);
   const changes: Change[] = [{ method: "POST", path: url, body }];
-  const plan = usePlan<Resent>(changes);
+  const plan = usePlan<ReplayReport>(changes);
   const [outcome] = plan.outcomes ?? [];
   const planned = outcome?.response ?? null;
   const isDone = sent !== null && sent.next === null && !isSending;
-  const isReady = sent === null
-    ? plan.isCurrent && planned !== null && totalOf(planned) > 0
-    : sent.next !== null;
+  // A group's replay stores its position, so it can pass records that no longer exist.
+  const onlySkips = planned?.blockedPartitions !== undefined && planned.next === null &&
+    totalOf(planned) === 0 && planned.refused > planned.blockedPartitions.length;
+  const hasWork = planned !== null && (totalOf(planned) > 0 || planned.next !== null || onlySkips);
+  const isReady = sent === null ? plan.isCurrent && hasWork : sent.next !== null;
   const send = async () => {
     if (isReady && !isSending) await start();
   };
 
   return (
     <Dialog
-      title={text.title(topic)}
-      description={text.description}
+      title={title}
+      description={description}
       onClose={onClose}
       onSubmit={() => void send()}
       footer={isDone ? <Button onClick={onClose}>{text.close}</Button> : (
         <>
           <Button onClick={onClose}>{text.cancel}</Button>
           <Button type="submit" kind="primary" disabled={!isReady || isSending}>
-            {sent === null ? text.replay : text.continue}
+            {sent !== null ? text.continue : onlySkips ? text.skip : text.replay}
           </Button>
         </>
       )}
     >
-      {sent === null && (
+      {sent === null && form}
+      <ReplayStatus
+        topic={topic ?? planned?.topic ?? ""}
+        planned={planned}
+        sent={sent}
+        isDone={isDone}
+      />
+      {[plan.error, outcome?.error ?? null, error].map((each, i) =>
+        each !== null && <ErrorNotice key={i} error={each} />
+      )}
+    </Dialog>
+  );
+}
+
+interface ReplayDeadLettersProps {
+  readonly topic: string;
+  readonly onClose: () => void;
+}
+
+export function ReplayDeadLetters({ topic, onClose }: ReplayDeadLettersProps) {
+  const text = useText();
+  const [to, setTo] = useState("");
+  const [header, setHeader] = useState("");
+  return (
+    <ReplayDialog
+      title={text.title(topic)}
+      description={text.description}
+      url={path("topics", topic, "resend")}
+      body={{ to: to.trim() || undefined, header: header.trim() || undefined }}
+      topic={topic}
+      onClose={onClose}
+      form={
         <div className="columns">
           <TextField
             label={text.target}
@@ -232,11 +295,22 @@ export function ReplayDeadLetters({ topic, onClose }: ReplayDeadLettersProps) {
             onChange={setHeader}
           />
         </div>
-      )}
-      <ReplayStatus topic={topic} planned={planned} sent={sent} isDone={isDone} />
-      {[plan.error, outcome?.error ?? null, error].map((each, i) =>
-        each !== null && <ErrorNotice key={i} error={each} />
-      )}
-    </Dialog>
+      }
+    />
+  );
+}
+
+export function ReplayGroup(
+  { id, onClose }: { readonly id: string; readonly onClose: () => void },
+) {
+  const text = useText();
+  return (
+    <ReplayDialog
+      title={text.groupTitle(id)}
+      description={text.groupDescription}
+      url={path("groups", id, "replay")}
+      body={{}}
+      onClose={onClose}
+    />
   );
 }

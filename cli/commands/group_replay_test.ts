@@ -1,0 +1,95 @@
+import { ClusterClient } from "../../client/cluster.ts";
+import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
+import { DeleteRecords } from "../../protocol/messages/21_delete_records.ts";
+import {
+  addTopic,
+  append,
+  deadLetter,
+  job,
+  QUICK_GROUPS,
+  readAll,
+} from "../../tests/support/group_fixtures.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
+import { run } from "../testing/run.ts";
+
+const HOUR_MS = 3_600_000;
+
+async function start() {
+  const node = await TestBroker.start(QUICK_GROUPS);
+  const address = `127.0.0.1:${node.port}`;
+  const client = new ClusterClient({ bootstrapServers: address });
+  await addTopic(client, "jobs", 2);
+  await addTopic(client, "dlq.jobs");
+  return {
+    client,
+    replay: (...args: string[]) => run("group", "replay", "workers", ...args, "-b", address),
+    async [Symbol.asyncDispose]() {
+      client.close();
+      await node[Symbol.asyncDispose]();
+    },
+  };
+}
+
+const of = (offset: number, group = "workers") => ({ group, topic: "jobs", partition: 1, offset });
+const EXECUTE = ["--topic", "dlq.jobs", "--execute"];
+
+Deno.test("group replay: sends each of the group's dead letters back once, with its original headers", async () => {
+  await using test = await start();
+  const { client, replay } = test;
+  await append(client, "jobs", [job(0), job(1), job(2), job(3)], 1);
+  await append(client, "dlq.jobs", [
+    deadLetter(of(0)),
+    deadLetter(of(1, "mailers")),
+    deadLetter(of(2), "job-2"),
+    job(99),
+  ]);
+  assertMatch((await replay()).err, /has no dead-letter topic/);
+
+  const plan = await replay("--topic", "dlq.jobs");
+  assertMatch(plan.out, /jobs +2/);
+  assertMatch(plan.err, /Dry run.*Every group that consumes these topics receives them again/);
+  assertEquals(await readAll(client, "jobs", 4, 1), []);
+
+  assertEquals((await replay(...EXECUTE)).err, "Replayed 2 records from dlq.jobs.\n");
+  assertEquals((await replay(...EXECUTE)).err, "Replayed 0 records from dlq.jobs.\n");
+  await append(client, "dlq.jobs", [deadLetter(of(3))]);
+  assertEquals(JSON.parse((await replay(...EXECUTE, "--json")).out), {
+    group: "workers",
+    dryRun: false,
+    deadLetterTopic: "dlq.jobs",
+    topics: [{ topic: "jobs", records: 1 }],
+    refused: 0,
+    blockedPartitions: [],
+  });
+  assertEquals(await readAll(client, "jobs", 4, 1), [
+    "job-0 trace=0",
+    "job-2 trace=2",
+    "job-3 trace=3",
+  ]);
+});
+
+Deno.test("group replay: without the source record, it uses the copy or reports the dead letter", async () => {
+  await using test = await start();
+  const { client, replay } = test;
+  await append(client, "jobs", [job(0), job(1), job(2), job(3)], 1);
+  await client.sendToLeader("jobs", 1, DeleteRecords, {
+    topics: [{ name: "jobs", partitions: [{ partitionIndex: 1, offset: 2 }] }],
+    timeoutMs: 60_000,
+  });
+  await append(client, "dlq.jobs", [
+    deadLetter(of(0)),
+    deadLetter(of(1), "job-1"),
+    // These two look like dead letters from an earlier topic with the same name.
+    { ...deadLetter(of(2)), timestamp: Date.now() - HOUR_MS },
+    deadLetter(of(3), "old-3"),
+    deadLetter({ ...of(0), topic: "deleted" }),
+  ]);
+  const { code, err } = await replay(...EXECUTE);
+  assertEquals(code, 1);
+  assertMatch(err, /dlq.jobs-0, offset 0: Offset 0 of jobs-1 no longer exists/);
+  assertMatch(err, /dlq.jobs-0, offset 2: Offset 2 of jobs-1 is now another record/);
+  assertMatch(err, /dlq.jobs-0, offset 4: deleted: /);
+  assertMatch(err, /3 dead letters cannot be replayed/);
+  assertEquals(await readAll(client, "jobs", 4, 1), ["job-1", "old-3"]);
+  assertEquals((await replay(...EXECUTE)).code, 0);
+});

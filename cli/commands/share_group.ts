@@ -1,0 +1,121 @@
+/** The output of `group describe` for a share group. */
+import { visibleDeadLetterTopic } from "../../client/admin/group_configs.ts";
+import { partitionName } from "../../client/admin/group_offsets.ts";
+import type { GroupDescription } from "../../client/admin/groups.ts";
+import { shareOffsets } from "../../client/admin/share_groups.ts";
+import { type InFlightRange, inFlightRecords } from "../../client/admin/share_in_flight.ts";
+import {
+  ascending,
+  availableOffsets,
+  type MonitoredCluster,
+  readGroup,
+} from "../../client/availability.ts";
+import { LATEST } from "../../client/consumer/reader.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
+import { printError, printLine } from "../format/output.ts";
+import { table } from "../format/table.ts";
+
+interface TopicPartitions {
+  readonly topic: string;
+  readonly partitions: readonly number[];
+}
+
+interface SharePartitionRow {
+  readonly topic: string;
+  readonly partition: number;
+  readonly startOffset: number | null;
+  readonly logEndOffset: number | null;
+  readonly lag: number | null;
+  readonly memberIds: readonly string[];
+}
+
+/** The fields that `--json` adds to the group's description. */
+export interface ShareStatus {
+  readonly deadLetterTopic: string | null;
+  readonly isDeadLetterTopicKnown: boolean;
+  readonly partitions: readonly SharePartitionRow[];
+  readonly unavailablePartitions: readonly TopicPartitions[];
+  readonly inFlight: readonly InFlightRange[];
+  readonly inFlightUnknown: readonly TopicPartitions[];
+}
+
+export async function shareStatus(
+  monitored: MonitoredCluster,
+  { groupId, members }: GroupDescription,
+): Promise<ShareStatus> {
+  const { cluster } = monitored;
+  const offsets = await readGroup(monitored, groupId, () => shareOffsets(cluster, groupId));
+  const topics = await Promise.all(
+    Array.from(Map.groupBy(offsets, ({ topic }) => topic), async ([topic, ofTopic]) => {
+      const indexes = ofTopic.map(({ partition }) => partition);
+      const ends = await availableOffsets(monitored, topic, indexes, LATEST);
+      const failed = ofTopic.filter(({ errorCode }) => errorCode !== ErrorCode.NONE);
+      const rows = ofTopic.map(({ partition, startOffset, lag }) => ({
+        topic,
+        partition,
+        startOffset,
+        logEndOffset: ends.offsets.get(partition) ?? null,
+        lag,
+        memberIds: members.filter(({ assignment }) => assignment?.get(topic)?.includes(partition))
+          .map(({ memberId }) => memberId),
+      }));
+      const partitions = ascending([...ends.unavailable, ...failed.map((each) => each.partition)]);
+      return { rows, unavailable: { topic, partitions } };
+    }),
+  );
+  const { ranges, unknown } = await inFlightRecords(monitored, groupId, offsets);
+  return {
+    ...await visibleDeadLetterTopic(cluster, groupId),
+    partitions: topics.flatMap(({ rows }) => rows),
+    unavailablePartitions: topics.map(({ unavailable }) => unavailable)
+      .filter(({ partitions }) => partitions.length > 0),
+    inFlight: ranges,
+    inFlightUnknown: unknown,
+  };
+}
+
+function printInFlight({ inFlight, inFlightUnknown }: ShareStatus): void {
+  if (inFlight.length > 0) {
+    printLine("\nIn-flight records:");
+    table(
+      ["TOPIC", "PARTITION", "OFFSETS", "STATE", "DELIVERY-COUNT", "CONSUMER-ID", "DEADLINE"],
+      inFlight.map(({ firstOffset, lastOffset, deadline, ...range }) => [
+        range.topic,
+        range.partition,
+        firstOffset === lastOffset ? String(firstOffset) : `${firstOffset}-${lastOffset}`,
+        range.state,
+        range.deliveryCount,
+        range.memberId,
+        deadline === null ? null : new Date(deadline).toISOString(),
+      ]),
+    ).forEach(printLine);
+  }
+  const names = inFlightUnknown.flatMap(({ topic, partitions }) =>
+    partitions.map((partition) => partitionName(topic, partition))
+  );
+  if (names.length === 0) return;
+  printError(
+    `In-flight records are unknown or incomplete for ${names.join(", ")}. They are reported ` +
+      "only by Takhin, and only if the partition's leader is available.",
+  );
+}
+
+export function printShareStatus(status: ShareStatus): void {
+  const { deadLetterTopic, isDeadLetterTopicKnown, partitions } = status;
+  const absent = isDeadLetterTopicKnown ? "none" : "unknown (requires DESCRIBE_CONFIGS)";
+  printLine(`Dead-letter topic: ${deadLetterTopic ?? absent}`);
+  if (partitions.length > 0) {
+    table(
+      ["TOPIC", "PARTITION", "START-OFFSET", "LOG-END-OFFSET", "LAG", "#MEMBERS"],
+      partitions.map(({ topic, partition, startOffset, logEndOffset, lag, memberIds }) => [
+        topic,
+        partition,
+        startOffset,
+        logEndOffset,
+        lag,
+        memberIds.length,
+      ]),
+    ).forEach(printLine);
+  }
+  printInFlight(status);
+}

@@ -1,0 +1,116 @@
+/**
+ * Replays the dead letters of one share group, and stores how far it got, so that a later replay
+ * continues from there. The position is the start offset of a second share group on the dead-letter
+ * topic: unlike a committed offset it never expires, and it is deleted with the topic.
+ */
+import { DEAD_LETTER_TOPIC_CONFIG, deadLetterTopic } from "../../../client/admin/group_configs.ts";
+import { groupOffsets } from "../../../client/admin/any_group.ts";
+import { partitionName } from "../../../client/admin/group_offsets.ts";
+import { alterShareOffsets } from "../../../client/admin/share_groups.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
+import { replayGroupId, shareOrigin } from "../../../client/dead_letters.ts";
+import type { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
+import { errorMessage, errorName, KafkaError } from "../../../protocol/errors.ts";
+import type { GroupReplayed, GroupReplayRequest } from "../api/transfers.ts";
+import { DeadLetterReplay, type Offsets, offsetsJson } from "./dead_letter_replay.ts";
+import type { Masks } from "./masks.ts";
+import { partitionsOf } from "./start_offsets.ts";
+
+export interface GroupReplayOptions {
+  readonly client: ClusterClient;
+  readonly groupId: string;
+  readonly request: GroupReplayRequest;
+  readonly dryRun: boolean;
+  readonly masksOf: (topic: string) => Masks;
+  readonly yielder: EventLoopYielder;
+  readonly problemsMax?: number;
+}
+
+async function findTopic({ client, groupId, request }: GroupReplayOptions): Promise<string> {
+  const topic = request.topic ?? await deadLetterTopic(client, groupId);
+  if (topic !== null) return topic;
+  throw new KafkaError(
+    "INVALID_REQUEST",
+    `Group ${groupId} has no dead-letter topic. Set its config ${DEAD_LETTER_TOPIC_CONFIG}, or ` +
+      "specify the topic",
+  );
+}
+
+/** Says which group a denial is about, because the caller has not named it. */
+function progressError(groupId: string, outcome: string, error: unknown): unknown {
+  if (!(error instanceof KafkaError)) return error;
+  return new KafkaError(
+    error.errorName,
+    `Cannot access the replay position in group ${replayGroupId(groupId)}, which requires ` +
+      `DESCRIBE and READ on it (${error.message}). ${outcome}`,
+  );
+}
+
+const NOTHING_REPLAYED = "This request replayed nothing";
+
+async function remainingRange(
+  { client, groupId, request }: GroupReplayOptions,
+  topic: string,
+): Promise<{ from: Offsets; until: Offsets }> {
+  const partitions = await partitionsOf(client, topic);
+  const [starts, ends, stored] = await Promise.all([
+    listOffsets(client, topic, partitions, EARLIEST),
+    listOffsets(client, topic, partitions, LATEST, "committed"),
+    groupOffsets(client, { groupId: replayGroupId(groupId), type: "Share" }).catch((error) => {
+      throw progressError(groupId, NOTHING_REPLAYED, error);
+    }),
+  ]);
+  const range = { from: new Map<number, number>(), until: new Map<number, number>() };
+  for (const partition of partitions) {
+    const end = ends.get(partition)!;
+    const position = stored.get(partitionName(topic, partition))?.offset ?? 0;
+    const requested = Math.min(end, Number(request.from?.[partition] ?? 0));
+    range.from.set(partition, Math.max(starts.get(partition)!, position, requested));
+    range.until.set(partition, Math.min(end, Number(request.until?.[partition] ?? end)));
+  }
+  return range;
+}
+
+async function storePosition(
+  { client, groupId }: GroupReplayOptions,
+  topic: string,
+  position: Offsets,
+  outcome: string,
+): Promise<void> {
+  const offsets = Array.from(position, ([partition, offset]) => ({ topic, partition, offset }));
+  try {
+    const [failed] = await alterShareOffsets(client, replayGroupId(groupId), offsets);
+    if (failed) throw new KafkaError(errorName(failed.errorCode), errorMessage(failed.errorCode));
+  } catch (error) {
+    throw progressError(groupId, outcome, error);
+  }
+}
+
+/** Replays a limited number of records. Throws `KafkaError`, or `Problem` once it has written some. */
+export async function replayGroup(options: GroupReplayOptions): Promise<GroupReplayed> {
+  const { client, groupId, dryRun, masksOf, yielder, problemsMax } = options;
+  const topic = await findTopic(options);
+  const { from, until } = await remainingRange(options, topic);
+  const isStored = !dryRun && [...from].some(([partition, at]) => at < until.get(partition)!);
+  // Nothing is written unless the position can be stored afterward.
+  if (isStored) await storePosition(options, topic, from, NOTHING_REPLAYED);
+  const replay = new DeadLetterReplay({
+    client,
+    topic,
+    request: { from: offsetsJson(from), until: offsetsJson(until) },
+    dryRun,
+    masks: masksOf(topic),
+    matches: ({ headers }) => shareOrigin(headers)?.group === groupId,
+    stopsIfBlocked: true,
+    yielder,
+    problemsMax,
+  });
+  const result = await replay.run();
+  if (isStored) {
+    const written = result.topics.reduce((sum, { records }) => sum + records, 0);
+    const outcome = `This request wrote ${written} records, and the next one writes them again`;
+    await storePosition(options, topic, replay.position, outcome);
+  }
+  return { ...result, topic, blockedPartitions: replay.blockedPartitions };
+}

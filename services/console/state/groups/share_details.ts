@@ -1,0 +1,97 @@
+/** The parts of a group's details that differ for a share group. */
+import { visibleDeadLetterTopic } from "../../../../client/admin/group_configs.ts";
+import { partitionName } from "../../../../client/admin/group_offsets.ts";
+import type { GroupDescription } from "../../../../client/admin/groups.ts";
+import { shareOffsets } from "../../../../client/admin/share_groups.ts";
+import { inFlightRecords } from "../../../../client/admin/share_in_flight.ts";
+import type { Notice } from "../../api/common.ts";
+import type { Group, GroupPartition, ShareDetails } from "../../api/groups.ts";
+import type { CallerContext } from "../caller_context.ts";
+import { getClusterState } from "../cluster_state.ts";
+import { topicOffsets, unknownOffsets } from "../topics/topic_offsets.ts";
+import { fromCoordinator } from "./group_reads.ts";
+import { buildGroupRows } from "./group_rows.ts";
+import { oldestRecord, secondsSince } from "./lag.ts";
+import { toShareTopics } from "./share_offsets.ts";
+
+export const NO_MEMBER: Notice = {
+  code: "noMember",
+  message: "This partition is not assigned to any member of the group.",
+  remedy: "Check that the members subscribe to this topic.",
+  values: {},
+};
+
+const offsetText = (offset: number | null | undefined) => offset == null ? null : String(offset);
+
+function assignedPartitions({ members }: GroupDescription): Set<string> {
+  return new Set(
+    members.flatMap(({ assignment }) =>
+      [...assignment ?? []].flatMap(([topic, partitions]) =>
+        partitions.map((partition) => partitionName(topic, partition))
+      )
+    ),
+  );
+}
+
+export async function shareDetails(
+  context: CallerContext,
+  group: GroupDescription,
+): Promise<{ row: Group; partitions: GroupPartition[]; share: ShareDetails }> {
+  const { serviceHost, cluster } = context;
+  const { groupId, type, protocolType, members, coordinator: { id: coordinator } } = group;
+  const state = getClusterState(serviceHost);
+  // The coordinator returns only the topics that the caller may describe, so the node's own client
+  // may read more about them.
+  const visible = await fromCoordinator(context, groupId, () => shareOffsets(cluster, groupId));
+  const names = new Set(visible.map(({ topic }) => topic));
+  const { monitor } = state.nodes;
+  const [committed, offsets, inFlight, deadLetters] = await Promise.all([
+    toShareTopics(state.nodes, new Map([[groupId, visible]])),
+    topicOffsets(state.nodes, [...names].flatMap((name) => serviceHost.topics.get(name) ?? [])),
+    inFlightRecords({ cluster, monitor }, groupId, visible),
+    visibleDeadLetterTopic(cluster, groupId),
+  ]);
+  const [row] = await buildGroupRows(
+    serviceHost,
+    [{ groupId, type, protocolType, state: group.state, coordinator }],
+    { committed, members: new Map([[groupId, members.length]]), offsets },
+  );
+  const assigned = assignedPartitions(group);
+  const started = new Set(
+    visible.filter(({ startOffset }) => startOffset !== null)
+      .map(({ topic, partition }) => partitionName(topic, partition)),
+  );
+  const partitions = committed.get(groupId)!.flatMap((ofTopic) => {
+    const topic = serviceHost.topics.get(ofTopic.topic);
+    if (topic === undefined) return [];
+    const logs = offsets.get(topic.name) ?? unknownOffsets(topic);
+    return ofTopic.partitions.map((partition, i): GroupPartition => {
+      const name = partitionName(topic.name, partition);
+      const { lag } = ofTopic.share[i];
+      const oldest = oldestRecord(ofTopic, i, topic, logs);
+      return {
+        topic: topic.name,
+        partition,
+        committed: started.has(name) ? String(ofTopic.offsets[i]) : null,
+        metadata: null,
+        beginning: offsetText(logs.beginnings[partition]),
+        end: offsetText(logs.ends[partition]),
+        lag,
+        lagSeconds: lag === null ? null : secondsSince(state, oldest === null ? [] : [oldest]),
+        trend: lag === null ? null : state.trends.observe(`${groupId}/${name}`, lag),
+        memberId: null,
+        problems: lag && members.length > 0 && !assigned.has(name) ? [NO_MEMBER] : [],
+      };
+    });
+  });
+  const ranges = inFlight.ranges.map((range) => ({
+    ...range,
+    firstOffset: String(range.firstOffset),
+    lastOffset: String(range.lastOffset),
+  }));
+  return {
+    row,
+    partitions,
+    share: { ...deadLetters, inFlight: ranges, inFlightUnknown: inFlight.unknown },
+  };
+}

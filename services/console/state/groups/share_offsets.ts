@@ -1,0 +1,180 @@
+/**
+ * The positions of share groups. A stored start offset trails the acknowledgements, so the oldest
+ * unfinished record, from which time lag is computed, is found in the stored delivery states.
+ */
+import { type ShareOffset, toShareOffsets } from "../../../../client/admin/share_groups.ts";
+import { ifAvailable } from "../../../../client/availability.ts";
+import { ErrorCode } from "../../../../protocol/errors.ts";
+import { FindCoordinator } from "../../../../protocol/messages/10_find_coordinator.ts";
+import { ReadShareGroupState } from "../../../../protocol/messages/84_read_share_group_state.ts";
+import { DescribeShareGroupOffsets } from "../../../../protocol/messages/90_describe_share_group_offsets.ts";
+import type { Nodes } from "../nodes.ts";
+
+/** The coordinator queries other brokers for each partition, so requests are kept small. */
+const GROUPS_PER_REQUEST = 20;
+
+/** A coordinator retries an unavailable share coordinator for much longer than a list can wait. */
+const RESPONSE_MS_MAX = 4_000;
+
+/** The maximum number of states read per call. Time lag is unknown for the other partitions. */
+const STATE_READS_MAX = 2_000;
+
+/** FindCoordinator's key type for share-partitions. */
+const SHARE_KEY = 2;
+/** With this leader epoch, a read fences no leader. */
+const NO_LEADER_EPOCH = -1;
+/** The stored states Acknowledged and Archived. */
+const FINISHED_STATES: readonly number[] = [2, 4];
+
+export interface ShareProgress {
+  /** Null if the partition is unavailable, or if `isUnread`. */
+  readonly lag: number | null;
+  /** The group has not fetched from the partition yet, so it has no start offset. */
+  readonly isUnread: boolean;
+  /** False if the offset is only a lower bound of the first unfinished offset. */
+  readonly isOffsetExact: boolean;
+}
+
+export interface ShareTopic {
+  readonly groupId: string;
+  readonly topic: string;
+  readonly partitions: readonly number[];
+  /** 0 if the start offset is unknown. */
+  readonly offsets: readonly number[];
+  readonly share: readonly ShareProgress[];
+}
+
+interface StoredState {
+  readonly startOffset: number;
+  readonly stateBatches: readonly {
+    readonly firstOffset: number;
+    readonly lastOffset: number;
+    readonly deliveryState: number;
+  }[];
+}
+
+/** Offsets between the batches have never been delivered. */
+export function firstUnfinished({ startOffset, stateBatches }: StoredState): number {
+  let offset = startOffset;
+  for (const batch of stateBatches.toSorted((a, b) => a.firstOffset - b.firstOffset)) {
+    if (batch.lastOffset < offset) continue;
+    if (batch.firstOffset > offset || !FINISHED_STATES.includes(batch.deliveryState)) break;
+    offset = batch.lastOffset + 1;
+  }
+  return offset;
+}
+
+interface SharePartition {
+  readonly groupId: string;
+  readonly topicId: string;
+  readonly partition: number;
+}
+
+/** The share coordinator's key, which has the topic ID in Kafka's text form. */
+function keyOf({ groupId, topicId, partition }: SharePartition): string {
+  return `${groupId}:${topicId}:${partition}`;
+}
+
+/** Returns the first unfinished offsets by `keyOf`, omitting those that cannot be read. */
+async function readFirstUnfinished(
+  nodes: Nodes,
+  offsets: readonly SharePartition[],
+): Promise<Map<string, number>> {
+  const found = new Map<string, number>();
+  if (offsets.length === 0) return found;
+  const response = await ifAvailable(
+    nodes.client.request(FindCoordinator, {
+      keyType: SHARE_KEY,
+      coordinatorKeys: offsets.map(keyOf),
+    }),
+  );
+  const nodeIds = new Map(response?.coordinators.map(({ key, nodeId }) => [key, nodeId]));
+  const byNode = Map.groupBy(offsets, (each) => nodeIds.get(keyOf(each)) ?? -1);
+  await nodes.query(byNode, STATE_READS_MAX, async (node, chunk) => {
+    for (const [groupId, ofGroup] of Map.groupBy(chunk, ({ groupId }) => groupId)) {
+      const topics = Array.from(
+        Map.groupBy(ofGroup, ({ topicId }) => topicId),
+        ([topicId, ofTopic]) => ({
+          topicId,
+          partitions: ofTopic.map(({ partition }) => ({ partition, leaderEpoch: NO_LEADER_EPOCH })),
+        }),
+      );
+      const { results } = await nodes.client.sendToNode(node, ReadShareGroupState, {
+        groupId,
+        topics,
+      });
+      for (const { topicId, partitions } of results) {
+        for (const { partition, errorCode, ...state } of partitions) {
+          if (errorCode !== ErrorCode.NONE) continue;
+          found.set(keyOf({ groupId, topicId, partition }), firstUnfinished(state));
+        }
+      }
+    }
+    return [];
+  });
+  return found;
+}
+
+/** Converts offsets that a coordinator has returned, by group. */
+export async function toShareTopics(
+  nodes: Nodes,
+  byGroup: ReadonlyMap<string, readonly ShareOffset[]>,
+): Promise<Map<string, ShareTopic[]>> {
+  const started = [...byGroup].flatMap(([groupId, offsets]) =>
+    offsets.filter(({ lag }) => lag !== null).map((each) => ({ groupId, ...each }))
+  );
+  // Partitions with lag come first, because only they have a time lag.
+  started.sort((a, b) => Number(b.lag! > 0) - Number(a.lag! > 0));
+  const exact = await readFirstUnfinished(nodes, started.slice(0, STATE_READS_MAX));
+  const toTopic = (groupId: string, topic: string, offsets: readonly ShareOffset[]): ShareTopic => {
+    const firstOffsets = offsets.map((each) => exact.get(keyOf({ groupId, ...each })));
+    return {
+      groupId,
+      topic,
+      partitions: offsets.map(({ partition }) => partition),
+      offsets: offsets.map(({ startOffset }, i) => firstOffsets[i] ?? startOffset ?? 0),
+      share: offsets.map(({ lag, startOffset, errorCode }, i) => ({
+        lag,
+        isUnread: startOffset === null && errorCode === ErrorCode.NONE,
+        isOffsetExact: firstOffsets[i] !== undefined,
+      })),
+    };
+  };
+  return new Map(Array.from(byGroup, ([groupId, offsets]) => [
+    groupId,
+    Array.from(
+      Map.groupBy(offsets, ({ topic }) => topic),
+      ([topic, ofTopic]) => toTopic(groupId, topic, ofTopic),
+    ),
+  ]));
+}
+
+/** Omits groups whose coordinator is unavailable, and those beyond `offsetsMax` partitions. */
+export async function fetchShareTopics(
+  nodes: Nodes,
+  groups: readonly { readonly groupId: string; readonly coordinator: number }[],
+  offsetsMax: number,
+): Promise<Map<string, ShareTopic[]>> {
+  const byGroup = new Map<string, ShareOffset[]>();
+  const slowNodes = new Set<number>();
+  let remaining = offsetsMax;
+  const byNode = Map.groupBy(groups, ({ coordinator }) => coordinator);
+  await nodes.query(byNode, GROUPS_PER_REQUEST, async (node, chunk) => {
+    if (remaining <= 0 || slowNodes.has(node.id)) return [];
+    const request = { groups: chunk.map(({ groupId }) => ({ groupId, topics: null })) };
+    const response = await nodes.readWithin(RESPONSE_MS_MAX, (client) =>
+      nodes.withRetries(
+        () => client.sendToNode(node, DescribeShareGroupOffsets, request),
+        ({ groups }) => groups.map(({ errorCode }) => errorCode),
+      ));
+    if (response === null) slowNodes.add(node.id);
+    for (const group of response?.groups ?? []) {
+      if (group.errorCode !== ErrorCode.NONE) continue;
+      const offsets = toShareOffsets(group);
+      remaining -= offsets.length;
+      byGroup.set(group.groupId, offsets);
+    }
+    return [];
+  });
+  return await toShareTopics(nodes, byGroup);
+}

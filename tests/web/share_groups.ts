@@ -1,0 +1,69 @@
+import { ClusterClient } from "../../client/cluster.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import {
+  acquire,
+  addTopic,
+  append,
+  job,
+  joinStreams,
+  readAll,
+  setGroupConfig,
+} from "../support/group_fixtures.ts";
+import { accessibilityProblems, type Page } from "./browser.ts";
+import type { ConsoleFixture } from "./console_fixture.ts";
+import { button, expectText, row, type Scenarios } from "./steps.ts";
+
+function opener({ node }: ConsoleFixture): () => ClusterClient {
+  return () => new ClusterClient({ bootstrapServers: node.address, clientId: "worker" });
+}
+
+async function openTab(page: Page, name: string): Promise<void> {
+  await page.getByRole("main").getByRole("link", { name, exact: true }).click();
+}
+
+export const SHARE_GROUPS: Scenarios = {
+  "groups: a share group shows its in-flight records, and replays its dead letters once": async (
+    fixture,
+  ) => {
+    using client = opener(fixture)();
+    await addTopic(client, "jobs");
+    await addTopic(client, "dlq.jobs", 1, { "errors.deadletterqueue.group.enable": "true" });
+    await setGroupConfig(client, "workers", "errors.deadletterqueue.topic.name", "dlq.jobs");
+    await setGroupConfig(client, "workers", "errors.deadletterqueue.copy.record.enable", "true");
+    await append(client, "jobs", [job(0), job(1), job(2), job(3)]);
+    await using held = await acquire(opener(fixture), "workers", "jobs", 3);
+    await held.consumer.acknowledge(held.records[0], "reject");
+
+    const page = await fixture.page("groups");
+    await expectText(row(page, "workers"), "Share");
+    await page.getByRole("link", { name: "workers", exact: true }).click();
+    // The rejected record counts as lag until its dead letter is written.
+    await expectText(page, "Lag: 3 records");
+    await openTab(page, "In flight");
+    await page.getByRole("row", { name: /jobs-0 1–2 Acquired 1 worker/ }).waitFor();
+    assertEquals(await accessibilityProblems(page), []);
+
+    await button(page, "Replay dead letters…").click();
+    const dialog = page.getByRole("dialog");
+    await expectText(dialog, "Every group that consumes these topics");
+    await button(dialog, "Replay").click();
+    await expectText(dialog, "1 record replayed.");
+    await page.keyboard.press("Escape");
+    await button(page, "Replay dead letters…").click();
+    await expectText(dialog, "No records to replay.");
+    assertEquals(await readAll(client, "jobs", 4), ["job-0 trace=0"]);
+  },
+
+  "groups: a streams group shows its tasks and its topology": async (fixture) => {
+    using client = opener(fixture)();
+    await addTopic(client, "words", 2);
+    await joinStreams(client, "app", ["words"]);
+    const page = await fixture.page("groups/app/members");
+    await page.getByRole("row", { name: /app-1:7000 0_0, 0_1/ }).waitFor();
+    await openTab(page, "Topology");
+    await expectText(page, "app-counts-changelog");
+    assertEquals(await accessibilityProblems(page), []);
+    await openTab(page, "Configuration");
+    await expectText(page, "streams.num.standby.replicas");
+  },
+};
