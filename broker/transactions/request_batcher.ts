@@ -62,16 +62,14 @@ export class RequestBatcher<E extends BatchEntry> {
 /** Removes and returns the entries for the next request, at least one. */
 function takeBatch<E extends BatchEntry>(waiting: E[]): readonly E[] {
   const taken = new Map<string | number, E>();
-  const remaining: E[] = [];
   let size = 0;
   for (const each of waiting.splice(0)) {
     const exceedsLimit = size > 0 && size + each.size > PARTITIONS_PER_REQUEST_MAX;
-    if (exceedsLimit || taken.has(each.key)) remaining.push(each);
+    if (exceedsLimit || taken.has(each.key)) waiting.push(each);
     else {
       taken.set(each.key, each);
       size += each.size;
     }
   }
-  waiting.push(...remaining);
   return [...taken.values()];
 }
