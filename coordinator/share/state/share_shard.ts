@@ -33,6 +33,8 @@ export class ShareShard implements CoordinatorShard<ShareRecord> {
   private endOffset = 0;
   /** The records before this offset were obsolete at the previous pruning. */
   private obsoleteOffset = 0;
+  /** Whether a key has been deleted since the last cold snapshots. */
+  private hasDeletions = false;
 
   constructor(
     private readonly context: ShardContext<ShareRecord>,
@@ -52,6 +54,7 @@ export class ShareShard implements CoordinatorShard<ShareRecord> {
   replay(record: ShareRecord, offset: number): void {
     this.states.replay(record, offset);
     this.endOffset = offset + 1;
+    if (record.value === null) this.hasDeletions = true;
   }
 
   /** The topic has no transactional records. */
@@ -113,8 +116,10 @@ export class ShareShard implements CoordinatorShard<ShareRecord> {
 
   /** Also retries tombstones that could not be written when their topic was deleted. */
   private *snapshotColdKeys(): Generator<ShareRecord[]> {
-    // Only a cold snapshot has two different timestamps. If all are cold, the log is not growing.
-    let isGrowing = false;
+    // Only a cold snapshot has two different timestamps. If all are cold, the log grows only by
+    // keys that have been deleted again.
+    let isGrowing = this.hasDeletions;
+    this.hasDeletions = false;
     yield* this.scan((state) => {
       isGrowing ||= state.value.createTimestamp === state.value.writeTimestamp;
       return this.tombstoneIfDeleted(state);

@@ -138,3 +138,13 @@ Deno.test("share coordinator: the state of a topic deleted before the load is to
   later.runtime.clock.advance(2 * INTERVAL_MS);
   assertEquals(later.pruned, [2]);
 });
+
+Deno.test("share coordinator: an idle key does not pin the records of short-lived groups", () => {
+  const { runtime, states, pruned } = load();
+  runtime.run(states.initialize(OTHER, 1, 7));
+  runtime.clock.advance(2 * INTERVAL_MS);
+  runtime.run(states.initialize(KEY, 1, 0));
+  runtime.run(states.delete(KEY));
+  runtime.clock.advance(4 * INTERVAL_MS);
+  assertEquals([pruned.at(-1), runtime.records.length], [4, 5]);
+});
