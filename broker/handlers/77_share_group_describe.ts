@@ -15,7 +15,10 @@ async function describe(
 ): Promise<DescribedShareGroup> {
   if (groupId === "") return { groupId, errorCode: ErrorCode.INVALID_GROUP_ID };
   try {
-    const group = await services.groups.read(groupId, ({ share }) => share.describe(groupId));
+    const group = await services.groups.readInSteps(
+      groupId,
+      ({ share }) => share.describe(groupId),
+    );
     return group.errorCode === undefined ? { ...group, authorizedOperations } : group;
   } catch (error) {
     return { groupId, ...errorFields(codeOf(error)) };

@@ -8,6 +8,7 @@
 import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_image.ts";
 import { SHARE_GROUP_STATE_TOPIC } from "../../config/internal_topics.ts";
 import type {
+  AttemptCheck,
   SharePartitionKey,
   ShareStatePersister,
   StateSummary,
@@ -108,8 +109,13 @@ export class RoutingPersister implements ShareStatePersister {
     this.remote = new RemoteCoordinators(options);
   }
 
-  initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<void> {
-    return this.submit(key, (to) => to.initialize(key, stateEpoch, startOffset));
+  initialize(
+    key: SharePartitionKey,
+    stateEpoch: number,
+    startOffset: number,
+    check?: AttemptCheck,
+  ): Promise<void> {
+    return this.submitChecked(key, (to) => to.initialize(key, stateEpoch, startOffset), check);
   }
 
   read(key: SharePartitionKey, leaderEpoch: number): Promise<StoredState> {
@@ -120,9 +126,9 @@ export class RoutingPersister implements ShareStatePersister {
     return this.submit(key, (to) => to.write(key, update), update);
   }
 
-  async delete(key: SharePartitionKey): Promise<void> {
+  async delete(key: SharePartitionKey, check?: AttemptCheck): Promise<void> {
     try {
-      await this.submit(key, (to) => to.delete(key));
+      await this.submitChecked(key, (to) => to.delete(key), check);
     } catch (error) {
       // The coordinator removes the state of a deleted topic itself.
       const isUnknown = error instanceof KafkaError &&
@@ -133,6 +139,20 @@ export class RoutingPersister implements ShareStatePersister {
 
   readSummary(key: SharePartitionKey): Promise<StateSummary> {
     return this.submit(key, (to) => to.readSummary(key));
+  }
+
+  private async submitChecked(
+    key: SharePartitionKey,
+    call: Call<void>,
+    check: AttemptCheck | undefined,
+  ): Promise<void> {
+    if (check === undefined) return await this.submit(key, call);
+    // The check's error is passed as a result, because a coordinator error would be retried.
+    const failure = await this.submit(
+      key,
+      (to) => check().then(() => call(to).then(() => null), (error: unknown) => ({ error })),
+    );
+    if (failure !== null) throw failure.error;
   }
 
   private submit<R>(

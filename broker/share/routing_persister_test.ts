@@ -112,3 +112,16 @@ Deno.test("share persister: closing rejects pending and later operations", async
   await pending;
   await assertRejects(() => persister.read(KEY, 0), KafkaError, "shutting down");
 });
+
+Deno.test("share persister: a deletion is not retried once its caller's check fails", async () => {
+  const { persister, local, advance } = await persisterFor(LOCAL);
+  let isCoordinator = true;
+  const check = () =>
+    isCoordinator ? Promise.resolve() : Promise.reject(new KafkaError("NOT_COORDINATOR"));
+  local.failure = new KafkaError("COORDINATOR_LOAD_IN_PROGRESS");
+  const deletion = assertRejects(() => persister.delete(KEY, check), KafkaError);
+  await advance(200);
+  [isCoordinator, local.failure] = [false, null];
+  await advance(1000);
+  assertEquals([(await deletion).errorName, local.stateOf(KEY).stateEpoch], ["NOT_COORDINATOR", 1]);
+});

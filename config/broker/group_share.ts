@@ -3,9 +3,8 @@ import { type ConfigKeys, int, list, safeToIgnore, string, UNUSED } from "../def
 
 export const GROUP_SHARE_CONFIGS = {
   "group.share.assignors": list("simple", {
-    doc: "Server-side assignor for share groups. The list must have exactly one entry.",
+    doc: "Server-side assignor for share groups. The only one is simple.",
     nonEmpty: true,
-    ...safeToIgnore("Share groups always use the simple assignor."),
   }),
   "group.share.max.size": int(200, {
     doc: "Maximum number of members in a share group.",
@@ -103,11 +102,10 @@ export const GROUP_SHARE_CONFIGS = {
     max: 10_000,
   }),
   "group.share.initialize.retry.interval.ms": int(30_000, {
-    doc: "Backoff before retrying the initialization of share group state, in milliseconds. Must " +
-      "be at least offsets.commit.timeout.ms.",
+    doc: "Minimum time between the start of a failed initialization of share group state and its " +
+      "retry, in milliseconds. If offsets.commit.timeout.ms is higher, it applies instead.",
     min: 1,
     internal: true,
-    ...safeToIgnore("A failed initialization is retried after one heartbeat interval."),
   }),
   "group.share.persister.class.name": string(
     "org.apache.kafka.server.share.persister.DefaultStatePersister",

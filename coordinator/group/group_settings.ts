@@ -81,6 +81,14 @@ export class GroupSettings {
     return this.config.number("group.share.max.size");
   }
 
+  /** The minimum time between the start of a failed initialization of share state and its retry. */
+  get shareInitializeRetryIntervalMs(): number {
+    return Math.max(
+      this.config.number("group.share.initialize.retry.interval.ms"),
+      this.config.number("offsets.commit.timeout.ms"),
+    );
+  }
+
   shareSessionTimeoutMs(groupId: string): number {
     return this.groupConfig(groupId, "share.session.timeout.ms");
   }

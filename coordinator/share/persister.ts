@@ -50,19 +50,30 @@ export interface StateUpdate extends StoredState {
 export type StateSummary = Omit<StateUpdate, "stateBatches">;
 
 /**
+ * Runs before each attempt of an operation. If it rejects, the operation fails with that error and
+ * is not sent again, so that a former group coordinator does not undo its successor's changes.
+ */
+export type AttemptCheck = () => Promise<void>;
+
+/**
  * Each method resolves once its effect is committed. It retries coordinator errors for a bounded
  * time, and then rejects with a `KafkaError`. A rejected write may still have been stored.
  * Concurrent calls are batched, so callers need not group them.
  */
 export interface ShareStatePersister {
   /** Replaces the state with one that has no batches. */
-  initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<void>;
+  initialize(
+    key: SharePartitionKey,
+    stateEpoch: number,
+    startOffset: number,
+    check?: AttemptCheck,
+  ): Promise<void>;
   /** Reads the state, and fences writers with a lower leader epoch. */
   read(key: SharePartitionKey, leaderEpoch: number): Promise<StoredState>;
   /** Merges the update into the state. */
   write(key: SharePartitionKey, update: StateUpdate): Promise<void>;
   /** Succeeds for an unknown key. */
-  delete(key: SharePartitionKey): Promise<void>;
+  delete(key: SharePartitionKey, check?: AttemptCheck): Promise<void>;
   /** Fences nothing. An unknown key has the start offset -1. */
   readSummary(key: SharePartitionKey): Promise<StateSummary>;
 }

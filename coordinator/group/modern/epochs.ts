@@ -50,6 +50,19 @@ export interface NewTargets<T> {
   readonly targets: ReadonlyMap<string, T>;
 }
 
+/** Returns the record of a member's new target, or null if that target is already stored. */
+export function changedTargetRecord<T>(
+  group: ModernGroup<ModernMember, T>,
+  format: TargetFormat<T>,
+  memberId: string,
+  targets: ReadonlyMap<string, T>,
+): GroupRecord | null {
+  const before = group.targetOf(memberId);
+  const target = targets.get(memberId) ?? format.empty;
+  if (before !== undefined && format.same(before, target)) return null;
+  return format.record(group.groupId, memberId, target);
+}
+
 /** Appends a record for each member whose target is new or changed, and one for the epoch. */
 export function appendTargetRecords<T>(
   group: ModernGroup<ModernMember, T>,
@@ -58,11 +71,8 @@ export function appendTargetRecords<T>(
   records: GroupRecord[],
 ): void {
   for (const memberId of memberIds) {
-    const before = group.targetOf(memberId);
-    const target = targets.get(memberId) ?? format.empty;
-    if (before === undefined || !format.same(before, target)) {
-      records.push(format.record(group.groupId, memberId, target));
-    }
+    const record = changedTargetRecord(group, format, memberId, targets);
+    if (record !== null) records.push(record);
   }
   records.push(targetMetadataRecord(group, groupEpoch, nowMs));
 }

@@ -1,6 +1,6 @@
 /** Handles ShareGroupHeartbeat (76, KIP-932), with which members join, stay alive and leave. */
 import { KafkaError } from "../../../protocol/errors.ts";
-import { type GroupRecord, groupRecords } from "../../../protocol/group_records/mod.ts";
+import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
@@ -8,49 +8,28 @@ import type {
 import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { RequestOrigin } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import { listPartitions, NO_TARGET, sameTarget, type Target } from "../modern/assignment.ts";
-import {
-  appendTargetRecords,
-  fencedMemberEpoch,
-  isValidMemberEpoch,
-  type TargetFormat,
-  updateGroupEpoch,
-} from "../modern/epochs.ts";
+import { listPartitions, NO_TARGET, sameTarget } from "../modern/assignment.ts";
+import { fencedMemberEpoch, isValidMemberEpoch, updateGroupEpoch } from "../modern/epochs.ts";
 import { MemberTimeouts } from "../modern/member_timeouts.ts";
 import type { MetadataHasher } from "../modern/metadata_hash.ts";
 import { MemberEpoch } from "../modern/modern_group.ts";
 import { memberTombstones } from "../modern/records.ts";
-import { sameNames, type Subscriptions } from "../modern/subscriptions.ts";
+import { sameNames } from "../modern/subscriptions.ts";
 import type { GroupLookup } from "./group_lookup.ts";
 import { assignmentRecord, memberRecord, newMember, type ShareMember } from "./member.ts";
 import { epochRecord, ShareGroup } from "./share_group.ts";
-import { assignSimple } from "./simple_assignor.ts";
-import { assignableTopics, uninitializedTopics } from "./state_partitions.ts";
+import { uninitializedTopics } from "./state_partitions.ts";
+import { TargetAssignments, type Update } from "./target_assignment.ts";
 
 /** The shortest heartbeat interval of a member that waits for its first partitions. */
 const WAITING_INTERVAL_MS_MIN = 250;
-
-const TARGET_FORMAT: TargetFormat<Target> = {
-  empty: NO_TARGET,
-  same: sameTarget,
-  record: (groupId, memberId, target) =>
-    groupRecords.record("ShareGroupTargetAssignmentMember", { groupId, memberId }, {
-      topicPartitions: listPartitions(target),
-    }),
-};
 
 export interface HeartbeatOutcome {
   readonly response: ShareGroupHeartbeatResponse;
   /** Whether the caller must start initializing subscribed partitions. */
   readonly needsInitialization: boolean;
-}
-
-/** A heartbeat's view of its group, with the member's changes applied. */
-interface Update {
-  readonly group: ShareGroup;
-  readonly member: ShareMember;
-  readonly subscriptions: Subscriptions;
-  readonly records: GroupRecord[];
+  /** Whether the caller must check that the initialized partitions still have their state. */
+  readonly needsStateCheck: boolean;
 }
 
 /** Throws INVALID_REQUEST. */
@@ -68,6 +47,8 @@ export function checkShareGroupHeartbeat(request: ShareGroupHeartbeatRequest): v
 }
 
 export class ShareHeartbeats extends MemberTimeouts<ShareGroup, ShareMember> {
+  private readonly assignments: TargetAssignments;
+
   constructor(
     env: GroupEnvironment,
     private readonly lookup: GroupLookup,
@@ -75,6 +56,7 @@ export class ShareHeartbeats extends MemberTimeouts<ShareGroup, ShareMember> {
     private readonly onRebalance: () => void,
   ) {
     super(env, ShareGroup);
+    this.assignments = new TargetAssignments(env);
   }
 
   /**
@@ -90,7 +72,10 @@ export class ShareHeartbeats extends MemberTimeouts<ShareGroup, ShareMember> {
       const group = this.lookup.require(groupId);
       const records = this.remove(group, group.requireMember(memberId));
       const response = { memberId, memberEpoch };
-      return { records, response: { response, needsInitialization: false } };
+      return {
+        records,
+        response: { response, needsInitialization: false, needsStateCheck: false },
+      };
     }
     const { context, settings } = this.env;
     const isJoining = memberEpoch === MemberEpoch.JOIN;
@@ -118,7 +103,9 @@ export class ShareHeartbeats extends MemberTimeouts<ShareGroup, ShareMember> {
       heartbeatIntervalMs: this.heartbeatIntervalMs(group, after, isWaiting),
       assignment: sendsAssignment ? { topicPartitions: listPartitions(after.assigned) } : null,
     };
-    return { records: update.records, response: { response, needsInitialization } };
+    const needsStateCheck = group.takeStateCheck(context.now());
+    const outcome = { response, needsInitialization, needsStateCheck };
+    return { records: update.records, response: outcome };
   }
 
   /** Unlike in Kafka, a member that is about to get its first partitions returns early. */
@@ -150,14 +137,12 @@ export class ShareHeartbeats extends MemberTimeouts<ShareGroup, ShareMember> {
   private reconcile(update: Update, groupEpoch: number): ShareMember {
     const { group, member, records } = update;
     const { groupId } = group;
-    const { context, settings } = this.env;
-    const assigns = group.assignmentEpoch < groupEpoch &&
-      group.mayAssign(settings.shareAssignmentIntervalMs(groupId), context.now());
-    const memberEpoch = assigns ? groupEpoch : group.assignmentEpoch;
+    const newTargets = this.assignments.update(update, groupEpoch);
+    const memberEpoch = newTargets === null ? group.assignmentEpoch : groupEpoch;
     const advances = memberEpoch !== member.memberEpoch;
     if (!advances && groupEpoch === group.groupEpoch) return member;
-    const targets = assigns ? this.assign(update, groupEpoch) : group.targets;
-    const { topicsById } = context.image();
+    const targets = newTargets ?? group.targets;
+    const { topicsById } = this.env.context.image();
     // An older target may have topics that were deleted, or that the member no longer subscribes to.
     const assigned = new Map([...targets.get(member.memberId) ?? NO_TARGET].filter(([topicId]) => {
       const topic = topicsById.get(topicId);
@@ -168,24 +153,6 @@ export class ShareHeartbeats extends MemberTimeouts<ShareGroup, ShareMember> {
     const next = { ...member, memberEpoch, previousMemberEpoch, assigned };
     records.push(assignmentRecord(groupId, next));
     return next;
-  }
-
-  private assign(update: Update, groupEpoch: number): ReadonlyMap<string, Target> {
-    const { group, member, subscriptions, records } = update;
-    const { context } = this.env;
-    const members = new Map(group.members).set(member.memberId, member);
-    const targets = assignSimple(
-      Array.from(members.values(), ({ memberId, subscribedTopicNames }) => ({
-        memberId,
-        subscribedTopicNames,
-        assigned: group.targetOf(memberId) ?? NO_TARGET,
-      })),
-      assignableTopics(group.statePartitions, subscriptions, context.image()),
-      subscriptions.type(members.size) === "homogeneous",
-    );
-    const result = { groupEpoch, nowMs: context.now(), memberIds: members.keys(), targets };
-    appendTargetRecords(group, TARGET_FORMAT, result, records);
-    return targets;
   }
 
   protected fenceExpired(group: ShareGroup, member: ShareMember): CoordinatorResult<GroupRecord> {

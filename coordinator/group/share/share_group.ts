@@ -11,6 +11,9 @@ import { assignableTopics, NO_STATE_PARTITIONS, type StatePartitions } from "./s
 
 export const SHARE_GROUP_STATES = ["Empty", "Stable"] as const;
 
+/** How often the share coordinator is queried for the state of a group that has members. */
+const STATE_CHECK_INTERVAL_MS = 60_000;
+
 export function epochRecord(groupId: string, epoch: number, metadataHash: bigint): GroupRecord {
   return groupRecords.record("ShareGroupMetadata", { groupId }, { epoch, metadataHash });
 }
@@ -23,6 +26,11 @@ export class ShareGroup extends ModernGroup<ShareMember, Target> {
   lastStateEpoch = 0;
   /** After a failed initialization, when to try again (Unix time in milliseconds). Not persisted. */
   initializeAfterMs = 0;
+  /** When the last initialization started (Unix time in milliseconds). Not persisted. */
+  initializationStartMs = 0;
+  /** Whether a target assignment is being computed or stored in the background. */
+  isAssigning = false;
+  private stateCheckAtMs: number | null = null;
   /** What `hasUnassignedPartitions` last found to be fully assigned. */
   private verified: { state: StatePartitions; assignmentEpoch: number } | null = null;
 
@@ -43,8 +51,21 @@ export class ShareGroup extends ModernGroup<ShareMember, Target> {
       }
     }
     if (unassigned.values().some(({ size }) => size > 0)) return true;
-    this.verified = { state, assignmentEpoch };
+    this.markAssigned(state, assignmentEpoch);
     return false;
+  }
+
+  /** Notes that the target assignment of this epoch has all partitions of `state`. */
+  markAssigned(state: StatePartitions, assignmentEpoch: number): void {
+    this.verified = { state, assignmentEpoch };
+  }
+
+  /** Returns true once per interval. The first interval starts with the first call. */
+  takeStateCheck(nowMs: number): boolean {
+    this.stateCheckAtMs ??= nowMs + STATE_CHECK_INTERVAL_MS;
+    if (nowMs < this.stateCheckAtMs) return false;
+    this.stateCheckAtMs = nowMs + STATE_CHECK_INTERVAL_MS;
+    return true;
   }
 
   get stateName(): typeof SHARE_GROUP_STATES[number] {

@@ -1,6 +1,7 @@
 /** Manages the share groups of one shard (KIP-932). */
 import type { ImageChanges } from "../../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
+import { mapInSteps, type Steps } from "../../../lib/async/pacer.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { ShareGroupDescribeResponse } from "../../../protocol/messages/77_share_group_describe.ts";
 import type { GroupEnvironment } from "../group_store.ts";
@@ -36,9 +37,9 @@ export class ShareGroups {
   }
 
   /** Handles ShareGroupDescribe (77). The result has GROUP_ID_NOT_FOUND for any other group type. */
-  describe(groupId: string): DescribedShareGroup {
+  *describe(groupId: string): Steps<DescribedShareGroup> {
     try {
-      return describeGroup(this.lookup.require(groupId), this.env.context.image());
+      return yield* describeGroup(this.lookup.require(groupId), this.env.context.image());
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       return { groupId, errorCode: error.code, errorMessage: error.message };
@@ -84,14 +85,14 @@ export class ShareGroups {
   }
 }
 
-function describeGroup(group: ShareGroup, image: MetadataImage): DescribedShareGroup {
+function* describeGroup(group: ShareGroup, image: MetadataImage): Steps<DescribedShareGroup> {
   return {
     groupId: group.groupId,
     groupState: group.stateName,
     groupEpoch: group.groupEpoch,
     assignmentEpoch: group.assignmentEpoch,
     assignorName: SIMPLE_ASSIGNOR,
-    members: Array.from(group.members.values(), (member) => ({
+    members: yield* mapInSteps([...group.members.values()], (member) => ({
       memberId: member.memberId,
       rackId: member.rackId,
       memberEpoch: member.memberEpoch,

@@ -28,8 +28,11 @@ class Model {
 
   constructor(seed: number) {
     this.random = new SeededRandom(seed);
-    const interval = { "group.share.assignment.interval.ms": seed % 2 === 0 ? "0" : "1000" };
-    const { persister } = this.test = new TestShareGroups(interval, seed);
+    const config = {
+      "group.share.initialize.retry.interval.ms": "5000",
+      "group.share.assignment.interval.ms": seed % 2 === 0 ? "0" : "1000",
+    };
+    const { persister } = this.test = new TestShareGroups(config, seed);
     this.test.setTopic("t", 2);
     const initialize = persister.initialize.bind(persister);
     persister.initialize = (key, stateEpoch, startOffset) => {

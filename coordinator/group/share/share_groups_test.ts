@@ -1,3 +1,4 @@
+import { runToCompletion } from "../../../lib/async/pacer.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { GROUP_ID, TestShareGroups } from "./testing/test_share_groups.ts";
@@ -90,7 +91,7 @@ Deno.test("share group: added partitions and a recreated topic are initialized, 
   assertEquals(test.persister.stateOf(test.key("t", 0)).startOffset, -1);
 });
 
-Deno.test("share group: a failed initialization is retried after a heartbeat interval, with a higher epoch", async () => {
+Deno.test("share group: a failed initialization is retried after the retry interval, with a higher epoch", async () => {
   const test = new TestShareGroups();
   test.setTopic("t", 1);
   test.persister.failure = UNAVAILABLE;
@@ -98,7 +99,7 @@ Deno.test("share group: a failed initialization is retried after a heartbeat int
   test.persister.failure = null;
   assertEquals((await test.heartbeat("a")).heartbeatIntervalMs, 5000);
   assertEquals(test.group!.statePartitions.initialized.size, 0);
-  test.runtime.clock.advance(5000);
+  test.runtime.clock.advance(30_000);
   for (const _ of [1, 2]) await test.heartbeat("a");
   assertEquals(test.assigned("a"), ["t-0"]);
   assertEquals(
@@ -178,6 +179,9 @@ Deno.test("share group: its APIs reject the ID of another group type, even of an
   assertEquals(await rejection(test.alter("t", 0, 0)), "GROUP_ID_NOT_FOUND");
   const deletion = test.operations.deleteOffsets(GROUP_ID, new Set());
   assertEquals(await rejection(deletion), "GROUP_ID_NOT_FOUND");
-  assertEquals(test.shard.share.describe(GROUP_ID).errorMessage, "Group g is not a share group.");
+  assertEquals(
+    runToCompletion(test.shard.share.describe(GROUP_ID)).errorMessage,
+    "Group g is not a share group.",
+  );
   assertEquals(test.runtime.records, []);
 });

@@ -3,6 +3,7 @@
  * goes to ceil(M / P) members, and the members' partition counts differ by at most one. Members keep
  * their partitions if possible. With different subscriptions, each topic is assigned separately.
  */
+import { forEachInSteps, mapInSteps, type Steps } from "../../../lib/async/pacer.ts";
 import { type Target, targetOf } from "../modern/assignment.ts";
 
 export const SIMPLE_ASSIGNOR = "simple";
@@ -20,6 +21,12 @@ export interface AssignableTopic {
   readonly partitions: ReadonlySet<number>;
 }
 
+/** Topics, and members that subscribe to all of them. */
+interface Pool {
+  readonly members: readonly AssignorMember[];
+  readonly topics: readonly AssignableTopic[];
+}
+
 interface Partition {
   readonly topicId: string;
   readonly index: number;
@@ -33,51 +40,60 @@ interface Holder {
 }
 
 /** `topics` are the subscribed ones. Members without partitions are omitted from the result. */
-export function assignSimple(
+export function* assignSimple(
   members: readonly AssignorMember[],
   topics: readonly AssignableTopic[],
   isHomogeneous: boolean,
-): Map<string, Target> {
-  const holders = isHomogeneous
-    ? balance(members, topics)
-    : subscribersOf(members, topics).flatMap(([topic, each]) => balance(each, [topic]));
+): Steps<Map<string, Target>> {
   const targets = new Map<string, Map<string, Set<number>>>();
-  for (const { memberId, partitions } of holders) {
-    let target = targets.get(memberId);
-    if (target === undefined) targets.set(memberId, target = new Map());
-    for (const { topicId, index } of partitions) {
-      target.set(topicId, (target.get(topicId) ?? new Set<number>()).add(index));
+  const pools = isHomogeneous ? [{ members, topics }] : yield* poolsByTopic(members, topics);
+  for (const pool of pools) {
+    for (const { memberId, partitions } of yield* balance(pool)) {
+      let target = targets.get(memberId);
+      if (target === undefined) targets.set(memberId, target = new Map());
+      for (const { topicId, index } of partitions) {
+        target.set(topicId, (target.get(topicId) ?? new Set<number>()).add(index));
+      }
+      yield;
     }
   }
   return targets;
 }
 
-function subscribersOf(
+function* poolsByTopic(
   members: readonly AssignorMember[],
   topics: readonly AssignableTopic[],
-): [AssignableTopic, AssignorMember[]][] {
-  const byName = new Map<string, [AssignableTopic, AssignorMember[]]>(
-    topics.map((topic) => [topic.name, [topic, []]]),
+): Steps<Iterable<Pool>> {
+  const byName = new Map(
+    topics.map((topic) => [topic.name, { topics: [topic], members: [] as AssignorMember[] }]),
   );
-  for (const member of members) {
-    for (const name of member.subscribedTopicNames) byName.get(name)?.[1].push(member);
-  }
-  return [...byName.values()];
+  yield* forEachInSteps(members, (member) => {
+    for (const name of member.subscribedTopicNames) byName.get(name)?.members.push(member);
+  });
+  return byName.values();
 }
 
-/** Assigns the partitions of `topics`, to all of which each member subscribes. */
-function balance(members: readonly AssignorMember[], topics: readonly AssignableTopic[]): Holder[] {
-  const byTopic = new Map(topics.map(({ id: topicId, partitions }) => [
-    topicId,
-    new Map(Array.from(partitions, (index) => [index, { topicId, index, memberCount: 0 }])),
-  ]));
-  const partitions = [...byTopic.values()].flatMap((each) => [...each.values()]);
+function* balance({ members, topics }: Pool): Steps<Holder[]> {
+  const byTopic = new Map<string, Map<number, Partition>>();
+  const partitions: Partition[] = [];
+  yield* forEachInSteps(topics, ({ id: topicId, partitions: indexes }) => {
+    const byIndex = new Map<number, Partition>();
+    for (const index of indexes) {
+      const partition = { topicId, index, memberCount: 0 };
+      byIndex.set(index, partition);
+      partitions.push(partition);
+    }
+    byTopic.set(topicId, byIndex);
+  });
   if (members.length === 0 || partitions.length === 0) return [];
   const sharing = Math.ceil(members.length / partitions.length);
   const total = sharing * partitions.length;
+  const ranked = yield* mapInSteps(
+    members,
+    ({ memberId, assigned }) => ({ memberId, previous: retained(assigned, byTopic) }),
+  );
   // The members that have the most partitions get the larger quotas, so that fewer partitions move.
-  const holders = members
-    .map(({ memberId, assigned }) => ({ memberId, previous: retained(assigned, byTopic) }))
+  const holders = ranked
     .sort((a, b) => b.previous.length - a.previous.length)
     .map(({ memberId, previous }, rank): Holder => {
       const quota = Math.floor(total / members.length) + (rank < total % members.length ? 1 : 0);
@@ -85,7 +101,7 @@ function balance(members: readonly AssignorMember[], topics: readonly Assignable
       for (const partition of kept) partition.memberCount++;
       return { memberId, partitions: kept, quota };
     });
-  fill(holders, vacancies(partitions, sharing), sharing);
+  yield* fill(holders, vacancies(partitions, sharing), sharing);
   return holders;
 }
 
@@ -114,7 +130,7 @@ function vacancies(partitions: readonly Partition[], sharing: number): Partition
 }
 
 /** Fills the quotas round robin, which spreads each topic over the members. */
-function fill(holders: readonly Holder[], vacant: Partition[], sharing: number): void {
+function* fill(holders: readonly Holder[], vacant: Partition[], sharing: number): Steps<void> {
   const isUnfilled = ({ partitions, quota }: Holder) => partitions.length < quota;
   for (let open = holders.filter(isUnfilled); open.length > 0; open = open.filter(isUnfilled)) {
     for (const holder of open) {
@@ -123,6 +139,7 @@ function fill(holders: readonly Holder[], vacant: Partition[], sharing: number):
       const isDuplicate = sharing > 1 && holder.partitions.includes(partition);
       holder.partitions.push(isDuplicate ? exchange(partition, holders) : partition);
     }
+    yield;
   }
 }
 

@@ -1,3 +1,4 @@
+import { runToCompletion } from "../../../lib/async/pacer.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { NO_TARGET, type Target } from "../modern/assignment.ts";
@@ -22,7 +23,7 @@ function assign(
     subscribedTopicNames,
     assigned: previous.get(memberId) ?? NO_TARGET,
   }));
-  return assignSimple(members, topics, true);
+  return runToCompletion(assignSimple(members, topics, true));
 }
 
 const partitionsOf = (target: Target = NO_TARGET) =>
@@ -72,7 +73,7 @@ Deno.test("simple assignor: with different subscriptions, balances each topic am
       subscribedTopicNames: new Set(names),
       assigned: new Map([["t", new Set([1])]]),
     }));
-  const targets = assignSimple(members, [topic("t", 2), topic("u", 1)], false);
+  const targets = runToCompletion(assignSimple(members, [topic("t", 2), topic("u", 1)], false));
   assertEquals(members.map(({ memberId }) => partitionsOf(targets.get(memberId))), [
     ["t-1"],
     ["t-0", "u-0"],

@@ -45,6 +45,7 @@ export class StateChanges {
       { name, partitions: new Set(partitions.keys()) },
     ]));
     if (all.size === 0) return { records: [], response: null };
+    group.initializationStartMs = context.now();
     return this.begin(group, subtract(all, group.statePartitions.initialized));
   }
 
@@ -57,6 +58,17 @@ export class StateChanges {
     const group = this.lookup.findOrNew(groupId);
     group.checkDelete();
     return topics.size === 0 ? { records: [], response: null } : this.begin(group, topics);
+  }
+
+  /** Begins again with initialized partitions whose state has been lost. They stay assigned. */
+  beginRepair(groupId: string, topics: TopicEntries): Result<Initialization> {
+    return this.begin(this.lookup.require(groupId), topics);
+  }
+
+  /** Ensures that the next initialization has a higher state epoch than this one. */
+  skipStateEpoch(groupId: string, stateEpoch: number): void {
+    const group = this.lookup.require(groupId);
+    group.lastStateEpoch = Math.max(group.lastStateEpoch, stateEpoch);
   }
 
   /**
@@ -89,11 +101,11 @@ export class StateChanges {
     });
   }
 
-  /** Stops heartbeats from requesting an initialization for one heartbeat interval. */
+  /** Stops heartbeats from requesting an initialization until the failed one may be retried. */
   delayInitialization(groupId: string): void {
-    const { context, settings } = this.env;
-    const delayMs = settings.shareHeartbeatIntervalMs(groupId);
-    this.lookup.require(groupId).initializeAfterMs = context.now() + delayMs;
+    const group = this.lookup.require(groupId);
+    const intervalMs = this.env.settings.shareInitializeRetryIntervalMs;
+    group.initializeAfterMs = group.initializationStartMs + intervalMs;
   }
 
   /**

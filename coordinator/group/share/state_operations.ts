@@ -8,7 +8,7 @@
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import { mapInSteps, type Pacer } from "../../../lib/async/pacer.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
-import { KafkaError } from "../../../protocol/errors.ts";
+import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type {
   ShareGroupHeartbeatRequest,
@@ -16,19 +16,28 @@ import type {
 } from "../../../protocol/messages/76_share_group_heartbeat.ts";
 import type { CoordinatorResult } from "../../runtime/shard.ts";
 import {
+  type AttemptCheck,
   type SharePartitionKey,
   type ShareStatePersister,
   UNINITIALIZED_START_OFFSET,
 } from "../../share/persister.ts";
 import type { RequestOrigin } from "../group.ts";
 import type { GroupShard } from "../group_shard.ts";
-import type { Initialization } from "./state_changes.ts";
+import type { Initialization, StateChanges } from "./state_changes.ts";
 import type { TopicEntries, TopicEntry } from "./state_partitions.ts";
+
+/** The maximum number of summaries that a state check reads concurrently. */
+const CHECKED_PARTITIONS_MAX = 500;
+
+/** Records the intent of an initialization. It responds null if there is nothing to initialize. */
+type Begin = (state: StateChanges) => CoordinatorResult<GroupRecord, Initialization | null>;
 
 type Command<R> = (shard: GroupShard) => CoordinatorResult<GroupRecord, R>;
 
 /** Runs a command on one group's shard. */
 type Write = <R>(command: Command<R>) => Promise<R>;
+
+type PartitionsByTopic = Iterable<readonly [topicId: string, partitions: Iterable<number>]>;
 
 export interface ShareStateOperationsOptions {
   readonly write: <R>(groupId: string, command: Command<R>) => Promise<R>;
@@ -51,9 +60,10 @@ export type PartitionErrors = ReadonlyMap<string, ReadonlyMap<number, KafkaError
 export type DeletedTopics = ReadonlyMap<string, KafkaError | null>;
 
 export class ShareStateOperations {
-  /** The last operation of each group. Each has a waiting request or an entry in `initializing`. */
+  /** The last operation of each group. Each has a waiting request or an entry in a set below. */
   private readonly lastOperations = new Map<string, Promise<unknown>>();
   private readonly initializing = new Set<string>();
+  private readonly checking = new Set<string>();
 
   constructor(private readonly options: ShareStateOperationsOptions) {}
 
@@ -63,39 +73,110 @@ export class ShareStateOperations {
     request: ShareGroupHeartbeatRequest,
   ): Promise<ShareGroupHeartbeatResponse> {
     const { groupId } = request;
-    const { response, needsInitialization } = await this.options.write(
+    const { response, needsInitialization, needsStateCheck } = await this.options.write(
       groupId,
       ({ share }) => share.heartbeats.handle(origin, request),
     );
-    if (needsInitialization && !this.initializing.has(groupId)) void this.initialize(groupId);
+    if (needsInitialization) {
+      const failure = "failed to initialize share-partitions; a heartbeat will retry";
+      void this.inBackground(
+        this.initializing,
+        groupId,
+        failure,
+        (write) => this.initialize(groupId, write),
+      );
+    }
+    if (needsStateCheck) {
+      const failure = "failed to check the state of share-partitions; a heartbeat will retry";
+      void this.inBackground(
+        this.checking,
+        groupId,
+        failure,
+        (write) => this.repair(groupId, write),
+      );
+    }
     return response;
   }
 
-  private async initialize(groupId: string): Promise<void> {
-    this.initializing.add(groupId);
+  /** Does nothing if `running` already has the group. Logs an error with the message `failure`. */
+  private async inBackground(
+    running: Set<string>,
+    groupId: string,
+    failure: string,
+    run: (write: Write) => Promise<void>,
+  ): Promise<void> {
+    if (running.has(groupId)) return;
+    running.add(groupId);
     try {
-      await this.exclusively(groupId, async (write) => {
-        const begun = await write(({ share }) => share.state.beginInitialization(groupId));
-        if (begun === null) return;
-        const errors = await this.store(groupId, write, begun, () => UNINITIALIZED_START_OFFSET);
-        if (errors.size === 0) return;
-        await write(({ share }) => ({
-          records: [],
-          response: share.state.delayInitialization(groupId),
-        }));
-        throw firstError(errors.values().next().value);
-      });
+      await this.exclusively(groupId, run);
     } catch (error) {
-      const level = error instanceof KafkaError && error.errorName === "NOT_COORDINATOR"
-        ? "debug"
-        : "warn";
-      this.options.logger[level]("failed to initialize share-partitions; a heartbeat will retry", {
-        groupId,
-        error: String(error),
-      });
+      const level = hasName(error, "NOT_COORDINATOR") ? "debug" : "warn";
+      this.options.logger[level](failure, { groupId, error: String(error) });
     } finally {
-      this.initializing.delete(groupId);
+      running.delete(groupId);
     }
+  }
+
+  private async initialize(groupId: string, write: Write): Promise<void> {
+    let failure: unknown;
+    try {
+      const begin: Begin = (state) => state.beginInitialization(groupId);
+      const errors = await this.storeUnfenced(
+        groupId,
+        write,
+        begin,
+        () => UNINITIALIZED_START_OFFSET,
+      );
+      if (errors.size === 0) return;
+      failure = firstError(errors.values().next().value);
+    } catch (error) {
+      // A record that exceeds the batch size fails again. Other errors of the log are transient.
+      if (!hasName(error, "UNKNOWN_SERVER_ERROR")) throw error;
+      failure = error;
+    }
+    await write(({ share }) => withoutRecords(share.state.delayInitialization(groupId)));
+    throw failure;
+  }
+
+  /**
+   * Initializes partitions again if their state is gone. DeleteShareGroupState (86) has no epoch, so
+   * a request that was delayed in the network can delete newer state. Every fetch would then fail.
+   */
+  private async repair(groupId: string, write: Write): Promise<void> {
+    const { persister, pacer, image, logger } = this.options;
+    const initialized = await write(({ share }) =>
+      withoutRecords(share.initializedPartitions(groupId))
+    );
+    const lost = new Map<string, { name: string; partitions: Set<number> }>();
+    const check = async (key: SharePartitionKey) => {
+      const topic = image().topicsById.get(key.topicId);
+      if (topic === undefined) return;
+      const { stateEpoch, startOffset } = await persister.readSummary(key);
+      if (stateEpoch !== 0 || startOffset !== UNINITIALIZED_START_OFFSET) return;
+      const partitions = lost.get(topic.id)?.partitions ?? new Set<number>();
+      lost.set(topic.id, { name: topic.name, partitions: partitions.add(key.partition) });
+    };
+    let checks: Promise<void>[] = [];
+    for (const key of keysOf(groupId, partitionsOf(initialized))) {
+      if (checks.push(check(key)) < CHECKED_PARTITIONS_MAX) continue;
+      await Promise.all(checks);
+      checks = [];
+      await pacer.rest();
+    }
+    await Promise.all(checks);
+    if (lost.size === 0) return;
+    logger.warn("share-partitions have lost their state; applying share.auto.offset.reset", {
+      groupId,
+      topics: Array.from(lost.values(), ({ name }) => name).join(),
+    });
+    const begin: Begin = (state) => state.beginRepair(groupId, lost);
+    const errors = await this.storeUnfenced(
+      groupId,
+      write,
+      begin,
+      () => UNINITIALIZED_START_OFFSET,
+    );
+    if (errors.size > 0) throw firstError(errors.values().next().value);
   }
 
   /**
@@ -106,31 +187,70 @@ export class ShareStateOperations {
     groupId: string,
     topics: ReadonlyMap<string, TopicOffsets>,
   ): Promise<PartitionErrors> {
-    return this.exclusively(groupId, async (write) => {
+    return this.exclusively(groupId, (write) => {
       const entries: TopicEntries = new Map(
         topics.entries().map(([topicId, { name, offsets }]) => [
           topicId,
           { name, partitions: new Set(offsets.keys()) },
         ]),
       );
-      const begun = await write(({ share }) => share.state.beginAlter(groupId, entries));
-      if (begun === null) return new Map();
       const offsetOf = (key: SharePartitionKey) =>
         topics.get(key.topicId)!.offsets.get(key.partition)!;
-      return await this.store(groupId, write, begun, offsetOf);
+      return this.storeUnfenced(
+        groupId,
+        write,
+        (state) => state.beginAlter(groupId, entries),
+        offsetOf,
+      );
     });
+  }
+
+  /**
+   * An earlier group with the same ID may have left state with a higher epoch. If that fences the
+   * initialization, it is repeated above that epoch. A former coordinator cannot do so, because it
+   * cannot commit the new epoch.
+   */
+  private async storeUnfenced(
+    groupId: string,
+    write: Write,
+    begin: Begin,
+    startOffsetOf: (key: SharePartitionKey) => number,
+  ): Promise<PartitionErrors> {
+    const errors = await this.store(groupId, write, begin, startOffsetOf);
+    const fenced = errors.entries().map(([topicId, byPartition]) =>
+      [
+        topicId,
+        byPartition.keys().filter((index) => hasName(byPartition.get(index), "FENCED_STATE_EPOCH")),
+      ] as const
+    );
+    let highest = 0;
+    // A partition whose summary cannot be read is fenced again, and the caller gets that error.
+    await this.forEachPartition(groupId, fenced, async (key) => {
+      const { stateEpoch } = await this.options.persister.readSummary(key);
+      highest = Math.max(highest, stateEpoch);
+    });
+    if (highest === 0) return errors;
+    const beginAbove: Begin = (state) => {
+      state.skipStateEpoch(groupId, highest);
+      return begin(state);
+    };
+    return await this.store(groupId, write, beginAbove, startOffsetOf);
   }
 
   private async store(
     groupId: string,
     write: Write,
-    { stateEpoch, topics }: Initialization,
+    begin: Begin,
     startOffsetOf: (key: SharePartitionKey) => number,
   ): Promise<PartitionErrors> {
+    const begun = await write(({ share }) => begin(share.state));
+    if (begun === null) return new Map();
+    const { stateEpoch, topics } = begun;
+    const check = coordinatorCheck(write);
     const errors = await this.forEachPartition(
       groupId,
-      topics.entries().map(([topicId, { partitions }]) => [topicId, partitions]),
-      (key) => this.options.persister.initialize(key, stateEpoch, startOffsetOf(key)),
+      partitionsOf(topics),
+      (key) => this.options.persister.initialize(key, stateEpoch, startOffsetOf(key), check),
     );
     const succeeded = new Map<string, TopicEntry>();
     for (const [topicId, { name, partitions: all }] of topics) {
@@ -174,7 +294,7 @@ export class ShareStateOperations {
     const errors = await this.forEachPartition(
       groupId,
       begun.map((topicId) => [topicId, topicsById.get(topicId)?.partitions.keys() ?? []]),
-      (key) => this.options.persister.delete(key),
+      (key) => this.options.persister.delete(key, coordinatorCheck(write)),
     );
     const succeeded = new Set(begun).difference(errors);
     await write(({ share }) => share.state.completeDeletion(groupId, succeeded));
@@ -184,15 +304,12 @@ export class ShareStateOperations {
   /** Starts the calls incrementally, and waits for all of them even if some fail. */
   private async forEachPartition(
     groupId: string,
-    topics: Iterable<readonly [topicId: string, partitions: Iterable<number>]>,
+    topics: PartitionsByTopic,
     call: (key: SharePartitionKey) => Promise<void>,
   ): Promise<PartitionErrors> {
     const errors = new Map<string, Map<number, KafkaError>>();
-    const keys = Iterator.from(topics).flatMap(([topicId, partitions]) =>
-      Iterator.from(partitions).map((partition) => ({ groupId, topicId, partition }))
-    );
     const calls = await this.options.pacer.run(
-      mapInSteps(keys, (key) =>
+      mapInSteps(keysOf(groupId, topics), (key) =>
         call(key).catch((cause) => {
           const error = cause instanceof KafkaError
             ? cause
@@ -224,6 +341,29 @@ export class ShareStateOperations {
       if (this.lastOperations.get(groupId) === operation) this.lastOperations.delete(groupId);
     }
   }
+}
+
+function withoutRecords<R>(response: R): CoordinatorResult<GroupRecord, R> {
+  return { records: [], response, ephemeral: true };
+}
+
+/** Stops the persister's retries once another broker may be the group's coordinator. */
+function coordinatorCheck(write: Write): AttemptCheck {
+  return () => write(() => withoutRecords(undefined));
+}
+
+function partitionsOf(topics: TopicEntries): PartitionsByTopic {
+  return topics.entries().map(([topicId, { partitions }]) => [topicId, partitions]);
+}
+
+function* keysOf(groupId: string, topics: PartitionsByTopic): Generator<SharePartitionKey, void> {
+  for (const [topicId, partitions] of topics) {
+    for (const partition of partitions) yield { groupId, topicId, partition };
+  }
+}
+
+function hasName(error: unknown, name: ErrorName): boolean {
+  return error instanceof KafkaError && error.errorName === name;
 }
 
 function firstError(errors: ReadonlyMap<number, KafkaError> | undefined): KafkaError | null {

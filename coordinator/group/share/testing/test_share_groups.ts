@@ -24,7 +24,7 @@ export const GROUP_ID = "g";
 const ORIGIN = { clientId: "client", clientHost: "/127.0.0.1", version: 1 };
 
 /** More than the longest chain of promises in an operation. */
-const MICROTASKS_MAX = 100;
+const MICROTASKS_MAX = 150;
 
 export class TestShareGroups {
   readonly runtime: TestRuntime<GroupRecord>;
