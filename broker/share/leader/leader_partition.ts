@@ -200,11 +200,13 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
     if (--this.sessionCount === 0) this.schedule();
   }
 
-  /** Called by each fetch before it acquires. */
-  markUsed(nowMs: number): void {
+  /** Called by each fetch before it acquires. Returns whether it has started a verification. */
+  markUsed(nowMs: number): boolean {
     const wasIdle = this.waiting.size === 0 && nowMs - this.lastUsedMs > UNVERIFIED_IDLE_MS_MAX;
     this.lastUsedMs = nowMs;
-    if (wasIdle && this.loaded !== null && !this.isVerifying) void this.verify(this.loaded);
+    if (!wasIdle || this.loaded === null || this.isVerifying) return false;
+    void this.verify(this.loaded);
+    return true;
   }
 
   /** A group that was deleted and created again can have the same state epoch, but no start offset. */

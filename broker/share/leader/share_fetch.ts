@@ -33,6 +33,11 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
   private readonly bytesMin: number;
   /** The partitions whose records were left for later, and their size if `bytesMin` needs it. */
   private readonly deferred = new Map<SessionPartition, number>();
+  /**
+   * The partitions with records whose verification this fetch has started, or null if there were
+   * none. It waits for all of them, or else the one with the fastest coordinator would always win.
+   */
+  private verifying: LeaderPartition[] | null = null;
   private readonly watched: LeaderPartition[] = [];
   private isWaitOver = false;
   private onWaitOver: (() => void) | null = null;
@@ -90,18 +95,26 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
   private *scan(mayWait: boolean): Steps<void> {
     const { ordered } = this.session;
     const nowMs = this.context.services.clock.monotonic();
-    const ready: SessionPartition[] = [];
+    const candidates: SessionPartition[] = [];
     for (let i = 0; i < ordered.length && this.mayAcquire; i++) {
       const partition = ordered[(i + this.request.shareSessionEpoch) % ordered.length];
       const source = this.resolve(partition);
       if (source !== null) {
         source.stats.fetches++;
-        source.markUsed(nowMs);
+        const wasIdle = source.markUsed(nowMs);
         if (source.hasRecords) {
-          if (mayWait && (source.isVerifying || source.isServing)) this.deferred.set(partition, 0);
-          else ready.push(partition);
+          candidates.push(partition);
+          if (mayWait && wasIdle) (this.verifying ??= []).push(source);
         }
       }
+      yield;
+    }
+    const ready: SessionPartition[] = [];
+    for (const partition of candidates) {
+      const { source } = partition;
+      const isBusy = this.verifying !== null || source?.isVerifying || source?.isServing;
+      if (mayWait && isBusy) this.deferred.set(partition, 0);
+      else ready.push(partition);
       yield;
     }
     if (!mayWait || this.bytesMin <= 1) return yield* this.acquireFrom(ready);
@@ -251,12 +264,19 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
     const current = this.resolve(partition);
     if (current === null) return this.complete();
     if (current !== source) return this.watch(current);
-    if (this.bytesMin <= 1) yield* this.acquireFrom([partition]);
-    else {
+    if (this.bytesMin > 1) {
       this.defer(partition);
-      if (this.hasMinBytes) yield* this.acquireDeferred();
-    }
+      if (this.isVerified() && this.hasMinBytes) yield* this.acquireDeferred();
+    } else if (this.verifying !== null) {
+      this.deferred.set(partition, 0);
+      if (this.isVerified()) yield* this.acquireDeferred();
+    } else yield* this.acquireFrom([partition]);
     if (this.deliveries.size > 0 || this.errors.size > errorCount) this.complete();
+  }
+
+  private isVerified(): boolean {
+    while (this.verifying?.at(-1)?.isVerifying === false) this.verifying.pop();
+    return (this.verifying?.length ?? 0) === 0;
   }
 
   /** Ends the wait. */

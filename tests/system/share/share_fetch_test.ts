@@ -201,3 +201,27 @@ Deno.test("share fetch: a client over its quota acquires nothing", async () => {
   assertEquals(second.responses, []);
   assertEquals(await (await node.member("c")).ranges(), ["1-1#1"]);
 });
+
+Deno.test("share fetch: after a pause, the partition that is verified first does not starve the others", async () => {
+  await using node = await ShareNode.start({ partitions: 2 });
+  const { services: { sharePersister, shareLeader }, topicId, admin } = node;
+  await sharePersister.initialize({ ...node.key, partition: 1 }, 1, 0);
+  const member = await node.member("slow");
+  const topics = [{ topicId, partitions: [{ partitionIndex: 0 }, { partitionIndex: 1 }] }];
+  await member.request({ topics, maxWaitMs: 0 });
+  const sources = [...shareLeader.partitions.all()];
+  await waitUntil(() => sources.every(({ loaded }) => loaded !== null));
+  for (const partition of [0, 1]) await produceBatch(admin, "t", batchOf(["a"]), { partition });
+  const remoteCoordinator = Promise.withResolvers<void>();
+  const readSummary = sharePersister.readSummary.bind(sharePersister);
+  sharePersister.readSummary = async (key) => {
+    if (key.partition === 1) await remoteCoordinator.promise;
+    return readSummary(key);
+  };
+  for (const source of sources) source["lastUsedMs"] = -Infinity;
+  const fetching = member.request();
+  await waitUntil(() => sources.filter(({ isVerifying }) => isVerifying).length === 1);
+  remoteCoordinator.resolve();
+  const { responses: [{ partitions }] } = await fetching;
+  assertEquals(partitions.map(({ acquiredRecords }) => acquiredRecords.length), [1, 1]);
+});
