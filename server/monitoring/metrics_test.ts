@@ -5,6 +5,8 @@ import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import { ShareGroupHeartbeat } from "../../protocol/messages/76_share_group_heartbeat.ts";
+import { StreamsGroupHeartbeat } from "../../protocol/messages/88_streams_group_heartbeat.ts";
+import { joinFields, topologyOf } from "../../coordinator/group/streams/testing/topologies.ts";
 import {
   batchOf,
   fetchPartitions,
@@ -172,6 +174,19 @@ Deno.test("metrics: consumer lag is the end offset minus the committed offset", 
   });
   assertEquals(metrics.family("kafka_consumergroup_members"), { '{consumergroup="g"}': 0 });
   assertEquals(metrics.value("kafka_coordinator_group_groupmetadatamanager_numgroupsempty"), 1);
+});
+
+Deno.test("metrics: streams groups are counted by state, with their rebalances", async () => {
+  await using observed = await observedNode();
+  const { client, scrape } = observed;
+  await createTopic(client, "a");
+  await commit(client, "g", [0]);
+  const join = joinFields("m", topologyOf({ sourceTopics: ["absent"] }));
+  await client.request(StreamsGroupHeartbeat, 0, { groupId: "g", ...join });
+  const metrics = await scrape();
+  const prefix = "kafka_server_group_coordinator_metrics_streams_group";
+  const series = ['count{state="NotReady"}', 'count{state="Empty"}', "rebalance_count_total"];
+  assertEquals(series.map((name) => metrics.value(`${prefix}_${name}`)), [1, 0, 1]);
 });
 
 Deno.test("metrics: share groups are counted by state, with their rebalances", async () => {

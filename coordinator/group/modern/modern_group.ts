@@ -27,7 +27,7 @@ export interface ModernMember {
 }
 
 /** The initial group epoch and assignment epoch. */
-const FIRST_EPOCH = 1;
+export const FIRST_EPOCH = 1;
 
 /** How long a group's view of its topics stays valid unless a refresh is requested. */
 const METADATA_REFRESH_INTERVAL_MS = 0x7fffffff;

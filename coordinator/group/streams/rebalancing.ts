@@ -4,6 +4,7 @@ import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { GroupEnvironment } from "../group_store.ts";
 import { appendTargetRecords, updateGroupEpoch } from "../modern/epochs.ts";
 import type { MetadataHasher } from "../modern/metadata_hash.ts";
+import { FIRST_EPOCH } from "../modern/modern_group.ts";
 import type { StreamsMember } from "./member.ts";
 import { type AssignmentInputs, epochRecord, TARGET_FORMAT } from "./records.ts";
 import { assignTasks } from "./sticky_assignor.ts";
@@ -86,7 +87,9 @@ export class Rebalancing {
     const { groupId, assignmentEpoch: targetEpoch } = group;
     if (group.isEmpty) this.startInitialDelay(groupId);
     if (this.env.context.timers.has(initialDelayKey(groupId))) {
-      return { targetEpoch, target: NO_TARGET_TASKS, delay: delayedBy("initial rebalance delay") };
+      const delay = delayedBy("initial rebalance delay");
+      // An interrupted deletion leaves an assignment epoch of -1, which would tell the member to leave.
+      return { targetEpoch: Math.max(targetEpoch, FIRST_EPOCH), target: NO_TARGET_TASKS, delay };
     }
     const target = group.targetOf(member.memberId) ?? NO_TARGET_TASKS;
     if (targetEpoch >= groupEpoch) return { targetEpoch, target };

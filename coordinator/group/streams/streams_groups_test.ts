@@ -228,3 +228,29 @@ Deno.test("streams group: a classic group that took its ID replaces it, and its 
   test.restart();
   assertEquals([...test.group.members.keys()], ["new"]);
 });
+
+Deno.test("streams group: a consumer group that took its ID replaces it, and its records get tombstones", () => {
+  const { test, join } = setUp();
+  join("old");
+  const consumer = groupRecords.record("ConsumerGroupMetadata", { groupId: "group" }, { epoch: 2 });
+  test.runtime.records.push(consumer);
+  test.restart();
+  test.advance(0);
+  assertEquals(rejection(() => join("new")), "GROUP_ID_NOT_FOUND");
+  test.compact();
+  const live = test.runtime.records.filter(({ value }) => value !== null).map(({ type }) => type);
+  assertEquals(live.filter((type) => !type.startsWith("ConsumerGroup")), []);
+});
+
+Deno.test("streams group: a member can join a group whose deletion was interrupted", () => {
+  for (const written of [1, 2]) {
+    const { test, join, beat } = setUp({ "group.streams.initial.rebalance.delay.ms": "3000" });
+    join("a");
+    beat("a", { memberEpoch: -1 });
+    test.runtime.records.push(...test.group.tombstones().slice(0, written));
+    test.restart();
+    assertEquals(join("a").memberEpoch, 1);
+    test.advance(3_000);
+    assertEquals(beat("a").activeTasks, tasks(0, 1));
+  }
+});
