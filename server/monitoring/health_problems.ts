@@ -122,7 +122,7 @@ function* deadLetterProblems({ deadLetters }: HealthFacts): Iterable<Problem> {
     values: { partitions },
     problem: `Dead letters of ${
       pluralize(partitions, "share-partition")
-    } cannot be written (${cause}).`,
+    } cannot be written. Cause: ${cause}`,
     remedy:
       "Fix the dead-letter topic, or remove errors.deadletterqueue.topic.name from the group. " +
       "Until then, the group stalls once its in-flight window is full.",

@@ -18,6 +18,7 @@ import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.t
 import { routePath } from "../../../services/http/router.ts";
 import { RestProxy } from "../../../services/proxy/proxy.ts";
 import { openRegistryApp } from "../../../services/registry/http/app.ts";
+import { deadLetter } from "../../../broker/share/dead_letters/letters.ts";
 import { HttpNode, type Reply } from "./http_node.ts";
 import { assertNoSecret, encode, hasSecret, SECRET } from "./secret.ts";
 import { LoopDeadline } from "../../../lib/testing/wait.ts";
@@ -337,6 +338,17 @@ Deno.test("masking: a dead letter keeps the masks of its origin, and can be repl
     JSON.parse((await fixture.consume({ topics: ["scratch"] }, "json")).text)[0].value,
     100,
   );
+});
+
+Deno.test("masking: the copy in a share group's dead letter keeps the masks of its source", async () => {
+  await using fixture = await start();
+  await fixture.createTopics("dlq.jobs");
+  const origin = { groupId: "g", topic: "orders-retry", partition: 0 };
+  const range = { firstOffset: 0, lastOffset: 0, deliveryCount: 1, cause: "rejected" } as const;
+  const copy = { key: null, value: encode(`{"pan":"${SECRET}"}`), headers: [] };
+  await fixture.produce("dlq.jobs", { ...deadLetter(origin, 0, range, copy), timestamp: 1 });
+  assertMatch((await fixture.call("GET", "/api/v1/topics/dlq.jobs/records")).text, /\*\*\*/);
+  assertEquals((await fixture.consume({ topics: ["dlq.jobs"] })).status, 403);
 });
 
 Deno.test("masking: a caller cannot rename a masked field by writing to _schemas", async () => {

@@ -72,6 +72,11 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     message: `未结束的事务阻塞了 ${partitionCount(values)}的上传。`,
     remedy: "请等待事务结束或超时，或在“客户端 → 事务”中中止它。",
   }),
+  deadLettersBlocked: (values, english) => ({
+    message: `${partitionCount(values)}的死信无法写入。${causeOf(english)}`,
+    remedy:
+      "请修复死信主题，或从共享组中移除 errors.deadletterqueue.topic.name。在此之前，该组会在在途窗口占满后停滞。",
+  }),
   nodeAway: ({ id }) => ({
     message: "该节点已离线。",
     remedy: `请启动它；如已永久移除，请运行“takhin cluster unregister ${id}”。`,
