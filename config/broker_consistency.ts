@@ -50,19 +50,6 @@ export function requireConsistent(config: BrokerConfig): void {
   requireOrder(config);
   requireLogValues(config);
   requireConnectionLimits(config);
-  requireShareAssignor(config);
-}
-
-/** The names of the built-in assignor of share groups. */
-const SHARE_ASSIGNORS = ["simple", "org.apache.kafka.coordinator.group.assignor.SimpleAssignor"];
-
-function requireShareAssignor(config: BrokerConfig): void {
-  const names = config.list("group.share.assignors");
-  if (names.length === 1 && SHARE_ASSIGNORS.includes(names[0])) return;
-  fail(
-    "group.share.assignors",
-    `"${names.join()}" is not supported; set it to simple or remove it`,
-  );
 }
 
 /** The broker keys that provide topic defaults. */

@@ -31,15 +31,6 @@ Deno.test("requireConsistent: the heartbeat interval must be less than the sessi
   assertEquals(rejectedKey(values), "group.consumer.heartbeat.interval.ms");
 });
 
-Deno.test("requireConsistent: share groups need exactly one assignor, the built-in one", () => {
-  const key = "group.share.assignors";
-  const className = "org.apache.kafka.coordinator.group.assignor.SimpleAssignor";
-  check({ [key]: className });
-  for (const value of ["com.example.Assignor", `simple,${className}`]) {
-    assertEquals(rejectedKey({ [key]: value }), key);
-  }
-});
-
 Deno.test("requireConsistent: retention must be at least 1 ms or unlimited", () => {
   assertEquals(rejectedKey({ "log.retention.ms": "0" }), "log.retention.ms");
   assertEquals(rejectedKey({ "log.retention.minutes": "0" }), "log.retention.minutes");

@@ -153,7 +153,6 @@ export const MAX_INT = 2147483647;
 export const UNUSED = {
   threads: "Takhin has no such thread pool to size.",
   jvm: "Takhin does not run on the JVM, so Java classes and runtime settings do not apply.",
-  shareGroups: "Share groups are not implemented yet.",
   assertions: "Nodes obtain OAuth tokens with a client ID and secret, not with assertions.",
   tickets: "The Kerberos library obtains a ticket when authentication needs one.",
   tokenRenewal: "Tokens and signing keys are fetched when authentication needs them.",

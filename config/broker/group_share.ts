@@ -5,6 +5,7 @@ export const GROUP_SHARE_CONFIGS = {
   "group.share.assignors": list("simple", {
     doc: "Server-side assignor for share groups. The only one is simple.",
     nonEmpty: true,
+    ...safeToIgnore("Share groups always use the simple assignor."),
   }),
   "group.share.max.size": int(200, {
     doc: "Maximum number of members in a share group.",
