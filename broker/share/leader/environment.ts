@@ -47,7 +47,7 @@ export class ShareEnvironment {
 
   constructor(readonly options: ShareLeaderOptions) {
     this.queue = new WorkQueue(options.pacer, (error) => this.logUnexpected(error));
-    this.stateReads = new ConcurrencyLimit(STATE_READS_MAX, this.queue);
+    this.stateReads = new ConcurrencyLimit(STATE_READS_MAX, options.pacer);
     this.configs = new ShareGroupConfigs(options.config);
   }
 
@@ -63,7 +63,7 @@ export class ShareEnvironment {
     const disk = parentPath(log.directory);
     let limit = this.diskLoads.get(disk);
     if (limit === undefined) {
-      this.diskLoads.set(disk, limit = new ConcurrencyLimit(DISK_LOADS_MAX, this.queue));
+      this.diskLoads.set(disk, limit = new ConcurrencyLimit(DISK_LOADS_MAX, this.options.pacer));
     }
     return limit;
   }

@@ -37,12 +37,13 @@ export class WorkQueue {
   }
 }
 
-/** Limits the number of concurrent operations. The others start in order, through the work queue. */
-export class ConcurrencyLimit implements Task {
+/** Limits the number of concurrent operations. The others start in order. */
+export class ConcurrencyLimit {
   private readonly waiting = new Set<() => void>();
   private running = 0;
+  private isStarting = false;
 
-  constructor(private readonly max: number, private readonly queue: WorkQueue) {}
+  constructor(private readonly max: number, private readonly pacer: Pacer) {}
 
   async whenFree<T>(operation: () => Promise<T>): Promise<T> {
     if (this.running < this.max && this.waiting.size === 0) this.running++;
@@ -51,18 +52,20 @@ export class ConcurrencyLimit implements Task {
       return await operation();
     } finally {
       this.running--;
-      // Operations that complete without I/O would otherwise all run in one chain of microtasks.
-      if (this.waiting.size > 0) this.queue.add(this);
+      if (this.waiting.size > 0 && !this.isStarting) void this.startWaiting();
     }
   }
 
-  *run(): Steps<void> {
+  /** Operations that complete without I/O would otherwise all run in one chain of microtasks. */
+  private async startWaiting(): Promise<void> {
+    this.isStarting = true;
+    await this.pacer.rest();
+    this.isStarting = false;
     for (const start of this.waiting) {
       if (this.running >= this.max) return;
       this.waiting.delete(start);
       this.running++;
       start();
-      yield;
     }
   }
 }

@@ -1,4 +1,7 @@
 /** ShareFetch and ShareAcknowledge on a real node: sessions, waiting, and the start offset. */
+import { SESSION_PARTITIONS_MAX } from "../../../broker/share/leader/sessions.ts";
+import { ShareFetchOperation } from "../../../broker/share/leader/share_fetch.ts";
+import { patchMethod } from "../../../lib/testing/patches.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
@@ -224,4 +227,59 @@ Deno.test("share fetch: after a pause, the partition that is verified first does
   remoteCoordinator.resolve();
   const { responses: [{ partitions }] } = await fetching;
   assertEquals(partitions.map(({ acquiredRecords }) => acquiredRecords.length), [1, 1]);
+});
+
+Deno.test("waiting share fetches: an append wakes only as many as can acquire records", async () => {
+  await using node = await ShareNode.start();
+  const members = await Promise.all(Array.from({ length: 50 }, (_, i) => node.member(`${i}`)));
+  const fetches = members.map((member) => member.ranges({ maxRecords: 1, shareAcquireMode: 1 }));
+  await node.untilWaiting(members.length);
+  let wakeups = 0;
+  const restore = patchMethod(ShareFetchOperation, "serve", (original) =>
+    function (source) {
+      wakeups++;
+      return original.call(this, source);
+    })();
+  try {
+    await produce(node, "a", "b");
+    await node.untilWaiting(members.length - 2);
+  } finally {
+    restore();
+  }
+  assertEquals(wakeups, 2);
+  await produce(node, ...Array<string>(members.length - 2).fill("x"));
+  assertEquals(new Set((await Promise.all(fetches)).flat()).size, members.length);
+});
+
+Deno.test("share fetch: MaxRecords applies to all partitions together, and their order rotates", async () => {
+  await using node = await ShareNode.start({ partitions: 2 });
+  await node.services.sharePersister.initialize({ ...node.key, partition: 1 }, 1, 0);
+  const member = await node.member("a");
+  const partitions = [{ partitionIndex: 0 }, { partitionIndex: 1 }];
+  await member.request({ topics: [{ topicId: node.topicId, partitions }], maxWaitMs: 0 });
+  await waitUntil(() => node.services.shareLeader.partitions.all().every((each) => each.loaded));
+  for (const partition of [0, 1]) {
+    await produceBatch(node.admin, "t", batchOf(["a", "b", "c"]), { partition });
+  }
+  const fetch = async (maxRecords: number) => {
+    const options = { topics: [], maxRecords, shareAcquireMode: 1, maxWaitMs: 0 };
+    const { responses: [{ partitions }] } = await member.request(options);
+    return partitions.flatMap(({ partitionIndex, acquiredRecords }) =>
+      acquiredRecords.map((each) => `${partitionIndex}: ${each.firstOffset}-${each.lastOffset}`)
+    ).sort();
+  };
+  assertEquals([await fetch(1), await fetch(1)], [["1: 0-0"], ["0: 0-0"]]);
+  assertEquals(await fetch(3), ["0: 1-1", "1: 1-2"]);
+});
+
+Deno.test("share sessions: one with too many partitions is closed", async () => {
+  await using node = await ShareNode.start();
+  const partitions = Array.from({ length: SESSION_PARTITIONS_MAX + 1 }, (_, partitionIndex) => (
+    { partitionIndex }
+  ));
+  const member = await node.member("a");
+  const { error } = await member.fetch({ topics: [{ topicId: node.topicId, partitions }] });
+  assertEquals(error, "SHARE_SESSION_LIMIT_REACHED");
+  const { sessions } = node.services.shareLeader;
+  await waitUntil(() => sessions.size === 0 && sessions.partitionCount === 0);
 });
