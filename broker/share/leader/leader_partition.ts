@@ -42,6 +42,8 @@ const COUNTED_BYTES_MAX = 0x7fffffff;
 export interface WaitingShareFetch {
   /** Called when the share-partition may have records for the fetch, or has been unloaded. */
   serve(source: LeaderPartition): Steps<void>;
+  /** Called when the share-partition has been verified, even if it has no records. */
+  onVerified(): void;
 }
 
 export interface ByteLimits {
@@ -221,6 +223,7 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
       logger.debug("failed to verify share-partition state", { ...key, error: String(error) });
     }
     this.isVerifying = false;
+    for (const fetch of this.waiting) fetch.onVerified();
     this.schedule();
   }
 

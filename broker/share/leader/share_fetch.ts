@@ -274,6 +274,11 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
     if (this.deliveries.size > 0 || this.errors.size > errorCount) this.complete();
   }
 
+  onVerified(): void {
+    if (this.verifying === null || this.verifying.length === 0 || !this.isVerified()) return;
+    for (const { source } of this.deferred.keys()) source?.wake();
+  }
+
   private isVerified(): boolean {
     while (this.verifying?.at(-1)?.isVerifying === false) this.verifying.pop();
     return (this.verifying?.length ?? 0) === 0;

@@ -283,3 +283,28 @@ Deno.test("share sessions: one with too many partitions is closed", async () => 
   const { sessions } = node.services.shareLeader;
   await waitUntil(() => sessions.size === 0 && sessions.partitionCount === 0);
 });
+
+Deno.test("share fetch: continues if the partition that is verified last has lost its records", async () => {
+  await using node = await ShareNode.start({ partitions: 2 });
+  const { services: { sharePersister, shareLeader }, topicId, admin } = node;
+  await sharePersister.initialize({ ...node.key, partition: 1 }, 1, 0);
+  const [member, other] = [await node.member("slow"), await node.member("other")];
+  const topics = [{ topicId, partitions: [{ partitionIndex: 1 }] }];
+  for (const each of [member, other]) await each.request({ topics, maxWaitMs: 0 });
+  await member.request({ maxWaitMs: 0 });
+  const sources = [...shareLeader.partitions.all()];
+  await waitUntil(() => sources.every(({ loaded, isVerifying }) => loaded && !isVerifying));
+  for (const partition of [0, 1]) await produceBatch(admin, "t", batchOf(["a"]), { partition });
+  const remoteCoordinator = Promise.withResolvers<void>();
+  const readSummary = sharePersister.readSummary.bind(sharePersister);
+  sharePersister.readSummary = async (key) => {
+    if (key.partition === 1) await remoteCoordinator.promise;
+    return readSummary(key);
+  };
+  for (const source of sources) source["lastUsedMs"] = -Infinity;
+  const fetching = member.ranges();
+  await waitUntil(() => sources.filter(({ isVerifying }) => isVerifying).length === 1);
+  assertEquals(await other.ranges({ topics, maxWaitMs: 0 }), ["0-0#1"]);
+  remoteCoordinator.resolve();
+  assertEquals(await fetching, ["0-0#1"]);
+});
