@@ -1,10 +1,13 @@
 /** Reads the start offsets of share-partitions, and computes their lag from the leaders' offsets. */
+import { NO_LEADER, partitionOf } from "../../../cluster/image/metadata_image.ts";
+import { SHARE_GROUP_STATE_TOPIC } from "../../../config/internal_topics.ts";
 import {
   DeliveryState,
   type SharePartitionKey,
   type StateSummary,
   type StoredState,
 } from "../../../coordinator/share/persister.ts";
+import { coordinatorKey } from "../../../coordinator/share/state/keys.ts";
 import { forEachInSteps } from "../../../lib/async/pacer.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { RequestContext } from "../../dispatch/api_handler.ts";
@@ -49,6 +52,7 @@ export async function readShareOffsets(
   const started: Summarized[] = [];
   await mapAsyncInSteps(context, lookups, (lookup) =>
     reportingErrors(lookup, async () => {
+      requireCoordinator(context.services, lookup.key);
       const summary = await sharePersister.readSummary(lookup.key);
       lookup.result.startOffset = summary.startOffset;
       lookup.result.leaderEpoch = summary.leaderEpoch;
@@ -67,6 +71,17 @@ export async function readShareOffsets(
         ? unfinishedRecords(await sharePersister.read(key, NO_LEADER_EPOCH), range)
         : Math.max(0, range.end - Math.max(startOffset, range.start) - deliveryCompleteCount);
     }));
+}
+
+/** The persister would retry for many seconds, and so delay the offsets of all other partitions. */
+function requireCoordinator({ shareCoordinator, image }: Services, key: SharePartitionKey): void {
+  const index = shareCoordinator.partitionOf(coordinatorKey(key));
+  if (index === undefined) return;
+  if (partitionOf(image, SHARE_GROUP_STATE_TOPIC, index)?.leader !== NO_LEADER) return;
+  throw new KafkaError(
+    "COORDINATOR_NOT_AVAILABLE",
+    `Partition ${SHARE_GROUP_STATE_TOPIC}-${index} has no leader.`,
+  );
 }
 
 async function reportingErrors({ result }: OffsetLookup, read: () => Promise<void>): Promise<void> {
