@@ -176,3 +176,11 @@ groups:
         annotations:
           summary: "Consumer group {{ $labels.consumergroup }} is stalled on topic {{ $labels.topic }}."
           action: "A consumer may be stuck on a record that it cannot process. Inspect the record at the committed offset."
+
+      - alert: TakhinDeadLettersBlocked
+        expr: takhin_share_dead_letter_blocked_partitions > 0
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot write dead letters, so share groups will stall."
+          action: "The node's /health has the cause. Fix the dead-letter topic, or remove it from the group's config."

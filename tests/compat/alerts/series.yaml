@@ -136,3 +136,9 @@ TakhinGroupStands:
     'kafka_consumergroup_lag_sum{instance="a",consumergroup="h",topic="t"}': "5x40"
     'kafka_consumergroup_current_offset{instance="a",consumergroup="h",topic="t",partition="0"}': "100x40"
     'kafka_consumergroup_members{instance="a",consumergroup="h"}': "0x40"
+
+TakhinDeadLettersBlocked:
+  fires:
+    'takhin_share_dead_letter_blocked_partitions{instance="a"}': "1x20"
+  silent:
+    'takhin_share_dead_letter_blocked_partitions{instance="a"}': "1x2 0x18"

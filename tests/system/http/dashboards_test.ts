@@ -74,6 +74,8 @@ Deno.test("every metric that the dashboards and alerts query is exported", async
   const names = new Set([...values.keys()].map((series) => /^\w+/.exec(series)![0]));
   // This one has series only during an outage; outage_test.ts checks its name.
   names.add("takhin_consumergroup_lag_unknown_partitions");
+  // This one has series only in a cluster with share groups; share_groups_test.ts checks its name.
+  names.add("takhin_share_dead_letter_blocked_partitions");
   const missing = (expected: readonly string[]) => expected.filter((name) => !names.has(name));
   assertEquals(missing(STRIMZI).filter((name) => name !== "process_open_fds"), []);
   for (const path of ["deploy/prometheus/takhin.rules.yml", "deploy/grafana/takhin.json"]) {
