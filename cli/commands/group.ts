@@ -37,7 +37,7 @@ import { CONNECT_OPTIONS, withCluster, withMonitoredCluster } from "../connectio
 import { printable } from "../../lib/text/printable.ts";
 import { printError, printLine } from "../format/output.ts";
 import { type Cell, table } from "../format/table.ts";
-import { printShareStatus, shareStatus } from "./share_group.ts";
+import { printShareStatus, shareStatus, shareUnavailableError } from "./share_group.ts";
 
 /**
  * Parses an option's comma-separated values into Kafka's spelling. Throws `ArgumentError` for an
@@ -284,10 +284,9 @@ export const groupDescribe: Command = {
         else printPartitions(status.partitions);
         printTopology(description);
       }
+      const errorOf = "inFlight" in status ? shareUnavailableError : partitionsUnavailableError;
       return reportIncomplete(
-        status.unavailablePartitions.map(({ topic, partitions }) =>
-          partitionsUnavailableError(topic, partitions)
-        ),
+        status.unavailablePartitions.map(({ topic, partitions }) => errorOf(topic, partitions)),
       );
     });
   },

@@ -1,5 +1,6 @@
 import { ClusterClient } from "../../client/cluster.ts";
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 import { DeleteRecords } from "../../protocol/messages/21_delete_records.ts";
 import {
   addTopic,
@@ -9,19 +10,25 @@ import {
   QUICK_GROUPS,
   readAll,
 } from "../../tests/support/group_fixtures.ts";
+import { kafkaJs } from "../../tests/support/kafkajs.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
 import { run } from "../testing/run.ts";
 
 const HOUR_MS = 3_600_000;
 
 async function start() {
-  const node = await TestBroker.start(QUICK_GROUPS);
+  const node = await TestBroker.start({
+    ...QUICK_GROUPS,
+    "transaction.state.log.num.partitions": "1",
+    "takhin.encryption.keys": `a=${new Uint8Array(32).toBase64()}`,
+  });
   const address = `127.0.0.1:${node.port}`;
   const client = new ClusterClient({ bootstrapServers: address });
-  await addTopic(client, "jobs", 2);
+  await addTopic(client, "jobs", 2, { "takhin.encryption": "true" });
   await addTopic(client, "dlq.jobs");
   return {
     client,
+    address,
     replay: (...args: string[]) => run("group", "replay", "workers", ...args, "-b", address),
     async [Symbol.asyncDispose]() {
       client.close();
@@ -92,4 +99,23 @@ Deno.test("group replay: without the source record, it uses the copy or reports 
   assertMatch(err, /3 dead letters cannot be replayed/);
   assertEquals(await readAll(client, "jobs", 4, 1), ["job-1", "old-3"]);
   assertEquals((await replay(...EXECUTE)).code, 0);
+});
+
+Deno.test("group replay: it stops at a record of an open transaction, and skips it after an abort", async () => {
+  await using test = await start();
+  const { client, replay } = test;
+  const producer = kafkaJs(test.address, 10).producer({ transactionalId: "t", idempotent: true });
+  await producer.connect();
+  try {
+    const transaction = await producer.transaction();
+    await transaction.send({ topic: "jobs", messages: [{ value: "job-0", partition: 1 }] });
+    await append(client, "dlq.jobs", [deadLetter(of(0), "job-0")]);
+    assertMatch((await replay(...EXECUTE)).err, /an open transaction\nThe replay stops/);
+    await transaction.abort();
+  } finally {
+    await producer.disconnect();
+  }
+  await waitUntil(async () => /an aborted transaction/.test((await replay(...EXECUTE)).err));
+  assertEquals((await replay(...EXECUTE)).code, 0);
+  assertEquals(await readAll(client, "jobs", 1, 1), []);
 });

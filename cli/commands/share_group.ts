@@ -11,7 +11,7 @@ import {
   readGroup,
 } from "../../client/availability.ts";
 import { LATEST } from "../../client/consumer/reader.ts";
-import { ErrorCode } from "../../protocol/errors.ts";
+import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { printError, printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
 
@@ -72,6 +72,14 @@ export async function shareStatus(
     inFlight: ranges,
     inFlightUnknown: unknown,
   };
+}
+
+export function shareUnavailableError(topic: string, partitions: readonly number[]): KafkaError {
+  const names = partitions.map((partition) => partitionName(topic, partition));
+  return new KafkaError(
+    "LEADER_NOT_AVAILABLE",
+    `The leader or the share coordinator is unavailable for ${names.join(", ")}`,
+  );
 }
 
 function printInFlight({ inFlight, inFlightUnknown }: ShareStatus): void {

@@ -4,6 +4,14 @@ import {
   createGrpcTransport,
   createGrpcWebTransport,
 } from "@connectrpc/connect-node";
+import {
+  acquire,
+  addTopic,
+  append,
+  job,
+  joinStreams,
+  QUICK_GROUPS,
+} from "../../../tests/support/group_fixtures.ts";
 import { TestBroker } from "../../../tests/support/test_broker.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { readTestText, testdataPath } from "../../../lib/testing/testdata.ts";
@@ -170,4 +178,21 @@ Deno.test("grpc: a JSON request that is not UTF-8 is rejected", async () => {
     body: Uint8Array.from(json, (c) => c.charCodeAt(0)),
   });
   assertEquals((await response.json()).code, "invalid_argument");
+});
+
+Deno.test("grpc: a group's details have its in-flight records, or its topology and tasks", async () => {
+  await using api = await start(QUICK_GROUPS);
+  const open = () => api.node.broker.serviceHost.internalClient("test");
+  using client = open();
+  await addTopic(client, "jobs");
+  await append(client, "jobs", [job(0), job(1)]);
+  await using held = await acquire(open, "workers", "jobs", 2);
+  await joinStreams(client, "app", ["jobs"]);
+  const groups = createClient(GroupService, api.transports.connect);
+  const { inFlight } = (await groups.getGroup({ group: "workers" })).share!;
+  assertEquals([inFlight.at(-1)!.lastOffset, inFlight[0].memberId], [1n, held.consumer.memberId]);
+  const { topology, memberDetails: [{ streams }] } = await groups.getGroup({ group: "app" });
+  assertEquals([topology!.subtopologies[0].sourceTopics, streams!.activeTasks], [["jobs"], [
+    "0_0",
+  ]]);
 });

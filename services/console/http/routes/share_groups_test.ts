@@ -59,6 +59,7 @@ Deno.test("share groups: lag omits finished records, and time lag starts at the 
   const metrics = await ScrapedMetrics.from(api.node.broker.httpUrl!);
   assertEquals(Object.values(metrics.family("kafka_consumergroup_lag")), [3]);
   assertEquals(Object.values(metrics.family("kafka_consumergroup_lag_sum")), [3]);
+  assertEquals(metrics.value("takhin_share_dead_letter_blocked_partitions"), 0);
 });
 
 Deno.test("share groups: offsets can be reset and deleted, and the group can be deleted", async () => {

@@ -46,7 +46,7 @@ export async function shareDetails(
   const names = new Set(visible.map(({ topic }) => topic));
   const { monitor } = state.nodes;
   const [committed, offsets, inFlight, deadLetters] = await Promise.all([
-    toShareTopics(state.nodes, new Map([[groupId, visible]])),
+    toShareTopics(state.nodes, new Map([[groupId, visible]]), "all"),
     topicOffsets(state.nodes, [...names].flatMap((name) => serviceHost.topics.get(name) ?? [])),
     inFlightRecords({ cluster, monitor }, groupId, visible),
     visibleDeadLetterTopic(cluster, groupId),

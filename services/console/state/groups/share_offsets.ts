@@ -115,13 +115,18 @@ async function readFirstUnfinished(
   return found;
 }
 
-/** Converts offsets that a coordinator has returned, by group. */
+/**
+ * Converts offsets that a coordinator has returned, by group. A list needs exact offsets only for
+ * the partitions that have lag.
+ */
 export async function toShareTopics(
   nodes: Nodes,
   byGroup: ReadonlyMap<string, readonly ShareOffset[]>,
+  exactFor: "all" | "lagging",
 ): Promise<Map<string, ShareTopic[]>> {
+  const lagMin = exactFor === "all" ? 0 : 1;
   const started = [...byGroup].flatMap(([groupId, offsets]) =>
-    offsets.filter(({ lag }) => lag !== null).map((each) => ({ groupId, ...each }))
+    offsets.filter(({ lag }) => lag !== null && lag >= lagMin).map((each) => ({ groupId, ...each }))
   );
   // Partitions with lag come first, because only they have a time lag.
   started.sort((a, b) => Number(b.lag! > 0) - Number(a.lag! > 0));
@@ -176,5 +181,5 @@ export async function fetchShareTopics(
     }
     return [];
   });
-  return await toShareTopics(nodes, byGroup);
+  return await toShareTopics(nodes, byGroup, "lagging");
 }
