@@ -16,12 +16,13 @@ import type { LockOwner } from "../../../coordinator/share/partition/runs.ts";
 import { SharePartition } from "../../../coordinator/share/partition/share_partition.ts";
 import { toClientError } from "../../../coordinator/share/partition/state_errors.ts";
 import type { SharePartitionKey, StoredState } from "../../../coordinator/share/persister.ts";
-import type { Timer } from "../../../lib/async/clock.ts";
+import { sleep, type Timer } from "../../../lib/async/clock.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { LogSlice } from "../../../storage/log/log_slice.ts";
 import type { ShareEnvironment } from "./environment.ts";
 import type { ShareGroupConfig } from "./group_config.ts";
+import { LEASE_MS, needsLease, RENEWAL_WAIT_MS_MAX, TAKEOVER_DELAY_MS } from "./lease.ts";
 import { type RecordRead, RecordReader } from "./record_reader.ts";
 import type { Task } from "./scheduling.ts";
 import { findStartOffset, type StartOffsetSource } from "./start_offset.ts";
@@ -118,6 +119,10 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
           throw toClientError(error);
         });
       });
+      // An earlier leader has delivered nothing unless it has stored the start offset.
+      if (leaderEpoch > 0 && stored.startOffset >= 0 && needsLease(options.image())) {
+        await sleep(options.clock, TAKEOVER_DELAY_MS);
+      }
       const startOffset = stored.startOffset >= 0
         ? stored.startOffset
         : await findStartOffset(this, this.config.offsetReset, options);
@@ -252,9 +257,31 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
     return bytes;
   }
 
+  /** Whether a fetch that arrived at this time may acquire records. Requires `loaded`. */
+  hasLease(arrivedMs: number): boolean {
+    return arrivedMs <= this.loaded!.confirmedMs + LEASE_MS ||
+      !needsLease(this.environment.options.image());
+  }
+
+  /** Returns the end of the attempt, or null if it is not worth waiting for. Requires `loaded`. */
+  renewLease(): Promise<void> | null {
+    return this.loaded!.confirm(this.environment.options.clock.monotonic() - RENEWAL_WAIT_MS_MAX);
+  }
+
   /** Throws `KafkaError` if the records cannot be read. */
-  acquire(owner: LockOwner, limits: AcquireLimits, bytes: ByteLimits): AcquireResult {
+  acquire(
+    owner: LockOwner,
+    arrivedMs: number,
+    limits: AcquireLimits,
+    bytes: ByteLimits,
+  ): AcquireResult {
     if (!this.isOpen || !this.hasRecords) return "unavailable";
+    if (!this.hasLease(arrivedMs)) {
+      // The end of the write serves the waiting fetches again.
+      void this.renewLease();
+      this.isStalled = true;
+      return "unavailable";
+    }
     const { config, environment: { batchIndex } } = this;
     const loaded = this.loaded!;
     const offset = loaded.fetchOffset!;

@@ -5,6 +5,7 @@
  * fetch after another while it has records, so the other fetches keep waiting at no cost.
  */
 import type { AcquireLimits } from "../../../coordinator/share/partition/acquisition.ts";
+import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { ShareFetchRequest } from "../../../protocol/messages/78_share_fetch.ts";
@@ -12,6 +13,7 @@ import type { RequestContext } from "../../dispatch/api_handler.ts";
 import { inSteps } from "../../dispatch/incremental.ts";
 import type { DelayedOperation } from "../../network/client.ts";
 import type { Delivery, LeaderPartition, WaitingShareFetch } from "./leader_partition.ts";
+import { RENEWAL_WAIT_MS_MAX, RENEWALS_MAX } from "./lease.ts";
 import { type PartitionChecks, type PartitionError, plainError } from "./request_checks.ts";
 import type { SessionPartition, ShareSession } from "./sessions.ts";
 
@@ -38,6 +40,9 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
    * none. It waits for all of them, or else the one with the fastest coordinator would always win.
    */
   private verifying: LeaderPartition[] | null = null;
+  /** The partitions that had records when the fetch arrived, and the renewals of their leases. */
+  private readonly candidates: SessionPartition[] = [];
+  private readonly renewals: Promise<void>[] = [];
   private readonly watched: LeaderPartition[] = [];
   private isWaitOver = false;
   private onWaitOver: (() => void) | null = null;
@@ -59,6 +64,10 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
     this.bytesMin = Math.min(request.minBytes, this.bytesMax);
   }
 
+  private get arrivedMs(): number {
+    return this.deadlineMs - this.request.maxWaitMs;
+  }
+
   /** Records must not be acquired for a response that no client will receive. */
   private get mayAcquire(): boolean {
     const { session, context: { client, services } } = this;
@@ -73,6 +82,14 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
       const mayWait = this.deadlineMs > context.services.clock.monotonic();
       const scanning = this.inSteps(this.scan(mayWait));
       if (scanning instanceof Promise) await scanning;
+      if (this.renewals.length > 0) {
+        // Without this wait, the partitions whose leases the member's acknowledgements renew would
+        // starve the others, and a fetch without `MaxWaitMs` might never get records.
+        const renewed = Promise.all(this.renewals);
+        await awaitWithTimeout(context.services.clock, RENEWAL_WAIT_MS_MAX, renewed);
+        if (!this.checks.mayReadGroup(session.groupId)) return;
+        await this.inSteps(this.acquireCandidates(mayWait));
+      }
       const isDone = this.deliveries.size > 0 || this.errors.size >= session.partitions.size;
       if (isDone || !mayWait || !this.mayAcquire) return;
       await this.wait();
@@ -95,7 +112,6 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
   private *scan(mayWait: boolean): Steps<void> {
     const { ordered } = this.session;
     const nowMs = this.context.services.clock.monotonic();
-    const candidates: SessionPartition[] = [];
     for (let i = 0; i < ordered.length && this.mayAcquire; i++) {
       const partition = ordered[(i + this.request.shareSessionEpoch) % ordered.length];
       const source = this.resolve(partition);
@@ -103,14 +119,27 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
         source.stats.fetches++;
         const wasIdle = source.markUsed(nowMs);
         if (source.hasRecords) {
-          candidates.push(partition);
+          this.addCandidate(partition, source);
           if (mayWait && wasIdle) (this.verifying ??= []).push(source);
         }
       }
       yield;
     }
+    if (this.renewals.length === 0) yield* this.acquireCandidates(mayWait);
+  }
+
+  private addCandidate(partition: SessionPartition, source: LeaderPartition): void {
+    if (!source.hasLease(this.arrivedMs)) {
+      if (this.renewals.length === RENEWALS_MAX) return;
+      const renewal = source.renewLease();
+      if (renewal !== null) this.renewals.push(renewal);
+    }
+    this.candidates.push(partition);
+  }
+
+  private *acquireCandidates(mayWait: boolean): Steps<void> {
     const ready: SessionPartition[] = [];
-    for (const partition of candidates) {
+    for (const partition of this.candidates) {
       const { source } = partition;
       const isBusy = this.verifying !== null || source?.isVerifying || source?.isServing;
       if (mayWait && isBusy) this.deferred.set(partition, 0);
@@ -213,7 +242,7 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
       isRecordLimit: shareAcquireMode === RECORD_LIMIT_MODE,
     };
     try {
-      const result = source.acquire(this.session, limits, {
+      const result = source.acquire(this.session, this.arrivedMs, limits, {
         bytesMax: Math.max(0, Math.floor((this.bytesMax - bytes) / parts)),
         decryptedBytesMax: Math.max(0, DECRYPTED_BYTES_MAX - bytes),
         remainingBytes: bytes === 0 ? Infinity : this.bytesMax - bytes,

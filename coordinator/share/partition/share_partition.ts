@@ -57,8 +57,11 @@ export class SharePartition {
   lockTimeouts = 0;
   /** Set by `close`, and when a write shows that the stored state was reset, deleted or fenced. */
   isClosed = false;
+  /** When the last committed write started. No later leader had loaded the state at that time. */
+  confirmedMs = -Infinity;
   private readonly timer: Deadline;
-  private isWriting = false;
+  /** The write in flight. Its promise never rejects. */
+  private writing: { readonly startMs: number; readonly ended: Promise<void> } | null = null;
   private readonly writeRetry = new Retry();
   /** Settled by the next write. Null if no acknowledgement waits for it. */
   private nextWrite: PromiseWithResolvers<void> | null = null;
@@ -101,7 +104,7 @@ export class SharePartition {
   /** Whether there is no lock, no unwritten change and no unwritten dead letter. */
   get isSettled(): boolean {
     const { hasChanges, acquiredCount, archivingCount } = this.states;
-    return !this.isWriting && !hasChanges && acquiredCount + archivingCount === 0;
+    return this.writing === null && !hasChanges && acquiredCount + archivingCount === 0;
   }
 
   /** `batches` must be the result of a read from `fetchOffset`. */
@@ -135,6 +138,19 @@ export class SharePartition {
     this.proceed();
   }
 
+  /**
+   * Advances `confirmedMs` with a write, even if nothing has changed. Returns a promise that
+   * resolves when the write in flight ends, or null if none has started since `recentMs`. The caller
+   * must check `confirmedMs` again, because that write may have failed or have started too early.
+   */
+  confirm(recentMs: number): Promise<void> | null {
+    if (this.writing === null) {
+      this.states.hasChanges = true;
+      this.proceed();
+    }
+    return this.writing !== null && this.writing.startMs >= recentMs ? this.writing.ended : null;
+  }
+
   /** Expires locks and backoffs, and retries failed writes. */
   runDueWork(): void {
     this.lockTimeouts += this.states.expire(this.conditions);
@@ -160,7 +176,7 @@ export class SharePartition {
       if (deadLetterRetry.atMs <= nowMs) this.startDeadLetters();
       else dueMs = Math.min(dueMs, deadLetterRetry.atMs);
     }
-    if (states.hasChanges && !this.isWriting) {
+    if (states.hasChanges && this.writing === null) {
       if (writeRetry.atMs <= nowMs || this.nextWrite !== null) void this.write();
       else dueMs = Math.min(dueMs, writeRetry.atMs);
     }
@@ -173,17 +189,20 @@ export class SharePartition {
     const { startOffset, deliveryCompleteCount, stateBatches } = this.states.beginWrite();
     const update = { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches };
     this.nextWrite = null;
-    this.isWriting = true;
+    const startMs = host.clock.monotonic();
+    const ended = Promise.withResolvers<void>();
+    this.writing = { startMs, ended: ended.promise };
     let failure: KafkaError | null = null;
     try {
       await host.persister.write(key, update);
       this.storedStartOffset = startOffset;
+      this.confirmedMs = startMs;
     } catch (error) {
       failure = toClientError(error);
       if (isStaleStateError(error)) this.close();
       else if (!this.isClosed) this.warn("failed to write share-partition state", error);
     }
-    this.isWriting = false;
+    this.writing = null;
     if (!this.isClosed) {
       const { conditions } = this;
       this.states.endWrite(failure === null, conditions);
@@ -192,6 +211,7 @@ export class SharePartition {
     }
     // Waiting fetches are served before the member that acknowledged can fetch again.
     host.onWritten();
+    ended.resolve();
     if (failure === null) waiting?.resolve();
     else waiting?.reject(failure);
   }
