@@ -2,8 +2,9 @@
 import { ErrorCode, errorName, isRetriable } from "../../../protocol/errors.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
+import { buildBatch } from "../../../protocol/records/builder.ts";
 import type { TopicPartition } from "../../../storage/topic_partition.ts";
-import { batchOf, NAMED_VERSION } from "../../support/wire_records.ts";
+import { batchOf, NAMED_VERSION, RECORD_TIME_MS } from "../../support/wire_records.ts";
 import type { SimulatedClient } from "./simulated_client.ts";
 
 /** `max.in.flight.requests.per.connection` with idempotence. */
@@ -13,6 +14,22 @@ const SUCCESS_CODES: ReadonlySet<number> = new Set([
   ErrorCode.NONE,
   ErrorCode.DUPLICATE_SEQUENCE_NUMBER,
 ]);
+
+/** Each run of this many records has the same key, so compaction retains only its last one. */
+export const RECORDS_PER_KEY = 6;
+
+const encoder = new TextEncoder();
+
+/** Encodes the batches of a `Producer` for a compacted topic. */
+export const keyedBatchOf: typeof batchOf = (values, options) =>
+  buildBatch(
+    values.map((value, i) => ({
+      timestamp: RECORD_TIME_MS,
+      key: encoder.encode(`${Math.floor((options!.baseSequence! + i) / RECORDS_PER_KEY)}`),
+      value: encoder.encode(value),
+    })),
+    options,
+  );
 
 interface Batch {
   readonly sequence: number;

@@ -47,7 +47,10 @@ export const DEFAULT_KINDS = [
 /** These kinds are only useful with busy producers. */
 export const REPLICATION_KINDS = ["flapLeadership", "shrinkIsrToLeader", "loseIsrShrink"] as const;
 
-export type FaultKind = typeof DEFAULT_KINDS[number] | typeof REPLICATION_KINDS[number];
+export type FaultKind =
+  | typeof DEFAULT_KINDS[number]
+  | typeof REPLICATION_KINDS[number]
+  | "deposeLeader";
 
 /** Returns the event that is counted whenever a fault of this kind takes effect. */
 export const faultEvent = (kind: FaultKind): string => `fault: ${kind}`;
@@ -382,6 +385,10 @@ export class FaultInjector {
 
   private flapLeadership(): Promise<boolean> {
     return new ReplicationFault(this.cluster, this.partitions).flapLeadership();
+  }
+
+  private deposeLeader(): Promise<boolean> {
+    return new ReplicationFault(this.cluster, this.partitions).deposeLeader();
   }
 
   private async shrinkIsrToLeader(): Promise<boolean> {

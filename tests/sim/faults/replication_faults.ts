@@ -23,6 +23,9 @@ const TERM_MS_MAX = 40;
 const LAG_MS_MIN = 700;
 const LAG_MS_MAX = 1200;
 
+/** How long a new leader serves clients before it is deposed. */
+const SETTLE_MS_MIN = 350;
+
 /** One instance injects one fault. Each method returns whether the fault took effect. */
 export class ReplicationFault {
   private readonly sim: Simulation;
@@ -84,6 +87,21 @@ export class ReplicationFault {
     this.blockLink(leader, successor, CLIENT_PORT);
     await sim.sleep(sim.between(LAG_MS_MIN, LAG_MS_MAX));
     const isReplaced = await this.elect([successor, other, leader]);
+    this.heal();
+    return isReplaced;
+  }
+
+  /** A leader misses the election of its successor, and clients keep reaching both for a while. */
+  async deposeLeader(): Promise<boolean> {
+    const { sim, cluster: { machines, activeController } } = this;
+    const deposed = sim.pick(machines.filter((machine) => machine !== activeController));
+    const others = sim.shuffled(machines.filter((machine) => machine !== deposed));
+    if (!await this.elect([deposed, ...others])) return false;
+    await sim.sleep(sim.between(SETTLE_MS_MIN, 2 * SETTLE_MS_MIN));
+    this.blockPeers(deposed, CONTROLLER_PORT);
+    if (sim.chance(70)) this.blockPeers(deposed, CLIENT_PORT);
+    const isReplaced = await this.elect([...others, deposed]);
+    await sim.sleep(sim.between(LAG_MS_MIN, 2 * LAG_MS_MIN));
     this.heal();
     return isReplaced;
   }

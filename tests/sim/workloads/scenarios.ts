@@ -8,6 +8,7 @@ import { metadataScenario } from "./metadata_scenario.ts";
 import type { PreparedCluster } from "../clusters/prepared_cluster.ts";
 import { SimulatedCluster } from "../clusters/simulated_cluster.ts";
 import { replicationScenario } from "./replication_scenario.ts";
+import { shareScenario } from "./share/history.ts";
 import { tieringScenario } from "./tiering/history.ts";
 import { transactionScenario } from "./transaction_scenario.ts";
 import type { FaultKind } from "../faults/fault_injector.ts";
@@ -25,6 +26,7 @@ const SCENARIOS = {
   corruption: corruptionScenario,
   replication: replicationScenario,
   tiering: tieringScenario,
+  share: shareScenario,
 } as const;
 
 export type ScenarioName = keyof typeof SCENARIOS;

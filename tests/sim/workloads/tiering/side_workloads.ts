@@ -1,11 +1,9 @@
 /** Workloads on tiered topics whose replicas may differ. Each history runs one of them. */
-import { buildBatch } from "../../../../protocol/records/builder.ts";
-import { RECORD_TIME_MS } from "../../../support/wire_records.ts";
 import { CHURN_PREFIX } from "../../checks/health.ts";
 import type { AdminClient } from "../../clients/admin_client.ts";
 import { Consumer } from "../../clients/consumer.ts";
 import { PaddedProducer } from "../../clients/padded_producer.ts";
-import { Producer } from "../../clients/producer.ts";
+import { keyedBatchOf, Producer, RECORDS_PER_KEY } from "../../clients/producer.ts";
 import type { SimulatedClient } from "../../clients/simulated_client.ts";
 import type { SimulatedCluster } from "../../clusters/simulated_cluster.ts";
 import { NODE_IDS } from "../../core/machine.ts";
@@ -22,11 +20,6 @@ export interface SideWorkload {
   checkEnd(checks: StoreChecks): Promise<void>;
 }
 
-/** Each run of this many records has the same key, so compaction retains only its last one. */
-const RECORDS_PER_KEY = 6;
-
-const encoder = new TextEncoder();
-
 /** The log and its copy in the store must both have the last record of every key. */
 export class CompactedWorkload implements SideWorkload {
   readonly topic: TieredTopic;
@@ -42,15 +35,7 @@ export class CompactedWorkload implements SideWorkload {
     const { name, topicPartition } = this.topic = new TieredTopic(cluster.sim, "compacted");
     cluster.invariants.corruptedTopics.add(name);
     const client = cluster.createClient({ thinkTimeMsMax: 80 });
-    this.producer = new Producer(client, name, topicPartition, (values, options) =>
-      buildBatch(
-        values.map((value, i) => ({
-          timestamp: RECORD_TIME_MS,
-          key: encoder.encode(`${Math.floor((options!.baseSequence! + i) / RECORDS_PER_KEY)}`),
-          value: encoder.encode(value),
-        })),
-        options,
-      ));
+    this.producer = new Producer(client, name, topicPartition, keyedBatchOf);
   }
 
   /** The short tombstone retention makes the leader replace the copy often. */
