@@ -22,4 +22,9 @@ export class SeededRandom implements Random {
   fraction(): number {
     return this.next() / 4294967296;
   }
+
+  /** Returns an integer from 0 to `bound - 1`. */
+  below(bound: number): number {
+    return Math.floor(this.fraction() * bound);
+  }
 }

@@ -2,14 +2,8 @@
  * Known differences from Apache Kafka 4.3.1, with reasons. They are documented for users in
  * `docs/internals/protocol-differences.md` or `docs/reference/kafka-compatibility.md`.
  */
-import { apiEntry } from "../../../broker/dispatch/api_table.ts";
 import type { KnownDifference } from "./report.ts";
-
-/** The highest API key in Kafka 4.3. */
-const API_KEY_MAX = 92;
-
-const unsupportedKeys = Array.from({ length: API_KEY_MAX + 1 }, (_, key) => key)
-  .filter((key) => apiEntry(key) === undefined).join("|");
+import { SHARE_DIFFERENCES } from "./share/known.ts";
 
 /** Configs whose default differs from Kafka's. */
 const DIFFERENT_DEFAULTS = [
@@ -28,11 +22,7 @@ const DIFFERENT_DEFAULTS = [
 ].map((name) => name.replaceAll(".", "\\."));
 
 export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
-  {
-    label: /^ApiVersions /,
-    path: new RegExp(`^apiKeys(\\.length|\\[(${unsupportedKeys})\\])$`),
-    reason: "APIs that Takhin does not support yet are not listed",
-  },
+  ...SHARE_DIFFERENCES,
   {
     label: /^FindCoordinator v[123] over the request quota$/,
     path: /^$/,

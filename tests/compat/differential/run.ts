@@ -2,7 +2,6 @@
  * Differential test: sends the same requests to fresh Apache Kafka and Takhin brokers with the same
  * configuration and compares the responses, ignoring times and message text.
  */
-import { apiEntry } from "../../../broker/dispatch/api_table.ts";
 import type { Json } from "../../../protocol/codec/json.ts";
 import { KNOWN_DIFFERENCES } from "./known.ts";
 import {
@@ -36,6 +35,15 @@ import { testSinglePermissions } from "./security/single_permissions.ts";
 import { testTokens } from "./security/tokens.ts";
 import { testUsersAndAcls } from "./security/users_and_acls.ts";
 import { testStreamsGroups, testStreamsPermissions } from "./streams/mod.ts";
+import {
+  testShareDelivery,
+  testShareGroups,
+  testShareLimits,
+  testShareLogs,
+  testShareRandom,
+  testShareSessions,
+  testShareState,
+} from "./share/mod.ts";
 import { testThrottling } from "./throttling/mod.ts";
 import { testTransactions } from "./transactions/mod.ts";
 import { classifyDifferences, compareResponses, type Difference } from "./report.ts";
@@ -75,6 +83,13 @@ const SUITES: Record<string, (target: Target) => Promise<void>> = {
   streamsGroups: testStreamsGroups,
   groupTimeouts: testGroupTimeouts,
   randomGroups: testRandomGroups,
+  shareState: testShareState,
+  shareGroups: testShareGroups,
+  shareSessions: testShareSessions,
+  shareDelivery: testShareDelivery,
+  shareLogs: testShareLogs,
+  shareRandom: testShareRandom,
+  shareLimits: testShareLimits,
   transactions: testTransactions,
   throttling: testThrottling,
   permissions: testPermissions,
@@ -88,39 +103,15 @@ const SUITES: Record<string, (target: Target) => Promise<void>> = {
   features: testFeatures,
 };
 
-/** API keys that a suite requires and that Takhin may not support yet. */
-const REQUIRED_APIS: Readonly<Record<string, readonly number[]>> = {
-  classicGroups: [8, 9, 11, 12, 13, 14, 15, 16, 42],
-  groupOffsets: [8, 9, 11, 12, 13, 14, 15, 16, 42, 47],
-  consumerGroups: [8, 9, 11, 12, 13, 14, 15, 16, 42, 47, 68, 69],
-  groupTimeouts: [11, 12, 13, 14, 15, 68, 69],
-  randomGroups: [8, 9, 11, 12, 13, 14, 15, 16, 42, 47, 68, 69],
-};
-
-/**
- * Returns the suites to run: `selected` if given, every suite if `all` is set, and otherwise those
- * whose APIs Takhin supports. Calls `skip` for each unsupported suite. Throws if `selected`
- * contains an unknown suite.
- */
-export function selectSuites(
-  selected: readonly string[] | undefined,
-  all: boolean,
-  skip: (suite: string, why: string) => void,
-): string[] {
+/** Returns the suites to run, in order: `selected`, or all. Throws if a selected suite is unknown. */
+export function selectSuites(selected: readonly string[] | undefined): string[] {
   const unknownSuite = selected?.find((suite) => !(suite in SUITES));
   if (unknownSuite !== undefined) {
     throw new Error(
       `unknown suite ${unknownSuite}; expected one of ${Object.keys(SUITES).join(", ")}`,
     );
   }
-  return Object.keys(SUITES).filter((suite) => {
-    if (selected !== undefined) return selected.includes(suite);
-    const missing = all
-      ? []
-      : (REQUIRED_APIS[suite] ?? []).filter((key) => apiEntry(key) === undefined);
-    if (missing.length > 0) skip(suite, `APIs ${missing.join(", ")} are not supported yet`);
-    return missing.length === 0;
-  });
+  return Object.keys(SUITES).filter((suite) => selected?.includes(suite) ?? true);
 }
 
 /** Maximum number of differing test cases printed per suite. */

@@ -61,6 +61,10 @@ export interface SendOptions {
    */
   readonly countsOnly?: boolean;
   readonly timeoutMs?: number;
+  /** How often the request is sent again if it gets no response (default: 0). */
+  readonly retries?: number;
+  /** Overrides the maximum number of attempts in `until`. */
+  readonly attemptsMax?: number;
 }
 
 /** A request and its raw response. */
@@ -134,9 +138,13 @@ export class ScenarioClient {
   }
 
   /** Creates a topic that is unique to this run and returns its full name. */
-  async topic(name: string, partitions: number): Promise<string> {
+  async topic(
+    name: string,
+    partitions: number,
+    configs: Record<string, string> = {},
+  ): Promise<string> {
     const full = this.unique(name);
-    await createTopic(this.target, full, { partitions });
+    await createTopic(this.target, full, { partitions, configs });
     this.topics.push(full);
     this.uniqueNames.set(await this.target.topicId(full), name);
     return full;
@@ -179,19 +187,20 @@ export class ScenarioClient {
 
   /**
    * Repeats a request until `isExpected` accepts the response or the attempts run out. Saves only
-   * the last response.
+   * the last response. If `next` is a function, it builds each attempt's request.
    */
   async until<Q extends Fields, S extends Fields>(
     label: string,
     api: Api<Q, S>,
-    body: Draft<Message<Q>>,
+    next: Draft<Message<Q>> | (() => Draft<Message<Q>>),
     isExpected: (response: Decoded<Message<S>>) => boolean,
     options: SendOptions = {},
   ): Promise<Decoded<Message<S>>> {
-    const { version = this.version(api) } = options;
+    const { version = this.version(api), attemptsMax = ATTEMPTS_MAX } = options;
     for (let attempt = 1;; attempt++) {
+      const body = typeof next === "function" ? next() : next;
       const { response, json } = await this.exchange(api, version, body, options);
-      if (isExpected(response) || attempt >= ATTEMPTS_MAX || typeof json === "string") {
+      if (isExpected(response) || attempt >= attemptsMax || typeof json === "string") {
         const slot = this.slot(label, api, version, body, options);
         this.slots.push({ ...slot, response: json });
         return response;
@@ -231,7 +240,7 @@ export class ScenarioClient {
     api: Api<Q, S>,
     version: number,
     body: Draft<Message<Q>>,
-    { as = ADMIN, timeoutMs = TIMEOUT_MS }: SendOptions,
+    { as = ADMIN, timeoutMs = TIMEOUT_MS, retries = 0 }: SendOptions,
   ): Promise<{ response: Decoded<Message<S>>; json: Json }> {
     try {
       const connection = await this.connect(as, timeoutMs);
@@ -244,6 +253,9 @@ export class ScenarioClient {
       return { response, json: this.filterOwned(api.name, json) };
     } catch (error) {
       if (!(error instanceof ConnectionError) && !(error instanceof DecodeError)) throw error;
+      if (retries > 0) {
+        return this.exchange(api, version, body, { as, timeoutMs, retries: retries - 1 });
+      }
       return { response: defaultResponse(api, version), json: describeFailure(error) };
     }
   }
@@ -257,6 +269,11 @@ export class ScenarioClient {
     this.connections.set(name, connecting);
     connecting.catch(() => this.connections.delete(name));
     return connecting;
+  }
+
+  /** Closes the connection with this name. The next request opens a new one. */
+  async disconnect(as: string): Promise<void> {
+    (await this.connect(as, TIMEOUT_MS)).close();
   }
 
   /** Removes other scenarios' resources from a list response. */

@@ -45,6 +45,8 @@ export function versionsOf({ request }: Api): number[] {
 
 export class Target {
   readonly responses: SavedResponse[] = [];
+  /** Applies to connections that are opened later. */
+  requestTimeoutMs = TIMEOUT_MS;
   private connection: ClientConnection | null = null;
   private readonly topicNames = new Map<string, string>();
 
@@ -62,7 +64,7 @@ export class Target {
         host: this.host,
         port: this.port,
         clientId: "differential",
-        requestTimeoutMs: TIMEOUT_MS,
+        requestTimeoutMs: this.requestTimeoutMs,
         connect: this.connectSocket,
       });
     }
@@ -219,6 +221,7 @@ export class Target {
           ? this.topicNames.get(value) ?? (FIXED_IDS.has(value) ? value : "(id)")
           : value;
       case "errorMessage":
+      case "acknowledgeErrorMessage":
       case "batchIndexErrorMessage":
       case "documentation":
         return typeof value === "string" && value !== "" ? "(text)" : value;

@@ -1,6 +1,6 @@
 /**
- * `api_versions`: compares both brokers' ApiVersions responses (the APIs that Takhin serves, and
- * the features) on the client and controller listeners.
+ * `api_versions`: compares both brokers' ApiVersions responses (APIs, versions and features)
+ * on the client and controller listeners.
  */
 import { API_TABLE } from "../../../broker/dispatch/api_table.ts";
 import { ClientConnection } from "../../../peers/connection.ts";
@@ -30,8 +30,7 @@ export async function apiVersions(report: Report): Promise<void> {
         const name = `on the ${listener} listener, version ${version}`;
         await report.check(`APIs ${name}`, () => {
           requireSame(apisOf(ours), apisOf(theirs), "APIs");
-          const unserved = theirs.apiKeys.filter(({ apiKey }) => !names.has(apiKey)).length;
-          return `${ours.apiKeys.length} match, ${unserved} are not served by Takhin`;
+          return `${ours.apiKeys.length} match`;
         });
         await report.check(`features ${name}`, () => {
           requireSame(featuresOf(ours), featuresOf(theirs), "features");
@@ -55,10 +54,9 @@ async function requestApiVersions(port: number, version: number): Promise<ApiVer
   }
 }
 
-/** Returns one line for each API that Takhin serves. */
+/** Returns one line for each API. */
 function apisOf({ apiKeys }: ApiVersionsResponse): string {
-  return apiKeys.filter(({ apiKey }) => names.has(apiKey))
-    .sort((a, b) => a.apiKey - b.apiKey)
+  return apiKeys.toSorted((a, b) => a.apiKey - b.apiKey)
     .map((api) => `${api.apiKey} ${names.get(api.apiKey)} ${api.minVersion}-${api.maxVersion}`)
     .join("\n");
 }

@@ -4,17 +4,16 @@
  * Two environment variables help with developing test cases:
  * - `COMPAT_AGAINST=kafka` compares Apache Kafka with itself, to check that the cases are
  *   deterministic. Differences count as failures.
- * - `COMPAT_SETS=classicGroups,groupOffsets` runs only these suites, even if their APIs are not
- *   served.
+ * - `COMPAT_SETS=classicGroups,groupOffsets` runs only these suites.
  */
 import { NODE_CONFIGS } from "../differential/groups/node_configs.ts";
 import { STATIC_CONFIGS } from "../differential/static_configs.ts";
 import { differential as runSuites, selectSuites } from "../differential/run.ts";
 import { SECURITY_CONFIGS } from "../differential/security/setup.ts";
+import { SHARE_CONFIGS } from "../differential/share/setup.ts";
 import { TRANSACTION_CONFIGS } from "../differential/transactions/setup.ts";
 import { type Pair, withPair } from "../pair.ts";
 import type { Report } from "../report.ts";
-import { isKafka } from "../broker_under_test.ts";
 
 /** Suites that run on a dedicated pair of brokers, concurrently with the other suites. */
 const DEDICATED_PAIRS: Readonly<Record<string, readonly string[]>> = {
@@ -27,6 +26,15 @@ const DEDICATED_PAIRS: Readonly<Record<string, readonly string[]>> = {
     "quotas",
   ],
   differential_transactions: ["transactions"],
+  differential_share: [
+    "shareState",
+    "shareGroups",
+    "shareSessions",
+    "shareDelivery",
+    "shareLogs",
+    "shareRandom",
+    "shareLimits",
+  ],
   differential_log_dirs: ["logDirs"],
   differential_security: ["permissions", "singlePermissions", "aclRules", "streamsPermissions"],
   differential_open: ["openAclRules"],
@@ -41,8 +49,13 @@ const LOG_DIR_COUNTS: Readonly<Record<string, number>> = { differential_log_dirs
 
 /** Additional broker configs, by pair. */
 const CONFIGS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  differential_security: SECURITY_CONFIGS,
-  differential_open: { ...SECURITY_CONFIGS, "allow.everyone.if.no.acl.found": "true" },
+  differential_share: SHARE_CONFIGS,
+  differential_security: { ...SECURITY_CONFIGS, ...SHARE_CONFIGS },
+  differential_open: {
+    ...SECURITY_CONFIGS,
+    ...SHARE_CONFIGS,
+    "allow.everyone.if.no.acl.found": "true",
+  },
   differential_authentication: SECURITY_CONFIGS,
 };
 
@@ -51,7 +64,7 @@ const SUITES_SMALL = 8;
 
 export async function differential(report: Report): Promise<void> {
   const selected = Deno.env.get("COMPAT_SETS");
-  const all = selectSuites(selected?.split(","), isKafka, report.skip.bind(report));
+  const all = selectSuites(selected?.split(","));
   const suites = selected === undefined ? report.sample(all, SUITES_SMALL) : all;
   const pairs = Map.groupBy(
     suites,

@@ -3,7 +3,6 @@
  * bootstrap option. They run in order, and each depends on the earlier ones.
  */
 import { ONE_NODE_DEFAULTS } from "../../../config/broker/one_node_defaults.ts";
-import { apiEntry } from "../../../broker/dispatch/api_table.ts";
 import { QUOTA_COMMANDS } from "./quota_commands.ts";
 import { sorted, type ToolCommand } from "./tool_pair.ts";
 
@@ -36,13 +35,6 @@ const withoutOneNodeDefaults = (output: string) =>
 const onlyRootLogger = (output: string) =>
   output.split("\n").filter((line) => !line.startsWith("  ") || line.startsWith("  root="))
     .join("\n");
-
-/** Drops the APIs that Takhin does not serve. */
-const onlyServedApis = (output: string) =>
-  output.split("\n").filter((line) => {
-    const key = /\((\d+)\): /.exec(line)?.[1];
-    return key === undefined || apiEntry(Number(key)) !== undefined;
-  }).map((line) => line.replace(/,$/, "")).join("\n");
 
 const TOPICS: readonly ToolCommand[] = [
   { line: "kafka-topics --create --topic plain --partitions 3", expected: /Created topic plain/ },
@@ -254,7 +246,6 @@ const CLUSTER: readonly ToolCommand[] = [
   {
     line: "kafka-broker-api-versions",
     expected: /Produce\(0\): 0 to 13 \[usable: 13\]/,
-    normalize: onlyServedApis,
   },
   { line: "kafka-acls --list", expected: /SecurityDisabledException/ },
   {

@@ -9,7 +9,7 @@ import { until } from "../dynamic_configs.ts";
 import type { Target } from "../target.ts";
 import { deleteTopics } from "../topics_setup.ts";
 import { requestsWith } from "./requests.ts";
-import { createResources, TOPICS } from "./resources.ts";
+import { createResources, SHARE_GROUP, TOPICS } from "./resources.ts";
 import { asUser } from "./setup.ts";
 
 const CLUSTER = { type: "CLUSTER", name: CLUSTER_NAME, user: "carol" } as const;
@@ -32,6 +32,8 @@ const ACLS: readonly AclDraft[] = [
   { type: "GROUP", operation: "READ", name: "g" },
   { type: "GROUP", operation: "DELETE", name: "d" },
   { type: "GROUP", operation: "DESCRIBE_CONFIGS", name: "g" },
+  { type: "GROUP", operation: "READ", name: SHARE_GROUP, pattern: "PREFIXED" },
+  { type: "GROUP", operation: "DELETE", name: SHARE_GROUP },
   { type: "TRANSACTIONAL_ID", operation: "WRITE", name: "x" },
 ];
 

@@ -2,7 +2,7 @@
 import { someBatch } from "../batches.ts";
 import type { TopicIds } from "../groups/requests.ts";
 import { UNKNOWN_ID } from "../target.ts";
-import { TOPICS } from "./resources.ts";
+import { BUSY_SHARE_GROUP, SHARE_GROUP, TOPICS } from "./resources.ts";
 
 const ABSENT = "absent";
 const TIMEOUT_MS = 3_000;
@@ -28,6 +28,7 @@ export function requestsWith(ids: TopicIds): Requests {
   return {
     ...topicRequests(topics, ids),
     ...groupRequests(topics),
+    ...shareRequests(topics),
     ...transactionRequests(topics),
     ...adminRequests(),
   };
@@ -116,6 +117,7 @@ function groupRequests(topics: readonly Body[]): Requests {
     FindCoordinator: [
       { key: "other", coordinatorKeys: ["other", "another"], keyType: 0 },
       { key: "y", coordinatorKeys: ["y"], keyType: 1 },
+      { key: `g:${UNKNOWN_ID}:0`, coordinatorKeys: [`g:${UNKNOWN_ID}:0`], keyType: 2 },
     ],
     JoinGroup: [{ groupId: "other", protocolType: "consumer", protocols: named(["range"]) }],
     Heartbeat: [{ groupId: "other" }, { groupId: "g" }],
@@ -129,6 +131,54 @@ function groupRequests(topics: readonly Body[]): Requests {
     ConsumerGroupDescribe: [{ groupIds: ["other"] }],
     StreamsGroupHeartbeat: [{ groupId: "other" }],
     StreamsGroupDescribe: [{ groupIds: ["other"] }],
+  };
+}
+
+/** The share group `SHARE_GROUP` has state for all of `TOPICS`, and no members. */
+function shareRequests(all: readonly Body[]): Requests {
+  const groupId = SHARE_GROUP;
+  const topics = all.slice(0, TOPICS.length);
+  const withPartitions = (list: readonly Body[], partitions: readonly unknown[]) =>
+    list.map((topic) => ({ ...topic, partitions }));
+  const acknowledgementBatches = [{ firstOffset: 1, lastOffset: 0, acknowledgeTypes: [1] }];
+  const malformed = withPartitions(topics.slice(0, 1), [{ acknowledgementBatches }]);
+  const state = [{ groupId: "none", topics: withPartitions(topics, [{ partition: 9 }]) }];
+  const join = { groupId: "g", memberId: "m", subscribedTopicNames: ["seen"] };
+  const session = { groupId, memberId: "m" };
+  return {
+    ShareGroupHeartbeat: [
+      join,
+      { ...join, subscribedTopicNames: ["seen", "hidden"] },
+      { ...join, subscribedTopicNames: ["hidden"], memberId: "" },
+      { ...join, groupId: "other", memberId: "" },
+    ],
+    ShareGroupDescribe: [{
+      groupIds: [groupId, BUSY_SHARE_GROUP, "other"],
+      includeAuthorizedOperations: true,
+    }],
+    ShareFetch: [
+      { groupId: null, memberId: "" },
+      { groupId: "other", memberId: "" },
+      { ...session, maxRecords: 1, topics: withPartitions(topics, [{ partitionIndex: 9 }]) },
+    ],
+    ShareAcknowledge: [
+      { groupId: "other", memberId: "" },
+      { ...session, shareSessionEpoch: 1, topics: [...malformed, ...topics.slice(1)] },
+    ],
+    InitializeShareGroupState: state,
+    ReadShareGroupState: state,
+    WriteShareGroupState: state,
+    DeleteShareGroupState: state,
+    ReadShareGroupStateSummary: state,
+    DescribeShareGroupOffsets: [
+      { groups: [{ groupId, topics: null }, { groupId: "other", topics: null }] },
+      { groups: [{ groupId, topics: withPartitions(all, [0]) }] },
+    ],
+    AlterShareGroupOffsets: [{ groupId, topics: all }, { groupId: "other", topics: all }],
+    DeleteShareGroupOffsets: [
+      { groupId, topics: [{ topicName: ABSENT }, { topicName: "s-absent" }] },
+      { groupId: "d", topics: all },
+    ],
   };
 }
 

@@ -6,12 +6,22 @@ import { ErrorCode } from "../../../../protocol/errors.ts";
 import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts";
 import { FindCoordinator } from "../../../../protocol/messages/10_find_coordinator.ts";
 import { InitProducerId } from "../../../../protocol/messages/22_init_producer_id.ts";
+import { ShareGroupHeartbeat } from "../../../../protocol/messages/76_share_group_heartbeat.ts";
+import { AlterShareGroupOffsets } from "../../../../protocol/messages/91_alter_share_group_offsets.ts";
 import { someBatch } from "../batches.ts";
 import { until } from "../dynamic_configs.ts";
+import { untilShareCoordinating } from "../share/setup.ts";
 import type { Target } from "../target.ts";
 import { createTopic, fill } from "../topics_setup.ts";
 
 export const TOPICS = ["hidden", "seen", "shut"];
+
+/** An empty share group, and one with a member that is assigned all topics. */
+export const SHARE_GROUP = "share";
+export const BUSY_SHARE_GROUP = "share-busy";
+
+/** Kafka's first requests to a share coordinator can take several seconds. */
+const SETUP_TIMEOUT_MS = 60_000;
 
 /** Key types of FindCoordinator. */
 const GROUP = 0;
@@ -28,8 +38,21 @@ async function untilCoordinated(admin: Target, keyType: number, key: string): Pr
   });
 }
 
+async function createShareGroups(admin: Target): Promise<void> {
+  await untilShareCoordinating(admin);
+  const partitions = [{ partitionIndex: 0, startOffset: 0 }];
+  const topics = TOPICS.map((topicName) => ({ topicName, partitions }));
+  await admin.get(AlterShareGroupOffsets, 0, { groupId: SHARE_GROUP, topics });
+  const join = { groupId: BUSY_SHARE_GROUP, memberId: "busy", subscribedTopicNames: TOPICS };
+  await until(async () => {
+    const { assignment } = await admin.get(ShareGroupHeartbeat, 1, join);
+    return assignment?.topicPartitions.length === TOPICS.length;
+  });
+}
+
 /** Creates the resources and returns the topic ids. */
 export async function createResources(admin: Target): Promise<Map<string, string>> {
+  admin.requestTimeoutMs = SETUP_TIMEOUT_MS;
   const ids = new Map<string, string>();
   for (const name of TOPICS) {
     await createTopic(admin, name);
@@ -53,5 +76,6 @@ export async function createResources(admin: Target): Promise<Map<string, string
       return errorCode === ErrorCode.NONE;
     });
   }
+  await createShareGroups(admin);
   return ids;
 }

@@ -35,6 +35,9 @@ export const SECURITY_CONFIGS: Readonly<Record<string, string>> = {
   // The controller listener does not authenticate.
   "super.users": "User:admin;User:ANONYMOUS",
   "delegation.token.secret.key": "compat",
+  // The member of a share group sends no heartbeats while the test cases run.
+  "group.share.session.timeout.ms": "3600000",
+  "group.share.max.session.timeout.ms": "3600000",
 };
 
 /** Runs test cases as `user` and appends the username to their labels. */
