@@ -92,6 +92,8 @@ const REPLICATED = {
   "offsets.topic.replication.factor": "3",
   "transaction.state.log.replication.factor": "3",
   "transaction.state.log.min.isr": "2",
+  "share.coordinator.state.topic.replication.factor": "3",
+  "share.coordinator.state.topic.min.isr": "2",
 };
 
 /** Like `createSite`, for a cluster of at least three nodes, each in a separate subdirectory. */

@@ -24,6 +24,7 @@ import { queue } from "./parts/queue.ts";
 import { registry } from "./parts/registry.ts";
 import { serializers } from "./parts/serializers.ts";
 import { metadataSnapshots } from "./parts/metadata_snapshots.ts";
+import { shareGroups } from "./parts/share_groups.ts";
 import { strayLogs } from "./parts/stray_logs.ts";
 import { streams } from "./parts/streams.ts";
 import { streamsGroups } from "./parts/streams_groups.ts";
@@ -114,6 +115,18 @@ export const PARTS: Readonly<Record<string, Part>> = {
     lane: "parallel",
     seconds: { small: 80, full: 150 },
     protects: ["coordinator/group/", "coordinator/runtime/", "tests/compat/groups/"],
+  },
+  share_groups: {
+    run: shareGroups,
+    lane: "parallel",
+    seconds: { small: 30, full: 200 },
+    protects: [
+      "broker/share/",
+      "coordinator/share/",
+      "coordinator/group/share/",
+      "tests/compat/share/",
+      "tests/compat/directories/share_",
+    ],
   },
   packages: {
     run: packages,

@@ -33,6 +33,7 @@ const DIRECTORIES = {
   "directories, killed, started and stopped": "directories/killed",
   "directories, stopped after Kafka": "directories/after-kafka",
   "directories, formatted for an older release": "directories/old-features",
+  "share_groups, written by both brokers": "share_groups/handover/logs",
   streams: "streams/logs",
   connect: "connect/logs",
 };
