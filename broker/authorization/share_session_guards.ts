@@ -81,7 +81,12 @@ const shareFetch = guard(ShareFetch, (request, access) => {
       );
       return { ...response, responses: [...checked, ...failed] };
     }
-    return { request: authorized, complete };
+    // The leader must stop acquiring them, because each dropped delivery costs an attempt.
+    const forgotten = yield* mapInSteps(denied, ({ topicId, partitions }) => (
+      { topicId, partitions: partitions.map(({ partitionIndex }) => partitionIndex) }
+    ));
+    const forgottenTopicsData = [...request.forgottenTopicsData, ...forgotten];
+    return { request: { ...authorized, forgottenTopicsData }, complete };
   })();
 });
 

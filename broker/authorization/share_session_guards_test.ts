@@ -34,6 +34,14 @@ Deno.test("relayed share requests: unauthorized topics are neither sent nor retu
         assertEquals((request.topics as { topicId: string }[]).map(({ topicId }) => topicId), [
           open,
         ]);
+        if (api.key === ShareFetch.key) {
+          // Otherwise the leader would keep acquiring records that the caller never receives.
+          const denied = named.filter((topicId) => topicId !== open);
+          assertEquals(
+            request.forgottenTopicsData,
+            denied.map((topicId) => ({ topicId, partitions: [0] })),
+          );
+        }
         return { responses } as Draft<Message>;
       },
     });

@@ -186,3 +186,12 @@ Deno.test("share consumer: close() gives up on a broker that does not respond", 
   await closed;
   assertEquals(await outcome, "unknown");
 });
+
+Deno.test("share consumer: names a partition again after an error, because a relay may have dropped it", async () => {
+  await using t = setUp(2);
+  await t.receive(1);
+  t.fake.fetchErrors.push(ErrorCode.UNKNOWN_TOPIC_ID);
+  await t.receiveAfterBackoff(1);
+  const named = t.fake.brokers[0].requestsOf(ShareFetch).map(({ topics }) => topics.length);
+  assertEquals(named, [1, 0, 1]);
+});

@@ -110,6 +110,11 @@ export class ShareSession {
   /** The partitions to fetch from, and those that the leader has in the session, by key. */
   private assigned: ReadonlyMap<string, SharePartition> = new Map();
   private registered: ReadonlyMap<string, SharePartition> = new Map();
+  /**
+   * The partitions that had an error since the last fetch, which the next one names again. A node that
+   * relays the requests removes a named partition from the session for as long as it is denied.
+   */
+  private readonly failed = new Set<string>();
   private servedCall: object | null = null;
   private nextFetchMs = -Infinity;
   private requestedMs = -Infinity;
@@ -222,9 +227,9 @@ export class ShareSession {
     const remainingMs = Math.ceil(demand.deadlineMs - this.clock.monotonic());
     const maxWaitMs = Math.max(0, Math.min(waitMsMax, remainingMs));
     const { assigned, registered } = this;
-    const missingIn = (other: typeof assigned) => (each: SharePartition) =>
-      !other.has(partitionKey(each));
-    const forgotten = [...registered.values()].filter(missingIn(assigned));
+    const forgotten = [...registered.values()].filter((each) => !assigned.has(partitionKey(each)));
+    const named = [...assigned].filter(([key]) => !registered.has(key) || this.failed.has(key));
+    this.failed.clear();
     this.servedCall = demand.call;
     this.isFetching = true;
     let response: Decoded<typeof ShareFetch.response> | null = null;
@@ -238,7 +243,7 @@ export class ShareSession {
         maxRecords: demand.recordsMax,
         batchSize: demand.recordsMax,
         shareAcquireMode: RECORD_LIMIT_MODE,
-        topics: requestTopics(sent, [...assigned.values()].filter(missingIn(registered))),
+        topics: requestTopics(sent, named.map(([, partition]) => partition)),
         forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition),
       });
       requireNoError(response.errorCode, response.errorMessage);
@@ -316,6 +321,7 @@ export class ShareSession {
   }
 
   private onPartitionError(partition: SharePartition, error: KafkaError): void {
+    this.failed.add(partitionKey(partition));
     if (LOCKS_LOST_ERRORS.includes(error.errorName)) {
       this.locks.loseAll(error, partitionKey(partition));
     }

@@ -35,6 +35,8 @@ export class FakeShareCluster implements AsyncDisposable {
   onAcknowledge: (text: string) => Result | null = () => ({ errorCode: 0 });
   /** The errors of the next heartbeats. */
   readonly heartbeatErrors: number[] = [];
+  /** The partition errors of the next fetches. */
+  readonly fetchErrors: number[] = [];
 
   constructor() {
     for (const [id, broker] of this.brokers.entries()) {
@@ -96,6 +98,7 @@ export class FakeShareCluster implements AsyncDisposable {
   }
 
   private acquire(recordsMax: number) {
+    if (this.fetchErrors.length > 0) return { errorCode: this.fetchErrors.shift() };
     const firstOffset = this.next;
     this.next = Math.min(this.end, firstOffset + recordsMax);
     if (this.next === firstOffset) return {};
