@@ -16,8 +16,8 @@ import {
 import type { ShareEnvironment } from "./environment.ts";
 
 /**
- * How much a miss loads, and how much is read from a remote chunk. A fetch may allow far more bytes
- * than its record limit needs.
+ * How much a miss loads, and how much is read from a remote chunk or with read_committed. A fetch
+ * may allow far more bytes than its record limit needs.
  */
 const LOAD_BYTES = 1024 * 1024;
 
@@ -94,7 +94,12 @@ export class RecordReader {
 
   private readBatches(request: RecordRead): LogSlice | null {
     const { batchIndex, options: { cipher } } = this.environment;
-    const { slice, abortedTransactions } = this.locate(request);
+    // The aborted transactions of the whole slice are collected, even if one batch is needed.
+    const bytesMax = Math.min(
+      request.bytesMax,
+      request.isolation === "committed" ? LOAD_BYTES : Infinity,
+    );
+    const { slice, abortedTransactions } = this.locate({ ...request, bytesMax });
     if (slice === null) return null;
     batchIndex.scan(slice, request.wantedOffset, abortedTransactions);
     if (batchIndex.count === 0) return null;

@@ -121,6 +121,17 @@ Deno.test("share fetch: read_committed waits for open transactions and skips abo
   assertEquals(await member.ranges(), ["3-5#1"]);
 });
 
+Deno.test("share fetch: read_committed looks up aborted transactions in a bounded range", async () => {
+  await using node = await ShareNode.start();
+  await node.configure({ "share.isolation.level": "read_committed" });
+  for (let i = 0; i < 3; i++) await produceBatch(node.admin, "t", batchOf(["x".repeat(500_000)]));
+  const { log } = node.services.replicas.find("t", 0)!;
+  let searchedBytes = 0;
+  log.abortedTransactions = ({ byteLength }) => (searchedBytes = byteLength, []);
+  assertEquals(await (await node.member("a")).ranges(ONE_RECORD), ["0-0#1"]);
+  assertEquals(searchedBytes, 1024 * 1024);
+});
+
 Deno.test("share fetch: waits for records that only the object store has", async () => {
   await using node = await ShareNode.start({
     broker: {
