@@ -78,7 +78,7 @@ function* addFetched(
     data.errorCode = errorCode;
     data.errorMessage = errorMessage;
     response.addLeaderHint(partition.topicId, data, errorCode);
-    session.unreported.add(partition);
+    if (!partition.isForgotten) session.unreported.add(partition);
     yield;
   }
   for (const [partition, { acquired, records }] of deliveries) {

@@ -3,7 +3,8 @@
  * and serves waiting fetches in the order of their arrival.
  *
  * It is unloaded when no session uses it and all its writes are done, so that consumers that start
- * after an offset reset get the new state.
+ * after an offset reset get the new state. While retry backoffs are pending, it is dormant instead:
+ * it writes nothing, and the next session loads the state again and retains only the backoffs.
  */
 import type { Partition, PartitionWatcher } from "../../../cluster/replicas/partition.ts";
 import { RemotePendingError } from "../../../cluster/replicas/partition_tier.ts";
@@ -12,7 +13,11 @@ import {
   lastWantedOffset,
 } from "../../../coordinator/share/partition/acquisition.ts";
 import type { AcquiredRange } from "../../../coordinator/share/partition/record_states.ts";
-import type { LockOwner } from "../../../coordinator/share/partition/runs.ts";
+import {
+  type LockOwner,
+  NO_DEADLINE,
+  type Run,
+} from "../../../coordinator/share/partition/runs.ts";
 import { SharePartition } from "../../../coordinator/share/partition/share_partition.ts";
 import { toClientError } from "../../../coordinator/share/partition/state_errors.ts";
 import type { SharePartitionKey, StoredState } from "../../../coordinator/share/persister.ts";
@@ -30,6 +35,10 @@ import type { TopicShareStats } from "./stats.ts";
 
 /** How long failing writes keep a share-partition loaded after its last session has ended. */
 const LINGER_MS_MAX = 300_000;
+
+/** How long a share-partition stays dormant, and how often it checks for an offset reset meanwhile. */
+const DORMANT_MS_MAX = 3_600_000;
+const DORMANT_CHECK_MS = 30_000;
 
 /**
  * A session can outlive its member, so an empty group's offsets can be reset while they are loaded.
@@ -81,7 +90,12 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
   private isStalled = false;
   /** The last result of `countBytes`, which all fetches that wait for `MinBytes` share. */
   private counted: { offset: number; changeCount: number; bytes: number } | null = null;
+  /** Runs while no session uses the share-partition. */
   private linger: Timer | null = null;
+  /** Null unless the share-partition is dormant. */
+  private dormantSinceMs: number | null = null;
+  /** Whether a session has been attached since the last fetch. */
+  private hasNewSession = false;
   private onChange: (() => void) | null = null;
 
   constructor(
@@ -109,7 +123,7 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
     return this.waiting.size;
   }
 
-  private async load(): Promise<void> {
+  private async load(earlier: readonly Run[] = []): Promise<void> {
     const { environment: { options, stats, stateReads }, key, leaderEpoch } = this;
     const startMs = options.clock.monotonic();
     try {
@@ -128,6 +142,7 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
         : await findStartOffset(this, this.config.offsetReset, options);
       this.requireOpen();
       this.start(leaderEpoch, stored, startOffset);
+      if (earlier.length > 0) this.loaded!.states.resumeBackoffs(earlier);
     } catch (error) {
       if (!(error instanceof KafkaError)) this.environment.logUnexpected(error);
       if (!this.isClosed) this.failure = error instanceof KafkaError ? error : toClientError(error);
@@ -141,6 +156,7 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
     const { environment, key, partition: { log, imported } } = this;
     const { clock, logger, persister, deadLetters } = environment.options;
     this.lastUsedMs = clock.monotonic();
+    this.hasNewSession = false;
     this.loaded = new SharePartition(key, leaderEpoch, stored, startOffset, {
       clock,
       logger,
@@ -200,7 +216,12 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
     this.sessionCount++;
     this.linger?.cancel();
     this.linger = null;
-    this.lastUsedMs = -Infinity;
+    this.hasNewSession = true;
+    if (this.dormantSinceMs === null) return;
+    const earlier = this.loaded!;
+    earlier.close();
+    this.dormantSinceMs = this.loaded = null;
+    void this.load(earlier.states.runs);
   }
 
   detach(): void {
@@ -210,19 +231,23 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
   /** Called by each fetch before it acquires. Returns whether it has started a verification. */
   markUsed(nowMs: number): boolean {
     const wasIdle = this.waiting.size === 0 && nowMs - this.lastUsedMs > UNVERIFIED_IDLE_MS_MAX;
+    const mayBeStale = wasIdle || this.hasNewSession;
     this.lastUsedMs = nowMs;
-    if (!wasIdle || this.loaded === null || this.isVerifying) return false;
+    this.hasNewSession = false;
+    if (!mayBeStale || this.loaded === null || this.isVerifying) return false;
     void this.verify(this.loaded);
     return true;
   }
 
   /** A group that was deleted and created again can have the same state epoch, but no start offset. */
-  private async verify({ stateEpoch, storedStartOffset }: SharePartition): Promise<void> {
+  private async verify(loaded: SharePartition): Promise<void> {
+    const { stateEpoch, storedStartOffset } = loaded;
     const { environment: { options: { persister, logger }, stateReads }, key } = this;
     this.isVerifying = true;
     try {
       const stored = await stateReads.whenFree(() => persister.readSummary(key));
-      if (stored.stateEpoch !== stateEpoch || stored.startOffset < storedStartOffset) this.close();
+      const isStale = stored.stateEpoch !== stateEpoch || stored.startOffset < storedStartOffset;
+      if (isStale && this.loaded === loaded) this.close();
     } catch (error) {
       // If the state is stale, the next write is fenced.
       logger.debug("failed to verify share-partition state", { ...key, error: String(error) });
@@ -343,7 +368,7 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
 
   *run(): Steps<void> {
     if (this.isOpen && this.loaded !== null) {
-      if (this.partition.imported === null) {
+      if (this.partition.imported === null && this.dormantSinceMs === null) {
         this.loaded.advanceTo(this.partition.log.logStartOffset);
       }
       this.loaded.runDueWork();
@@ -362,12 +387,32 @@ export class LeaderPartition implements PartitionWatcher, Task, StartOffsetSourc
 
   private unloadIfSettled(): void {
     if (this.loaded === null) return;
-    if (this.loaded.isSettled) return this.close();
-    this.linger ??= this.environment.options.clock.schedule(LINGER_MS_MAX, () => {
-      this.linger = null;
-      if (this.loaded!.states.acquiredCount === 0) this.close();
-      else this.schedule();
-    });
+    const { clock } = this.environment.options;
+    if (!this.loaded.isSettled) {
+      this.linger ??= clock.schedule(LINGER_MS_MAX, () => {
+        this.linger = null;
+        if (this.loaded!.states.acquiredCount === 0) this.close();
+        else this.schedule();
+      });
+    } else if (this.loaded.states.deadlineMs === NO_DEADLINE) this.close();
+    else if (this.dormantSinceMs === null) {
+      this.dormantSinceMs = clock.monotonic();
+      this.scheduleDormantCheck();
+    }
+  }
+
+  private scheduleDormantCheck(): void {
+    this.linger?.cancel();
+    const { clock } = this.environment.options;
+    this.linger = clock.schedule(DORMANT_CHECK_MS, () => this.checkDormant());
+  }
+
+  /** Keeps the in-flight report and the metrics from showing a state that was reset or deleted. */
+  private checkDormant(): void {
+    const dormantMs = this.environment.options.clock.monotonic() - this.dormantSinceMs!;
+    if (!this.isOpen || dormantMs >= DORMANT_MS_MAX) return this.close();
+    if (!this.isVerifying) void this.verify(this.loaded!);
+    this.scheduleDormantCheck();
   }
 
   /** Unloads the share-partition. Waiting fetches load it again, or respond with an error. */

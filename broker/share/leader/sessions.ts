@@ -25,6 +25,8 @@ export class SessionPartition {
   source: LeaderPartition | null = null;
   /** The value of the session's `generation` when a request last named this partition. */
   generation = 0;
+  /** Set once it has left the session. A fetch in progress may still refer to it. */
+  isForgotten = false;
 
   constructor(readonly topicId: string, readonly index: number) {}
 
@@ -138,6 +140,7 @@ export class ShareSession implements LockOwner, Task {
     const partition = this.partitions.get(id);
     if (partition === undefined) return;
     this.detach(partition);
+    partition.isForgotten = true;
     this.partitions.delete(id);
     this.unreported.delete(partition);
     this.sessions.partitionCount--;

@@ -114,7 +114,7 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
     const nowMs = this.context.services.clock.monotonic();
     for (let i = 0; i < ordered.length && this.mayAcquire; i++) {
       const partition = ordered[(i + this.request.shareSessionEpoch) % ordered.length];
-      const source = this.resolve(partition);
+      const source = partition.isForgotten ? null : this.resolve(partition);
       if (source !== null) {
         source.stats.fetches++;
         const wasIdle = source.markUsed(nowMs);

@@ -115,7 +115,7 @@ export class RecordStates {
     this.runs = updateRanges(this.runs, planned, (run, { batch }) => run.batch = batch);
     const wanted = planned.filter(({ isLeftover }) => !isLeftover);
     if (batches.aborted.length > 0) {
-      const aborted = intersection(wanted, batches.aborted);
+      const aborted = intersection(planned, batches.aborted);
       this.runs = updateRanges(this.runs, aborted, (run) => run.state = ARCHIVED);
     }
     const acquired: { -readonly [K in keyof AcquiredRange]: number }[] = [];
@@ -214,6 +214,15 @@ export class RecordStates {
     }
     this.normalize();
     return expired;
+  }
+
+  /** Continues the retry backoffs of an earlier load, for the records whose stored state is unchanged. */
+  resumeBackoffs(earlier: readonly Run[]): void {
+    const waiting = earlier.filter((run) => run.state === AVAILABLE && !run.isAcquirable);
+    this.runs = updateRanges(this.runs, waiting, (run, { deliveryCount, deadlineMs }) => {
+      if (run.isAcquirable && run.deliveryCount === deliveryCount) run.deadlineMs = deadlineMs;
+    });
+    this.normalize();
   }
 
   private endLock(run: Run, conditions: Conditions): void {

@@ -113,3 +113,12 @@ Deno.test("isWellFormed() rejects unordered ranges and invalid types", () => {
   for (const batch of invalid) assertEquals(check(batch), false, `${batch}`);
   assertEquals(check([2, 3, ACCEPT], [0, 1, ACCEPT]), false);
 });
+
+Deno.test("RecordStates: one read skips a whole aborted batch, even with a record limit of 1", () => {
+  const { states, conditions } = new Fixture([]);
+  const aborted = [{ firstOffset: 0, lastOffset: 999 }];
+  const batches = { count: 1, baseOffsets: [0], lastOffsets: [999], aborted };
+  const limits = { maxRecords: 1, batchSize: 1, isRecordLimit: true };
+  assertEquals(states.acquire(OWNER, batches, limits, conditions), []);
+  assertEquals(states.startOffset, 1000);
+});
