@@ -144,7 +144,7 @@ export interface ExchangeContext extends HttpContext {
 }
 
 export interface HttpServiceHandler {
-  /** The request has no credential headers. Its signal is aborted when the exchange has ended. */
+  /** The request has no credential headers. Its signal is aborted when the exchange ends or its connection closes. */
   handle(request: Request, context: ExchangeContext): Response | Promise<Response>;
   /** Called on shutdown. Aborts operations in progress. */
   close(): void | Promise<void>;

@@ -35,6 +35,8 @@ export interface HttpConnection {
   allowBody(): void;
   /** Resolves when the connection has closed. */
   readonly closed: Promise<void>;
+  /** Aborted as soon as the client closes its side, even while a handler is running. */
+  readonly disconnected: AbortSignal;
   close(): void;
 }
 
@@ -139,6 +141,7 @@ export class HttpConnections {
       () => relay.close(),
     );
     const closed = Promise.withResolvers<void>();
+    const disconnect = new AbortController();
     let isAuthenticated = false;
     const onAuthenticated = () => {
       isAuthenticated = true;
@@ -157,6 +160,7 @@ export class HttpConnections {
         },
         allowBody: () => relay.allow(Infinity),
         closed: closed.promise,
+        disconnected: disconnect.signal,
         close: () => relay.close(),
       });
     };
@@ -166,6 +170,7 @@ export class HttpConnections {
     try {
       await relay.run(serverPort, {
         opened,
+        inputEnded: () => disconnect.abort(),
         closed: (innerPort) => this.peers.delete(innerPort),
       });
     } catch (error) {
@@ -174,6 +179,7 @@ export class HttpConnections {
     } finally {
       pending.closed();
       closed.resolve();
+      disconnect.abort();
       this.open.delete(relay);
       limits.recordClose(host);
     }

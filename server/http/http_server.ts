@@ -222,7 +222,7 @@ function createExchange(
   // The runtime rejects `completed` if the client has disconnected, which also ends the exchange.
   const completed = info.completed.catch(() => {});
   const ended = status.then((code) => code === 101 ? connection.closed : completed);
-  return { ended, abort: connection.close };
+  return { ended, disconnected: connection.disconnected, abort: connection.close };
 }
 
 function bodyRejectionResponse({ status, message, retryAfterS }: BodyRejection): Response {

@@ -21,6 +21,8 @@ export const INNER_HOST = "127.0.0.1";
  * Notified when the inner connection opens and closes. The server sees `port` as its source port.
  */
 export interface RelayListener {
+  /** The client has closed its side. The server keeps its own open until the handler has responded. */
+  readonly inputEnded?: () => void;
   opened(port: number): void;
   closed(port: number): void;
 }
@@ -91,7 +93,7 @@ export class LoopbackRelay {
       listener.opened(port);
       this.onServerClosed = () => listener.closed(port);
       await writeAll(server, first.subarray(0, length));
-      const forwarding = this.forwardRequests(server);
+      const forwarding = this.forwardRequests(server).then(listener.inputEnded);
       await this.pump(server, this.client).catch(() => {}); // One side has disconnected.
       // The system may give the port to another process as soon as both sides have ended.
       this.closeServer();

@@ -36,6 +36,8 @@ export interface Exchange {
    * connection closes.
    */
   readonly ended: Promise<void>;
+  /** Aborted when the client closes the connection. Unlike `ended`, it does not wait for the handler's response. */
+  readonly disconnected?: AbortSignal;
   /** Ends it immediately, whatever its handler does. */
   abort(): void;
 }

@@ -73,8 +73,8 @@ export class ServiceRouter {
       try {
         const caller = await this.options.authenticator.authenticate(request, origin);
         if (!(caller instanceof Response)) {
-          const { ended, abort } = origin.exchange!;
-          const context = { ...location, service: name, caller, ended, abort };
+          const { ended, disconnected, abort } = origin.exchange!;
+          const context = { ...location, service: name, caller, ended, disconnected, abort };
           return await this.options.runner.handle(request, context);
         }
         if (caller.status !== 401) return caller;

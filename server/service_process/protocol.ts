@@ -103,6 +103,8 @@ export interface ChildCalls {
   socketOpened(exchange: number): void;
   /** Null represents a binary message. */
   socketMessage(exchange: number, text: string | null): void;
+  /** The client has disconnected before the response. `endExchange` still follows. */
+  abortRequest(exchange: number): void;
   /** The response was sent, or the client has disconnected. */
   endExchange(exchange: number): void;
   /** The node has dropped a Kafka connection. */

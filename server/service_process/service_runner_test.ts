@@ -188,6 +188,21 @@ Deno.test("ServiceRunner: a client that disconnects cancels the response stream 
   assertEquals(await canceled.promise, true);
 });
 
+Deno.test("ServiceRunner: a client that disconnects before the response aborts the request", async () => {
+  const received = Promise.withResolvers<AbortSignal>();
+  const response = Promise.withResolvers<Response>();
+  await using fixture = await start(serviceOf(({ signal }) => {
+    received.resolve(signal);
+    return response.promise;
+  }));
+  const client = new AbortController();
+  const request = assertRejects(() => fetch(fixture.url, { signal: client.signal }));
+  const signal = await received.promise;
+  client.abort();
+  await request;
+  await waitUntil(() => signal.aborted).finally(() => response.resolve(new Response(null)));
+});
+
 Deno.test("ServiceRunner: known schema IDs need no registry, until they are deleted or it crashes", async () => {
   await using fixture = await start(REGISTRY);
   const { node, input, launched } = fixture;

@@ -140,6 +140,10 @@ export class ChildExchanges {
     return this.open.get(id)?.socket ?? null;
   }
 
+  abort(id: number): void {
+    this.open.get(id)?.abort.abort();
+  }
+
   end(id: number): void {
     void this.open.get(id)?.end();
     this.open.delete(id);

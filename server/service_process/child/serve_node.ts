@@ -72,6 +72,7 @@ export async function serveNode(
     readResponse: (id) => services.exchanges.readResponse(id),
     socketOpened: (id) => services.exchanges.socket(id)?.opened(),
     socketMessage: (id, data) => services.exchanges.socket(id)?.onmessage?.({ data }),
+    abortRequest: (id) => services.exchanges.abort(id),
     endExchange: (id) => services.exchanges.end(id),
     disconnected: (id) => services.host.connections.get(id)?.close(),
     checkSchemas: async (queries) => await (await services.schemas.get()).check(queries),

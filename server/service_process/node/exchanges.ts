@@ -24,6 +24,8 @@ export interface ForwardedContext extends HttpContext {
   readonly service: ServiceName;
   /** Resolves when the response is sent or the client disconnects. */
   readonly ended: Promise<void>;
+  /** Reports a disconnect before the response, if `ended` does not. */
+  readonly disconnected?: AbortSignal;
   /** Disconnects the client, if a failed response does not. */
   readonly abort?: () => void;
   /** Receives the trailers before the response body ends. */
@@ -56,7 +58,7 @@ export class NodeExchanges {
       return errorResponse(503, message, { "retry-after": "1" });
     }
     const { channel, credentials } = this.options;
-    const { service, base, url, caller, ended, trailers } = context;
+    const { service, base, url, caller, ended, disconnected, trailers } = context;
     const { method } = request;
     const headers = [...request.headers].filter(([name]) => !CREDENTIAL_HEADERS.has(name));
     // The runtime hides the body of a GET until `withBody` is called.
@@ -71,7 +73,11 @@ export class NodeExchanges {
     });
     void ended.then(() => channel.notify("endExchange", id));
     void Promise.allSettled([ended, handled]).then(() => this.open.delete(id));
-    const [{ body, ...head }, bytes] = await handled;
+    const abort = () => channel.notify("abortRequest", id);
+    if (disconnected?.aborted) abort();
+    disconnected?.addEventListener("abort", abort);
+    const [{ body, ...head }, bytes] = await handled
+      .finally(() => disconnected?.removeEventListener("abort", abort));
     const setTrailers = (list: HeaderList) => {
       for (const [name, value] of list) trailers?.append(name, value);
     };
