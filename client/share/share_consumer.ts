@@ -43,6 +43,12 @@ export interface ShareConsumerOptions {
   readonly random?: Random;
   /** Whether locks are renewed until their records are acknowledged (default: false). */
   readonly renewsLocks?: boolean;
+  /**
+   * Whether only one leader is fetched at a time, so that no more records are acquired than `receive` returns
+   * (default: false). Set it unless the caller is sure to process the surplus: each release of a buffered record
+   * uses up an attempt, so a record could reach its delivery limit without ever being returned.
+   */
+  readonly fetchesInTurn?: boolean;
   /** Called once for a record whose lock is lost before it is accepted, released or rejected. */
   readonly onLockLost?: (record: AcquiredRecord, error: LockLostError) => void;
   /** Called for each retriable error in the background. `receive` throws the other errors. */
@@ -73,11 +79,11 @@ export class ShareConsumer implements AsyncDisposable {
   private readonly clock: Clock;
   private readonly cluster: ClusterClient;
   private readonly membership: Membership;
-  /** By the leader's ID and address. */
+  /** By the leader's ID and address, starting with the least recently fetched. */
   private readonly sessions = new Map<string, ShareSession>();
   private readonly retiring = new Set<ShareSession>();
   /**
-   * Acquired records that no call has returned yet. All leaders are fetched concurrently, so together they can
+   * Acquired records that no call has returned yet. Leaders that are fetched concurrently can together
    * acquire more than one call requested. No fetch starts until the buffer is empty.
    */
   private buffer: Lock[] = [];
@@ -195,16 +201,26 @@ export class ShareConsumer implements AsyncDisposable {
     for (const session of this.sessions.values()) session.wake();
   }
 
-  /** Each leader gets an equal share of the records that are still needed. */
-  private demand(): Demand | null {
+  /** Each leader gets an equal share of the records that are still needed, or all of them in its turn. */
+  private demand(session: ShareSession): Demand | null {
     const { call } = this;
     if (call === null || call.signal?.aborted || this.isDraining) return null;
     // The waiting call is about to return the buffered records.
     if (this.buffer.length > 0) return null;
     const leaders = [...this.sessions.values()].filter((each) => each.hasPartitions).length;
-    const recordsMax = Math.ceil(limitOf(call) / leaders);
+    const { fetchesInTurn = false } = this.options;
+    if (fetchesInTurn && session !== this.nextInTurn()) return null;
+    const recordsMax = Math.ceil(limitOf(call) / (fetchesInTurn ? 1 : leaders));
+    const delaysOthers = fetchesInTurn && leaders > 1;
     const { deadlineMs, bytesMax = FETCH_BYTES_MAX } = call;
-    return recordsMax > 0 ? { call, recordsMax, bytesMax, deadlineMs } : null;
+    return recordsMax > 0 ? { call, recordsMax, bytesMax, deadlineMs, delaysOthers } : null;
+  }
+
+  /** The session that has waited longest, or none while a fetch is in flight. */
+  private nextInTurn(): ShareSession | undefined {
+    const sessions = [...this.sessions.values()];
+    if (sessions.some((each) => each.isFetching)) return undefined;
+    return sessions.find((each) => each.mayFetch);
   }
 
   private report(error: Error): void {
@@ -296,15 +312,16 @@ export class ShareConsumer implements AsyncDisposable {
   private sessionWith(leader: Node): ShareSession {
     const key = `${leader.id}@${addressKey(leader)}`;
     const { openCluster, groupId, renewsLocks = false, onLockLost } = this.options;
-    const session = this.sessions.get(key) ?? new ShareSession({
+    const session: ShareSession = this.sessions.get(key) ?? new ShareSession({
       openCluster,
       leader,
       groupId,
       memberId: this.memberId,
       clock: this.clock,
       renewsLocks,
-      demand: () => this.demand(),
+      demand: () => this.demand(session),
       onFetched: (records) => {
+        if (this.sessions.delete(key)) this.sessions.set(key, session);
         this.buffer = this.buffer.concat(records);
         this.received.notify();
       },

@@ -52,6 +52,8 @@ export interface Demand {
   readonly recordsMax: number;
   readonly bytesMax: number;
   readonly deadlineMs: number;
+  /** Whether other leaders are fetched only after this one. */
+  readonly delaysOthers: boolean;
 }
 
 export interface ShareSessionOptions extends Omit<RecordLocksOptions, "onQueued"> {
@@ -137,10 +139,13 @@ export class ShareSession {
     return !this.hasPartitions && !this.isFetching && this.locks.isEmpty;
   }
 
+  get mayFetch(): boolean {
+    return this.hasPartitions && this.clock.monotonic() >= this.nextFetchMs;
+  }
+
   /** Whether a fetch for this call is in flight or about to be sent. */
   isServing(call: object): boolean {
-    const mayFetch = this.hasPartitions && this.clock.monotonic() >= this.nextFetchMs;
-    return this.isFetching || (mayFetch && this.servedCall !== call);
+    return this.isFetching || (this.mayFetch && this.servedCall !== call);
   }
 
   /** Records of partitions that are no longer assigned can still be acknowledged. */
@@ -221,11 +226,17 @@ export class ShareSession {
     this.complete(sent, byPartitionKey(response.responses));
   }
 
-  private async fetch(demand: Demand, sent: Acknowledgements): Promise<void> {
+  private waitMsMax({ call, delaysOthers }: Demand, sent: Acknowledgements): number {
     // The results of acknowledgements arrive with the response, so such a fetch does not wait.
-    const waitMsMax = sent.size > 0 ? 0 : this.locks.isEmpty ? IDLE_WAIT_MS : HOLDING_WAIT_MS;
+    if (sent.size > 0) return 0;
+    // Every leader is checked once before any of them waits.
+    if (delaysOthers) return call === this.servedCall ? HOLDING_WAIT_MS : 0;
+    return this.locks.isEmpty ? IDLE_WAIT_MS : HOLDING_WAIT_MS;
+  }
+
+  private async fetch(demand: Demand, sent: Acknowledgements): Promise<void> {
     const remainingMs = Math.ceil(demand.deadlineMs - this.clock.monotonic());
-    const maxWaitMs = Math.max(0, Math.min(waitMsMax, remainingMs));
+    const maxWaitMs = Math.max(0, Math.min(this.waitMsMax(demand, sent), remainingMs));
     const { assigned, registered } = this;
     const forgotten = [...registered.values()].filter((each) => !assigned.has(partitionKey(each)));
     const named = [...assigned].filter(([key]) => !registered.has(key) || this.failed.has(key));

@@ -24,7 +24,7 @@ const TOPICS_MAX = 100;
 const RECEIVE_RECORDS_MAX = 1_000;
 const DEFAULT_WAIT_MS = 1_000;
 
-/** A disconnected client goes unnoticed until its request ends, and records returned to it stay locked. */
+/** A client that vanishes without closing its connection goes unnoticed, and records returned to it stay locked. */
 const WAIT_MS_MAX = 60_000;
 
 const NEW_SHARE_CONSUMER = objectOf({
@@ -114,6 +114,7 @@ function receive(services: Services, call: Call): Promise<object[]> {
   return instance.receive(converterFor(services, instance.settings.format, call.responseType), {
     waitMs: Math.min(parseLimit(call, "timeout") ?? defaultWaitMs, WAIT_MS_MAX),
     recordsMax: Math.min(parseLimit(call, "max_records") ?? 1, RECEIVE_RECORDS_MAX),
+    signal: call.request.signal,
   });
 }
 

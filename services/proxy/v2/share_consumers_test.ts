@@ -106,6 +106,18 @@ Deno.test("proxy share consumer: a pending receive blocks no acknowledgement, an
   assertEquals(deliveries((await Promise.all(receives)).flat()), ["1#1"]);
 });
 
+Deno.test("proxy share consumer: a client that has disconnected acquires no records", async () => {
+  await using proxy = await start("1");
+  await using stack = new AsyncDisposableStack();
+  const direct = stack.adopt(new RestProxy(proxy.node.broker.serviceHost), (each) => each.close());
+  await send(direct, "POST", "/share-consumers/g", { name: "i", topics: ["t"] });
+  const url = new URL(`http://localhost${INSTANCE}/records?timeout=60000`);
+  const request = new Request(url, { signal: AbortSignal.abort() });
+  const response = await direct.handle(request, { caller: CALLER, base: "", url });
+  assertEquals(await response.json(), []);
+  assertEquals(deliveries(await proxy.receive(1)), ["0#1"]);
+});
+
 Deno.test("proxy share consumer: invalid requests are rejected", async () => {
   await using proxy = await start();
   await runCases(proxy, [
@@ -151,7 +163,7 @@ async function send(
   return { status: response.status, body: JSON.parse(await response.text() || "null") };
 }
 
-Deno.test("proxy share consumer: a session on another node works, and belongs to its principal", async () => {
+Deno.test("proxy share consumer: sessions on several nodes acquire only the returned records, for their principal", async () => {
   await using cluster = await TestCluster.start(3, () => SMALL);
   const client = cluster.connect(cluster.nodes[0]);
   await startAtEarliest(client, "g");
@@ -164,18 +176,18 @@ Deno.test("proxy share consumer: a session on another node works, and belongs to
   await producer.flush();
   await using stack = new AsyncDisposableStack();
   const proxy = stack.adopt(new RestProxy(serviceHost), (each) => each.close());
-  const receiveAll = async () => {
+  const receiveEach = async (count: number) => {
     await send(proxy, "POST", "/share-consumers/g", { name: "i", topics: ["t"] });
     const records: Received[] = [];
-    for (const _ of [0, 1, 2]) {
+    for (let i = 0; i < count; i++) {
       records.push(...(await send(proxy, "GET", `${INSTANCE}/records?timeout=60000`)).body);
     }
     return records;
   };
-  assertEquals(deliveries(await receiveAll()), ["0#1", "0#1", "0#1"]);
+  assertEquals(deliveries(await receiveEach(1)), ["0#1"]);
   await send(proxy, "DELETE", INSTANCE);
-  const records = await receiveAll();
-  assertEquals(deliveries(records), ["0#2", "0#2", "0#2"]);
+  const records = await receiveEach(3);
+  assertEquals(deliveries(records).sort(), ["0#1", "0#1", "0#2"]);
   const body = { accept: records.map(({ receipt }) => receipt) };
   const accept = (caller: Caller) =>
     send(proxy, "POST", `${INSTANCE}/acknowledgements`, body, caller);

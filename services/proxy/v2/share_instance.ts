@@ -47,6 +47,8 @@ export interface ShareInstanceOptions {
 export interface ReceiveLimits {
   readonly waitMs: number;
   readonly recordsMax: number;
+  /** Aborted if the client has disconnected. */
+  readonly signal: AbortSignal;
 }
 
 export interface ReceiptResult {
@@ -84,6 +86,7 @@ export class ShareInstance implements AsyncDisposable {
       groupId,
       topics,
       clock: serviceHost.clock,
+      fetchesInTurn: true,
       onLockLost: (record) => this.dropReceipt(record),
     });
     this.lastUsedMs = serviceHost.clock.monotonic();
@@ -100,7 +103,10 @@ export class ShareInstance implements AsyncDisposable {
   /** A newer request ends this one without records, because the client may have abandoned it. */
   receive(convert: Convert<unknown>, limits: ReceiveLimits): Promise<object[]> {
     this.latestReceive.abort();
-    const { signal } = this.latestReceive = new AbortController();
+    const request = this.latestReceive = new AbortController();
+    const { signal } = request;
+    if (limits.signal.aborted) request.abort();
+    limits.signal.addEventListener("abort", () => request.abort());
     return this.receives.run(async () => {
       if (signal.aborted) return [];
       const recordsMax = Math.min(limits.recordsMax, this.capacity());
@@ -110,7 +116,7 @@ export class ShareInstance implements AsyncDisposable {
       try {
         // A share session on another node, and the consumer's buffer, can outlive an ACL.
         if (records.length > 0) await this.requireAccess();
-        return await this.deliver(records, convert);
+        return signal.aborted ? [] : await this.deliver(records, convert);
       } finally {
         this.consumer.requeue(records.filter((record) => !this.receipts.has(record)));
       }
