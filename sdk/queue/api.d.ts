@@ -17,6 +17,9 @@ export interface QueueOptions<T> extends ConnectionOptions {
   readonly codec?: Codec<T>;
 }
 
+/** Config values by name. */
+export type Configs = Readonly<Record<string, string | number | boolean>>;
+
 /** An omitted option leaves its config unchanged. */
 export interface SetupOptions {
   /** Applies only if the topic is created (default: the broker's `num.partitions`). */
@@ -24,7 +27,7 @@ export interface SetupOptions {
   /** Applies to the topics that are created (default: the broker's `default.replication.factor`). */
   readonly replicationFactor?: number;
   /** Configs of the topic, such as `retention.ms`. They apply only if it is created. */
-  readonly topicConfigs?: Readonly<Record<string, string>>;
+  readonly topicConfigs?: Configs;
   /** How often a job is delivered at most: 2 to 10 unless the broker allows more (default: 5). */
   readonly deliveryLimit?: number;
   /** How long the job of an unresponsive worker stays locked: 15 to 60 seconds (default: 30). */
@@ -39,7 +42,7 @@ export interface SetupOptions {
    */
   readonly deadLetterTopic?: string;
   /** Other configs of the group, such as `share.isolation.level`. They override the options above. */
-  readonly groupConfigs?: Readonly<Record<string, string>>;
+  readonly groupConfigs?: Configs;
 }
 
 export interface AddOptions {

@@ -1,4 +1,6 @@
 /** Passes a worker's errors to the application, without flooding it during an outage. */
+import { inspect } from "node:util";
+import { isNativeError } from "node:util/types";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { JobInfo, WorkerOptions } from "./api.d.ts";
 
@@ -17,6 +19,11 @@ type OnError = NonNullable<WorkerOptions<unknown>["onError"]>;
 const logError: OnError = (error, job) =>
   console.error(job === undefined ? "Queue worker:" : `Job ${job.id}:`, error);
 
+function errorOf(thrown: unknown): Error {
+  if (thrown instanceof Error || isNativeError(thrown)) return thrown;
+  return new Error(typeof thrown === "string" ? thrown : inspect(thrown), { cause: thrown });
+}
+
 export class ErrorReports {
   private outageStartMs = -Infinity;
   private lastRetryMs = -Infinity;
@@ -28,8 +35,7 @@ export class ErrorReports {
   /** Never throws, because a failing callback must not stop the worker. */
   report(thrown: unknown, job?: JobInfo): void {
     try {
-      const error = thrown instanceof Error ? thrown : new Error(String(thrown), { cause: thrown });
-      const result: unknown = this.onError(error, job);
+      const result: unknown = this.onError(errorOf(thrown), job);
       if (result instanceof Promise) result.catch((failure) => logError(failure, job));
     } catch (failure) {
       logError(failure as Error, job);

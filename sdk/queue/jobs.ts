@@ -1,6 +1,8 @@
 /** Converts between jobs and records. */
+import { isUint8Array } from "node:util/types";
 import type { AcquiredRecord } from "../../client/share/acquired_record.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
+import { requireKnownOptions } from "../runtime/options.ts";
 import type { AddOptions, Codec, JobInfo, JobPosition } from "./api.d.ts";
 
 const encoder = new TextEncoder();
@@ -22,16 +24,26 @@ export function positionOf(topic: string, partition: number, offset: number): Jo
   return { id: `${topic}:${partition}:${offset}`, topic, partition, offset };
 }
 
-export function recordOf(value: Uint8Array, { key, headers = {} }: AddOptions): RecordInput {
-  return {
-    key: key === undefined ? null : encoder.encode(key),
+function bytesOf(subject: string, text: string | null | undefined): Uint8Array | null {
+  if (text === undefined || text === null) return null;
+  if (typeof text === "string") return encoder.encode(text);
+  throw new TypeError(`A job's ${subject} must be a string, not ${typeof text}`);
+}
+
+/** Throws `TypeError`. */
+export function recordOf(value: Uint8Array, options: AddOptions): RecordInput {
+  requireKnownOptions("add(data, options)", options, ["key", "headers"]);
+  const record = {
+    key: bytesOf("key", options.key),
     value,
-    headers: Object.entries(headers).map(([name, text]) => [
-      encoder.encode(name),
-      encoder.encode(text),
-    ]),
+    headers: Object.entries(options.headers ?? {}).map(([name, text]) =>
+      [encoder.encode(name), bytesOf(`header ${name}`, text)] as const
+    ),
     timestamp: Date.now(),
   };
+  // A string would be stored as zero bytes. `instanceof` fails in sandboxes such as Jest's.
+  if (isUint8Array(value)) return record;
+  throw new TypeError(`codec.encode() must return a Uint8Array, not ${typeof value}`);
 }
 
 const textOf = (bytes: Uint8Array | null) => bytes === null ? null : decoder.decode(bytes);

@@ -5,6 +5,7 @@ export { RejectError } from "./worker.ts";
 export type {
   AddOptions,
   Codec,
+  Configs,
   ConnectionOptions,
   Handler,
   Job,

@@ -1,6 +1,8 @@
 import { posix } from "node:path";
-import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { systemClock } from "../../lib/async/clock.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
 import type * as published from "./api.d.ts";
+import { ErrorReports } from "./error_reports.ts";
 import * as library from "./mod.ts";
 
 /** These assignments compile only if the implementation matches the published types. */
@@ -38,4 +40,39 @@ Deno.test("Queue rejects invalid arguments before it connects", () => {
   const sasl = { mechanism: "GSSAPI" as "PLAIN", username: "", password: "" };
   assertThrows(() => new Queue("jobs", { sasl }), TypeError, "sasl.mechanism");
   assertThrows(() => new Queue("jobs").work(() => {}, { concurrency: 0 }), RangeError);
+});
+
+Deno.test("Queue rejects the options that it would otherwise ignore", async () => {
+  // JavaScript callers have no type checks.
+  const open = (options: unknown) => new library.Queue("jobs", options as never);
+  const invalid: [unknown, string][] = [
+    ["broker:9092", "must be an object"],
+    [{ connection: { host: "broker" } }, 'Unknown option "connection"'],
+    [{ ssl: true }, 'Unknown option "ssl"'],
+    [{ tls: { rejectUnauthorized: false } }, 'Unknown option "rejectUnauthorized"'],
+    [{ bootstrapServers: ["broker:9092"] }, "comma-separated"],
+    [{ sasl: { mechanism: "PLAIN", username: "alice" } }, "sasl.password"],
+    [{ sasl: { mechanism: "OAUTHBEARER", token: "text" } }, "sasl.token"],
+  ];
+  for (const [options, message] of invalid) assertThrows(() => open(options), TypeError, message);
+  const queue = open({ codec: { encode: String, decode: String } });
+  assertThrows(() => queue.work(() => {}, { limiter: {} } as never), TypeError, '"limiter"');
+  const calls: [() => Promise<unknown>, string][] = [
+    [() => queue.add("welcome", { to: "ada" } as never), 'Unknown option "to"'],
+    [() => queue.add("text"), "must return a Uint8Array"],
+    [() => queue.add(1, { key: {} as never }), "key"],
+    [() => queue.add(1, { headers: { trace: {} as never } }), "trace"],
+    [() => queue.setup({ attempts: 3 } as never), "deliveryLimit"],
+    [() => queue.close(true as never), "must be an object"],
+  ];
+  for (const [call, message] of calls) await assertRejects(call, TypeError, message);
+  await queue.close();
+});
+
+Deno.test("a worker reports any thrown value as an Error that describes it", () => {
+  const messages: string[] = [];
+  const reports = new ErrorReports(systemClock, ({ message }) => messages.push(message));
+  for (const thrown of ["text", null, { code: 7 }, Object.create(null)]) reports.report(thrown);
+  assertEquals(messages.slice(0, 3), ["text", "null", "{ code: 7 }"]);
+  assertEquals(messages.length, 4);
 });

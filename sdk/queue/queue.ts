@@ -1,10 +1,12 @@
 /** A topic and a share group, used as a job queue. `api.d.ts` documents the members. */
 import { setImmediate } from "node:timers";
 import type { ClusterClient } from "../../client/cluster.ts";
-import { Producer } from "../../client/producer/producer.ts";
+import { Producer, type RecordMetadata } from "../../client/producer/producer.ts";
+import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
-import { clientFactory } from "../runtime/clients.ts";
+import { clientFactory, CONNECTION_OPTIONS } from "../runtime/clients.ts";
 import { keepingAlive } from "../runtime/clock.ts";
+import { requireKnownOptions } from "../runtime/options.ts";
 import type * as api from "./api.d.ts";
 import { jsonCodec, positionOf, recordOf } from "./jobs.ts";
 import { explainMissingTopic, setUpQueue } from "./setup.ts";
@@ -21,7 +23,9 @@ export class Queue<T = unknown> implements api.Queue<T> {
   readonly #workers = new Set<api.Worker>();
   readonly #calls = new Set<Promise<unknown>>();
   #producer: Promise<Producer> | null = null;
-  #closing: Promise<void> | null = null;
+  /** Only the first waiting job polls the producer's buffer. Waking all of them for each batch takes quadratic time. */
+  readonly #admissions = new SerialQueue();
+  #isClosing = false;
   /** Set once the workers have stopped. Until then, their handlers may still add jobs. */
   #isClosed = false;
 
@@ -29,6 +33,7 @@ export class Queue<T = unknown> implements api.Queue<T> {
     if (typeof topic !== "string" || topic === "") {
       throw new TypeError("The first argument of new Queue() must be the name of a topic");
     }
+    requireKnownOptions("new Queue()", options, [...CONNECTION_OPTIONS, "group", "codec"]);
     this.group = options.group ?? topic;
     this.#codec = options.codec ?? jsonCodec();
     this.#openCluster = clientFactory(options, "takhin-queue");
@@ -44,10 +49,11 @@ export class Queue<T = unknown> implements api.Queue<T> {
   }
 
   work(handler: api.Handler<T>, options: api.WorkerOptions<T> = {}): api.Worker {
-    if (this.#closing !== null) throw new Error(`Queue ${this.topic} is closed`);
+    if (this.#isClosing) throw new Error(`Queue ${this.topic} is closed`);
     if (typeof handler !== "function") {
       throw new TypeError("The first argument of work() must be a function");
     }
+    requireKnownOptions("work()", options, ["concurrency", "onCompleted", "onError"]);
     const worker: api.Worker = new QueueWorker({
       ...options,
       openCluster: this.#openCluster,
@@ -61,11 +67,9 @@ export class Queue<T = unknown> implements api.Queue<T> {
     return worker;
   }
 
-  close(options: api.StopOptions = {}): Promise<void> {
-    return this.#closing ??= this.#shutDown(options);
-  }
-
-  async #shutDown(options: api.StopOptions): Promise<void> {
+  async close(options: api.StopOptions = {}): Promise<void> {
+    requireKnownOptions("close()", options, ["timeoutMs"]);
+    this.#isClosing = true;
     await Promise.all(Array.from(this.#workers, (worker) => worker.stop(options)));
     this.#isClosed = true;
     // Each call reports its own failure to its caller.
@@ -89,13 +93,14 @@ export class Queue<T = unknown> implements api.Queue<T> {
       this.#producer = null;
       throw explainMissingTopic(error, this.topic);
     }));
-    while (producer.isFull) await producer.waitForCapacity();
-    return await new Promise((resolve, reject) => {
-      producer.enqueue(record, undefined, (result) => {
-        if (result instanceof Error) reject(result);
-        else resolve(positionOf(this.topic, result.partition, result.offset));
-      });
+    const sent = Promise.withResolvers<RecordMetadata | Error>();
+    await this.#admissions.run(async () => {
+      await producer.waitForCapacity();
+      producer.enqueue(record, undefined, sent.resolve);
     });
+    const result = await sent.promise;
+    if (result instanceof Error) throw explainMissingTopic(result, this.topic);
+    return positionOf(this.topic, result.partition, result.offset);
   }
 
   /** The topic is not created automatically, because its group would then start at the end and skip this job. */

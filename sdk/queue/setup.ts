@@ -4,7 +4,8 @@ import { ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
-import type { SetupOptions } from "./api.d.ts";
+import { requireKnownOptions } from "../runtime/options.ts";
+import type { Configs, SetupOptions } from "./api.d.ts";
 
 const TOPIC_RESOURCE = 2;
 const GROUP_RESOURCE = 32;
@@ -15,12 +16,22 @@ const CREATE_TIMEOUT_MS = 20_000;
 const OFFSET_RESET = "share.auto.offset.reset";
 const DEAD_LETTER_CONSENT = { "errors.deadletterqueue.group.enable": "true" };
 
-type Configs = Readonly<Record<string, string>>;
+const SETUP_OPTIONS = [
+  "deliveryLimit",
+  "lockDurationMs",
+  "backoffMs",
+  "backoffMaxMs",
+  "deadLetterTopic",
+  "groupConfigs",
+  "partitions",
+  "replicationFactor",
+  "topicConfigs",
+] as const;
 
 const entriesOf = (configs: Configs) =>
-  Object.entries(configs).map(([name, value]) => ({ name, value }));
+  Object.entries(configs).map(([name, value]) => ({ name, value: String(value) }));
 
-function groupConfigsOf(options: SetupOptions): Configs {
+function groupConfigsOf(options: SetupOptions): Record<string, string> {
   const { deadLetterTopic } = options;
   const configs = Object.entries({
     [OFFSET_RESET]: "earliest",
@@ -115,6 +126,7 @@ export async function setUpQueue(
   { topic, group }: { readonly topic: string; readonly group: string },
   options: SetupOptions,
 ): Promise<void> {
+  requireKnownOptions("setup()", options, SETUP_OPTIONS);
   const { deadLetterTopic, replicationFactor } = options;
   if (deadLetterTopic !== undefined) {
     const deadLetters = { partitions: 1, replicationFactor, topicConfigs: DEAD_LETTER_CONSENT };

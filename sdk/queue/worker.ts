@@ -8,6 +8,7 @@ import type {
 import { ShareConsumer } from "../../client/share/share_consumer.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import { keepingAlive, portableClock } from "../runtime/clock.ts";
+import { requireKnownOptions } from "../runtime/options.ts";
 import type { Codec, Handler, Job, StopOptions, Worker, WorkerOptions } from "./api.d.ts";
 import { ErrorReports } from "./error_reports.ts";
 import { jobInfoOf } from "./jobs.ts";
@@ -37,7 +38,7 @@ export class QueueWorker<T> implements Worker {
   /** Jobs that are running or waiting for the result of their acknowledgement. */
   private readonly unfinished = new Set<Promise<void>>();
   private readonly dispatched: Promise<void>;
-  private stopping: Promise<void> | null = null;
+  private readonly stopped = Promise.withResolvers<void>();
   private isClosed = false;
 
   constructor(private readonly options: QueueWorkerOptions<T>) {
@@ -113,10 +114,12 @@ export class QueueWorker<T> implements Worker {
         (error === signal.reason || (error as Error | null)?.cause === signal.reason);
       if (!isAbort) this.errors.report(error, job ?? info);
     }
+    // This also makes the consumer check for a free slot, so it is called even if the lock is lost.
+    const acknowledged = this.consumer.acknowledge(record, type);
+    // The call above may have found that the lock expired, which aborts a job only while it is listed.
     this.running.delete(record);
     try {
-      // This also tells the consumer that a slot is free, so it is called even if the lock is lost.
-      await this.consumer.acknowledge(record, type);
+      await acknowledged;
       if (type === "accept") await onCompleted?.(job!);
     } catch (error) {
       // A lost lock was already reported.
@@ -124,15 +127,19 @@ export class QueueWorker<T> implements Worker {
     }
   }
 
-  stop({ timeoutMs = STOP_TIMEOUT_MS }: StopOptions = {}): Promise<void> {
-    return this.stopping ??= keepingAlive(this.shutDown(timeoutMs));
+  /** Of several calls, the earliest timeout applies. */
+  async stop(options: StopOptions = {}): Promise<void> {
+    requireKnownOptions("stop()", options, ["timeoutMs"]);
+    await keepingAlive(this.shutDown(options.timeoutMs ?? STOP_TIMEOUT_MS));
   }
 
   private async shutDown(timeoutMs: number): Promise<void> {
     this.consumer.drain();
     const finished = this.dispatched.then(() => Promise.all(this.unfinished));
-    await awaitWithTimeout(portableClock, timeoutMs, finished);
+    const { promise: stopped, resolve } = this.stopped;
+    await awaitWithTimeout(portableClock, timeoutMs, Promise.race([finished, stopped]));
     this.isClosed = true;
+    resolve();
     await this.consumer.close();
     this.options.onStopped();
   }

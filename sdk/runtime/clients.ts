@@ -10,6 +10,9 @@ import { SocketTransport } from "../../security/sasl/socket_transport.ts";
 import type { ConnectionOptions, SaslOptions, TlsOptions } from "../connection.d.ts";
 import { portableClock } from "./clock.ts";
 import { nodeConnect } from "./node_connect.ts";
+import { requireKnownOptions } from "./options.ts";
+
+export const CONNECTION_OPTIONS = ["bootstrapServers", "clientId", "tls", "sasl"] as const;
 
 const DEFAULT_BOOTSTRAP_SERVERS = "localhost:9092";
 
@@ -73,6 +76,21 @@ function withSasl(connect: Connect, sasl: SaslOptions): Connect {
   };
 }
 
+function requireValidSasl(sasl: SaslOptions): void {
+  if (!MECHANISMS.includes(sasl.mechanism)) {
+    throw new TypeError(
+      `Invalid sasl.mechanism "${sasl.mechanism}": use one of ${MECHANISMS.join(", ")}`,
+    );
+  }
+  if (sasl.mechanism === "OAUTHBEARER") {
+    if (typeof sasl.token === "function") return;
+    throw new TypeError("sasl.token must be a function that returns an access token");
+  }
+  for (const name of ["username", "password"] as const) {
+    if (typeof sasl[name] !== "string") throw new TypeError(`sasl.${name} must be a string`);
+  }
+}
+
 /** Returns a function that creates a client. Throws if an option is invalid. */
 export function clientFactory(
   options: ConnectionOptions,
@@ -80,16 +98,16 @@ export function clientFactory(
 ): () => ClusterClient {
   const { bootstrapServers = DEFAULT_BOOTSTRAP_SERVERS, clientId = defaultClientId } = options;
   const { sasl } = options;
+  if (typeof bootstrapServers !== "string") {
+    throw new TypeError("bootstrapServers must be a string of comma-separated host:port addresses");
+  }
   bootstrapServers.split(",").forEach(parseAddress);
   const tls = options.tls === true ? {} : options.tls || null;
+  if (tls !== null) requireKnownOptions("tls", tls, ["ca", "cert", "key"]);
   if ((tls?.cert === undefined) !== (tls?.key === undefined)) {
     throw new TypeError("Mutual TLS requires both tls.cert and tls.key");
   }
-  if (sasl !== undefined && !MECHANISMS.includes(sasl.mechanism)) {
-    throw new TypeError(
-      `Invalid sasl.mechanism "${sasl.mechanism}": use one of ${MECHANISMS.join(", ")}`,
-    );
-  }
+  if (sasl !== undefined) requireValidSasl(sasl);
   const transport = typeof Deno === "undefined" ? nodeConnect(tls) : denoConnect(tls);
   const connect = sasl === undefined ? transport : withSasl(transport, sasl);
   return () => new ClusterClient({ bootstrapServers, clientId, clock: portableClock, connect });

@@ -1,4 +1,5 @@
 /** `takhin/queue` on Deno against a real node. `deno task compat queue` tests the package on other runtimes. */
+import { Producer } from "../../../client/producer/producer.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
@@ -87,11 +88,29 @@ Deno.test("queue: stop() aborts and releases a job after its timeout", async () 
   await queue.add("slow");
   const first = observe(queue, untilAborted);
   await waitUntil(() => first.started.length === 1);
-  await first.worker.stop({ timeoutMs: 0 });
+  // A later call can shorten the timeout.
+  await Promise.all([Infinity, 0].map((timeoutMs) => first.worker.stop({ timeoutMs })));
   assertEquals([first.errors, first.completed], [[first.started[0].signal.reason], []]);
   const second = observe(queue, () => {});
   await waitUntil(() => second.completed.length === 1);
   assertEquals(attempts(second.completed), ["slow#2"]);
+});
+
+Deno.test("queue: only one add() at a time polls a full buffer, so that the cost stays linear", async () => {
+  await using node = await TestBroker.start(SMALL);
+  await using queue = queueOn<string>(node);
+  await queue.setup({ topicConfigs: { "retention.ms": 3_600_000 } });
+  const { waitForCapacity } = Producer.prototype;
+  let [waiting, waitingMax] = [0, 0];
+  using stack = new DisposableStack();
+  stack.defer(() => Producer.prototype.waitForCapacity = waitForCapacity);
+  Producer.prototype.waitForCapacity = function () {
+    waitingMax = Math.max(waitingMax, ++waiting);
+    return waitForCapacity.call(this).finally(() => waiting--);
+  };
+  const data = "x".repeat(500_000);
+  const added = await Promise.all(Array.from({ length: 24 }, () => queue.add(data)));
+  assertEquals([waitingMax, added.map(({ offset }) => offset)], [1, [...added.keys()]]);
 });
 
 Deno.test("queue: a broker crash aborts the running job, which runs again after the restart", async () => {
