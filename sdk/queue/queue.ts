@@ -9,7 +9,7 @@ import { keepingAlive } from "../runtime/clock.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
 import type * as api from "./api.d.ts";
 import { jsonCodec, positionOf, recordOf } from "./jobs.ts";
-import { explainMissingTopic, setUpQueue } from "./setup.ts";
+import { explainMissingTopic, isMissingTopic, setUpQueue } from "./setup.ts";
 import { QueueWorker } from "./worker.ts";
 
 /** A worker receives the whole batch for each job that it acquires, so batches are small. */
@@ -41,7 +41,10 @@ export class Queue<T = unknown> implements api.Queue<T> {
   }
 
   setup(options: api.SetupOptions = {}): Promise<void> {
-    return this.#track(() => setUpQueue(this.#cluster, this, options));
+    return this.#track(async () => {
+      await setUpQueue(this.#cluster, this, options);
+      this.#resetProducer();
+    });
   }
 
   add(data: T, options: api.AddOptions = {}): Promise<api.JobPosition> {
@@ -89,18 +92,34 @@ export class Queue<T = unknown> implements api.Queue<T> {
   }
 
   async #send(record: RecordInput): Promise<api.JobPosition> {
-    const producer = await (this.#producer ??= this.#startProducer().catch((error) => {
+    const started = this.#producer ??= this.#startProducer().catch((error) => {
       this.#producer = null;
+      throw error;
+    });
+    try {
+      const { partition, offset } = await this.#produce(await started, record);
+      return positionOf(this.topic, partition, offset);
+    } catch (error) {
+      if (this.#producer === started && isMissingTopic(error)) this.#resetProducer();
       throw explainMissingTopic(error, this.topic);
-    }));
+    }
+  }
+
+  /** The topic may have been created again, with other partitions. The old producer still sends its jobs. */
+  #resetProducer(): void {
+    this.#producer = null;
+    this.#cluster.invalidateTopic(this.topic);
+  }
+
+  async #produce(producer: Producer, record: RecordInput): Promise<RecordMetadata> {
     const sent = Promise.withResolvers<RecordMetadata | Error>();
     await this.#admissions.run(async () => {
       await producer.waitForCapacity();
       producer.enqueue(record, undefined, sent.resolve);
     });
     const result = await sent.promise;
-    if (result instanceof Error) throw explainMissingTopic(result, this.topic);
-    return positionOf(this.topic, result.partition, result.offset);
+    if (result instanceof Error) throw result;
+    return result;
   }
 
   /** The topic is not created automatically, because its group would then start at the end and skip this job. */

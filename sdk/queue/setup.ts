@@ -140,11 +140,13 @@ export async function setUpQueue(
   await createIfMissing(cluster, topic, options);
 }
 
+export function isMissingTopic(error: unknown): error is KafkaError {
+  return error instanceof KafkaError && error.errorName === "UNKNOWN_TOPIC_OR_PARTITION";
+}
+
 /** Explains UNKNOWN_TOPIC_OR_PARTITION, and returns other errors unchanged. */
 export function explainMissingTopic(error: unknown, topic: string): unknown {
-  if (!(error instanceof KafkaError) || error.errorName !== "UNKNOWN_TOPIC_OR_PARTITION") {
-    return error;
-  }
+  if (!isMissingTopic(error)) return error;
   return new KafkaError(
     error.errorName,
     `Topic ${topic} does not exist. Call queue.setup() first.`,

@@ -4,6 +4,7 @@ import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
+import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import {
   type Handler,
   type Job,
@@ -111,6 +112,21 @@ Deno.test("queue: only one add() at a time polls a full buffer, so that the cost
   const data = "x".repeat(500_000);
   const added = await Promise.all(Array.from({ length: 24 }, () => queue.add(data)));
   assertEquals([waitingMax, added.map(({ offset }) => offset)], [1, [...added.keys()]]);
+});
+
+Deno.test("queue: add() follows a topic that setup() has created again with fewer partitions", async () => {
+  await using node = await TestBroker.start(SMALL);
+  await using queue = queueOn<string>(node);
+  await queue.setup({ partitions: 3 });
+  const addAll = () => Promise.all([..."abcdef"].map((key) => queue.add(key, { key })));
+  assert((await addAll()).some(({ partition }) => partition > 0));
+  await (await node.connect()).request(DeleteTopics, 5, {
+    topicNames: ["jobs"],
+    timeoutMs: 60_000,
+  });
+  await waitUntil(() => !node.broker.serviceHost.topics.has("jobs"));
+  await queue.setup({ partitions: 1 });
+  assertEquals((await addAll()).map(({ offset }) => offset), [0, 1, 2, 3, 4, 5]);
 });
 
 Deno.test("queue: a broker crash aborts the running job, which runs again after the restart", async () => {
