@@ -6,12 +6,15 @@ import { mapInSteps, runToCompletion, type Steps } from "../../lib/async/pacer.t
 import type { RequestContext } from "./api_handler.ts";
 import type { Client } from "../network/client.ts";
 
+/** What paced work needs. Outside a request, `throttle` is null. */
+export type StepContext = Pick<RequestContext, "services" | "throttle">;
+
 /**
  * Runs the steps. Returns the result synchronously for a typical request, or a promise if they take
  * long.
  */
 export function inSteps<R>(
-  { services, throttle }: RequestContext,
+  { services, throttle }: StepContext,
   steps: Steps<R>,
 ): R | Promise<R> {
   const { pacer } = services;
@@ -110,7 +113,7 @@ const CONCURRENT_CALLS_MAX = 1000;
  * all results.
  */
 export async function mapAsyncInSteps<T, R>(
-  context: RequestContext,
+  context: StepContext,
   items: readonly T[],
   operation: (item: T) => Promise<R>,
 ): Promise<R[]> {
@@ -128,7 +131,7 @@ export async function mapAsyncInSteps<T, R>(
 }
 
 async function mapConcurrently<T, R>(
-  context: RequestContext,
+  context: StepContext,
   items: readonly T[],
   operation: (item: T) => Promise<R>,
 ): Promise<R[]> {

@@ -152,7 +152,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The lag of consumer group {{ $labels.consumergroup }} on topic {{ $labels.topic }} is unknown, so its lag alerts cannot fire."
-          action: "Some partitions of the topic are unavailable. Find them with takhin cluster status. A share group's lag is also unknown until its first fetch."
+          action: "Some partitions of the topic are unavailable. Find them with takhin cluster status. A share group's lag is also unknown while a share coordinator is down, and until its first fetch."
 
       - alert: TakhinGroupBehind
         expr: >-
@@ -175,7 +175,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Consumer group {{ $labels.consumergroup }} is stalled on topic {{ $labels.topic }}."
-          action: "A consumer may be stuck on a record that it cannot process. Inspect the record at the committed offset."
+          action: "A consumer may be stuck on a record that it cannot process. Inspect the record at the committed offset, or a share group's in-flight records with takhin group describe."
 
       - alert: TakhinDeadLettersBlocked
         expr: takhin_share_dead_letter_blocked_partitions > 0

@@ -1,77 +1,71 @@
 /**
- * The start offsets and lag of the share-partitions whose state this node coordinates. The state is
- * in memory here, so a scrape sends no requests to other share coordinators.
+ * The start offsets and lag of the share groups that this node coordinates. Only the group
+ * coordinator knows all partitions of a group, and so can tell whether a sum is complete.
  */
+import type { Services } from "../../broker/dispatch/services.ts";
+import {
+  type OffsetLookup,
+  readShareOffsets,
+} from "../../broker/handlers/shared/share_group_offsets.ts";
 import { isReplayGroupId } from "../../client/dead_letters.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import type { ShareShard } from "../../coordinator/share/state/share_shard.ts";
+import type { GroupShard } from "../../coordinator/group/group_shard.ts";
+import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
+import { KafkaError } from "../../protocol/errors.ts";
 import { type GroupLags, type LagOptions, UNKNOWN_LAG } from "./consumer_lag.ts";
 
-interface SharePosition {
-  readonly topic: string;
-  readonly partition: number;
-  /** Both are -1 until the group's first fetch. */
-  readonly startOffset: number;
-  readonly deliveryCompleteCount: number;
-}
+/** The persister retries an unresponsive share coordinator for longer than a scrape can wait. */
+const RESPONSE_MS_MAX = 2_000;
 
-/** By group. */
-export type SharePositions = Map<string, SharePosition[]>;
-
-/** Adds the selected share-partitions of a shard to `found`, and returns their number. */
-export function* readSharePositions(
-  { states }: ShareShard,
+/** Adds a lookup for each selected share-partition of a shard, with those of a group adjacent. */
+export function* findSharePartitions(
+  { groups, share }: GroupShard,
   image: MetadataImage,
   selection: Pick<LagOptions, "group" | "topic">,
-  found: SharePositions,
-): Steps<number> {
-  let count = 0;
-  for (const { key: { groupId, topicId, partition }, value } of states.values()) {
-    yield;
-    const topic = image.topicsById.get(topicId)?.name;
-    // No consumer reads the group that stores a replay's position, so its lag must not raise alerts.
-    if (topic === undefined || isReplayGroupId(groupId)) continue;
-    if ((selection.group ?? groupId) !== groupId || (selection.topic ?? topic) !== topic) continue;
-    const { startOffset, deliveryCompleteCount } = value;
-    const position = { topic, partition, startOffset, deliveryCompleteCount };
-    if (found.get(groupId)?.push(position) === undefined) found.set(groupId, [position]);
-    count++;
-  }
-  return count;
-}
-
-/** Adds the partitions that have no local log to `found`. */
-export function* findRemoteShared(
-  positions: SharePositions,
-  logs: LagOptions["logs"],
-  found: Map<string, Set<number>>,
+  found: OffsetLookup[],
 ): Steps<void> {
-  for (const ofGroup of positions.values()) {
-    for (const { topic, partition } of ofGroup) {
-      yield;
-      if (logs.get(topic)?.[partition] !== undefined) continue;
-      found.set(topic, (found.get(topic) ?? new Set<number>()).add(partition));
+  for (const { groupId, memberCount } of groups.all) {
+    yield;
+    if ((selection.group ?? groupId) !== groupId) continue;
+    // No consumer reads the group that stores a replay's position, so its lag must not raise alerts.
+    if (memberCount === 0 && isReplayGroupId(groupId)) continue;
+    for (const [topicId, { partitions }] of share.initializedPartitions(groupId)) {
+      const topicName = image.topicsById.get(topicId)?.name;
+      if (topicName === undefined || (selection.topic ?? topicName) !== topicName) continue;
+      for (const partition of [...partitions]) {
+        yield;
+        const result = { partitionIndex: partition, startOffset: -1, lag: UNKNOWN_LAG };
+        found.push({ key: { groupId, topicId, partition }, topicName, result });
+      }
     }
   }
 }
 
-/** The lag omits the finished records that follow the start offset (KIP-1226). */
+/** Fills in the results. After a timeout it starts no more reads, so that they do not pile up. */
+export function readShareLags(lookups: readonly OffsetLookup[], services: Services): Promise<void> {
+  const { clock, sharePersister } = services;
+  let timeout: KafkaError | null = null;
+  const limited = async <R>(read: () => Promise<R>): Promise<R> => {
+    if (timeout !== null) throw timeout;
+    const result = await awaitWithTimeout(clock, RESPONSE_MS_MAX, read());
+    if (result === null) throw timeout ??= new KafkaError("REQUEST_TIMED_OUT");
+    return result;
+  };
+  return readShareOffsets(lookups, true, { services, throttle: null }, {
+    readSummary: (key) => limited(() => sharePersister.readSummary(key)),
+    read: (key, leaderEpoch) => limited(() => sharePersister.read(key, leaderEpoch)),
+  });
+}
+
 export function* addShareLags(
-  positions: SharePositions,
-  { logs, remoteEnds, withPartitions }: LagOptions,
+  lookups: readonly OffsetLookup[],
+  withPartitions: boolean,
   found: GroupLags,
 ): Steps<void> {
-  for (const [group, ofGroup] of positions) {
-    for (const { topic, partition, startOffset, deliveryCompleteCount } of ofGroup) {
-      yield;
-      const end = logs.get(topic)?.[partition]?.highWatermark ??
-        remoteEnds.get(topic)?.get(partition);
-      const lag = end === undefined || startOffset < 0 || deliveryCompleteCount < 0
-        ? UNKNOWN_LAG
-        : Math.max(0, end - startOffset - deliveryCompleteCount);
-      found.addLag(group, topic, lag);
-      if (withPartitions) found.addPartition(group, topic, partition, startOffset, lag);
-    }
+  for (const { key: { groupId, partition }, topicName, result: { startOffset, lag } } of lookups) {
+    yield;
+    found.addLag(groupId, topicName, lag);
+    if (withPartitions) found.addPartition(groupId, topicName, partition, startOffset, lag);
   }
 }

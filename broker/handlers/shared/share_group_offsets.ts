@@ -4,14 +4,14 @@ import { SHARE_GROUP_STATE_TOPIC } from "../../../config/internal_topics.ts";
 import {
   DeliveryState,
   type SharePartitionKey,
+  type ShareStatePersister,
   type StateSummary,
   type StoredState,
 } from "../../../coordinator/share/persister.ts";
 import { coordinatorKey } from "../../../coordinator/share/state/keys.ts";
 import { forEachInSteps } from "../../../lib/async/pacer.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
-import type { RequestContext } from "../../dispatch/api_handler.ts";
-import { inSteps, mapAsyncInSteps } from "../../dispatch/incremental.ts";
+import { inSteps, mapAsyncInSteps, type StepContext } from "../../dispatch/incremental.ts";
 import type { Services } from "../../dispatch/services.ts";
 import { errorFields } from "./share_group_errors.ts";
 
@@ -46,9 +46,10 @@ interface LogRange {
 export async function readShareOffsets(
   lookups: readonly OffsetLookup[],
   withLag: boolean,
-  context: RequestContext,
+  context: StepContext,
+  sharePersister: Pick<ShareStatePersister, "read" | "readSummary"> =
+    context.services.sharePersister,
 ): Promise<void> {
-  const { sharePersister } = context.services;
   const started: Summarized[] = [];
   await mapAsyncInSteps(context, lookups, (lookup) =>
     reportingErrors(lookup, async () => {
@@ -116,7 +117,7 @@ function localRange({ replicas }: Services, { topicName, key }: OffsetLookup): L
 /** Resolves with a function that returns a partition's range, or null if its leader did not respond. */
 async function readLogRanges(
   lookups: readonly OffsetLookup[],
-  context: RequestContext,
+  context: StepContext,
 ): Promise<(lookup: OffsetLookup) => LogRange | null> {
   const { services } = context;
   const remote = new Map<string, Set<number>>();

@@ -7,7 +7,6 @@ import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import type { ReplicaManager } from "../../../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { SHARE_GROUP_STATE_TOPIC } from "../../../config/internal_topics.ts";
-import type { Steps } from "../../../lib/async/pacer.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { CompressionId } from "../../../protocol/records/compression/compression.ts";
 import { type ShareRecord, shareRecords } from "../../../protocol/share_records/mod.ts";
@@ -145,11 +144,6 @@ export class ShareCoordinator implements ShareStatePersister {
 
   readSummary(key: SharePartitionKey): Promise<StateSummary> {
     return this.run(key, ({ states }) => states.readSummary(key));
-  }
-
-  /** Runs a query on every shard. Rejects with a `KafkaError` while one is loading. */
-  readAll<R>(query: (shard: ShareShard) => Steps<R>): Promise<R[]> {
-    return this.runtime.readAll(query);
   }
 
   /** Appends buffered records, and fails pending requests with NOT_COORDINATOR. */

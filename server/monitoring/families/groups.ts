@@ -8,12 +8,8 @@ import { findRemote, GroupLags, logsByTopic, readLags, UNKNOWN_LAG } from "../co
 import type { NodeView } from "../node_view.ts";
 import { fetchRemoteOffsets } from "../../../broker/fetch/remote_offsets.ts";
 import type { Selection } from "../selection.ts";
-import {
-  addShareLags,
-  findRemoteShared,
-  readSharePositions,
-  type SharePositions,
-} from "../share_lag.ts";
+import { addShareLags, findSharePartitions, readShareLags } from "../share_lag.ts";
+import type { OffsetLookup } from "../../../broker/handlers/shared/share_group_offsets.ts";
 
 /**
  * The classic group states that Kafka has metrics for. Other states count only toward the total.
@@ -65,23 +61,6 @@ interface GroupSnapshot {
   readonly partitionCount: number;
 }
 
-/** Returns no positions while a share coordinator is loading, so that other groups keep their lag. */
-async function readShareGroups(
-  { shareCoordinator, image }: NodeView["services"],
-  selection: Selection,
-): Promise<{ positions: SharePositions; count: number }> {
-  const positions: SharePositions = new Map();
-  if (!selection.showsNames) return { positions, count: 0 };
-  try {
-    const counts = await shareCoordinator
-      .readAll((shard) => readSharePositions(shard, image, selection, positions));
-    return { positions, count: counts.reduce((sum, count) => sum + count, 0) };
-  } catch (error) {
-    if (error instanceof KafkaError) return { positions: new Map(), count: 0 };
-    throw error;
-  }
-}
-
 /** Returns null while a coordinator is loading, because partial results would be misleading. */
 async function readGroups(
   { services, brokers }: NodeView,
@@ -91,8 +70,12 @@ async function readGroups(
   const { groups, pacer, config, image } = services;
   try {
     const counts = await groups.readAll(countOffsets);
-    const shared = await readShareGroups(services, selection);
-    const partitionCount = counts.reduce((sum, count) => sum + count, shared.count);
+    const shared: OffsetLookup[] = [];
+    if (showsNames) {
+      await groups.readAll((shard) => findSharePartitions(shard, image, selection, shared));
+      await readShareLags(shared, services);
+    }
+    const partitionCount = counts.reduce((sum, count) => sum + count, shared.length);
     const isDetail = group !== null || topic !== null;
     // With more partitions, the per-partition families would exceed the series limit anyway.
     const withPartitions = showsNames &&
@@ -101,13 +84,12 @@ async function readGroups(
     const remote = new Map<string, Set<number>>();
     if (showsNames && (image.brokers.size > 1 || isReadOnlyCluster(image))) {
       await groups.readAll((shard) => findRemote(shard, { logs, group, topic }, remote));
-      await pacer.run(findRemoteShared(shared.positions, logs, remote));
     }
     const ends = await fetchRemoteOffsets(remote, "latest", services, brokers);
     const options = { logs, remoteEnds: ends, group, topic, withPartitions };
     const lags = new GroupLags();
     await groups.readAll((shard) => readLags(shard, options, lags));
-    await pacer.run(addShareLags(shared.positions, options, lags));
+    await pacer.run(addShareLags(shared, withPartitions, lags));
     return { lags, partitionCount: isDetail ? lags.partitions.lags.length : partitionCount };
   } catch (error) {
     if (error instanceof KafkaError) return null;
