@@ -36,6 +36,8 @@ export class RecordHistory {
   /** These include acknowledgements with an unknown outcome. */
   mayBeAccepted = false;
   mayBeRejected = false;
+  /** A rejection also succeeds after the end of its lock, without effect, if the offset is finished. */
+  isRejectedUnderLock = false;
   /** When a member first learned that it had accepted or rejected the record. */
   finishedMs = Infinity;
 }

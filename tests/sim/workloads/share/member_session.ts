@@ -248,8 +248,13 @@ export class MemberSession {
   }
 
   private completeLock(lock: Lock, type: number, requestedMs: number, code?: number): void {
-    const { sim, group: { ledger } } = this;
+    const { sim, node, group, group: { ledger } } = this;
     ledger.recordAcknowledgement(lock, type, code);
+    const isLocked = sim.nowMs < lock.expiresMs && lock.leaderEpoch !== null &&
+      lock.leaderEpoch === leaderEpochOn(group, node, lock.partition);
+    if (type === REJECT && code === ErrorCode.NONE && isLocked) {
+      ledger.historyOf(lock.partition, lock.offset).isRejectedUnderLock = true;
+    }
     if (type === RENEW && code === ErrorCode.NONE) {
       sim.count("share: lock renewed");
       lock.expiresMs = requestedMs + LOCK_MS_MIN;

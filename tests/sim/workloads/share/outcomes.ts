@@ -86,7 +86,7 @@ export class Outcomes {
 
   private problemOf(source: Source, offset: number, expected: Expected): string | null {
     const { ledger, hasDeadLetters, cluster: { sim } } = this.group;
-    const { deliveries, mayBeAccepted, mayBeRejected, finishedMs } = ledger
+    const { deliveries, mayBeAccepted, mayBeRejected, isRejectedUnderLock } = ledger
       .historyOf(source, offset);
     const value = expected.produced.get(offset);
     const letter = this.deadLetters.get(`${nameOf(source)} ${offset}`);
@@ -101,7 +101,7 @@ export class Outcomes {
     if (letter === null && isRetained) return "has a dead letter without a copy";
     if (mayBeAccepted) return null;
     // Compaction may remove a record at any time before it is rejected.
-    if (!isRetained && finishedMs === Infinity) return null;
+    if (!isRetained && !isRejectedUnderLock) return null;
     if (!hasFailed) return "is lost: it was not accepted, rejected or exhausted";
     sim.count(mayBeRejected ? "share: record rejected" : "share: record exhausted");
     return hasDeadLetters && letter === undefined ? "failed, but has no dead letter" : null;
