@@ -1,7 +1,6 @@
 /**
  * The state that consumer, share and streams groups have in common (KIP-848's model): members, the
- * group epoch, and a target assignment for that epoch. All of it except the metadata refresh
- * deadline is rebuilt from records.
+ * group epoch, and a target assignment for that epoch. Unless noted, it is rebuilt from records.
  */
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
@@ -47,6 +46,8 @@ export abstract class ModernGroup<M extends ModernMember = ModernMember, T = unk
   assignmentEpoch = FIRST_EPOCH;
   /** When the target assignment was computed (Unix time in milliseconds), or 0 if unknown. */
   assignmentTimestamp = 0;
+  /** Whether a target assignment is being computed or stored in the background. Not persisted. */
+  isAssigning = false;
   private readonly membersById = new Map<string, M>();
   private readonly targetsById = new Map<string, T>();
   /** Not persisted. The epoch detects a refresh whose records were later rejected. */

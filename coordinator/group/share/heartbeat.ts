@@ -19,7 +19,7 @@ import type { GroupLookup } from "./group_lookup.ts";
 import { assignmentRecord, memberRecord, newMember, type ShareMember } from "./member.ts";
 import { epochRecord, ShareGroup } from "./share_group.ts";
 import { uninitializedTopics } from "./state_partitions.ts";
-import { TargetAssignments, type Update } from "./target_assignment.ts";
+import { ShareTargetAssignments, type Update } from "./target_assignment.ts";
 
 /** The shortest heartbeat interval of a member that waits for its first partitions. */
 const WAITING_INTERVAL_MS_MIN = 250;
@@ -47,7 +47,7 @@ export function checkShareGroupHeartbeat(request: ShareGroupHeartbeatRequest): v
 }
 
 export class ShareHeartbeats extends MemberTimeouts<ShareGroup, ShareMember> {
-  private readonly assignments: TargetAssignments;
+  private readonly assignments: ShareTargetAssignments;
 
   constructor(
     env: GroupEnvironment,
@@ -56,7 +56,7 @@ export class ShareHeartbeats extends MemberTimeouts<ShareGroup, ShareMember> {
     private readonly onRebalance: () => void,
   ) {
     super(env, ShareGroup);
-    this.assignments = new TargetAssignments(env);
+    this.assignments = new ShareTargetAssignments(env);
   }
 
   /**

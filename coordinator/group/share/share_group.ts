@@ -28,8 +28,6 @@ export class ShareGroup extends ModernGroup<ShareMember, Target> {
   initializeAfterMs = 0;
   /** When the last initialization started (Unix time in milliseconds). Not persisted. */
   initializationStartMs = 0;
-  /** Whether a target assignment is being computed or stored in the background. */
-  isAssigning = false;
   private stateCheckAtMs: number | null = null;
   /** What `hasUnassignedPartitions` last found to be fully assigned. */
   private verified: { state: StatePartitions; assignmentEpoch: number } | null = null;

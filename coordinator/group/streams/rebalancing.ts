@@ -2,17 +2,21 @@
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { GroupEnvironment } from "../group_store.ts";
-import { appendTargetRecords, updateGroupEpoch } from "../modern/epochs.ts";
+import { updateGroupEpoch } from "../modern/epochs.ts";
 import type { MetadataHasher } from "../modern/metadata_hash.ts";
 import { FIRST_EPOCH } from "../modern/modern_group.ts";
+import { type AssignorRun, TargetAssignments } from "../modern/target_assignments.ts";
 import type { StreamsMember } from "./member.ts";
 import { type AssignmentInputs, epochRecord, TARGET_FORMAT } from "./records.ts";
 import { assignTasks } from "./sticky_assignor.ts";
 import { initialDelayKey, NOT_VALIDATED, StreamsGroup } from "./streams_group.ts";
-import { NO_TARGET_TASKS, type TargetTasks } from "./tasks.ts";
+import { asTarget, NO_TARGET_TASKS, type TargetTasks } from "./tasks.ts";
 import { type ConfiguredTopology, configureTopology } from "./topology/configured_topology.ts";
 import { type Status, StatusCode } from "./topology/status.ts";
 import type { Topology } from "./topology/topology.ts";
+
+/** The most members, active tasks and standby tasks that a heartbeat assigns itself. */
+const FOREGROUND_SIZE_MAX = 1_000;
 
 /** The assignor's inputs as they are now, which may be ahead of the group's records. */
 export interface CurrentInputs extends AssignmentInputs {
@@ -27,16 +31,18 @@ export interface MemberTarget {
 }
 
 function delayedBy(cause: string): Status {
-  const statusDetail = `Assignment delayed due to the configured ${cause}.`;
+  const statusDetail = `Assignment delayed due to the ${cause}.`;
   return { statusCode: StatusCode.ASSIGNMENT_DELAYED, statusDetail };
 }
 
-export class Rebalancing {
+export class Rebalancing extends TargetAssignments<StreamsGroup, TargetTasks> {
   constructor(
-    private readonly env: GroupEnvironment,
+    env: GroupEnvironment,
     private readonly hasher: MetadataHasher,
     private readonly onRebalance: () => void,
-  ) {}
+  ) {
+    super(env, StreamsGroup, TARGET_FORMAT);
+  }
 
   /** Throws STREAMS_INVALID_TOPOLOGY if the topology's partition counts cannot be derived. */
   currentInputs(group: StreamsGroup, topology: Topology): CurrentInputs {
@@ -84,21 +90,32 @@ export class Rebalancing {
     inputs: CurrentInputs,
     records: GroupRecord[],
   ): MemberTarget {
-    const { groupId, assignmentEpoch: targetEpoch } = group;
+    const { groupId, assignmentEpoch } = group;
+    // An interrupted deletion leaves an assignment epoch of -1, which would tell the member to leave.
+    const targetEpoch = Math.max(assignmentEpoch, FIRST_EPOCH);
     if (group.isEmpty) this.startInitialDelay(groupId);
     if (this.env.context.timers.has(initialDelayKey(groupId))) {
-      const delay = delayedBy("initial rebalance delay");
-      // An interrupted deletion leaves an assignment epoch of -1, which would tell the member to leave.
-      return { targetEpoch: Math.max(targetEpoch, FIRST_EPOCH), target: NO_TARGET_TASKS, delay };
+      const delay = delayedBy("configured initial rebalance delay");
+      return { targetEpoch, target: NO_TARGET_TASKS, delay };
     }
-    const target = group.targetOf(member.memberId) ?? NO_TARGET_TASKS;
-    if (targetEpoch >= groupEpoch) return { targetEpoch, target };
-    if (!this.mayAssign(group)) {
-      return { targetEpoch, target, delay: delayedBy("assignment interval") };
+    const stored = group.targetOf(member.memberId) ?? NO_TARGET_TASKS;
+    if (assignmentEpoch >= groupEpoch) return { targetEpoch, target: stored };
+    if (this.isDue(group, groupEpoch)) {
+      const members = new Map(group.members).set(member.memberId, member);
+      const targets = this.assign(group, groupEpoch, runOf(group, members, inputs), records);
+      if (targets !== null) {
+        return { targetEpoch: groupEpoch, target: targets.get(member.memberId)! };
+      }
     }
-    const members = new Map(group.members).set(member.memberId, member);
-    const targets = this.assign(group, members, groupEpoch, inputs, records);
-    return { targetEpoch: groupEpoch, target: targets.get(member.memberId)! };
+    // A task must not move within one epoch, because offset commits are fenced by epoch. So while
+    // the targets are a mix of two assignments, members only finish their revocations.
+    const target = group.hasNewerTargets ? asTarget(member.assigned) : stored;
+    if (!this.hasIntervalElapsed(group)) {
+      return { targetEpoch, target, delay: delayedBy("configured assignment interval") };
+    }
+    // This status pauses a stream thread until its next heartbeat.
+    const isIdle = target.active.size + target.standby.size === 0;
+    return { targetEpoch, target, delay: isIdle ? delayedBy("size of the group") : undefined };
   }
 
   /** Gives the other instances time to join, so that state is not restored and then moved. */
@@ -113,42 +130,43 @@ export class Rebalancing {
   private endInitialDelay(groupId: string): CoordinatorResult<GroupRecord> {
     const group = this.env.groups.findOfType(StreamsGroup, groupId);
     const records: GroupRecord[] = [];
-    if (
-      group !== undefined && group.configured !== null && !group.isEmpty &&
-      group.groupEpoch > group.assignmentEpoch && this.mayAssign(group)
-    ) {
-      const { configured, standbyReplicas, members, groupEpoch } = group;
-      this.assign(group, members, groupEpoch, { configured, standbyReplicas }, records);
+    if (group !== undefined && this.isDue(group, group.groupEpoch)) {
+      const run = this.storedRun(group);
+      if (run !== null) this.assign(group, group.groupEpoch, run, records);
     }
     return { records, response: undefined };
   }
 
-  private mayAssign(group: StreamsGroup): boolean {
-    const { context, settings } = this.env;
-    return group.mayAssign(settings.streamsAssignmentIntervalMs(group.groupId), context.now());
+  protected intervalMs(groupId: string): number {
+    return this.env.settings.streamsAssignmentIntervalMs(groupId);
   }
 
-  /** A topology that is not ready has no tasks, so every target is empty. */
-  private assign(
-    group: StreamsGroup,
-    members: ReadonlyMap<string, StreamsMember>,
-    groupEpoch: number,
-    { configured, standbyReplicas }: Pick<CurrentInputs, "configured" | "standbyReplicas">,
-    records: GroupRecord[],
-  ): ReadonlyMap<string, TargetTasks> {
-    const specs = Array.from(members.values(), ({ memberId, metadata: { processId } }) => ({
-      memberId,
-      processId,
-      previous: group.targetOf(memberId) ?? NO_TARGET_TASKS,
-    }));
-    const targets = assignTasks(specs, configured.tasks, standbyReplicas ?? 0);
-    const result = {
-      groupEpoch,
-      nowMs: this.env.context.now(),
-      memberIds: members.keys(),
-      targets,
-    };
-    appendTargetRecords(group, TARGET_FORMAT, result, records);
-    return targets;
+  protected storedRun(group: StreamsGroup): AssignorRun<TargetTasks> | null {
+    const { configured, standbyReplicas, members } = group;
+    if (configured === null || group.isEmpty) return null;
+    return runOf(group, members, { configured, standbyReplicas });
   }
+}
+
+/** A topology that is not ready has no tasks, so every target is empty. */
+function runOf(
+  group: StreamsGroup,
+  members: ReadonlyMap<string, StreamsMember>,
+  { configured, standbyReplicas }: Pick<CurrentInputs, "configured" | "standbyReplicas">,
+): AssignorRun<TargetTasks> {
+  const specs = Array.from(members.values(), ({ memberId, metadata: { processId } }) => ({
+    memberId,
+    processId,
+    previous: group.targetOf(memberId) ?? NO_TARGET_TASKS,
+  }));
+  const replicas = standbyReplicas ?? 0;
+  let size = members.size;
+  for (const { taskCount, isStateful } of configured.tasks.values()) {
+    size += taskCount * (isStateful ? 1 + replicas : 1);
+  }
+  return {
+    memberIds: [...members.keys()],
+    isLarge: size > FOREGROUND_SIZE_MAX,
+    steps: assignTasks(specs, configured.tasks, replicas),
+  };
 }

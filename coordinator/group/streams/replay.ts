@@ -27,8 +27,10 @@ export function replayStreamsRecord(groups: GroupStore, record: StreamsGroupReco
       return group.setMember({ ...group.members.get(memberId) ?? newMember(memberId), metadata });
     }
     case "StreamsGroupTargetAssignmentMetadata":
+      group.hasNewerTargets = false;
       return group.setTargetMetadata(record.value);
     case "StreamsGroupTargetAssignmentMember":
+      group.hasNewerTargets ||= record.value !== null;
       return group.setTarget(
         record.key.memberId,
         record.value && targetTasksFromRecord(record.value),

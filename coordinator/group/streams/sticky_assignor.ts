@@ -3,6 +3,7 @@
  * possible, and never gives a process the same task twice. Ties are broken by ID, so the result has
  * the properties of Kafka's but can differ from it.
  */
+import type { Steps } from "../../../lib/async/pacer.ts";
 import { MinHeap } from "../../../lib/collections/min_heap.ts";
 import type { TargetTasks } from "./tasks.ts";
 import type { SubtopologyTasks } from "./topology/configured_topology.ts";
@@ -69,12 +70,12 @@ class Quota {
 }
 
 /** Returns each member's target, keyed by member ID. `subtopologies` must be in ascending order. */
-export function assignTasks(
+export function* assignTasks(
   specs: readonly AssignorMember[],
   subtopologies: ReadonlyMap<string, SubtopologyTasks>,
   standbyReplicas: number,
-): Map<string, TargetTasks> {
-  const tasks = createTasks(subtopologies);
+): Steps<Map<string, TargetTasks>> {
+  const tasks = yield* createTasks(subtopologies);
   const processes = new Map<string, Process>();
   const members = new Map<string, Member>();
   for (const spec of specs.toSorted((a, b) => a.memberId < b.memberId ? -1 : 1)) {
@@ -93,15 +94,18 @@ export function assignTasks(
       tasks,
       (task) => (task.previousStandbys ??= []).push(member),
     );
+    yield;
   }
   if (members.size > 0) {
     const all = [...tasks.values()].flat();
-    new Placement(all, [...processes.values()], members.size, standbyReplicas).run();
+    yield* new Placement(all, [...processes.values()], members.size, standbyReplicas).run();
   }
   return new Map(Array.from(members, ([id, { active, standby }]) => [id, { active, standby }]));
 }
 
-function createTasks(subtopologies: ReadonlyMap<string, SubtopologyTasks>): Map<string, Task[]> {
+function* createTasks(
+  subtopologies: ReadonlyMap<string, SubtopologyTasks>,
+): Steps<Map<string, Task[]>> {
   const tasks = new Map<string, Task[]>();
   for (const [subtopologyId, { taskCount, isStateful }] of subtopologies) {
     const list: Task[] = [];
@@ -117,6 +121,7 @@ function createTasks(subtopologies: ReadonlyMap<string, SubtopologyTasks>): Map<
       });
     }
     tasks.set(subtopologyId, list);
+    yield;
   }
   return tasks;
 }
@@ -154,23 +159,30 @@ class Placement {
     this.totalQuota = new Quota(bySubtopology.length + standbyCount, memberCount);
   }
 
-  run(): void {
-    this.placeActiveTasks();
-    if (this.standbyReplicas > 0) this.placeStandbyTasks();
+  *run(): Steps<void> {
+    yield* this.placeActiveTasks();
+    if (this.standbyReplicas > 0) yield* this.placeStandbyTasks();
   }
 
-  private placeActiveTasks(): void {
-    for (const task of this.byPartition) this.keep(task, task.previousOwner, this.activeQuota);
+  private *placeActiveTasks(): Steps<void> {
     for (const task of this.byPartition) {
-      if (task.owner === null) this.keep(task, bestPreviousStandby(task), this.activeQuota);
+      this.keep(task, task.previousOwner, this.activeQuota);
+      yield;
+    }
+    for (const task of this.byPartition) {
+      if (task.owner !== null) continue;
+      this.keep(task, bestPreviousStandby(task), this.activeQuota);
+      yield;
     }
     const queue = new MinHeap(this.processes, byProcessLoad);
     for (const task of this.bySubtopology) {
-      if (task.owner === null) this.placeOnLeastLoaded(task, queue);
+      if (task.owner !== null) continue;
+      this.placeOnLeastLoaded(task, queue);
+      yield;
     }
   }
 
-  private placeStandbyTasks(): void {
+  private *placeStandbyTasks(): Steps<void> {
     // Replicas beyond one per other process have nowhere to go.
     const replicas = Math.min(this.standbyReplicas, this.processes.length - 1);
     const needsReplica = (task: Task) => task.isStateful && (task.standbys?.length ?? 0) < replicas;
@@ -180,10 +192,12 @@ class Placement {
           this.keep(task, bestPreviousStandby(task), this.totalQuota);
         if (!isKept) break;
       }
+      yield;
     }
     const queue = new MinHeap(this.processes, byProcessLoad);
     for (const task of this.bySubtopology.toReversed()) {
       while (needsReplica(task)) this.placeOnLeastLoaded(task, queue);
+      yield;
     }
   }
 

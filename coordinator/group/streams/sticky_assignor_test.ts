@@ -1,3 +1,4 @@
+import { runToCompletion } from "../../../lib/async/pacer.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { assignTasks } from "./sticky_assignor.ts";
@@ -12,7 +13,7 @@ function assign(
   standbys = 0,
   before: Targets = new Map(),
 ) {
-  return assignTasks(
+  return runToCompletion(assignTasks(
     members.map((memberId) => ({
       memberId,
       processId: memberId.split(".")[0],
@@ -20,7 +21,7 @@ function assign(
     })),
     new Map(taskCounts.map((taskCount, i) => [String(i), { taskCount, isStateful: i % 2 === 0 }])),
     standbys,
-  );
+  ));
 }
 
 const namesOf = (tasks: TargetTasks["active"]) =>

@@ -31,6 +31,8 @@ export class StreamsGroup extends ModernGroup<StreamsMember, TargetTasks>
   topology: Topology | null = null;
   validatedTopologyEpoch = NOT_VALIDATED;
   standbyReplicas: number | null = null;
+  /** Whether a member's target was stored after the assignment epoch. Compaction keeps that order. */
+  hasNewerTargets = false;
   readonly owners = new TaskOwners();
 
   // The following state is not stored, as in Kafka.

@@ -62,6 +62,13 @@ function toTaskIds<T extends TopicPartitions>(
     .sort((a, b) => a.subtopologyId < b.subtopologyId ? -1 : 1);
 }
 
+/** Returns the target with which a member keeps exactly these tasks. */
+export function asTarget({ active, standby }: Tasks): TargetTasks {
+  const convert = (tasks: Assignment) =>
+    new Map(Array.from(tasks, ([id, epochs]) => [id, new Set(epochs.keys())]));
+  return { active: convert(active), standby: convert(standby) };
+}
+
 /** Lists the tasks in ascending order, in the fields that responses and target records share. */
 export function listTasks({ active, standby }: Tasks | TargetTasks) {
   return {

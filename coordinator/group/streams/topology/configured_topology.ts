@@ -7,7 +7,7 @@ import { type ExistingCount, PartitionCountError, PartitionCounts } from "./part
 import { type Status, StatusCode } from "./status.ts";
 import { inputsOf, internalTopicsOf, type TopicInfo, type Topology } from "./topology.ts";
 
-/** The assignor runs without yielding, and a target assignment must fit in one record batch. */
+/** One member can have all tasks. They are reconciled without yielding, and stored in one record. */
 export const TASKS_MAX = 20_000;
 /**
  * The sum of every task's input topics. A heartbeat response can list each of them, for interactive
