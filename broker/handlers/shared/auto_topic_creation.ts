@@ -1,4 +1,5 @@
 /** Auto topic creation, triggered by Metadata requests, coordinator lookups and streams groups. */
+import { RECORDS_PER_REQUEST_MAX } from "../../../cluster/controller/operation.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { CLEANUP_POLICY, findInternalTopic } from "../../../config/internal_topics.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
@@ -34,6 +35,17 @@ function autoTopic(name: string, config: BrokerConfig): CreatableTopic {
     assignments: [],
     configs: Object.entries(configs ?? {}).map(([name, value]) => ({ name, value })),
   };
+}
+
+/** Returns the first topics that the controller accepts in one request, but at least one. */
+function firstRequest(topics: CreatableTopic[]): CreatableTopic[] {
+  let records = 0;
+  const end = topics.findIndex(({ numPartitions, configs }) => {
+    // The topic has a record too, and the controller may add a config for tiered storage.
+    records += numPartitions + configs.length + 2;
+    return records > RECORDS_PER_REQUEST_MAX;
+  });
+  return end === -1 ? topics : topics.slice(0, Math.max(end, 1));
 }
 
 /** Sends a CreateTopics request to the active controller. */
@@ -72,7 +84,8 @@ export class AutoTopicCreator {
 
   /**
    * Like `create`, for topics that the caller defines. A topic that fails is not retried for
-   * `backoffMs`. Returns the topics that are in that backoff, with their errors.
+   * `backoffMs`. Returns the topics that are in that backoff, with their errors. Topics that do not
+   * fit in one request are created by later calls.
    */
   createWithBackoff(
     topics: readonly CreatableTopic[],
@@ -88,7 +101,7 @@ export class AutoTopicCreator {
       errors.push([name, failure.error]);
       return false;
     });
-    this.start(due, send, (name, error) => {
+    this.start(firstRequest(due), send, (name, error) => {
       failures.delete(name);
       const retryAtMs = clock.monotonic() + backoffMs;
       failures.set(name, { error: error.slice(0, FAILURE_CHARS_MAX), retryAtMs });

@@ -63,3 +63,22 @@ Deno.test("auto topic creation: a defined topic that fails reports its error and
   assertEquals(create("a"), []);
   assertEquals(sent, [["a"], ["b"], ["a"]]);
 });
+
+Deno.test("auto topic creation: defined topics that exceed the controller's limit are sent in several requests", () => {
+  const topics = new AutoTopicCreator({
+    controllerChannel: {} as ControllerChannel,
+    config: new BrokerConfig(new Map()),
+    clock: new ManualClock(),
+    logger: new LogRecorder(),
+  });
+  const sent: string[][] = [];
+  const send: SendCreateTopics = (request) => {
+    sent.push(request.topics.map(({ name }) => name));
+    return new Promise(() => {});
+  };
+  const defined = Object.entries({ huge: 20_000, a: 5_000, b: 5_000, c: 10 }).map((
+    [name, numPartitions],
+  ) => ({ name, numPartitions, replicationFactor: 1, assignments: [], configs: [] }));
+  for (let i = 0; i < 4; i++) topics.createWithBackoff(defined, send, 1_000);
+  assertEquals(sent, [["huge"], ["a"], ["b", "c"]]);
+});
