@@ -77,9 +77,8 @@ export class Fencing extends MemberTimeouts<ConsumerGroup, ConsumerMember> {
     }
     const metadataHash = this.hasher.hash(subscriptions.topicNames);
     records.push(epochRecord(groupId, group.groupEpoch + 1, metadataHash));
-    const timers = this.timersOf(groupId);
-    for (const { memberId } of members) timers.cancelAll(memberId);
-    return { records, response };
+    const timeoutMs = this.env.settings.consumerSessionTimeoutMs(groupId);
+    return { records, response, onCommitted: this.endSessions(groupId, members, timeoutMs) };
   }
 
   /**

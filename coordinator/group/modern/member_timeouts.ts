@@ -1,5 +1,6 @@
 /** Fences the members of one group type when their timeouts expire. */
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
+import type { OnCommitted } from "../../runtime/deferred_responses.ts";
 import type { CoordinatorResult } from "../../runtime/shard.ts";
 import type { GroupClass, GroupEnvironment } from "../group_store.ts";
 import { type MemberTimer, MemberTimers } from "./member_timers.ts";
@@ -19,6 +20,23 @@ export abstract class MemberTimeouts<G extends ModernGroup<M>, M extends ModernM
   scheduleSessionTimeout(groupId: string, memberId: string, timeoutMs: number): void {
     const onExpired = () => this.onExpired("session", groupId, memberId);
     this.timersOf(groupId).schedule("session", memberId, timeoutMs, onExpired);
+  }
+
+  /**
+   * Cancels the timers of members that a command removes, and returns that command's `onCommitted`.
+   * If its records are rejected, the members get a new session. Otherwise they would keep their
+   * assignments forever, because a client does not repeat its leave request.
+   */
+  protected endSessions(groupId: string, members: readonly M[], timeoutMs: number): OnCommitted {
+    for (const { memberId } of members) this.timersOf(groupId).cancelAll(memberId);
+    return (error) => {
+      if (error === null) return;
+      const group = this.env.groups.findOfType(this.type, groupId);
+      for (const member of members) {
+        if (group?.members.get(member.memberId) !== member) continue;
+        this.scheduleSessionTimeout(groupId, member.memberId, timeoutMs);
+      }
+    };
   }
 
   /** Fences the member unless it advances past its current epoch within its rebalance timeout. */

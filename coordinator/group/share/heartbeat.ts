@@ -70,12 +70,9 @@ export class ShareHeartbeats extends MemberTimeouts<ShareGroup, ShareMember> {
     const { groupId, memberId, memberEpoch, subscribedTopicNames } = request;
     if (memberEpoch === MemberEpoch.LEAVE) {
       const group = this.lookup.require(groupId);
-      const records = this.remove(group, group.requireMember(memberId));
       const response = { memberId, memberEpoch };
-      return {
-        records,
-        response: { response, needsInitialization: false, needsStateCheck: false },
-      };
+      const outcome = { response, needsInitialization: false, needsStateCheck: false };
+      return this.remove(group, group.requireMember(memberId), outcome);
     }
     const { context, settings } = this.env;
     const isJoining = memberEpoch === MemberEpoch.JOIN;
@@ -156,17 +153,23 @@ export class ShareHeartbeats extends MemberTimeouts<ShareGroup, ShareMember> {
   }
 
   protected fenceExpired(group: ShareGroup, member: ShareMember): CoordinatorResult<GroupRecord> {
-    return { records: this.remove(group, member), response: undefined };
+    return this.remove(group, member, undefined);
   }
 
-  private remove(group: ShareGroup, member: ShareMember): GroupRecord[] {
+  private remove<R>(
+    group: ShareGroup,
+    member: ShareMember,
+    response: R,
+  ): CoordinatorResult<GroupRecord, R> {
+    const { groupId } = group;
     const subscriptions = group.subscriptions.copy();
     subscriptions.replace(member, null);
-    this.timersOf(group.groupId).cancelAll(member.memberId);
-    return [
+    const records = [
       ...memberTombstones(group, member.memberId),
-      epochRecord(group.groupId, group.groupEpoch + 1, this.hasher.hash(subscriptions.topicNames)),
+      epochRecord(groupId, group.groupEpoch + 1, this.hasher.hash(subscriptions.topicNames)),
     ];
+    const timeoutMs = this.env.settings.shareSessionTimeoutMs(groupId);
+    return { records, response, onCommitted: this.endSessions(groupId, [member], timeoutMs) };
   }
 }
 

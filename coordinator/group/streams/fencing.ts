@@ -28,16 +28,24 @@ export class Fencing extends MemberTimeouts<StreamsGroup, StreamsMember> {
   }
 
   /** Removes a member and bumps the group epoch, so that its tasks are reassigned. */
-  fence(group: StreamsGroup, { memberId }: StreamsMember): GroupRecord[] {
+  fence<R>(
+    group: StreamsGroup,
+    member: StreamsMember,
+    response: R,
+  ): CoordinatorResult<GroupRecord, R> {
     const { groupId, groupEpoch } = group;
-    this.timersOf(groupId).cancelAll(memberId);
-    return [...memberTombstones(group, memberId), epochRecord(groupId, groupEpoch + 1, group)];
+    const records = [
+      ...memberTombstones(group, member.memberId),
+      epochRecord(groupId, groupEpoch + 1, group),
+    ];
+    const timeoutMs = this.env.settings.streamsSessionTimeoutMs(groupId);
+    return { records, response, onCommitted: this.endSessions(groupId, [member], timeoutMs) };
   }
 
   protected fenceExpired(
     group: StreamsGroup,
     member: StreamsMember,
   ): CoordinatorResult<GroupRecord> {
-    return { records: this.fence(group, member), response: undefined };
+    return this.fence(group, member, undefined);
   }
 }

@@ -133,9 +133,11 @@ export class HeartbeatHandler {
     const group = requireStreamsGroup(this.env, groupId);
     // The request also applies if the failing member has already been fenced.
     if (request.shutdownApplication && !group.isEmpty) group.shutdownRequestedBy ??= memberId;
-    const records = this.fencing.fence(group, group.requireMember(memberId));
     const response = { memberId, memberEpoch, heartbeatIntervalMs: 0, status: [] };
-    return { records, response: { response, missingTopics: [] } };
+    return this.fencing.fence(group, group.requireMember(memberId), {
+      response,
+      missingTopics: [],
+    });
   }
 
   private requireGroup(groupId: string): StreamsGroup {
