@@ -18,7 +18,10 @@ async function describe(
 ): Promise<DescribedGroup> {
   if (groupId === "") return { groupId, errorCode: ErrorCode.INVALID_GROUP_ID };
   try {
-    const group = await services.groups.read(groupId, (shard) => shard.streams.describe(groupId));
+    const group = await services.groups.readInSteps(
+      groupId,
+      (shard) => shard.streams.describe(groupId),
+    );
     const { errorCode = ErrorCode.NONE } = group;
     return errorCode === ErrorCode.NONE ? { ...group, authorizedOperations } : group;
   } catch (error) {

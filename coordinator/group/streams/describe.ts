@@ -1,4 +1,5 @@
 /** Builds the StreamsGroupDescribe (89) response for one group. */
+import { mapInSteps, type Steps } from "../../../lib/async/pacer.ts";
 import type { StreamsGroupDescribeResponse } from "../../../protocol/messages/89_streams_group_describe.ts";
 import type { StreamsGroup } from "./streams_group.ts";
 import { listTasks, NO_TARGET_TASKS } from "./tasks.ts";
@@ -6,16 +7,17 @@ import type { TopicInfo } from "./topology/topology.ts";
 
 export type DescribedGroup = NonNullable<StreamsGroupDescribeResponse["groups"]>[number];
 
-export function describeGroup(group: StreamsGroup): DescribedGroup {
+export function* describeGroup(group: StreamsGroup): Steps<DescribedGroup> {
   const { groupId, groupEpoch, assignmentEpoch, stateName: groupState } = group;
-  const members = Array.from(group.members.values(), (member) => ({
+  // Read before the first yield: the topology is used to authorize the response.
+  const topology = describeTopology(group);
+  const members = yield* mapInSteps([...group.members.values()], (member) => ({
     ...member.metadata,
     memberId: member.memberId,
     memberEpoch: member.memberEpoch,
     assignment: listTasks(member.assigned),
     targetAssignment: listTasks(group.targetOf(member.memberId) ?? NO_TARGET_TASKS),
   }));
-  const topology = describeTopology(group);
   return { groupId, groupState, groupEpoch, assignmentEpoch, topology, members };
 }
 

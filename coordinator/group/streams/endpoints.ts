@@ -1,18 +1,34 @@
-/** Lists the partitions that each member serves, so that instances can route interactive queries. */
+/** Lists the partitions that each instance serves, so that instances can route interactive queries. */
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
 import { type Assignment, listPartitions } from "../modern/assignment.ts";
 import type { StreamsMember } from "./member.ts";
 import { inputsOf, type Topology } from "./topology/topology.ts";
 
+interface ServedPartitions {
+  readonly topic: string;
+  readonly partitions: readonly number[];
+}
+
+/** Every member needs the whole list after each change, so only changed tasks are listed again. */
+export type ServedPartitionsCache = WeakMap<Assignment, readonly ServedPartitions[]>;
+
+interface EndpointPartitions {
+  readonly userEndpoint: { readonly host: string; readonly port: number };
+  readonly activePartitions: ServedPartitions[];
+  readonly standbyPartitions: ServedPartitions[];
+}
+
 /**
- * Returns one entry per member with an endpoint. A task serves its partition of each input topic.
+ * Returns one entry per endpoint. The threads of an instance share it, and the client would keep only
+ * the last of several entries. A task serves its partition of each input topic.
  * `INPUT_PARTITIONS_MAX` bounds the size of the result per replica of a task.
  */
 export function partitionsByEndpoint(
   members: Iterable<StreamsMember>,
   topology: Topology,
   { topicsByName }: MetadataImage,
-) {
+  cache: ServedPartitionsCache,
+): EndpointPartitions[] {
   const partitionsOf = (tasks: Assignment) =>
     listPartitions(tasks).flatMap(({ topicId: subtopologyId, partitions }) => {
       const subtopology = topology.subtopologies.get(subtopologyId);
@@ -22,11 +38,18 @@ export function partitionsByEndpoint(
         return { topic, partitions: partitions.slice(0, count) };
       });
     });
-  return [...members].flatMap(({ metadata: { userEndpoint }, assigned }) =>
-    userEndpoint === null ? [] : {
-      userEndpoint,
-      activePartitions: partitionsOf(assigned.active),
-      standbyPartitions: partitionsOf(assigned.standby),
-    }
-  );
+  const append = (list: ServedPartitions[], tasks: Assignment) => {
+    if (!cache.has(tasks)) cache.set(tasks, partitionsOf(tasks));
+    for (const each of cache.get(tasks)!) list.push(each);
+  };
+  const entries = new Map<string, EndpointPartitions>();
+  for (const { metadata: { userEndpoint }, assigned } of members) {
+    if (userEndpoint === null) continue;
+    const key = `${userEndpoint.port} ${userEndpoint.host}`;
+    const entry = entries.get(key) ?? { userEndpoint, activePartitions: [], standbyPartitions: [] };
+    entries.set(key, entry);
+    append(entry.activePartitions, assigned.active);
+    append(entry.standbyPartitions, assigned.standby);
+  }
+  return [...entries.values()];
 }

@@ -124,6 +124,7 @@ export class HeartbeatHandler {
           new Map(group.members).set(after.memberId, after).values(),
           topology,
           this.env.context.image(),
+          group.cache!.servedPartitions,
         ),
     };
   }

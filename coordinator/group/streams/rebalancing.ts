@@ -52,7 +52,8 @@ export class Rebalancing extends TargetAssignments<StreamsGroup, TargetTasks> {
     if (group.cache?.metadataHash !== metadataHash) {
       const { topicsByName } = context.image();
       const partitionCount = (topic: string) => topicsByName.get(topic)?.partitions.length;
-      group.cache = { metadataHash, configured: configureTopology(topology, partitionCount) };
+      const configured = configureTopology(topology, partitionCount);
+      group.cache = { metadataHash, configured, servedPartitions: new WeakMap() };
     }
     const { configured } = group.cache;
     return {

@@ -4,6 +4,7 @@ import type { CoordinatorTimers } from "../../runtime/timers.ts";
 import type { CommitOrigin, CommitPartitionCheck, OffsetExpiry } from "../group.ts";
 import { ModernGroup } from "../modern/modern_group.ts";
 import { groupTombstones } from "../modern/records.ts";
+import type { ServedPartitionsCache } from "./endpoints.ts";
 import { isReconciledTo, type StreamsMember } from "./member.ts";
 import { checkCommit, checkFetch } from "./offset_checks.ts";
 import type { AssignmentInputs } from "./records.ts";
@@ -37,8 +38,12 @@ export class StreamsGroup extends ModernGroup<StreamsMember, TargetTasks>
 
   // The following state is not stored, as in Kafka.
 
-  /** The topology as configured for a metadata hash. A heartbeat computes it. */
-  cache: { readonly metadataHash: bigint; readonly configured: ConfiguredTopology } | null = null;
+  /** Values that are derived from the topology for a metadata hash. A heartbeat computes them. */
+  cache: {
+    readonly metadataHash: bigint;
+    readonly configured: ConfiguredTopology;
+    readonly servedPartitions: ServedPartitionsCache;
+  } | null = null;
   /** The member that has requested that all instances shut down. */
   shutdownRequestedBy: string | null = null;
   /** Incremented when the tasks of a member with an endpoint change. */

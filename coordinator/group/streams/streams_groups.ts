@@ -4,6 +4,7 @@
  */
 import type { ImageChanges } from "../../../cluster/image/apply.ts";
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
+import type { Steps } from "../../../lib/async/pacer.ts";
 import { codeOf, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { StreamsGroupHeartbeatRequest } from "../../../protocol/messages/88_streams_group_heartbeat.ts";
@@ -18,6 +19,9 @@ import { HeartbeatHandler, type HeartbeatResult, requireStreamsGroup } from "./h
 import { Rebalancing } from "./rebalancing.ts";
 import { replayStreamsRecord, type StreamsGroupRecord } from "./replay.ts";
 import { StreamsGroup } from "./streams_group.ts";
+
+/** Leaves half of the 32-bit range for increments. */
+const FIRST_ENDPOINT_EPOCH_MAX = 2 ** 30;
 
 export class StreamsGroups {
   private readonly fencing: Fencing;
@@ -47,9 +51,9 @@ export class StreamsGroups {
   }
 
   /** Describes a group. The result has GROUP_ID_NOT_FOUND if there is no such streams group. */
-  describe(groupId: string): DescribedGroup {
+  *describe(groupId: string): Steps<DescribedGroup> {
     try {
-      return describeGroup(requireStreamsGroup(this.env, groupId));
+      return yield* describeGroup(requireStreamsGroup(this.env, groupId));
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       return { groupId, errorCode: codeOf(error), errorMessage: error.message };
@@ -62,7 +66,13 @@ export class StreamsGroups {
 
   /** Starts every member's session and rebalance timeouts from zero once replay is complete. */
   onLoaded(): void {
-    for (const { groupId, members } of this.all) {
+    for (const group of this.all) {
+      const { groupId, members } = group;
+      // Members still send the previous coordinator's endpoint epoch, which must not be reused.
+      if (members.values().some(({ metadata }) => metadata.userEndpoint !== null)) {
+        const { random } = this.env.context;
+        group.endpointInformationEpoch = Math.floor(random.fraction() * FIRST_ENDPOINT_EPOCH_MAX);
+      }
       for (const member of members.values()) {
         this.fencing.restartSession(groupId, member.memberId);
         this.fencing.restartRebalanceTimeout(groupId, member);

@@ -254,3 +254,26 @@ Deno.test("streams group: a member can join a group whose deletion was interrupt
     assertEquals(beat("a").activeTasks, tasks(0, 1));
   }
 });
+
+Deno.test("streams group: the threads of an instance share one endpoint entry", () => {
+  const { join, beat } = setUp();
+  const instance = { userEndpoint: { host: "h", port: 1 }, processId: "p" };
+  for (const id of ["a", "b"]) join(id, instance);
+  beat("a", owning(0));
+  // The client keeps only the last entry of an endpoint.
+  const served = beat("b").partitionsByUserEndpoint!.map(({ activePartitions }) =>
+    activePartitions!.flatMap(({ partitions }) => partitions)
+  );
+  assertEquals(served, [[0, 1]]);
+});
+
+Deno.test("streams group: an endpoint epoch from before a failover is not mistaken for the current one", () => {
+  const { test, join, beat } = setUp();
+  join("a");
+  const { endpointInformationEpoch } = join("b", { userEndpoint: { host: "b", port: 1 } });
+  beat("a", owning(0));
+  test.restart();
+  beat("b");
+  const [served] = beat("a", { endpointInformationEpoch }).partitionsByUserEndpoint ?? [];
+  assertEquals(served?.activePartitions, [{ topic: "in", partitions: [1] }]);
+});
