@@ -2,12 +2,14 @@
  * A client connection, which reads requests and sends their responses in request order.
  *
  * As in Kafka, requests are handled one at a time: the next one starts when the previous response
- * has been sent. Only Produce requests are pipelined while their acknowledgments are pending,
- * because their records are appended in order anyway. A connection therefore holds a bounded number
- * of requests, and the server stops reading from a client that does not read its responses.
+ * has been sent. Only Produce and share state requests are pipelined while they wait for
+ * replication. A connection therefore holds a bounded number of requests, and the server stops
+ * reading from a client that does not read its responses.
  */
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
+import { InitializeShareGroupState } from "../../protocol/messages/83_initialize_share_group_state.ts";
+import { ReadShareGroupStateSummary } from "../../protocol/messages/87_read_share_group_state_summary.ts";
 import type { Client, Pause } from "./client.ts";
 import { CloseConnectionError, logCloseReason } from "./close_reasons.ts";
 import { FrameReader } from "./frame_reader.ts";
@@ -21,8 +23,10 @@ import {
 import { Traffic } from "./traffic.ts";
 import type { Transport } from "./transport.ts";
 
-/** The maximum number of Produce requests per connection that wait for acknowledgment. */
-const PRODUCE_REQUESTS_IN_FLIGHT_MAX = 64;
+/** The maximum number of pipelined requests per connection. */
+const PIPELINED_REQUESTS_MAX = 64;
+
+const NO_API = -1;
 
 /** How long a half-closed connection stays open for its remaining responses. */
 const LINGER_MS_MAX = 30_000;
@@ -55,8 +59,8 @@ export class Connection implements ResponseWriterOwner {
   private readonly writer: ResponseWriter;
   /** When the buffered requests were received; 0 if the clock has not been read yet. */
   private receivedMs = 0;
-  /** Whether the pending requests are Produce requests. */
-  private pipelining = false;
+  /** The API of the pending requests. */
+  private pendingApiKey = NO_API;
   private closed = false;
   private draining = false;
   /** Wakes the read loop when a response has been sent. */
@@ -213,19 +217,23 @@ export class Connection implements ResponseWriterOwner {
 
   private mayProceed(): boolean {
     if (this.writer.isIdle) return true;
-    return this.pipelining && this.isProduce() &&
-      this.writer.pendingCount < PRODUCE_REQUESTS_IN_FLIGHT_MAX && this.options.mayPipeline();
+    const key = this.pendingApiKey;
+    if (key !== this.apiKey() || this.writer.pendingCount >= PIPELINED_REQUESTS_MAX) return false;
+    // Pipelined Produce requests are still appended in order.
+    if (key === Produce.key) return this.options.mayPipeline();
+    // A share state request covers one group, so a broker sends many, but never two for the same
+    // share-partition. One at a time, all groups together would get one write per replication round.
+    return key >= InitializeShareGroupState.key && key <= ReadShareGroupStateSummary.key;
   }
 
-  private isProduce(): boolean {
+  private apiKey(): number {
     const { bytes, frameStart, frameEnd } = this.frames;
-    return frameEnd - frameStart >= 2 &&
-      ((bytes[frameStart] << 8) | bytes[frameStart + 1]) === Produce.key;
+    return frameEnd - frameStart >= 2 ? (bytes[frameStart] << 8) | bytes[frameStart + 1] : NO_API;
   }
 
   private handleFrame(): void {
     const { bytes, frameStart, frameEnd } = this.frames;
-    if (this.writer.isIdle) this.pipelining = this.isProduce();
+    if (this.writer.isIdle) this.pendingApiKey = this.apiKey();
     const outcome = this.options.process(bytes, frameStart, frameEnd, this.options.client);
     this.writer.add(outcome, this.receivedMs);
   }

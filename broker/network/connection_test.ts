@@ -67,6 +67,20 @@ Deno.test("connection: other requests are not pipelined with Produce requests", 
   await ended;
 });
 
+Deno.test("connection: share state requests of one API are pipelined, even if quotas are configured", async () => {
+  const [read, write] = [84, 85];
+  const { wire, dispatched, connection, ended } = connect(undefined, { mayPipeline: false });
+  wire.deliver(request(write, 1), request(write, 2), request(read, 3), request(read, 4));
+  await flushMicrotasks();
+  assertEquals(ids(dispatched), [1, 2]);
+  dispatched[1].respond();
+  dispatched[0].respond();
+  await flushMicrotasks();
+  assertEquals([ids(dispatched), wire.responses.flat()], [[1, 2, 3, 4], [1, 2]]);
+  connection.close();
+  await ended;
+});
+
 Deno.test("connection: requests without a response do not block later ones", async () => {
   const { wire, dispatched, connection, ended } = connect((id) => id === 2 ? null : undefined);
   wire.deliver(request(PRODUCE, 1), request(PRODUCE, 2), request(PRODUCE, 3));
