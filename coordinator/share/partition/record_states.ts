@@ -235,13 +235,19 @@ export class RecordStates {
     this.hasChanges = true;
   }
 
-  /** Drops the offsets that retention has deleted. Acknowledgements of them still succeed. */
+  /**
+   * Drops the offsets that retention has deleted. Acknowledgements of them still succeed. It stops
+   * at the first pending dead letter, so it must be called again once that is written.
+   */
   advanceTo(logStartOffset: number): void {
     if (logStartOffset <= this.startOffset) return;
-    this.trackUpTo(logStartOffset);
-    const deleted = { firstOffset: this.startOffset, lastOffset: logStartOffset - 1 };
+    const pending = this.runs.find((run) => (run.pendingState ?? run.state) === ARCHIVING);
+    const offset = Math.min(logStartOffset, pending?.firstOffset ?? Infinity);
+    if (offset === this.startOffset) return;
+    this.trackUpTo(offset);
+    const deleted = { firstOffset: this.startOffset, lastOffset: offset - 1 };
     this.runs = updateRanges(this.runs, [deleted], () => {})
-      .filter(({ firstOffset }) => firstOffset >= logStartOffset);
+      .filter(({ firstOffset }) => firstOffset >= offset);
     this.hasChanges = true;
     this.normalize();
   }

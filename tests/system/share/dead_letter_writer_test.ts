@@ -163,6 +163,9 @@ Deno.test("dead letters: an unusable topic fails the write and shows in /health 
   assertEquals(await setConfigs(client, "broker", "", { [DEAD_LETTER_PREFIX]: "failed." }), null);
   await assertFails('must start with "failed."');
   await setConfigs(client, "broker", "", { [DEAD_LETTER_PREFIX]: "" });
+  await setConfigs(client, "topic", "dlq.jobs", { "confluent.value.schema.validation": "true" });
+  await assertFails("schema");
+  await setConfigs(client, "topic", "dlq.jobs", { "confluent.value.schema.validation": "false" });
   await write([[0, 0]]);
   assertEquals([await letters(), await problem()], [["0 a"], undefined]);
 

@@ -4,6 +4,7 @@ import { DeliveryState } from "../../../coordinator/share/persister.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { ClusterClient } from "../../support/cluster_client.ts";
 import { type Configs, createTopic } from "../../support/test_broker.ts";
 import { TestCluster } from "../../support/test_cluster.ts";
@@ -54,6 +55,23 @@ Deno.test("dead letters: rejected and exhausted records are written, and accepte
     );
     return startOffset + deliveryCompleteCount === 4;
   });
+});
+
+Deno.test("dead letters: a pending dead letter is written even if retention deletes its record", async () => {
+  await using node = await ShareNode.start();
+  await node.configure(GROUP_CONFIGS);
+  await produceBatch(node.admin, "t", batchOf(["deleted", "rejected", "released"]));
+  const member = await node.member("a");
+  assertEquals(await member.ranges(), ["0-2#1"]);
+  assertEquals(await member.acknowledge([[1, 2, REJECT, RELEASE]]), "NONE");
+  const topics = [{ name: "t", partitions: [{ partitionIndex: 0, offset: 3 }] }];
+  await node.admin.request(DeleteRecords, 2, { topics, timeoutMs: 10_000 });
+  await produceBatch(node.admin, "t", batchOf(["new"]));
+  const next = member.ranges();
+  await createTopic(node.admin, "dlq.t", { configs: CONSENT });
+  assertEquals(await next, ["3-3#1"]);
+  const letters = await readLetters(node.admin, "dlq.t");
+  assertEquals(letters.map((each) => [each.offset, each["copy.omitted"]]), [["1", "deleted"]]);
 });
 
 Deno.test("dead letters: a record waits for its topic, and the next leader writes it to another broker", async () => {

@@ -41,6 +41,7 @@ export class ShareModel {
   private real!: SharePartition;
   private leaderEpoch = 0;
   private log: (OffsetRange & { readonly isAborted: boolean })[] = [];
+  /** It stays at a pending dead letter, like the start offset of the share-partition. */
   private logStartOffset = 0;
   private writes: Call<StateUpdate>[] = [];
   private delayedWrites: StateUpdate[] = [];
@@ -116,14 +117,24 @@ export class ShareModel {
   private async load(): Promise<void> {
     const { reference, clock, settings } = this;
     const stored = await this.store.read(KEY, this.leaderEpoch);
+    const logStartOffset = this.logStartOffset;
+    this.logStartOffset = Math.min(
+      logStartOffset,
+      ...stored.stateBatches.filter(({ deliveryState }) =>
+        deliveryState === DeliveryState.ARCHIVING
+      )
+        .map(({ firstOffset }) => firstOffset),
+    );
     for (const [offset, record] of reference.records.entries()) {
+      // The log cannot return a deleted record, but `read` can.
+      if (offset < logStartOffset) record.mustNotRedeliver = false;
       const batch = stored.stateBatches.find((each) => offsetsOf(each).includes(offset));
       const state = offset < stored.startOffset ? "final" : STATE_NAMES[batch?.deliveryState ?? 0];
       assert(state !== "acquired", `offset ${offset} is stored as acquired`);
       assert(state !== "final" || record.mayBeFinal || record.isSkippable, `${offset} is lost`);
       assert(state !== "archiving" || record.mayBeArchiving, `${offset} is a false dead letter`);
       const isDeleted = offset < this.logStartOffset;
-      assert(state !== "available" || !record.mustNotRedeliver || isDeleted, `${offset} returns`);
+      assert(state !== "available" || !record.mustNotRedeliver, `${offset} returns`);
       reference.reset(record, isDeleted ? "final" : state, batch?.deliveryCount ?? 0);
     }
     const call = <T>(calls: Call<T>[], argument: T) =>
@@ -141,7 +152,7 @@ export class ShareModel {
       onDue: () => this.real.runDueWork(),
       onWritten: () => {},
     });
-    this.real.advanceTo(this.logStartOffset);
+    this.real.advanceTo(logStartOffset);
   }
 
   /** A settled share-partition is loaded again by the same leader, which fences no delayed write. */
@@ -172,12 +183,15 @@ export class ShareModel {
       return;
     }
     const offset = Math.min(this.real.states.startOffset + this.below(5), reference.records.length);
-    this.logStartOffset = Math.max(this.logStartOffset, offset);
+    const deadLetter = reference.records
+      .findIndex(({ state, pending }) => (pending ?? state) === "archiving");
+    const dropped = deadLetter < 0 ? offset : Math.min(offset, deadLetter);
+    this.logStartOffset = Math.max(this.logStartOffset, dropped);
     for (const record of reference.records.slice(0, this.logStartOffset)) {
       reference.reset(record, "final", record.count);
       record.isSkippable = true;
     }
-    this.real.advanceTo(this.logStartOffset);
+    this.real.advanceTo(offset);
   }
 
   private read(offset: number, limits: AcquireLimits): LogBatches {
