@@ -14,7 +14,12 @@ import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { MalformedFileError } from "../../storage/text_formats.ts";
 import { DirectoryUnusableError, lockDirectory } from "../../storage/manager/log_directory.ts";
 import { type MetaProperties, readMetaProperties } from "../../storage/manager/meta_properties.ts";
-import { createSnapshot, SnapshotError, type SnapshotSource } from "../../storage/backup/create.ts";
+import {
+  createSnapshot,
+  includesGroups,
+  SnapshotError,
+  type SnapshotSource,
+} from "../../storage/backup/create.ts";
 import { CorruptPartitionError } from "../../storage/backup/trim_partition.ts";
 import type { SnapshotTopic } from "../../storage/backup/manifest.ts";
 import { hasRemoteStorage } from "../../storage/backup/tiered_topics.ts";
@@ -288,6 +293,7 @@ async function restore(args: Arguments): Promise<number> {
       random: systemRandom,
       snapshotDirectory,
       topics,
+      groups: includesGroups(topics) ? snapshot.manifest.groups ?? [] : [],
       nextProducerId: Math.max(snapshot.manifest.nextProducerId, snapshot.producerIdMax + 1),
       dataDirectory,
       nodeId,
@@ -296,13 +302,16 @@ async function restore(args: Arguments): Promise<number> {
     });
     return { snapshot, restored, topics };
   });
-  const { createdAt } = snapshot.manifest;
+  const { createdAt, groups } = snapshot.manifest;
   printLine(
     `Restored the snapshot of ${createdAt}: ${formatSummary(topics)}; ${bytesText(restored)}.`,
   );
   printOmitted(topics);
   for (const { name } of topics.filter(({ configs }) => hasRemoteStorage(configs))) {
     printLine(`${name} was restored without its tiered storage configs.`);
+  }
+  if (includesGroups(topics) && groups === undefined) {
+    printLine("The snapshot has no group configs; set them again with `takhin group alter`.");
   }
   printLine(
     `${dataDirectory} is now the data directory of node ${nodeId} in cluster ${clusterId}.`,
@@ -338,7 +347,7 @@ export const snapshotRestore: Command = {
   notes: [
     "The snapshot is verified first. Topics keep their IDs, configs and offsets. If " +
     "__consumer_offsets",
-    "is restored too, groups keep their committed offsets. Share groups also need __share_group_state.",
+    "is restored too, groups keep their committed offsets and configs. Share groups also need __share_group_state.",
   ].join("\n"),
   run: (args) => reportingFailures(() => restore(args)),
 };

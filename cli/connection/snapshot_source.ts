@@ -1,8 +1,9 @@
 /** A snapshot source that queries a running broker through the Kafka protocol. */
+import { allGroupOverrides } from "../../client/admin/group_configs.ts";
 import { type ClusterClient, requireNoError, type TopicMetadata } from "../../client/cluster.ts";
 import { EARLIEST, LATEST } from "../../client/consumer/reader.ts";
 import { IMPORTED_EPOCH_MIN } from "../../cluster/image/read_only_mode.ts";
-import { ErrorCode, errorMessage, isRetriable } from "../../protocol/errors.ts";
+import { ErrorCode, errorMessage, isRetriable, KafkaError } from "../../protocol/errors.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
@@ -13,8 +14,10 @@ import {
   type SnapshotSource,
   type SourceTopic,
 } from "../../storage/backup/create.ts";
+import type { SnapshotGroup } from "../../storage/backup/manifest.ts";
 import { ConcurrentChangeError } from "../../storage/backup/pinned_partition.ts";
 import { configOverridesOf, TOPIC_RESOURCE } from "../commands/topic.ts";
+import { printError } from "../format/output.ts";
 
 const CONSUMER_REPLICA_ID = -1;
 const READ_COMMITTED = 1;
@@ -90,6 +93,23 @@ export class BrokerSource implements SnapshotSource {
     });
     requireNoError(response.errorCode);
     return response.producerId + 1;
+  }
+
+  /** A backup of the records must not fail because its user lacks the ACLs for group configs. */
+  async groups(): Promise<SnapshotGroup[] | undefined> {
+    try {
+      const overrides = await allGroupOverrides(this.cluster);
+      return Array.from(overrides, ([groupId, configs]) => ({ groupId, configs }));
+    } catch (error) {
+      if (!(error instanceof KafkaError) || !error.errorName.endsWith("_AUTHORIZATION_FAILED")) {
+        throw error;
+      }
+      printError(
+        "The snapshot omits the group configs; to include them, grant DescribeConfigs on the " +
+          "cluster and on all groups.",
+      );
+      return undefined;
+    }
   }
 
   /**

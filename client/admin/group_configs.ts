@@ -1,10 +1,14 @@
 /** Reads the configs of a group. A group need not exist to have configs. */
 import { KafkaError } from "../../protocol/errors.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
+import { ListConfigResources } from "../../protocol/messages/74_list_config_resources.ts";
 import { type ClusterClient, requireNoError } from "../cluster.ts";
 
 export const GROUP_RESOURCE = 32;
 const GROUP_CONFIG_SOURCE = 8;
+
+/** Bounds the size of a DescribeConfigs request and its response. */
+const GROUPS_PER_REQUEST = 500;
 
 /** KIP-1191. */
 export const DEAD_LETTER_TOPIC_CONFIG = "errors.deadletterqueue.topic.name";
@@ -33,6 +37,27 @@ export async function groupConfigs(
       isSet: configSource === GROUP_CONFIG_SOURCE,
     }))
     .sort((a, b) => a.name < b.name ? -1 : 1);
+}
+
+/** Returns the config overrides of every group that has some, by group ID. Throws `KafkaError`. */
+export async function allGroupOverrides(
+  cluster: ClusterClient,
+): Promise<Map<string, Record<string, string>>> {
+  const listed = await cluster.request(ListConfigResources, { resourceTypes: [GROUP_RESOURCE] });
+  requireNoError(listed.errorCode);
+  const overrides = new Map<string, Record<string, string>>();
+  for (let start = 0; start < listed.configResources.length; start += GROUPS_PER_REQUEST) {
+    const resources = listed.configResources.slice(start, start + GROUPS_PER_REQUEST)
+      .map((resource) => ({ ...resource, configurationKeys: null }));
+    const { results } = await cluster.request(DescribeConfigs, { resources });
+    for (const { resourceName, errorCode, errorMessage, configs } of results) {
+      requireNoError(errorCode, errorMessage);
+      const entries = configs.filter(({ configSource }) => configSource === GROUP_CONFIG_SOURCE)
+        .map(({ name, value }) => [name, value ?? ""]);
+      overrides.set(resourceName, Object.fromEntries(entries));
+    }
+  }
+  return overrides;
 }
 
 /** Returns a share group's dead-letter topic, or null if it has none. Throws `KafkaError`. */

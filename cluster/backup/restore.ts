@@ -15,7 +15,7 @@ import { writeCleanShutdown } from "../../storage/text_formats.ts";
 import { logConfigOf } from "../../storage/log/log_config.ts";
 import { writeMetaProperties } from "../../storage/manager/meta_properties.ts";
 import { SnapshotError } from "../../storage/backup/create.ts";
-import type { SnapshotTopic } from "../../storage/backup/manifest.ts";
+import type { SnapshotGroup, SnapshotTopic } from "../../storage/backup/manifest.ts";
 import { type RestoredBytes, restoreLogs } from "../../storage/backup/restore_logs.ts";
 import { withoutTiering } from "../../storage/backup/tiered_topics.ts";
 import { bootstrapRecords } from "../controller/bootstrap.ts";
@@ -30,6 +30,8 @@ export interface RestoreOptions {
   readonly snapshotDirectory: string;
   /** The topics to restore. The snapshot must have been verified. */
   readonly topics: readonly SnapshotTopic[];
+  /** The group configs to restore. */
+  readonly groups: readonly SnapshotGroup[];
   /** A producer ID greater than every ID in these topics. */
   readonly nextProducerId: number;
   /** The target directory, which must be empty or not exist. */

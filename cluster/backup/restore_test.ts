@@ -44,6 +44,7 @@ async function snapshot(prepare = (_: LogSource) => {}) {
       random: new SeededRandom(1),
       snapshotDirectory: SNAPSHOT_DIRECTORY,
       topics,
+      groups: [],
       nextProducerId,
       dataDirectory: DATA,
       nodeId: NODE,

@@ -1,11 +1,12 @@
-/** Builds the metadata records for topics restored from a snapshot. */
+/** Builds the metadata records for the topics and group configs restored from a snapshot. */
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import type { SnapshotTopic } from "../../storage/backup/manifest.ts";
+import type { SnapshotGroup, SnapshotTopic } from "../../storage/backup/manifest.ts";
 import { partitionRecordVersion } from "../features.ts";
 import { ConfigResourceType, type MetadataImage, NO_LEADER } from "../image/metadata_image.ts";
 
 export interface RestoredRecordsOptions {
   readonly topics: readonly SnapshotTopic[];
+  readonly groups: readonly SnapshotGroup[];
   readonly nextProducerId: number;
   /** The node that hosts all partitions, its broker epoch, and the ID of its only log directory. */
   readonly nodeId: number;
@@ -19,8 +20,11 @@ export interface RestoredRecordsOptions {
  * shutdown, so the first election starts a leader epoch that does not appear in the logs.
  */
 export function restoredRecords(options: RestoredRecordsOptions): MetadataRecord[] {
-  const { topics, nextProducerId, nodeId, brokerEpoch, image } = options;
+  const { topics, groups, nextProducerId, nodeId, brokerEpoch, image } = options;
   const records = topics.flatMap((topic) => topicRecords(topic, options));
+  for (const { groupId, configs } of groups) {
+    records.push(...configRecords(ConfigResourceType.GROUP, groupId, configs));
+  }
   // Producer IDs that appear in the logs must not be reused.
   if (nextProducerId > image.nextProducerId) {
     const fields = { brokerId: nodeId, brokerEpoch, nextProducerId };
@@ -29,20 +33,23 @@ export function restoredRecords(options: RestoredRecordsOptions): MetadataRecord
   return records;
 }
 
+function configRecords(
+  resourceType: number,
+  resourceName: string,
+  configs: Readonly<Record<string, string>>,
+): MetadataRecord[] {
+  return Object.entries(configs).map(([name, value]) =>
+    metadataRecord("ConfigRecord", 0, { resourceType, resourceName, name, value })
+  );
+}
+
 function topicRecords(
   { id: topicId, name, configs, partitions }: SnapshotTopic,
   { nodeId, directoryId, image }: RestoredRecordsOptions,
 ): MetadataRecord[] {
   return [
     metadataRecord("TopicRecord", 0, { name, topicId }),
-    ...Object.entries(configs).map(([key, value]) =>
-      metadataRecord("ConfigRecord", 0, {
-        resourceType: ConfigResourceType.TOPIC,
-        resourceName: name,
-        name: key,
-        value,
-      })
-    ),
+    ...configRecords(ConfigResourceType.TOPIC, name, configs),
     ...partitions.map(({ partition, leaderEpoch }) =>
       metadataRecord("PartitionRecord", partitionRecordVersion(image), {
         partitionId: partition,

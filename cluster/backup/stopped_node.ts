@@ -18,11 +18,13 @@ import {
   type SnapshotSource,
   type SourceTopic,
 } from "../../storage/backup/create.ts";
+import type { SnapshotGroup } from "../../storage/backup/manifest.ts";
 import { findFiles } from "../../storage/backup/partition_files.ts";
 import { hasRemoteStorage } from "../../storage/backup/tiered_topics.ts";
 import { EVICTED_MARKER } from "../../storage/log/remote_markers.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import {
+  configResourceOf,
   ConfigResourceType,
   configsOf,
   type MetadataImage,
@@ -108,6 +110,14 @@ export class StoppedNode implements SnapshotSource {
 
   nextProducerId(): Promise<number> {
     return Promise.resolve(this.image.nextProducerId);
+  }
+
+  groups(): Promise<SnapshotGroup[]> {
+    return Promise.resolve([...this.image.configs].flatMap(([key, configs]) => {
+      const { type, name: groupId } = configResourceOf(key);
+      if (type !== ConfigResourceType.GROUP) return [];
+      return [{ groupId, configs: Object.fromEntries(configs) }];
+    }));
   }
 
   private collectOffsets(

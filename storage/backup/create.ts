@@ -7,10 +7,16 @@
  * offsets. If a concurrent change interferes, the next round retries and reuses the files that are
  * already pinned.
  */
+import { GROUP_METADATA_TOPIC } from "../../config/internal_topics.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { CorruptPartitionError, type TrimmedPartition, trimPartition } from "./trim_partition.ts";
-import { type SnapshotManifest, type SnapshotTopic, writeManifest } from "./manifest.ts";
+import {
+  type SnapshotGroup,
+  type SnapshotManifest,
+  type SnapshotTopic,
+  writeManifest,
+} from "./manifest.ts";
 import { ConcurrentChangeError, PinnedPartition } from "./pinned_partition.ts";
 import { hasRemoteStorage } from "./tiered_topics.ts";
 
@@ -42,6 +48,13 @@ export interface SnapshotSource {
   endOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets>;
   /** Returns a producer ID above all that have been assigned so far. */
   nextProducerId(): Promise<number>;
+  /** Returns the groups that have configs, or undefined if the source cannot provide them. */
+  groups(): Promise<readonly SnapshotGroup[] | undefined>;
+}
+
+/** Group configs are saved and restored together with the topic that stores the groups. */
+export function includesGroups(topics: readonly SnapshotTopic[]): boolean {
+  return topics.some(({ name }) => name === GROUP_METADATA_TOPIC);
 }
 
 /** The snapshot cannot be created. The message gives the cause and a possible fix. */
@@ -62,7 +75,7 @@ export interface CreateOptions {
   readonly logDirs: readonly string[];
   /** The destination directory, which must be empty or not exist. */
   readonly directory: string;
-  readonly about: Omit<SnapshotManifest, "topics" | "nextProducerId">;
+  readonly about: Omit<SnapshotManifest, "topics" | "groups" | "nextProducerId">;
   readonly backoff: () => Promise<void>;
   /** Called with a description of each step before it starts. */
   readonly onStep: (step: string) => void;
@@ -87,7 +100,9 @@ export async function createSnapshot(options: CreateOptions): Promise<CreatedSna
     const created = await new SnapshotCreator(options).run();
     // Fetched after the end offsets, so it is above every producer ID in the snapshot.
     const nextProducerId = await source.nextProducerId();
-    writeManifest(files, directory, { ...about, nextProducerId, topics: created.topics });
+    const { topics } = created;
+    const groups = includesGroups(topics) ? await source.groups() : undefined;
+    writeManifest(files, directory, { ...about, nextProducerId, topics, groups });
     return created;
   } catch (error) {
     for (const { name } of files.list(directory)) files.remove(joinPath(directory, name));

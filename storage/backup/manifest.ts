@@ -49,6 +49,12 @@ export interface SnapshotTopic {
   readonly partitions: readonly SnapshotPartition[];
 }
 
+/** The config overrides of a consumer, share or streams group. */
+export interface SnapshotGroup {
+  readonly groupId: string;
+  readonly configs: Readonly<Record<string, string>>;
+}
+
 export interface SnapshotManifest {
   /** ISO 8601. */
   readonly createdAt: string;
@@ -60,6 +66,8 @@ export interface SnapshotManifest {
   /** A producer ID above all that occur in these topics. */
   readonly nextProducerId: number;
   readonly topics: readonly SnapshotTopic[];
+  /** The groups that have configs. Absent if they were not read, as in earlier releases. */
+  readonly groups?: readonly SnapshotGroup[];
 }
 
 /** Writes the manifest, which completes the snapshot. */
@@ -146,7 +154,12 @@ function parseManifest(json: Field): SnapshotManifest {
     programVersion: json.get("programVersion").text(),
     nextProducerId: json.get("nextProducerId").count(),
     topics,
+    ...json.has("groups") && { groups: json.get("groups").list().map(parseGroup) },
   };
+}
+
+function parseGroup(json: Field): SnapshotGroup {
+  return { groupId: json.get("groupId").text(), configs: json.get("configs").stringMap() };
 }
 
 function parseTopic(json: Field): SnapshotTopic {

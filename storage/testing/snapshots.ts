@@ -12,7 +12,7 @@ import {
   type SnapshotSource,
   type SourceTopic,
 } from "../backup/create.ts";
-import type { SnapshotPartition } from "../backup/manifest.ts";
+import type { SnapshotGroup, SnapshotPartition } from "../backup/manifest.ts";
 import { TEST_TIME_MS } from "./batches.ts";
 import { TEST_TOPIC_ID } from "./test_log.ts";
 
@@ -52,6 +52,10 @@ export class LogSource implements SnapshotSource {
 
   nextProducerId(): Promise<number> {
     return Promise.resolve(7);
+  }
+
+  groups(): Promise<SnapshotGroup[]> {
+    return Promise.resolve([]);
   }
 }
 
