@@ -6,7 +6,7 @@ import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
 import { lines, run } from "../../testing/run.ts";
 import { readMinIsrOneTopics } from "./min_isr.ts";
 
-const TOPICS = ["plain", "pinned", "__transaction_state"];
+const TOPICS = ["plain", "pinned", "__transaction_state", "__share_group_state"];
 
 async function nodeWithTopics(configs: Record<string, string> = {}) {
   const node = await TestBroker.start(configs);
@@ -34,12 +34,13 @@ Deno.test("cluster set-min-isr: changes the default and internal topics, but no 
   const changes = [
     "min.insync.replicas of the cluster  1 -> 2",
     "min.insync.replicas of __transaction_state  1 -> 2",
+    "min.insync.replicas of __share_group_state  1 -> 2",
   ];
   const dryRun = await node.takhin("cluster set-min-isr 2 --dry-run");
   assertEquals(lines(dryRun.out), ["Would change:", ...changes]);
-  assertEquals(await node.values(), [1, 1, 1]);
+  assertEquals(await node.values(), [1, 1, 1, 1]);
   assertEquals(lines((await node.takhin("cluster set-min-isr 2")).out), changes);
-  assertEquals(await node.values(), [2, 1, 2]);
+  assertEquals(await node.values(), [2, 1, 2, 2]);
   for (const value of ["0", "two", "1.5"]) {
     assertEquals((await node.takhin(`cluster set-min-isr ${value}`)).code, 2);
   }
@@ -49,20 +50,21 @@ Deno.test("cluster rebalance: raises the minimum to the configured one, and neve
   await using node = await nodeWithTopics({
     "min.insync.replicas": "2",
     "transaction.state.log.min.isr": "2",
+    "share.coordinator.state.topic.min.isr": "2",
   });
   await node.takhin("cluster set-min-isr 1");
   for (const line of ["cluster rebalance", "cluster rebalance -r 3 --dry-run"]) {
     assertEquals((await node.takhin(line)).code, 0);
-    assertEquals(await node.values(), [1, 1, 1], line);
+    assertEquals(await node.values(), [1, 1, 1, 1], line);
   }
   assertStringIncludes(
     (await node.takhin("cluster rebalance -r 3")).err,
     "needs 3 running brokers",
   );
-  assertEquals(await node.values(), [2, 1, 2]);
+  assertEquals(await node.values(), [2, 1, 2, 2]);
   await node.takhin("cluster set-min-isr 3");
   await node.takhin("cluster rebalance -r 3");
-  assertEquals(await node.values(), [3, 1, 3]);
+  assertEquals(await node.values(), [3, 1, 3, 3]);
 });
 
 Deno.test("readMinIsrOneTopics() lists only topics with several replicas and a minimum of 1", async () => {
