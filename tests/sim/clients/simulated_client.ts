@@ -185,7 +185,7 @@ export class SimulatedClient {
     if (cached !== undefined) return cached;
     for (;;) {
       const body = { keyType, coordinatorKeys: [key] };
-      const [response] = await this.send(this.sim.pick(this.nodes), FindCoordinator, 4, [body]);
+      const [response] = await this.send(this.sim.pick(this.nodes), FindCoordinator, 6, [body]);
       const found = response?.coordinators[0];
       if (found?.errorCode === ErrorCode.NONE) {
         this.coordinators.set(`${keyType} ${key}`, found.nodeId);

@@ -56,6 +56,7 @@ const CONFIG = {
   "default.replication.factor": "3",
   "offsets.topic.num.partitions": "1",
   "transaction.state.log.num.partitions": "1",
+  "share.coordinator.state.topic.num.partitions": "1",
   "transaction.abort.timed.out.transaction.cleanup.interval.ms": "100",
   "group.consumer.session.timeout.ms": `${GROUP_SESSION_MS}`,
   "group.consumer.min.session.timeout.ms": `${GROUP_SESSION_MS}`,

@@ -94,6 +94,7 @@ Deno.test("share groups: state and dead letters reach other brokers of a secured
   await createOn(admin, "dlq.t", [3, 1, 2], CONSENT);
   const topicId = await createOn(admin, "t", [1, 2, 3]);
   await waitUntil(() => services.every(({ image }) => image.topicsByName.has("t")));
+  await waitUntil(() => services[0].replicas.find("t", 0)?.isLeader === true);
   assertEquals((await produceBatch(admin, "t", batchOf(["good", "poison"]))).errorCode, 0);
 
   const alice = await connectAs(cluster, "alice", 1);

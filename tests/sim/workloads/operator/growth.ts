@@ -18,7 +18,10 @@ import { PARTITIONS, TOPIC, Workload } from "./workload.ts";
 const VOTERS = [1, 2, 3];
 
 /** The coordinator types of FindCoordinator. Looking one up creates its internal topic. */
-const KEY_TYPES = [0, 1];
+const KEY_TYPES = [0, 1, 2];
+
+/** It has the format that the share coordinator requires, and the others accept any key. */
+const KEY = "g:AAAAAAAAAAAAAAAAAAAABw:0";
 
 const SINGLE_NODE_CONFIG = {
   "listeners": `PLAINTEXT://10.0.0.1:${CLIENT_PORT}`,
@@ -95,7 +98,7 @@ export async function growFromOneNode(deployment: Deployment): Promise<void> {
   const admin = new Admin(deployment);
   const client = deployment.createClient();
   await admin.createTopic(TOPIC, PARTITIONS.length, 1);
-  for (const keyType of KEY_TYPES) if (sim.chance(50)) await client.coordinatorOf(keyType, "old");
+  for (const keyType of KEY_TYPES) if (sim.chance(50)) await client.coordinatorOf(keyType, KEY);
   const workload = new Workload(deployment, "p");
   await disrupt(deployment, [first], sim.between(0, 1));
 
@@ -114,7 +117,7 @@ export async function growFromOneNode(deployment: Deployment): Promise<void> {
     const preferredLeader = sim.pick(VOTERS);
     await admin.repeat((client) => replicate(client, preferredLeader));
     await admin.createTopic("new", 1, -1);
-    for (const keyType of KEY_TYPES) await client.coordinatorOf(keyType, "new");
+    for (const keyType of KEY_TYPES) await client.coordinatorOf(keyType, `new-${KEY}`);
   })());
   await disruptions;
   await deployment.within("the operator's steps complete", steps);
