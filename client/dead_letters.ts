@@ -19,6 +19,9 @@ export const ORIGIN_HEADERS: readonly string[] = [
 export const FAILURE_HEADERS =
   /^(?:__connect\.errors\.|__streams\.errors\.|__dlq\.errors\.|kafka_dlt-|x-original-|x-exception)/i;
 
+/** The headers that a share group adds. Any others belong to the record. */
+export const SHARE_HEADERS = /^__dlq\.errors\./;
+
 const ORIGIN_HEADER_LENGTHS = new Set(ORIGIN_HEADERS.map(({ length }) => length));
 const NO_TOPICS: readonly string[] = [];
 const decoder = new TextDecoder();
@@ -43,6 +46,8 @@ export function originTopics(headers: Record["headers"]): readonly string[] {
 export interface ShareOrigin {
   readonly group: string;
   readonly topic: string;
+  /** Null unless Takhin wrote the dead letter. */
+  readonly topicId: string | null;
   readonly partition: number;
   readonly offset: number;
 }
@@ -59,7 +64,8 @@ export function shareOrigin(headers: Record["headers"]): ShareOrigin | null {
     .map((name) => values.get(name));
   if (group === undefined || topic === undefined) return null;
   if (!/^\d{1,9}$/.test(partition) || !/^\d{1,15}$/.test(offset)) return null;
-  return { group, topic, partition: Number(partition), offset: Number(offset) };
+  const topicId = values.get("topic.id") ?? null;
+  return { group, topic, topicId, partition: Number(partition), offset: Number(offset) };
 }
 
 const REPLAY_SUFFIX = ".takhin-replay";

@@ -1,3 +1,5 @@
+import { Buffer } from "node:buffer";
+import { alterShareOffsets } from "../../client/admin/share_groups.ts";
 import { ClusterClient } from "../../client/cluster.ts";
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
@@ -26,6 +28,7 @@ async function start() {
   const client = new ClusterClient({ bootstrapServers: address });
   await addTopic(client, "jobs", 2, { "takhin.encryption": "true" });
   await addTopic(client, "dlq.jobs");
+  await alterShareOffsets(client, "workers", [{ topic: "jobs", partition: 1, offset: 0 }]);
   return {
     client,
     address,
@@ -99,6 +102,39 @@ Deno.test("group replay: without the source record, it uses the copy or reports 
   assertMatch(err, /3 dead letters cannot be replayed/);
   assertEquals(await readAll(client, "jobs", 4, 1), ["job-1", "old-3"]);
   assertEquals((await replay(...EXECUTE)).code, 0);
+});
+
+Deno.test("group replay: the topic ID identifies the source record, and a copy keeps the job's headers", async () => {
+  await using test = await start();
+  const { client, replay } = test;
+  const { topicId } = await client.topic("jobs");
+  await append(client, "jobs", [job(0), job(1, Date.now() + HOUR_MS / 2)], 1);
+  const copy = deadLetter(of(9), "job-9");
+  const header = [Buffer.from("x-original-url"), Buffer.from("u")] as const;
+  await append(client, "dlq.jobs", [
+    deadLetter({ ...of(0), "topic.id": "SBPLDKBhRv-bnLLGkySCcg" }),
+    deadLetter({ ...of(1), "topic.id": topicId }),
+    { ...copy, headers: [header, ...copy.headers!] },
+  ]);
+  assertMatch((await replay(...EXECUTE)).err, /Offset 0 of jobs-1 is now another record/);
+  assertEquals(await readAll(client, "jobs", 2, 1), ["job-1 trace=1", "job-9 x-original-url=u"]);
+});
+
+Deno.test("group replay: it stops at a dead letter that names a topic that the group does not consume", async () => {
+  await using test = await start();
+  const { client, replay } = test;
+  await addTopic(client, "payments");
+  await append(client, "dlq.jobs", [
+    deadLetter({ ...of(0), topic: "payments" }, "forged"),
+    deadLetter(of(0), "job-0"),
+  ]);
+  const { code, err } = await replay(...EXECUTE);
+  assertEquals([code, await readAll(client, "payments", 0)], [1, []]);
+  assertMatch(err, /has no offsets in payments/);
+  const skip = /takhin (group reset-offsets .* --execute)/.exec(err)![1].split(" ");
+  assertEquals((await run(...skip, "-b", test.address)).code, 0);
+  assertEquals((await replay(...EXECUTE)).code, 0);
+  assertEquals(await readAll(client, "jobs", 0, 1), ["job-0"]);
 });
 
 Deno.test("group replay: it stops at a record of an open transaction, and skips it after an abort", async () => {

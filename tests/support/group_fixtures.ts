@@ -84,7 +84,7 @@ export async function readAll(
 
 /** A dead letter as a broker writes it (KIP-1191). `copy` is the copied value. */
 export function deadLetter(
-  source: { group: string; topic: string; partition: number; offset: number },
+  source: { group: string; topic: string; partition: number; offset: number; "topic.id"?: string },
   copy?: string,
 ): RecordInput {
   return {

@@ -191,9 +191,9 @@ export class DeadLetterWriter implements DeadLetterSink {
   }
 
   private async writeLetters(job: Job, partition: Partition, to: Destination): Promise<void> {
-    const { key: { groupId, partition: index }, requests, signal } = job;
+    const { key: { groupId, topicId, partition: index }, requests, signal } = job;
     const services = this.options.services();
-    const origin = { groupId, topic: partition.topic, partition: index };
+    const origin = { groupId, topic: partition.topic, topicId, partition: index };
     const copying = copiesRecords(groupId, services) ? to : null;
     const ranges = requests.map(({ range }) => range);
     const reader = new SourceReader({ services, partition, ranges, copying, signal });

@@ -13,6 +13,8 @@ const DELIVERY_COUNT = header("delivery.count");
 const MESSAGE = header("message");
 /** Takhin's addition. It distinguishes a missing copy from a record without a key and a value. */
 const COPY_OMITTED = header("copy.omitted");
+/** Takhin's addition. It keeps a replay from reading the offset in a recreated topic. */
+const TOPIC_ID = header("topic.id");
 
 const MESSAGES = {
   rejected: encoder.encode("Offset rejected by client."),
@@ -32,6 +34,7 @@ export type Content = Required<Omit<RecordInput, "timestamp">>;
 export interface Origin {
   readonly groupId: string;
   readonly topic: string;
+  readonly topicId: string;
   readonly partition: number;
 }
 
@@ -48,7 +51,7 @@ export function sizeOf({ key, value, headers }: Content): number {
  * last header of each name is the broker's.
  */
 export function deadLetter(
-  { groupId, topic, partition }: Origin,
+  { groupId, topic, topicId, partition }: Origin,
   offset: number,
   { deliveryCount, cause }: DeadLetterRange,
   copy: Content | Omission | null,
@@ -61,6 +64,7 @@ export function deadLetter(
     [GROUP, text(groupId)],
     [DELIVERY_COUNT, text(deliveryCount)],
     [MESSAGE, MESSAGES[cause]],
+    [TOPIC_ID, text(topicId)],
   ];
   if (copy === null) return { key: null, value: null, headers };
   if (typeof copy !== "string") return { ...copy, headers: copy.headers.concat(headers) };

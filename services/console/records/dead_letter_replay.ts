@@ -8,6 +8,7 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import {
   FAILURE_HEADERS,
   ORIGIN_HEADERS,
+  SHARE_HEADERS,
   type ShareOrigin,
   shareOrigin,
 } from "../../../client/dead_letters.ts";
@@ -52,6 +53,8 @@ export interface ReplayOptions {
    * does not pass it (default: skip the record).
    */
   readonly stopsIfBlocked?: boolean;
+  /** Returns why the dead letter at a position is blocked from a topic, or null if it is not. */
+  readonly checkTarget?: (topic: string, partition: number, offset: number) => string | null;
   /** The number of problems to list (default: 100). One request reads at most `BYTES_MAX`. */
   readonly problemsMax?: number;
   readonly yielder: EventLoopYielder;
@@ -145,6 +148,11 @@ export class DeadLetterReplay {
   private async resend(partition: number, from: Offsets, until: Offsets): Promise<void> {
     const { client, topic, matches, stopsIfBlocked, yielder } = this.options;
     const end = until.get(partition) ?? 0;
+    const block = (offset: number) => {
+      this.blockedPartitions.push(partition);
+      until.set(partition, offset);
+      from.set(partition, offset);
+    };
     for (let offset = from.get(partition)!; offset < end && !this.isFull;) {
       const fetched = await fetchFromEitherTier(client, { topic, partition, offset }, {
         maxWaitMs: 0,
@@ -158,6 +166,7 @@ export class DeadLetterReplay {
             "An open transaction blocks the records from this offset on. Replay from this " +
             "offset after it completes";
           this.reject(partition, String(offset), message);
+          if (stopsIfBlocked) return block(offset);
         }
         return void from.set(partition, end);
       }
@@ -171,9 +180,7 @@ export class DeadLetterReplay {
           if (this.isFull) return void from.set(partition, record.offset);
           const isSent = record.transaction !== "aborted" && await matches(record);
           if (isSent && await this.send(partition, record) === "blocked" && stopsIfBlocked) {
-            this.blockedPartitions.push(partition);
-            until.set(partition, record.offset);
-            return void from.set(partition, record.offset);
+            return block(record.offset);
           }
           await yielder.yieldIfDue();
         }
@@ -223,6 +230,8 @@ export class DeadLetterReplay {
       const isDenied = producer.errorName === "TOPIC_AUTHORIZATION_FAILED";
       return reject(isDenied ? "blocked" : "done", `${origin}: ${producer.message}`);
     }
+    const targetProblem = this.options.checkTarget?.(origin, partition, record.offset) ?? null;
+    if (targetProblem !== null) return reject("blocked", targetProblem);
     const share = shareOrigin(record.headers);
     const source = share && await this.findShareSource(record, share, origin);
     if (source?.kind === "lost") return reject("done", source.reason);
@@ -231,7 +240,7 @@ export class DeadLetterReplay {
     this.counts.set(origin, (this.counts.get(origin) ?? 0) + 1);
     if (dryRun) return "done";
     const isFailure = ([name]: StoredRecord["headers"][number]) =>
-      FAILURE_HEADERS.test(lenient.decode(name));
+      (share === null ? FAILURE_HEADERS : SHARE_HEADERS).test(lenient.decode(name));
     const original = source?.kind === "found" ? source.record : null;
     const headers = original === null
       ? record.headers.filter((header) => keepHeaders || !isFailure(header))

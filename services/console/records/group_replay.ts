@@ -6,14 +6,19 @@
 import { DEAD_LETTER_TOPIC_CONFIG, deadLetterTopic } from "../../../client/admin/group_configs.ts";
 import { groupOffsets } from "../../../client/admin/any_group.ts";
 import { partitionName } from "../../../client/admin/group_offsets.ts";
-import { alterShareOffsets } from "../../../client/admin/share_groups.ts";
+import { alterShareOffsets, shareOffsets } from "../../../client/admin/share_groups.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import { replayGroupId, shareOrigin } from "../../../client/dead_letters.ts";
 import type { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
 import { errorMessage, errorName, KafkaError } from "../../../protocol/errors.ts";
 import type { GroupReplayed, GroupReplayRequest } from "../api/transfers.ts";
-import { DeadLetterReplay, type Offsets, offsetsJson } from "./dead_letter_replay.ts";
+import {
+  DeadLetterReplay,
+  type Offsets,
+  offsetsJson,
+  type ReplayOptions,
+} from "./dead_letter_replay.ts";
 import type { Masks } from "./masks.ts";
 import { partitionsOf } from "./start_offsets.ts";
 
@@ -72,6 +77,34 @@ async function remainingRange(
   return range;
 }
 
+/**
+ * Any producer to the dead-letter topic can forge the headers, and a replay writes with its caller's
+ * permissions. So it writes only to the topics that the group consumes.
+ */
+async function targetCheck(
+  { client, groupId }: GroupReplayOptions,
+  deadLetterTopic: string,
+): Promise<ReplayOptions["checkTarget"]> {
+  const offsets = await shareOffsets(client, groupId).catch((error) => {
+    if (!(error instanceof KafkaError)) throw error;
+    throw new KafkaError(
+      error.errorName,
+      `Cannot list the topics of group ${groupId}, which requires DESCRIBE on it ` +
+        `(${error.message}). ${NOTHING_REPLAYED}`,
+    );
+  });
+  const consumed = new Set(offsets.map(({ topic }) => topic));
+  // The command may be pasted into a shell.
+  const group = /^[\w][\w.-]*$/.test(groupId) ? groupId : "GROUP";
+  return (topic, partition, offset) =>
+    consumed.has(topic)
+      ? null
+      : `The group has no offsets in ${topic}, so this dead letter may be forged. Start the ` +
+        "group's consumers on that topic. To skip the dead letter instead, execute the replay up " +
+        `to here, and run "takhin group reset-offsets ${replayGroupId(group)} --topic ` +
+        `${deadLetterTopic}:${partition} --to-offset ${offset + 1} --execute"`;
+}
+
 async function storePosition(
   { client, groupId }: GroupReplayOptions,
   topic: string,
@@ -92,6 +125,7 @@ export async function replayGroup(options: GroupReplayOptions): Promise<GroupRep
   const { client, groupId, dryRun, masksOf, yielder, problemsMax } = options;
   const topic = await findTopic(options);
   const { from, until } = await remainingRange(options, topic);
+  const checkTarget = await targetCheck(options, topic);
   const isStored = !dryRun && [...from].some(([partition, at]) => at < until.get(partition)!);
   // Nothing is written unless the position can be stored afterward.
   if (isStored) await storePosition(options, topic, from, NOTHING_REPLAYED);
@@ -103,6 +137,7 @@ export async function replayGroup(options: GroupReplayOptions): Promise<GroupRep
     masks: masksOf(topic),
     matches: ({ headers }) => shareOrigin(headers)?.group === groupId,
     stopsIfBlocked: true,
+    checkTarget,
     yielder,
     problemsMax,
   });

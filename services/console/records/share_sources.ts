@@ -12,8 +12,8 @@ import { KafkaError } from "../../../protocol/errors.ts";
 import { type StoredBatch, storedBatches, type StoredRecord } from "./stored_records.ts";
 
 /**
- * A source record can be this much newer than its dead letter, because the producer's clock may be
- * ahead. A later one is another record at the same offset of a recreated topic.
+ * Without a copy or a topic ID, only timestamps reveal a recreated topic. A source record can be this
+ * much newer than its dead letter, because the producer's clock may be ahead.
  */
 const CLOCK_SKEW_MS_MAX = 60_000;
 
@@ -35,11 +35,6 @@ function isSame(a: Uint8Array | null, b: Uint8Array | null): boolean {
   return a === null || b === null ? a === b : asBuffer(a).equals(b);
 }
 
-function isSourceOf(record: StoredRecord, deadLetter: StoredRecord): boolean {
-  if (!hasCopy(deadLetter)) return record.timestamp <= deadLetter.timestamp + CLOCK_SKEW_MS_MAX;
-  return isSame(record.key, deadLetter.key) && isSame(record.value, deadLetter.value);
-}
-
 export class ShareSources {
   /** The bytes fetched so far. */
   bytes = 0;
@@ -58,7 +53,7 @@ export class ShareSources {
       return { kind: "blocked", reason: `${subject} cannot be read: ${error.message}` };
     }
     const record = batch?.records.find(({ offset }) => offset === origin.offset);
-    if (record !== undefined && record.control === null && isSourceOf(record, deadLetter)) {
+    if (record?.control === null && await this.isSource(record, origin, deadLetter)) {
       // A replay is not transactional, so it would expose the record to read_committed consumers.
       if (record.transaction === "aborted") {
         return { kind: "lost", reason: `${subject} belongs to an aborted transaction` };
@@ -75,6 +70,18 @@ export class ShareSources {
       ? "no longer exists"
       : "is now another record";
     return { kind: "lost", reason: `${subject} ${cause}, and the dead letter has no copy of it` };
+  }
+
+  private async isSource(
+    record: StoredRecord,
+    { topic, topicId }: ShareOrigin,
+    deadLetter: StoredRecord,
+  ): Promise<boolean> {
+    if (hasCopy(deadLetter)) {
+      return isSame(record.key, deadLetter.key) && isSame(record.value, deadLetter.value);
+    }
+    if (topicId !== null) return (await this.client.topic(topic)).topicId === topicId;
+    return record.timestamp <= deadLetter.timestamp + CLOCK_SKEW_MS_MAX;
   }
 
   /** Returns the first batch that ends after the offset, or null if there is none. */

@@ -1,4 +1,5 @@
 /** A share group's dead-letter replay has only the permissions of its caller. */
+import { alterShareOffsets } from "../../../client/admin/share_groups.ts";
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
 import { type AclDraft, createAcl } from "../../../security/testing/acls.ts";
@@ -25,6 +26,7 @@ Deno.test("group replay: a missing ACL stops it without passing the dead letter"
   await addTopic(client, "dlq.jobs");
   await append(client, "jobs", [job(0), job(1)]);
   await append(client, "dlq.jobs", [deadLetter(source(0)), deadLetter(source(1))]);
+  await alterShareOffsets(client, "workers", [{ topic: "jobs", partition: 0, offset: 2 }]);
   const replayWith = async (draft: AclDraft) => {
     const { id: _, patternType: resourcePatternType, ...acl } = createAcl("", draft);
     const creations = [{ ...acl, resourcePatternType, principal: "ApiKey:write" }];
@@ -35,7 +37,9 @@ Deno.test("group replay: a missing ACL stops it without passing the dead letter"
 
   const withoutGroup = await replayWith({ name: "dlq.jobs" });
   assertMatch(withoutGroup.error.message, /replay position in group workers.takhin-replay/);
-  const withoutWrite = await replayWith({ type: "GROUP", name: "workers.takhin-replay" });
+  const withoutDescribe = await replayWith({ type: "GROUP", name: "workers.takhin-replay" });
+  assertMatch(withoutDescribe.error.message, /topics of group workers, which requires DESCRIBE/);
+  const withoutWrite = await replayWith({ type: "GROUP", name: "workers", operation: "DESCRIBE" });
   assertEquals([withoutWrite.blockedPartitions, withoutWrite.next], [[0], null]);
   const withoutRead = await replayWith({ name: "jobs", operation: "WRITE" });
   assertMatch(withoutRead.problems[0].message, /Offset 0 of jobs-0 cannot be read/);

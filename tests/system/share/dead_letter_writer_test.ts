@@ -57,7 +57,15 @@ Deno.test("dead letters: have KIP-1191's headers, and a copy of the record if th
   await write([[0, 0]]);
   await setConfigs(client, "group", "g", { [DEAD_LETTER_COPY]: "false" });
   await write([[0, 0]], "exhausted");
-  const origin = { topic: "jobs", partition: "3", offset: "0", group: "g", "delivery.count": "2" };
+  const id = node.broker.serviceHost.topics.get("jobs")!.id;
+  const origin = {
+    topic: "jobs",
+    "topic.id": id,
+    partition: "3",
+    offset: "0",
+    group: "g",
+    "delivery.count": "2",
+  };
   assertEquals(await readLetters(client, "dlq.jobs", 1), [
     { ...origin, key: "k", value: "v", trace: "7", message: "Offset rejected by client." },
     { ...origin, key: null, value: null, message: "Offset delivery count exceeded the threshold." },
