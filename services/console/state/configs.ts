@@ -7,6 +7,10 @@ import {
 } from "../../../client/cluster.ts";
 import type { ServiceHost } from "../../host.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
+import { DEAD_LETTER_TOPIC_CONFIGS } from "../../../config/dead_letter_configs.ts";
+import type { ConfigKey, ConfigKeys } from "../../../config/define.ts";
+import { groupConfigKey, storedGroupConfigText } from "../../../config/group_config.ts";
+import { GROUP_CONFIGS, type GroupConfigName } from "../../../config/group_configs.ts";
 import { CLEANUP_POLICY, findInternalTopic } from "../../../config/internal_topics.ts";
 import { defaultTopicValue, topicConfigKey } from "../../../config/topic/topic_config.ts";
 import type { TopicConfigName } from "../../../config/topic/topic_configs.ts";
@@ -127,6 +131,13 @@ function inheritedConfig({ name, synonyms }: Described, entity: Entity, broker: 
   if (entity.kind === "topic" && topicConfigKey(name) !== undefined) {
     return { name, value: defaultTopicValue(name as TopicConfigName, broker), source };
   }
+  if (entity.kind === "group" && groupConfigKey(name)?.internal) {
+    return {
+      name,
+      value: storedGroupConfigText(name as GroupConfigName, new Map(), broker),
+      source,
+    };
+  }
   return next === undefined ? null : { name: next.name, value: next.value, source };
 }
 
@@ -147,6 +158,26 @@ function toConfig(described: Described, entity: Entity, broker: BrokerConfig): C
   };
 }
 
+/** DescribeConfigs lists some of these only once they are set, because Apache Kafka lacks them. */
+const ALWAYS_LISTED: Partial<Record<ConfigKind, ConfigKeys>> = {
+  group: GROUP_CONFIGS,
+  topic: DEAD_LETTER_TOPIC_CONFIGS,
+};
+
+function unsetConfig(name: string, key: ConfigKey): Config {
+  return {
+    name,
+    value: typeof key.default === "string" ? key.default : null,
+    source: "default",
+    isSet: false,
+    isSensitive: false,
+    isReadOnly: false,
+    type: key.type.toUpperCase(),
+    documentation: key.doc,
+    inherited: null,
+  };
+}
+
 /** Returns all configs of an entity, sorted by name. Throws `KafkaError`. */
 export async function describeConfigs(
   client: ClusterClient,
@@ -155,9 +186,11 @@ export async function describeConfigs(
 ): Promise<Config[]> {
   const [{ errorCode, errorMessage, configs }] = await describe(client, [entity], true);
   requireNoError(errorCode, errorMessage);
-  return configs.map((each) => toConfig(each, entity, broker)).sort((a, b) =>
-    a.name < b.name ? -1 : 1
-  );
+  const unset = Object.entries(ALWAYS_LISTED[entity.kind] ?? {})
+    .filter(([name]) => !configs.some((each) => each.name === name))
+    .map(([name, key]) => unsetConfig(name, key));
+  return configs.map((each) => toConfig(each, entity, broker)).concat(unset)
+    .sort((a, b) => a.name < b.name ? -1 : 1);
 }
 
 /**

@@ -1,4 +1,5 @@
 import { commitOffsets } from "../../../../client/admin/group_offsets.ts";
+import { alterShareOffsets } from "../../../../client/admin/share_groups.ts";
 import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
 import {
   acquire,
@@ -9,6 +10,7 @@ import {
   QUICK_GROUPS,
 } from "../../../../tests/support/group_fixtures.ts";
 import { ScrapedMetrics } from "../../../../tests/support/scraped_metrics.ts";
+import type { Config } from "../../api/configs.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
 const HOUR_MS = 3_600_000;
@@ -78,6 +80,49 @@ Deno.test("share groups: offsets can be reset and deleted, and the group can be 
   assertEquals((await api.request("GET", path)).body.partitions, []);
   assertEquals((await api.request("DELETE", path)).status, 200);
   assertEquals((await api.request("GET", path)).status, 404);
+});
+
+Deno.test("share groups: the dead-letter and backoff configs are listed before they are set", async () => {
+  await using api = await start();
+  const path = "/configs/group/workers";
+  const name = "takhin.share.retry.backoff.max.ms";
+  const listed = async () =>
+    ((await api.request("GET", path)).body.configs as Config[])
+      .filter(({ name }) => /deadletter|backoff/.test(name));
+  const defaults = await listed();
+  assertEquals(defaults.map(({ value, type, isSet }) => [value, type, isSet]), [
+    ["false", "BOOLEAN", false],
+    ["", "STRING", false],
+    ["300000", "INT", false],
+    ["0", "INT", false],
+  ]);
+  assertMatch(
+    JSON.stringify((await api.request("GET", "/configs/topic/jobs")).body),
+    /errors.deadletterqueue.group.enable/,
+  );
+  const change = async (value: string | null) =>
+    (await api.request("PATCH", path, { configs: { [name]: value } })).body.changes;
+  assertEquals(await change("5"), [{ name, before: "300000", after: "5", sourceAfter: "group" }]);
+  assertEquals((await listed()).map(({ isSet }) => isSet), [false, false, true, false]);
+  assertEquals(await change(null), [{
+    name,
+    before: "5",
+    after: "300000",
+    sourceAfter: "default",
+  }]);
+});
+
+Deno.test("share groups: the position of a replay does not rank as a lagging group", async () => {
+  await using api = await start();
+  using client = api.client();
+  const get = async (path: string) => (await api.request("GET", path)).body;
+  const at = (offset: number) => [{ topic: "jobs", partition: 0, offset }];
+  await alterShareOffsets(client, "workers", at(3));
+  await alterShareOffsets(client, "other.takhin-replay", at(0));
+  for (const sort of ["lag", "lagSeconds"]) {
+    assertEquals((await get(`/groups?sort=${sort}`)).items[0].groupId, "workers");
+  }
+  assertEquals((await get("/topics?q=jobs")).items[0].slowestGroup.groupId, "workers");
 });
 
 Deno.test("streams groups: the details have tasks, the topology, lag, and why a group is not ready", async () => {

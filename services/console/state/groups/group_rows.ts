@@ -2,6 +2,7 @@
 import type { Caller, ServiceHost } from "../../../host.ts";
 import { ascending } from "../../../../client/availability.ts";
 import type { ClusterClient, Node } from "../../../../client/cluster.ts";
+import { isReplayGroupId } from "../../../../client/dead_letters.ts";
 import type { Steps } from "../../../../lib/async/pacer.ts";
 import { DescribeGroups } from "../../../../protocol/messages/15_describe_groups.ts";
 import { ConsumerGroupDescribe } from "../../../../protocol/messages/69_consumer_group_describe.ts";
@@ -133,8 +134,9 @@ async function sortValues(
     return ({ groupId }) => byGroup.get(groupId)?.length ?? null;
   }
   const { byGroup: lags } = await state.lags.get();
-  if (sort === "lag") return ({ groupId }) => lags.get(groupId)?.lag ?? null;
-  return ({ groupId }) => lags.get(groupId)?.seconds ?? null;
+  const field = sort === "lag" ? "lag" : "seconds";
+  // No consumer reads the group that stores a replay's position, so it ranks below all others.
+  return ({ groupId }) => isReplayGroupId(groupId) ? -1 : lags.get(groupId)?.[field] ?? null;
 }
 
 export interface GroupListOptions {

@@ -1,4 +1,5 @@
 /** Builds the rows of the topic list. */
+import { isReplayGroupId } from "../../../../client/dead_letters.ts";
 import { type Caller, isInternalTopic, type ServiceHost, type TopicImage } from "../../../host.ts";
 import { mapInSteps, type Steps } from "../../../../lib/async/pacer.ts";
 import type { SortOrder } from "../../api/common.ts";
@@ -49,6 +50,7 @@ function slowestByPartition(
 ): SlowestConsumer[] {
   const last = new Map<number, { committed: CommittedTopic; i: number; offset: number }>();
   for (const committed of consumers) {
+    if (isReplayGroupId(committed.groupId)) continue;
     for (const [i, partition] of committed.partitions.entries()) {
       if (committed.share !== undefined && !committed.share[i].lag) continue;
       const offset = committed.offsets[i];

@@ -3,6 +3,7 @@ import { type ReactNode, useState } from "react";
 import type { Group } from "../../../api/groups.ts";
 import type { RequestOptions } from "../../data/request.ts";
 import { type PagedList, useList } from "../../data/list.ts";
+import { isReplayGroupId } from "../../data/replay_group.ts";
 import { count, duration } from "../../format.ts";
 import { linkTo, navigate } from "../../router.ts";
 import { useGroupsText } from "../../text/groups.ts";
@@ -29,7 +30,8 @@ function columnsOf(text: ReturnType<typeof useGroupsText>, total: FormatTotal): 
       title: text.type,
       width: "96px",
       minGridWidth: 900,
-      cell: ({ type }) => type === "Share" ? text.Share : type,
+      cell: ({ groupId, type }) =>
+        type !== "Share" ? type : isReplayGroupId(groupId) ? text.replay : text.Share,
     },
     {
       id: "state",

@@ -3,6 +3,7 @@ import { useEffect, useState } from "react";
 import type { Availability } from "../../../api/cluster.ts";
 import type { Groups } from "../../../api/groups.ts";
 import type { Topic, Topics } from "../../../api/topics.ts";
+import { isReplayGroupId } from "../../data/replay_group.ts";
 import { useResource } from "../../data/resource.ts";
 import { duration, rate } from "../../format.ts";
 import { linkTo } from "../../router.ts";
@@ -72,7 +73,7 @@ export function LaggingGroups({ pollMs }: TopProps) {
   const outage = useUnavailableText();
   const total = useTotal();
   // A group whose lag is unknown may be the one with the most lag.
-  const lagging = data?.items.filter(({ lag }) => lag !== 0);
+  const lagging = data?.items.filter(({ groupId, lag }) => lag !== 0 && !isReplayGroupId(groupId));
   const { data: availability } = useResource<Availability>("availability");
   const isComplete = data?.unavailableCoordinators.length === 0 &&
     (data.next === null || !availability?.unavailablePartitionCount);
