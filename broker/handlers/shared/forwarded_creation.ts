@@ -12,4 +12,3 @@ export function onBehalfOfClient(context: RequestContext): SendCreateTopics {
   return (request) =>
     forward(CreateTopics, request, { ...context, version: CREATE_TOPICS_VERSION });
 }
-
