@@ -59,6 +59,7 @@ export class LeaderEpochCache {
   private isAbandoned = false;
   /** The number of unreleased `hold` calls. */
   private holds = 0;
+  private released: PromiseWithResolvers<void> | null = null;
   /** Whether `beginClosing` has written a temporary file that is waiting to be renamed. */
   private hasTemporaryFile = false;
 
@@ -170,7 +171,14 @@ export class LeaderEpochCache {
   }
 
   release(): void {
-    this.holds--;
+    if (--this.holds > 0) return;
+    this.released?.resolve();
+    this.released = null;
+  }
+
+  /** Resolves when the file may be written again. Returns null if it is not held. */
+  whenReleased(): Promise<void> | null {
+    return this.holds === 0 ? null : (this.released ??= Promise.withResolvers()).promise;
   }
 
   /** Fsyncs the entries if they have changed. Blocks, so only recovery may call it. */

@@ -468,6 +468,10 @@ export class PartitionLog {
     if (this.isOffline) return this.abandon();
     const { leaderEpochs, progress } = this.parts;
     this.parts.isClosing = true;
+    // An unfinished truncation leaves the producer state stale, and holds the leader epoch file.
+    this.finishTruncation();
+    const released = leaderEpochs.whenReleased();
+    if (released !== null) await released;
     leaderEpochs.truncateFromEnd(this.logEndOffset);
     if (!leaderEpochs.isWritten) await this.health.guardAsync(this.syncs.leaderEpochs());
     this.beginClosing();

@@ -326,3 +326,21 @@ Deno.test("truncation: records restored by a power failure are not attributed to
   assertEquals(later.values(), [...valuesTo(4), "other"]);
   assertEquals(later.log.leaderEpochs.latestEpoch, 7);
 });
+
+Deno.test("truncation: a log that is closed while its truncation waits for the disk closes cleanly", async () => {
+  const test = logOf(5, { indexIntervalBytes: 0 });
+  await test.reopen();
+  test.log.appendAsLeader(textBatch(["diverged"]), 7, "client");
+  test.log.flush();
+  test.files.evict();
+  const diskReady = Promise.withResolvers<void>();
+  test.files.readDelay = () => diskReady.promise;
+  const interrupted = assertRejects(() => test.log.truncateTo(4), Error, "The log is closed");
+  const closed = Promise.all([test.reopen(), interrupted]);
+  await settle();
+  diskReady.resolve();
+  await closed;
+  assertEquals(test.failures, []);
+  assertEquals(test.values(), valuesTo(4));
+  assertEquals(test.log.leaderEpochs.all, [{ epoch: 0, startOffset: 0 }]);
+});
