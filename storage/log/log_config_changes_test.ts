@@ -271,6 +271,7 @@ const ELSEWHERE: { readonly [N in TopicConfigName]?: string } = {
   "confluent.value.schema.validation": "services/registry/record_schemas_test.ts",
   "confluent.value.subject.name.strategy": "services/registry/record_schemas_test.ts",
   "delete.retention.ms": "storage/cleaner/log_cleaner_test.ts",
+  "errors.deadletterqueue.group.enable": "tests/system/share/dead_letter_writer_test.ts",
   "follower.replication.throttled.replicas": "broker/fetch/replication_test.ts",
   "leader.replication.throttled.replicas": "broker/fetch/replication_test.ts",
   "local.retention.bytes": "tests/system/tiering/",
