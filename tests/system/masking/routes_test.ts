@@ -9,6 +9,7 @@ import {
   createGrpcWebTransport,
 } from "@connectrpc/connect-node";
 import { RecordService } from "../../../services/console/grpc/generated/takhin/console/v1/console_pb.ts";
+import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { addServices } from "../../../services/console/grpc/services.ts";
 import { openConsole } from "../../../services/console/http/app.ts";
 import { OPERATIONS } from "../../../services/console/http/routes/mod.ts";
@@ -343,7 +344,7 @@ Deno.test("masking: a dead letter keeps the masks of its origin, and can be repl
 Deno.test("masking: the copy in a share group's dead letter keeps the masks of its source", async () => {
   await using fixture = await start();
   await fixture.createTopics("dlq.jobs");
-  const origin = { groupId: "g", topic: "orders-retry", partition: 0 };
+  const origin = { groupId: "g", topic: "orders-retry", partition: 0, topicId: ZERO_UUID };
   const range = { firstOffset: 0, lastOffset: 0, deliveryCount: 1, cause: "rejected" } as const;
   const copy = { key: null, value: encode(`{"pan":"${SECRET}"}`), headers: [] };
   await fixture.produce("dlq.jobs", { ...deadLetter(origin, 0, range, copy), timestamp: 1 });
