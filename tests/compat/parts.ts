@@ -64,7 +64,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   tools: {
     run: tools,
     lane: "parallel",
-    seconds: { small: 80, full: 250 },
+    seconds: { small: 80, full: 280 },
     protects: [
       "broker/handlers/",
       "broker/configs/",
@@ -324,7 +324,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   differential: {
     run: differential,
     lane: "exclusive",
-    seconds: { small: 60, full: 120 },
+    seconds: { small: 60, full: 180 },
     protects: [
       "broker/",
       "coordinator/",

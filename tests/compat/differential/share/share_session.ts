@@ -105,8 +105,8 @@ export class ShareSession {
   }
 
   /** Opens the session without acquiring records. */
-  async open(): Promise<void> {
-    const request = this.fetchRequest({ maxRecords: 0 });
+  async open(fields: FetchFields = {}): Promise<void> {
+    const request = this.fetchRequest({ maxRecords: 0, ...fields });
     await this.queue.client.sendUnsaved(ShareFetch, request, { as: this.name });
   }
 
