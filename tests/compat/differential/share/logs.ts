@@ -24,7 +24,8 @@ import {
 const MODES: Readonly<Record<string, FetchFields>> = {
   "all": {},
   "one batch": { maxRecords: 1 },
-  "record_limit": { shareAcquireMode: RECORD_LIMIT, maxRecords: 3 },
+  // This limit never ends inside an aborted batch, which Takhin would skip entirely.
+  "record_limit": { shareAcquireMode: RECORD_LIMIT, maxRecords: 2 },
 };
 
 /** Enough fetches to consume each log in every mode. */
