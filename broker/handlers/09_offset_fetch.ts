@@ -37,6 +37,8 @@ async function fetchGroup(
 ): Promise<FetchedGroup> {
   const { request, complete } = resolveFetch(services.image, original, version);
   try {
+    // An exactly-once application that resumed at a stale offset would write duplicates.
+    if (requireStable) await services.groups.confirmLeadership(request.groupId);
     const response = await services.groups.readInSteps(
       request.groupId,
       (shard) => shard.offsets.fetch(request, requireStable, version),

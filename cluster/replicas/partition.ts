@@ -119,7 +119,11 @@ export class Partition extends Watchable {
 
   /** The minimum ISR size for a write with acks=all. */
   get minIsr(): number {
-    return Math.min(this.log.config.minInsyncReplicas, this.state?.replicas.length ?? 1);
+    return Math.min(this.log.config.minInsyncReplicas, this.replicaCount);
+  }
+
+  get replicaCount(): number {
+    return this.state?.replicas.length ?? 1;
   }
 
   /** Whether the ISR is large enough for a write with acks=all. */

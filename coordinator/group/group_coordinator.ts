@@ -23,6 +23,7 @@ import type { ShareStatePersister } from "../share/persister.ts";
 import { GroupSettings } from "./group_settings.ts";
 import { GroupShard } from "./group_shard.ts";
 import { ShareStateOperations } from "./share/state_operations.ts";
+import { offsetTombstone } from "./offsets/committed_offset.ts";
 import { toClientError } from "../runtime/client_error.ts";
 
 export { GROUP_METADATA_TOPIC };
@@ -31,6 +32,9 @@ export { GROUP_METADATA_TOPIC };
 const CONSUMER_PROTOCOL_LEVEL = 1;
 /** The `streams.version` feature level that enables streams groups (KIP-1071). */
 const STREAMS_PROTOCOL_LEVEL = 1;
+
+/** Deletes an offset that cannot exist. Kafka replays it without effect too. */
+const NO_OP_RECORD = offsetTombstone("", "", -1);
 
 function translateError(error: unknown): unknown {
   return error instanceof KafkaError ? toClientError(error) : error;
@@ -130,6 +134,18 @@ export class GroupCoordinator {
   ): Promise<R> {
     try {
       return await this.runtime.write(groupId, command);
+    } catch (error) {
+      throw translateError(error);
+    }
+  }
+
+  /**
+   * Resolves if no other broker has taken over the group, so that a following read is not stale.
+   * Throws the same errors as `write`.
+   */
+  async confirmLeadership(groupId: string): Promise<void> {
+    try {
+      await this.runtime.confirmLeadership(groupId, NO_OP_RECORD);
     } catch (error) {
       throw translateError(error);
     }

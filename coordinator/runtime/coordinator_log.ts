@@ -26,6 +26,8 @@ export interface CoordinatorLog {
    * Whether the partition accepts writes, which requires `min.insync.replicas` replicas in the ISR.
    */
   readonly isWritable: boolean;
+  /** Whether the partition has other replicas, which could replace this leader. */
+  readonly isReplicated: boolean;
   /** Whether another broker may have become the leader without this one knowing. */
   readonly mayBeStale: boolean;
   /** True once the node has been isolated for so long that pending writes should fail. */
@@ -90,6 +92,10 @@ class LeaderLog implements CoordinatorLog {
 
   get isWritable(): boolean {
     return this.isCurrent && this.partition.hasMinIsr && !this.mayBeStale;
+  }
+
+  get isReplicated(): boolean {
+    return this.partition.replicaCount > 1;
   }
 
   get mayBeStale(): boolean {

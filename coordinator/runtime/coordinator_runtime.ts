@@ -107,6 +107,11 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
     return await this.runtimeOf(this.partitionOf(key)).write(command);
   }
 
+  /** Confirms that this broker still owns `key`. See `PartitionRuntime.confirmLeadership`. */
+  async confirmLeadership(key: string, noOp: T): Promise<void> {
+    await this.runtimeOf(this.partitionOf(key)).confirmLeadership(noOp);
+  }
+
   /** Starts verifying a producer's transaction. See `PartitionRuntime.beginVerification`. */
   beginVerification(
     key: string,

@@ -233,6 +233,17 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     });
   }
 
+  /**
+   * Resolves if no other broker had become the leader at the time of the call, which the commit of
+   * any later append proves. `noOp` is a record without effect, for an idle shard. Below
+   * `min.insync.replicas` nothing can be committed, so reads stay available without the proof.
+   */
+  confirmLeadership(noOp: T): Promise<void> {
+    const { log, writer } = this;
+    const needsRecord = log.isReplicated && log.isWritable && !writer.hasPendingRecords;
+    return this.write(() => ({ records: needsRecord ? [noOp] : [], response: undefined }));
+  }
+
   /** See `PartitionLog.beginVerification`. Throws like `write`. */
   beginVerification(producer: ProducerFields, bumpsEpoch: boolean): VerificationGuard | null {
     this.requireActive();

@@ -37,6 +37,11 @@ export class RecordWriter<T, S extends CoordinatorShard<T>> {
     private readonly environment: RuntimeEnvironment<T, S>,
   ) {}
 
+  /** Whether there are records that have been replayed, but not appended yet. */
+  get hasPendingRecords(): boolean {
+    return this.batch !== null;
+  }
+
   /**
    * Replays records and appends them atomically. If they are rejected, it throws before changing
    * the state.

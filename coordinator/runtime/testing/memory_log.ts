@@ -14,6 +14,7 @@ export class MemoryLog implements CoordinatorLog {
   /** Whether appends are committed immediately. */
   autoCommit = true;
   isWritable = true;
+  isReplicated = false;
   mayBeStale = false;
   isIsolated = false;
   /** If set, the next append fails with this error. */

@@ -106,6 +106,7 @@ class SimulatedLog implements CoordinatorLog {
   readonly topicId = "id";
   readonly startOffset = 0;
   readonly batchBytesMax = 10_000;
+  readonly isReplicated = true;
   readonly mayBeStale = false;
   readonly isIsolated = false;
   private readonly knownLeader: LeaderAndEpoch;

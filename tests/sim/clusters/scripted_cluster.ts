@@ -5,6 +5,8 @@ import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
+import { ElectLeaders } from "../../../protocol/messages/43_elect_leaders.ts";
+import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
 import { bytesOf } from "../../../storage/testing/test_log.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../../storage/topic_partition.ts";
@@ -15,6 +17,8 @@ import { Network } from "../core/network.ts";
 import { batchOf, produceBatch, valuesIn } from "../../support/wire_records.ts";
 import { WireClient } from "../../support/wire_client.ts";
 import { runUntilDone, Simulation } from "../core/simulation.ts";
+
+const ELECTION_TIMEOUT_MS = 1000;
 
 const CLIENT_ADDRESS = 101;
 
@@ -174,6 +178,21 @@ export class ScriptedCluster {
   inSync(topic: string, ids: readonly number[] = NODE_IDS): Promise<void> {
     const isInSync = (id: number) => this.replicaOn(id, topic)?.isrSize === ids.length;
     return this.until(`${ids} are the ISR of ${topic}`, () => ids.every(isInSync));
+  }
+
+  /** Makes the first of `replicas` the leader of a topic's only partition. */
+  async elect(topic: string, replicas: readonly number[]): Promise<void> {
+    using client = await this.connect(replicas[0]);
+    await client.request(AlterPartitionReassignments, 1, {
+      timeoutMs: ELECTION_TIMEOUT_MS,
+      topics: [{ name: topic, partitions: [{ partitionIndex: 0, replicas }] }],
+    });
+    await client.request(ElectLeaders, 2, {
+      timeoutMs: ELECTION_TIMEOUT_MS,
+      topicPartitions: [{ topic, partitions: [0] }],
+    });
+    const isLeader = () => this.replicaOn(replicas[0], topic)!.isLeader;
+    await this.until(`node ${replicas[0]} leads ${topic}`, isLeader);
   }
 
   async activeController(): Promise<number> {

@@ -1,27 +1,10 @@
 /** A share-partition whose leader has been replaced without knowing it. */
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { ElectLeaders } from "../../../protocol/messages/43_elect_leaders.ts";
-import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
 import { ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
 import { CONTROLLER_PORT, NODE_IDS } from "../../sim/core/machine.ts";
 import { ACCEPT, ONE_STATE_PARTITION, WireMember } from "./wire_member.ts";
 
 const TIMEOUT_MS = 1000;
-
-/** Makes the first of `replicas` the leader of a topic's only partition. */
-async function elect(cluster: ScriptedCluster, topic: string, replicas: readonly number[]) {
-  using client = await cluster.connect(replicas[0]);
-  await client.request(AlterPartitionReassignments, 1, {
-    timeoutMs: TIMEOUT_MS,
-    topics: [{ name: topic, partitions: [{ partitionIndex: 0, replicas }] }],
-  });
-  await client.request(ElectLeaders, 2, {
-    timeoutMs: TIMEOUT_MS,
-    topicPartitions: [{ topic, partitions: [0] }],
-  });
-  const isLeader = () => cluster.replicaOn(replicas[0], topic)!.isLeader;
-  await cluster.until(`node ${replicas[0]} leads ${topic}`, isLeader);
-}
 
 Deno.test("share fetch: a deposed leader does not deliver a record that was accepted at its successor", () =>
   ScriptedCluster.run(ONE_STATE_PARTITION, async (cluster) => {
@@ -32,14 +15,14 @@ Deno.test("share fetch: a deposed leader does not deliver a record that was acce
     const { topicId } = cluster.replicaOn(deposed, "t")!;
     const { sharePersister } = cluster.node(controller).broker!["services"];
     await sharePersister.initialize({ groupId: "g", topicId, partition: 0 }, 1, 0);
-    await elect(cluster, "__share_group_state", [controller, other, deposed]);
+    await cluster.elect("__share_group_state", [controller, other, deposed]);
 
     const stale = new WireMember(await cluster.connect(deposed), topicId, "stale");
     assertEquals(await stale.ranges(), ["0-0#1"]);
     await cluster.produce("t", ["second"]);
     assertEquals(await stale.acknowledge([[0, 0, ACCEPT]]), "NONE");
     cluster.network.block(controller, deposed, CONTROLLER_PORT);
-    await elect(cluster, "t", [controller, other, deposed]);
+    await cluster.elect("t", [controller, other, deposed]);
 
     const current = new WireMember(await cluster.connect(controller), topicId, "current");
     assertEquals(await current.ranges(), ["1-1#1"]);
