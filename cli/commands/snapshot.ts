@@ -347,7 +347,8 @@ export const snapshotRestore: Command = {
   notes: [
     "The snapshot is verified first. Topics keep their IDs, configs and offsets. If " +
     "__consumer_offsets",
-    "is restored too, groups keep their committed offsets and configs. Share groups also need __share_group_state.",
+    "is restored too, groups keep their committed offsets and configs. Share groups also need",
+    "__share_group_state.",
   ].join("\n"),
   run: (args) => reportingFailures(() => restore(args)),
 };
