@@ -176,6 +176,10 @@ export class LeaderEpochCache {
     this.released = null;
   }
 
+  get isHeld(): boolean {
+    return this.holds > 0;
+  }
+
   /** Resolves when the file may be written again. Returns null if it is not held. */
   whenReleased(): Promise<void> | null {
     return this.holds === 0 ? null : (this.released ??= Promise.withResolvers()).promise;

@@ -32,7 +32,8 @@ export class LogClosing {
    */
   async close(directory: LogDirectory): Promise<boolean> {
     const logs = new Set(directory.logs);
-    const open = [...logs].filter((log) => !log.isOffline);
+    // A truncation holds the epoch checkpoint until it is fsynced. Only `PartitionLog.close` waits.
+    const open = [...logs].filter((log) => !log.isOffline && !log.leaderEpochs.isHeld);
     await this.pacer.run(
       this.forEach(open, (log) => log.leaderEpochs.truncateFromEnd(log.logEndOffset)),
     );

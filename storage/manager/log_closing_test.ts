@@ -1,11 +1,17 @@
 /** A graceful shutdown with many logs must fsync everything before it marks the directory clean. */
-import { assertEquals, assertGreater, assertLess } from "../../lib/testing/assert.ts";
+import {
+  assertEquals,
+  assertGreater,
+  assertLess,
+  assertRejects,
+} from "../../lib/testing/assert.ts";
 import {
   type DiskOperation,
   FileSystemError,
   type MemoryFiles,
 } from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
+import { settle } from "../testing/settle.ts";
 import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
 import { textBatch } from "../testing/batches.ts";
 import { TEST_TOPIC_ID } from "../testing/test_log.ts";
@@ -116,3 +122,24 @@ Deno.test("LogClosing: a directory is not marked clean if a log could not be wri
   files.failure = () => null;
   assertEquals(stateAfterRestart(files), { records: LOGS, clean: false });
 });
+
+for (const others of ["modified", "untouched"]) {
+  Deno.test(`LogClosing: a truncation that waits for the disk is finished among ${others} logs`, async () => {
+    const test = await filledNode().restarted();
+    const logs = Array.from({ length: LOGS }, (_, i) => test.open("t", i));
+    test.manager.start();
+    if (others === "modified") logs.forEach((log) => test.append(log, "b"));
+    test.files.evict();
+    const diskReady = Promise.withResolvers<void>();
+    test.files.readDelay = () => diskReady.promise;
+    const offset = logs[0].logEndOffset - 1;
+    const interrupted = assertRejects(() => logs[0].truncateTo(offset), Error, "The log is closed");
+    const closed = Promise.all([test.restarted(), interrupted]);
+    await settle();
+    diskReady.resolve();
+    const [restarted] = await closed;
+    assertEquals(test.lines.filter(({ level }) => level === "error"), []);
+    assertEquals(restarted.open("t", 0).logEndOffset, offset);
+    assertEquals(restarted.manager.directories[0].state.clean, true);
+  });
+}
