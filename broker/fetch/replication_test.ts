@@ -134,6 +134,57 @@ Deno.test("replication: a follower adopts the leader's higher log start offset",
   }
 });
 
+/** Node 1 is isolated with `lost` at offset 1, and the new leader has deleted offsets 0 to 2. */
+async function divergedBelowLogStart(lost: string[]): Promise<ThreeNodeCluster> {
+  const cluster = await ThreeNodeCluster.started();
+  cluster.append(1, "a");
+  await cluster.run(1000);
+  cluster.isolate(1);
+  for (const value of lost) cluster.append(1, value);
+  cluster.forceLeaderChange(1);
+  cluster.append(2, "b", "c");
+  await cluster.run(100);
+  cluster.of(2).deleteRecords(3);
+  return cluster;
+}
+
+for (const lost of [["lost", "lost"], ["lost", "lost", "lost"]]) {
+  Deno.test(`replication: a crash does not restore ${lost.length} divergent records that start below the leader's log start offset`, async () => {
+    const cluster = await divergedBelowLogStart(lost);
+    cluster.append(2, "d");
+    cluster.heal();
+    await cluster.run(1000);
+    assertEquals([cluster.values(1), cluster.partition.isr], [["d"], [2, 3, 1]]);
+    cluster.kill(1);
+    cluster.isolate(1);
+    await cluster.start(1);
+    assertEquals(cluster.values(1), ["d"]);
+  });
+}
+
+Deno.test("replication: a follower joins the ISR only after it has dropped records that the leader cannot verify", async () => {
+  const cluster = await divergedBelowLogStart(["lost", "lost"]);
+  const late = Promise.withResolvers<void>();
+  cluster.delayResponse = (from, to) => from === 2 && to === 1 ? late.promise : null;
+  cluster.heal();
+  await cluster.run(1000);
+  assertEquals([cluster.values(1), cluster.partition.isr], [["a", "lost", "lost"], [2, 3]]);
+  late.resolve();
+  await cluster.run(2000);
+  assertEquals([cluster.of(1).log.size, cluster.partition.isr], [0, [2, 3, 1]]);
+});
+
+Deno.test("replication: an in-sync follower is not truncated if the leader deletes all records", async () => {
+  const cluster = await ThreeNodeCluster.started();
+  const end = cluster.append(1, "a", "b");
+  await cluster.runUntilIdle();
+  assertEquals(cluster.watermarks, [end, 0, 0]);
+  cluster.of(1).deleteRecords(end);
+  await cluster.run(1000);
+  assertEquals(cluster.of(2).log.logStartOffset, end);
+  assertEquals(cluster.logger.lines.filter(({ message }) => message === "truncating log"), []);
+});
+
 Deno.test("replication: an isolated leader returns NOT_LEADER_OR_FOLLOWER", async () => {
   const cluster = await ThreeNodeCluster.started({ "min.insync.replicas": "2" });
   cluster.createTopic("alone", [[1]]);

@@ -282,7 +282,7 @@ export class Partition extends Watchable {
     // If another session skips this partition as idle, its next request must correct what a stale fetch reports.
     const { logStartOffset, hasSession } = follower;
     const hasProgressed = leadership.onFetch(follower, fetch, log.logEndOffset);
-    const expanded = leadership.expandedIsr(follower, log.highWatermark);
+    const expanded = leadership.expandedIsr(follower, log);
     if (expanded !== null) this.propose(expanded);
     const isRaised = hasProgressed && this.raiseHighWatermark();
     if (isRaised || hasSession || fetch.logStartOffset > logStartOffset) this.notify();

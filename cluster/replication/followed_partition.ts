@@ -13,6 +13,8 @@ export class FollowedPartition {
   private requestedEpoch = NOT_REQUESTED;
   /** True if the log was reset to the leader's offset range and no fetch has succeeded since. */
   wasReset = false;
+  /** True once a fetch has shown that the log is a prefix of this leader's log. */
+  isVerified = false;
   /** The sequence number of the last request that included this partition. */
   private lastRequest = 0;
 

@@ -73,6 +73,21 @@ export function earlierStartOffset(log: PartitionLog, records: Uint8Array | null
 }
 
 /**
+ * Whether the log ends with uncommitted records of an earlier leader at offsets that this leader
+ * has deleted. The leader has dropped their epochs too, so it accepts a fetch from its log start
+ * offset even if they diverge. Raising the log start offset would only hide them: they would stay
+ * in the producer state, and a crash before the next checkpoint would restore them as committed.
+ */
+export function hasUnverifiableRecords(
+  log: PartitionLog,
+  data: FetchedData,
+  leaderEpoch: number,
+): boolean {
+  return log.logEndOffset <= data.logStartOffset && log.highWatermark < log.logEndOffset &&
+    log.leaderEpochs.latestEpoch !== leaderEpoch;
+}
+
+/**
  * Returns the offset to truncate to, given the leader's end offset for an epoch. If the local log
  * lacks that epoch, returns the end of an earlier one, and the next fetch repeats the check
  * (KIP-279).

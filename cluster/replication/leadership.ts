@@ -37,6 +37,11 @@ interface LedPartition {
   readonly image: PartitionImage;
 }
 
+interface LeaderOffsets {
+  readonly logStartOffset: number;
+  readonly highWatermark: number;
+}
+
 export class Leadership {
   private followers: readonly Follower[] = [];
   readonly isrState = new Isr();
@@ -144,12 +149,15 @@ export class Leadership {
   /**
    * Returns the ISR with this follower added, or null if it cannot join yet. It must have reached
    * both the high watermark and the epoch start offset, because the previous leader may have
-   * committed records up to that offset.
+   * committed records up to that offset. If it has only records below the leader's log start
+   * offset, it must delete them first, because the leader cannot check them for divergence.
    */
-  expandedIsr(follower: Follower, highWatermark: number): readonly number[] | null {
+  expandedIsr(follower: Follower, log: LeaderOffsets): readonly number[] | null {
     const { isrState, epochStartOffset } = this;
     const isReady = !isrState.isPending && !isrState.committed.includes(follower.id) &&
-      follower.endOffset >= highWatermark && follower.endOffset >= epochStartOffset &&
+      follower.endOffset >= log.highWatermark && follower.endOffset >= epochStartOffset &&
+      (follower.endOffset > log.logStartOffset ||
+        Math.max(follower.logStartOffset, 0) >= log.logStartOffset) &&
       this.isEligible(follower);
     return isReady ? [...isrState.committed, follower.id] : null;
   }

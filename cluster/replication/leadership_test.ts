@@ -33,7 +33,10 @@ class TestLeader {
   }
 
   expandedIsr(id: number, highWatermark: number): readonly number[] | null {
-    return this.leadership.expandedIsr(this.leadership.find(id)!, highWatermark);
+    return this.leadership.expandedIsr(this.leadership.find(id)!, {
+      logStartOffset: 0,
+      highWatermark,
+    });
   }
 
   get shrunkIsr(): readonly number[] | null {

@@ -21,7 +21,7 @@ import type { DirectoryWriteback } from "../../storage/writeback/directory_write
 import type { Partition, PartitionWatcher } from "../replicas/partition.ts";
 import { Backoff } from "./backoff.ts";
 import { FollowedPartition } from "./followed_partition.ts";
-import { earlierStartOffset, truncationOffset } from "./follower_log.ts";
+import { earlierStartOffset, hasUnverifiableRecords, truncationOffset } from "./follower_log.ts";
 import { FollowerSession } from "./follower_session.ts";
 import type { ReplicationThrottle } from "./replication_throttle.ts";
 import { findLocalStarts, findRanges, type LeaderRange } from "./leader_range.ts";
@@ -277,6 +277,11 @@ export class ReplicaFetcher implements PartitionWatcher {
         const offset = truncationOffset(log, divergingEpoch);
         return this.truncate(followed, offset, () => logs.truncation.truncateReplica(log, offset));
       }
+      if (!followed.isVerified && hasUnverifiableRecords(log, data, followed.leaderEpoch)) {
+        const offset = data.logStartOffset;
+        return this.truncate(followed, offset, () => logs.truncateFullyAndStartAt(log, offset));
+      }
+      followed.isVerified = true;
       const start = earlierStartOffset(log, records);
       if (start !== null) {
         return this.truncate(followed, start, async () => {

@@ -49,6 +49,8 @@ export function isPrefixOf(copy: PartitionLog, log: PartitionLog): boolean {
   if (copy.logEndOffset > log.logEndOffset) return false;
   const { latestEpoch } = copy.leaderEpochs;
   if (latestEpoch === UNDEFINED_EPOCH) return true;
+  // The log has deleted that epoch, so the two can no longer be compared.
+  if (latestEpoch < (log.leaderEpochs.earliest?.epoch ?? UNDEFINED_EPOCH)) return false;
   const { epoch, endOffset } = log.leaderEpochs.endOffsetFor(latestEpoch, log.logEndOffset);
   if (endOffset === UNDEFINED_EPOCH_OFFSET) return false;
   return epoch === latestEpoch && endOffset >= copy.logEndOffset;

@@ -78,6 +78,13 @@ Deno.test("future log: copying stops before a corrupt batch", () => {
   assertEquals(copy.log.isOffline, false);
 });
 
+Deno.test("isPrefixOf: returns false if the log has deleted the copy's latest epoch", () => {
+  const { log } = logAndCopy(1, 2, 2).log;
+  log.raiseLogStart(2);
+  assert(!isPrefixOf(logAndCopy(1, 1).log.log, log));
+  assert(isPrefixOf(logAndCopy(1, 2).log.log, log));
+});
+
 Deno.test("isPrefixOf: returns false if the log was truncated or has diverged from the copy", () => {
   const { log, copy } = logAndCopy(1, 1, 3);
   assert(isPrefixOf(copy.log, log.log), "an empty copy is a prefix of every log");
