@@ -13,6 +13,8 @@ const SETTINGS = {
   "share.coordinator.state.topic.replication.factor": "1",
   "share.coordinator.state.topic.min.isr": "1",
   "group.share.max.size": "1000",
+  // The records have a fixed timestamp.
+  "log.retention.ms": "-1",
 };
 
 const IN_FLIGHT_MAX = 100;
