@@ -18,7 +18,6 @@ import { below, Results } from "../results.ts";
 import { sleep } from "../time.ts";
 import { configureGroups, produceBatches, withShareSettings } from "./setup.ts";
 
-const TOPIC = "share-scale";
 const WAVES = 5;
 const WAVE_MS_MAX = 180_000;
 const POLL_INTERVAL_MS = 20;
@@ -32,11 +31,15 @@ const LATENCY_TARGET = below(100, "under 100 ms");
 interface ScaleLoad extends Load {
   readonly groups: number;
   readonly membersPerGroup: number;
+  readonly topics: readonly string[];
+  /** The number of partitions of each topic. */
   readonly partitions: number;
   /** The records that a wave writes to each partition. */
   readonly waveRecords: number;
   readonly recordsMax: number;
 }
+
+const topicNames = (count: number) => Array.from({ length: count }, (_, i) => `share-scale-${i}`);
 
 const ONE_EACH = { membersPerGroup: 1, waveRecords: 1, recordsMax: 500 };
 
@@ -45,12 +48,25 @@ const LOADS: readonly ScaleLoad[] = [
     name: "1,000 consumers, 1 partition",
     groups: 1,
     membersPerGroup: 1000,
+    topics: topicNames(1),
     partitions: 1,
     waveRecords: 10_000,
     recordsMax: 1,
   },
-  { name: "100 groups, 100 partitions", groups: 100, partitions: 100, ...ONE_EACH },
-  { name: "1 group, 10,000 partitions", groups: 1, partitions: 10_000, ...ONE_EACH },
+  {
+    name: "100 groups, 100 partitions",
+    groups: 100,
+    topics: topicNames(1),
+    partitions: 100,
+    ...ONE_EACH,
+  },
+  {
+    name: "1 group, 10,000 partitions",
+    groups: 1,
+    topics: topicNames(10),
+    partitions: 1000,
+    ...ONE_EACH,
+  },
 ];
 
 /** Share consumers that accept every record. */
@@ -66,7 +82,7 @@ class Members {
       new ClusterClient({ bootstrapServers: broker.address, clientId: "takhin-bench" });
     for (const groupId of groupIds) {
       for (let i = 0; i < load.membersPerGroup; i++) {
-        const consumer = new ShareConsumer({ openCluster, groupId, topics: [TOPIC] });
+        const consumer = new ShareConsumer({ openCluster, groupId, topics: load.topics });
         this.consumers.push(consumer);
         this.loops.push(this.consume(consumer, load).catch((error) => void (this.failure = error)));
         await sleep(START_INTERVAL_MS);
@@ -98,16 +114,18 @@ class Members {
 }
 
 async function measure(broker: Broker, load: ScaleLoad, results: Results): Promise<void> {
-  const { name, groups, partitions, waveRecords } = load;
+  const { name, groups, topics, partitions, waveRecords } = load;
   const groupIds = Array.from({ length: groups }, (_, i) => `scale-${i}`);
-  await broker.createTopic(TOPIC, partitions);
+  for (const topic of topics) await broker.createTopic(topic, partitions);
   await configureGroups(broker, groupIds);
   await using probe = await ProducerProbe.start(broker);
   const members = new Members();
-  const produce = () =>
-    partitions === 1
-      ? produceBatches(broker, TOPIC, waveRecords, 1)
-      : fillTopic(broker, TOPIC, partitions, ONE_RECORD_BYTES);
+  const produce = async () => {
+    for (const topic of topics) {
+      if (partitions === 1) await produceBatches(broker, topic, waveRecords, 1);
+      else await fillTopic(broker, topic, partitions, ONE_RECORD_BYTES);
+    }
+  };
   const during = async (phase: string, work: () => Promise<void>) => {
     const { maxMs } = await probe.during(work);
     const figure = { name: `${name}: max latency, ${phase}`, unit: "ms", digits: 0 };
@@ -117,7 +135,7 @@ async function measure(broker: Broker, load: ScaleLoad, results: Results): Promi
     const figure = { name: `${name}: resident memory ${when}`, unit: "MiB", digits: 0 };
     results.record(figure, broker.name, memoryUsage(broker.pid).residentBytes / MIB);
   };
-  const acceptedPerWave = groups * partitions * waveRecords;
+  const acceptedPerWave = groups * topics.length * partitions * waveRecords;
   await produce();
   recordMemory("before");
   try {
