@@ -213,11 +213,16 @@ export class LeaderEpochCache {
     else throw new MissingDirectoryError(path);
   }
 
+  /** Omits the epochs below the log start offset from later writes. */
+  dropDeleted(): void {
+    this.deleted = NO_EPOCHS;
+  }
+
   /** Drops the epochs below the log start offset from the file, once that offset is checkpointed. */
   async persistStart(): Promise<void> {
     if (!this.startRaised) return;
     this.startRaised = false;
-    this.deleted = NO_EPOCHS;
+    this.dropDeleted();
     this.written = null;
     try {
       await this.persistInBackground();

@@ -473,6 +473,7 @@ export class PartitionLog {
     const released = leaderEpochs.whenReleased();
     if (released !== null) await released;
     leaderEpochs.truncateFromEnd(this.logEndOffset);
+    leaderEpochs.dropDeleted();
     if (!leaderEpochs.isWritten) await this.health.guardAsync(this.syncs.leaderEpochs());
     this.beginClosing();
     if (!progress.isUntouched) await this.sync();
