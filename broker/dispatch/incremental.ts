@@ -22,6 +22,14 @@ export function inSteps<R>(
   return throttle === null ? pacer.run(steps) : pacer.run(steps, (step) => throttle.measure(step));
 }
 
+/** Like `inSteps`, for requests that arrive in large bursts. See `Pacer.runShared`. */
+export function inSharedSteps<R>(
+  { services: { pacer }, throttle }: StepContext,
+  steps: Steps<R>,
+): R | Promise<R> {
+  return pacer.runShared(steps, throttle === null ? undefined : (step) => throttle.measure(step));
+}
+
 /** Steps that may also yield a promise, and then resume only after it has resolved. */
 export type WaitingSteps<R> = Generator<void | Promise<void>, R, void>;
 

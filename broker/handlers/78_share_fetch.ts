@@ -9,7 +9,7 @@ import {
 } from "../../protocol/messages/78_share_fetch.ts";
 import type { RecordsSource } from "../../protocol/schema/schema.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
-import { inSteps } from "../dispatch/incremental.ts";
+import { inSharedSteps } from "../dispatch/incremental.ts";
 import { NO_RECORDS } from "../fetch/fetch_authorization.ts";
 import { acknowledge, type AcknowledgeResult } from "../share/leader/acknowledge.ts";
 import { PartitionChecks, requireMember } from "../share/leader/request_checks.ts";
@@ -140,7 +140,7 @@ export const shareFetch = apiHandler({
       : null;
     session.beginFetch(fetch);
     if (epoch !== FINAL_EPOCH) {
-      const updating = inSteps(context, session.update(request));
+      const updating = inSharedSteps(context, session.update(request));
       if (updating instanceof Promise) await updating;
     }
     // Records are acquired after the commit. The response waits for it anyway, and their locks
@@ -151,7 +151,7 @@ export const shareFetch = apiHandler({
     if (epoch === FINAL_EPOCH) session.close();
     if (fetch !== null) await fetch.run();
     throttle?.recordRemoteFetch((fetch?.bytes ?? 0) + OVERHEAD_BYTES);
-    return inSteps(context, buildResponse(acknowledged, fetch, session, context));
+    return inSharedSteps(context, buildResponse(acknowledged, fetch, session, context));
   },
   throttleMs: (throttle) => throttle.finalThrottleMs(),
   failed: ({ code, message }) => ({ errorCode: code, errorMessage: message }),

@@ -6,7 +6,7 @@ import {
   type ShareAcknowledgeResponse,
 } from "../../protocol/messages/79_share_acknowledge.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
-import { inSteps } from "../dispatch/incremental.ts";
+import { inSharedSteps } from "../dispatch/incremental.ts";
 import { acknowledge, type AcknowledgeResult } from "../share/leader/acknowledge.ts";
 import { PartitionChecks, plainError, requireMember } from "../share/leader/request_checks.ts";
 import { ShareResponse } from "../share/leader/responses.ts";
@@ -40,7 +40,7 @@ export const shareAcknowledge = apiHandler({
     const session = sessions.resume(groupId, memberId, request.shareSessionEpoch);
     const checks = new PartitionChecks(ShareAcknowledge.name, context);
     const results = await acknowledge(request, session, checks, context);
-    return inSteps(context, buildResponse(results, groupId, context));
+    return inSharedSteps(context, buildResponse(results, groupId, context));
   },
   failed: ({ code }) => ({ errorCode: code }),
 });

@@ -17,6 +17,7 @@ import type {
 } from "../../coordinator/share/persister.ts";
 import { coordinatorKey } from "../../coordinator/share/state/keys.ts";
 import type { Clock, Timer } from "../../lib/async/clock.ts";
+import { PacedLimit } from "../../lib/async/paced_limit.ts";
 import { forEachInSteps, type Pacer } from "../../lib/async/pacer.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import { RemoteCoordinators, type RemoteCoordinatorsOptions } from "./remote_coordinators.ts";
@@ -28,6 +29,9 @@ const BACKOFF_MS_MAX = 500;
 
 /** The maximum number of unfinished operations. */
 export const PENDING_OPERATIONS_MAX = 200_000;
+
+/** The number of initializations and deletions that start in one event loop iteration. */
+const STARTS_MAX = 64;
 
 /** Queued writes are combined up to this number of ranges. */
 const COMBINED_BATCHES_MAX = 4096;
@@ -98,6 +102,7 @@ function combine(writes: readonly Operation[]): StateUpdate {
 
 export class RoutingPersister implements ShareStatePersister {
   private readonly remote: RemoteCoordinators;
+  private readonly starts: PacedLimit;
   private readonly queues = new Map<string, KeyQueue>();
   /** The queues that wait for a retry, with its time. */
   private readonly backingOff = new Map<KeyQueue, number>();
@@ -107,6 +112,7 @@ export class RoutingPersister implements ShareStatePersister {
 
   constructor(private readonly options: RoutingPersisterOptions) {
     this.remote = new RemoteCoordinators(options);
+    this.starts = new PacedLimit(STARTS_MAX, options.pacer);
   }
 
   initialize(
@@ -148,10 +154,11 @@ export class RoutingPersister implements ShareStatePersister {
   ): Promise<void> {
     if (check === undefined) return await this.submit(key, call);
     // The check's error is passed as a result, because a coordinator error would be retried.
-    const failure = await this.submit(
-      key,
-      (to) => check().then(() => call(to).then(() => null), (error: unknown) => ({ error })),
-    );
+    const failure = await this.submit(key, async (to) => {
+      // The call follows the check asynchronously, so the caller's pacing does not apply to it.
+      await this.starts.whenFree(() => this.options.pacer.rest());
+      return await check().then(() => call(to).then(() => null), (error: unknown) => ({ error }));
+    });
     if (failure !== null) throw failure.error;
   }
 

@@ -1,11 +1,11 @@
-import { Pacer } from "../../../lib/async/pacer.ts";
-import { assertEquals } from "../../../lib/testing/assert.ts";
-import { ManualClock } from "../../../lib/testing/manual_clock.ts";
-import { ConcurrencyLimit } from "./scheduling.ts";
+import { Pacer } from "./pacer.ts";
+import { assertEquals } from "../testing/assert.ts";
+import { ManualClock } from "../testing/manual_clock.ts";
+import { PacedLimit } from "./paced_limit.ts";
 
-Deno.test("ConcurrencyLimit: waiting operations start in order, in later event loop iterations", async () => {
+Deno.test("PacedLimit: waiting operations start in order, in later event loop iterations", async () => {
   const deferred: (() => void)[] = [];
-  const limit = new ConcurrencyLimit(2, new Pacer(new ManualClock(), (run) => deferred.push(run)));
+  const limit = new PacedLimit(2, new Pacer(new ManualClock(), (run) => deferred.push(run)));
   const started: number[] = [];
   const done = [0, 1, 2, 3, 4].map((i) => limit.whenFree(() => Promise.resolve(started.push(i))));
   for (const count of [2, 4, 5]) {

@@ -32,6 +32,10 @@ type Resume = (untilMs: number) => boolean;
 export class Pacer {
   /** A round-robin queue, with at most one entry per request or shard that has long work. */
   private readonly waiting: Resume[] = [];
+  /** Until this time, `runShared` starts work immediately. */
+  private sharedUntilMs = 0;
+  /** Whether that time was set in the current event loop iteration. */
+  private isSharedTimeSet = false;
 
   constructor(
     private readonly clock: Clock,
@@ -50,6 +54,21 @@ export class Pacer {
     }
     const result = this.advance(steps, this.clock.monotonic() + STEP_MS_MAX);
     return result.done === true ? result.value : this.runLater(steps, measure);
+  }
+
+  /**
+   * Like `run`, for work that hundreds of connections may start in one event loop iteration. Their
+   * first steps share one time limit, after which the rest start in later iterations.
+   */
+  runShared<R>(steps: Steps<R>, measure: Measure = unmeasured): R | Promise<R> {
+    const nowMs = this.clock.monotonic();
+    if (nowMs >= this.sharedUntilMs) {
+      if (this.isSharedTimeSet) return this.runLater(steps, measure);
+      this.sharedUntilMs = nowMs + STEP_MS_MAX;
+      this.isSharedTimeSet = true;
+      this.defer(() => this.isSharedTimeSet = false);
+    }
+    return this.run(steps, measure);
   }
 
   /**

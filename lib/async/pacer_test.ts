@@ -141,3 +141,13 @@ Deno.test("Pacer: a step overruns by few items if slow items follow fast ones", 
   void loop.pacer.run(fastThenSlow());
   assert(done.length < STEP_MS_MAX + 8, `${done.length} slow items in one step`);
 });
+
+Deno.test("Pacer: shared work that starts in one iteration has one time limit", async () => {
+  const loop = new Loop();
+  const startMs = loop.clock.monotonic();
+  const results = Array.from({ length: 100 }, () => loop.pacer.runShared(loop.work(2)));
+  assert(loop.clock.monotonic() - startMs <= 2 * STEP_MS_MAX);
+  for (let ms = loop.iterate(); ms !== null; ms = loop.iterate()) assert(ms <= 2 * STEP_MS_MAX);
+  assertEquals(await Promise.all(results), Array(100).fill(2));
+  assertEquals(loop.pacer.runShared(loop.work(2)), 2);
+});

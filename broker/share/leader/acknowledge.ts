@@ -8,7 +8,7 @@ import type { Steps } from "../../../lib/async/pacer.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { ShareAcknowledgeRequest } from "../../../protocol/messages/79_share_acknowledge.ts";
 import type { RequestContext } from "../../dispatch/api_handler.ts";
-import { inSteps } from "../../dispatch/incremental.ts";
+import { inSharedSteps } from "../../dispatch/incremental.ts";
 import { partitionId } from "./leader_partitions.ts";
 import type { PartitionChecks } from "./request_checks.ts";
 import { FINAL_EPOCH, type ShareSession } from "./sessions.ts";
@@ -33,7 +33,7 @@ export async function acknowledge(
   context: RequestContext,
 ): Promise<AcknowledgeResult[]> {
   const writes: Promise<void>[] = [];
-  const applying = inSteps(context, applyAll(request, session, checks, context, writes));
+  const applying = inSharedSteps(context, applyAll(request, session, checks, context, writes));
   const results = applying instanceof Promise ? await applying : applying;
   if (request.shareSessionEpoch === FINAL_EPOCH) session.close();
   for (const write of writes) await write;

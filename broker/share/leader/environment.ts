@@ -5,6 +5,7 @@ import type { BrokerConfig } from "../../../config/broker_config.ts";
 import type { DeadLetterSink } from "../../../coordinator/share/dead_letter_sink.ts";
 import type { ShareStatePersister } from "../../../coordinator/share/persister.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
+import { PacedLimit } from "../../../lib/async/paced_limit.ts";
 import type { Pacer } from "../../../lib/async/pacer.ts";
 import { parentPath } from "../../../lib/fs/files.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
@@ -13,11 +14,11 @@ import type { BatchSearch } from "../../../storage/segment/segment_scan.ts";
 import type { BatchCipher } from "../../../storage/encryption/batch_cipher.ts";
 import { BatchIndex } from "./batch_index.ts";
 import { type ShareGroupConfig, ShareGroupConfigs } from "./group_config.ts";
-import { ConcurrencyLimit, WorkQueue } from "./scheduling.ts";
+import { WorkQueue } from "./scheduling.ts";
 import { ShareStats } from "./stats.ts";
 
 /** The maximum number of concurrent reads of share state. */
-const STATE_READS_MAX = 256;
+const STATE_READS_MAX = 64;
 
 /** The maximum number of share-partitions that load records from one disk concurrently. */
 const DISK_LOADS_MAX = 16;
@@ -39,15 +40,15 @@ export interface ShareLeaderOptions {
 export class ShareEnvironment {
   readonly stats = new ShareStats();
   readonly queue: WorkQueue;
-  readonly stateReads: ConcurrencyLimit;
+  readonly stateReads: PacedLimit;
   private readonly configs: ShareGroupConfigs;
   /** By log directory. */
-  private readonly diskLoads = new Map<string, ConcurrencyLimit>();
+  private readonly diskLoads = new Map<string, PacedLimit>();
   private batchIndexIfAny: BatchIndex | null = null;
 
   constructor(readonly options: ShareLeaderOptions) {
     this.queue = new WorkQueue(options.pacer, (error) => this.logUnexpected(error));
-    this.stateReads = new ConcurrencyLimit(STATE_READS_MAX, options.pacer);
+    this.stateReads = new PacedLimit(STATE_READS_MAX, options.pacer);
     this.configs = new ShareGroupConfigs(options.config);
   }
 
@@ -59,11 +60,11 @@ export class ShareEnvironment {
     return this.configs.of(this.options.image(), groupId);
   }
 
-  diskLoadsOf(log: PartitionLog): ConcurrencyLimit {
+  diskLoadsOf(log: PartitionLog): PacedLimit {
     const disk = parentPath(log.directory);
     let limit = this.diskLoads.get(disk);
     if (limit === undefined) {
-      this.diskLoads.set(disk, limit = new ConcurrencyLimit(DISK_LOADS_MAX, this.options.pacer));
+      this.diskLoads.set(disk, limit = new PacedLimit(DISK_LOADS_MAX, this.options.pacer));
     }
     return limit;
   }

@@ -10,7 +10,7 @@ import type { Steps } from "../../../lib/async/pacer.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { ShareFetchRequest } from "../../../protocol/messages/78_share_fetch.ts";
 import type { RequestContext } from "../../dispatch/api_handler.ts";
-import { inSteps } from "../../dispatch/incremental.ts";
+import { inSharedSteps } from "../../dispatch/incremental.ts";
 import type { DelayedOperation } from "../../network/client.ts";
 import type { Delivery, LeaderPartition, WaitingShareFetch } from "./leader_partition.ts";
 import { RENEWAL_WAIT_MS_MAX, RENEWALS_MAX } from "./lease.ts";
@@ -104,8 +104,8 @@ export class ShareFetchOperation implements WaitingShareFetch, DelayedOperation 
     const { context, context: { throttle } } = this;
     // Without acknowledgements the handler is still running, and its time is already counted.
     return throttle?.isHandled
-      ? throttle.measure(() => inSteps(context, steps))
-      : inSteps(context, steps);
+      ? throttle.measure(() => inSharedSteps(context, steps))
+      : inSharedSteps(context, steps);
   }
 
   /** Visits the partitions in an order that rotates with the session epoch, so that none starves. */
