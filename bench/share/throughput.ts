@@ -16,7 +16,10 @@ import { atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
 import { configureGroups, produceBatches, RECORD_BYTES, withShareSettings } from "./setup.ts";
 
 const PROGRAM = joinPath(PROJECT, "bench/share/ShareLoad.java");
-const SECONDS_MAX = 12;
+const SECONDS_MAX = 8;
+
+/** With the default of 50 MiB, Kafka is many times slower as long as there is a backlog. */
+const FETCH_LIMIT = "fetch.max.bytes=1048576";
 
 interface ShareLoad extends Load {
   readonly consumers: number;
@@ -25,7 +28,7 @@ interface ShareLoad extends Load {
   readonly properties: readonly string[];
 }
 
-const BATCHED = { batchRecords: 150, recordCount: 9_000_000, properties: [] };
+const BATCHED = { batchRecords: 150, recordCount: 6_000_000, properties: [FETCH_LIMIT] };
 
 const LOADS: readonly ShareLoad[] = [
   { name: "1 consumer", consumers: 1, ...BATCHED },
@@ -35,7 +38,7 @@ const LOADS: readonly ShareLoad[] = [
     consumers: 4,
     batchRecords: 1,
     recordCount: 400_000,
-    properties: ["share.acquire.mode=record_limit", "max.poll.records=10"],
+    properties: [FETCH_LIMIT, "share.acquire.mode=record_limit", "max.poll.records=10"],
   },
 ];
 
@@ -44,8 +47,9 @@ export const shareThroughput: Part = async (context) => {
   const results = new Results(
     "Share groups",
     `Java share consumers accept records of ${RECORD_BYTES} B from one partition, for ${seconds} s ` +
-      `or until it ends. The batches have ${BATCHED.batchRecords} records, and the client has its ` +
-      "defaults. In the job queue, each batch has one record, and each poll acquires exactly 10. " +
+      `or until it ends. The batches have ${BATCHED.batchRecords} records. The client has its ` +
+      `defaults, except for ${FETCH_LIMIT}, which helps Kafka. ` +
+      "In the job queue, each batch has one record, and each poll acquires exactly 10. " +
       "Throughput is that of the second half of a run, and CPU time that of the entire run.",
   );
   await withBrokers(withShareSettings(context), async (brokers) => {
