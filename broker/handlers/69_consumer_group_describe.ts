@@ -2,46 +2,18 @@
  * API 69, ConsumerGroupDescribe: describes groups that use the consumer protocol, and their members
  * (KIP-848).
  */
-import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
-import {
-  ConsumerGroupDescribe,
-  type ConsumerGroupDescribeResponse,
-} from "../../protocol/messages/69_consumer_group_describe.ts";
-import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
-import { inSteps, mapAsyncInSteps } from "../dispatch/incremental.ts";
-import { ResourceCounter } from "./shared/repeated_resources.ts";
-import { AUTHORIZED_OPERATIONS_OMITTED, GROUP_OPERATIONS } from "./shared/authorized_operations.ts";
-
-type DescribedGroup = NonNullable<ConsumerGroupDescribeResponse["groups"]>[number];
-
-async function describe(
-  groupId: string,
-  authorizedOperations: number,
-  { services }: RequestContext,
-): Promise<DescribedGroup> {
-  if (groupId === "") return { groupId, errorCode: ErrorCode.INVALID_GROUP_ID };
-  try {
-    const group = await services.groups.read(groupId, (shard) => shard.consumer.describe(groupId));
-    const { errorCode = ErrorCode.NONE } = group;
-    return errorCode === ErrorCode.NONE ? { ...group, authorizedOperations } : group;
-  } catch (error) {
-    return { groupId, errorCode: codeOf(error) };
-  }
-}
+import { KafkaError } from "../../protocol/errors.ts";
+import { ConsumerGroupDescribe } from "../../protocol/messages/69_consumer_group_describe.ts";
+import { apiHandler } from "../dispatch/api_handler.ts";
+import { describeEachGroup } from "./shared/described_groups.ts";
 
 export const consumerGroupDescribe = apiHandler({
   api: ConsumerGroupDescribe,
-  async handle({ groupIds, includeAuthorizedOperations }, context) {
-    if (!context.services.groups.isConsumerProtocolEnabled) {
-      throw new KafkaError("UNSUPPORTED_VERSION");
-    }
-    await inSteps(context, new ResourceCounter().addAll(groupIds));
-    const operations = includeAuthorizedOperations
-      ? GROUP_OPERATIONS
-      : AUTHORIZED_OPERATIONS_OMITTED;
-    return {
-      groups: await mapAsyncInSteps(context, groupIds, (id) => describe(id, operations, context)),
-    };
+  async handle(request, context) {
+    const { groups } = context.services;
+    if (!groups.isConsumerProtocolEnabled) throw new KafkaError("UNSUPPORTED_VERSION");
+    const read = (id: string) => groups.read(id, ({ consumer }) => consumer.describe(id));
+    return { groups: await describeEachGroup(request, context, read) };
   },
   failed({ code: errorCode, message: errorMessage }, { groupIds }) {
     return { groups: groupIds.map((groupId) => ({ groupId, errorCode, errorMessage })) };

@@ -29,7 +29,7 @@ export function repairReplacedGroups(environment: GroupEnvironment): void {
 
 function repair({ groups }: GroupEnvironment, groupId: string): CoordinatorResult<GroupRecord> {
   const group = groups.find(groupId);
-  // Any other group is left alone. The first load after its deletion repairs the log.
+  // Other groups are skipped. The first load after its deletion repairs the log.
   if (group !== undefined && !(group instanceof ConsumerGroup)) {
     return { records: [], response: undefined };
   }

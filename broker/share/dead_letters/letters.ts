@@ -25,7 +25,7 @@ const MESSAGES = {
 const RECORD_OVERHEAD_BYTES = 32;
 const HEADER_OVERHEAD_BYTES = 10;
 
-/** Why a dead letter lacks the copy that its group asks for. */
+/** Why a dead letter lacks the copy that its group is configured to include. */
 export type Omission = "deleted" | "encrypted" | "too-large";
 
 /** The parts of the original record that are copied. */
