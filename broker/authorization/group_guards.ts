@@ -32,7 +32,7 @@ const { GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, NONE } = ErrorCo
  * Limits `authorizedOperations` to the client's permissions, unless the group has an error or they
  * were not requested.
  */
-export function withAuthorizedOperations<
+function withAuthorizedOperations<
   T extends { errorCode?: number; authorizedOperations?: number; groupId?: string },
 >(group: T, access: Access): T {
   const { errorCode = NONE, authorizedOperations = AUTHORIZED_OPERATIONS_OMITTED, groupId = "" } =
@@ -142,6 +142,40 @@ function* mayDescribeTopicsOf({ members = [] }: DescribedGroup, access: Access):
   return true;
 }
 
+interface HiddenGroup {
+  readonly groupId?: string;
+  readonly errorCode: number;
+  readonly errorMessage: string;
+  readonly members: never[];
+}
+
+const HIDDEN_TOPICS_MESSAGE =
+  "The group has described topic(s) that the client is not authorized to describe.";
+
+/** Replaces each described group that uses a topic that the client may not describe with an error. */
+export function* authorizeDescribed<
+  G extends { errorCode?: number; authorizedOperations?: number; groupId?: string },
+>(
+  described: readonly G[] | undefined,
+  access: Access,
+  mayDescribeTopics: (group: G, access: Access) => Steps<boolean>,
+  errorMessage = HIDDEN_TOPICS_MESSAGE,
+): Steps<(G | HiddenGroup)[]> {
+  const groups: (G | HiddenGroup)[] = [];
+  for (const group of described ?? []) {
+    groups.push(
+      (yield* mayDescribeTopics(group, access)) ? withAuthorizedOperations(group, access) : {
+        groupId: group.groupId,
+        errorCode: TOPIC_AUTHORIZATION_FAILED,
+        errorMessage,
+        members: [],
+      },
+    );
+    yield;
+  }
+  return groups;
+}
+
 const consumerGroupDescribe = guard(ConsumerGroupDescribe, function* (request, access) {
   const [groupIds, denied] = yield* authorizeEach(
     request.groupIds,
@@ -151,20 +185,8 @@ const consumerGroupDescribe = guard(ConsumerGroupDescribe, function* (request, a
   return {
     request: { ...request, groupIds },
     *complete(response) {
-      const groups: DescribedGroup[] = denied;
-      for (const group of response.groups ?? []) {
-        groups.push(
-          (yield* mayDescribeTopicsOf(group, access)) ? withAuthorizedOperations(group, access) : {
-            groupId: group.groupId,
-            errorCode: TOPIC_AUTHORIZATION_FAILED,
-            errorMessage:
-              "The group has described topic(s) that the client is not authorized to describe.",
-            members: [],
-          },
-        );
-        yield;
-      }
-      return { ...response, groups };
+      const groups = yield* authorizeDescribed(response.groups, access, mayDescribeTopicsOf);
+      return { ...response, groups: [...denied, ...groups] };
     },
   };
 });

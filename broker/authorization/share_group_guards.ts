@@ -14,7 +14,7 @@ import { AlterShareGroupOffsets } from "../../protocol/messages/91_alter_share_g
 import { DeleteShareGroupOffsets } from "../../protocol/messages/92_delete_share_group_offsets.ts";
 import { errorFields, requireShareGroups } from "../handlers/shared/share_group_errors.ts";
 import type { Access } from "./access.ts";
-import { deniedGroup, withAuthorizedOperations } from "./group_guards.ts";
+import { authorizeDescribed, deniedGroup } from "./group_guards.ts";
 import { authorizeEach, type Guard, guard, withDenied } from "./guard.ts";
 
 const TOPIC_DENIED = errorFields(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
@@ -51,19 +51,8 @@ const describe = guard(ShareGroupDescribe, function* (request, access) {
   return {
     request: { ...request, groupIds },
     *complete(response) {
-      const groups: DescribedShareGroup[] = denied;
-      for (const group of response.groups ?? []) {
-        groups.push(
-          (yield* mayDescribeTopicsOf(group, access)) ? withAuthorizedOperations(group, access) : {
-            groupId: group.groupId,
-            errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
-            errorMessage:
-              "The group has described topic(s) that the client is not authorized to describe.",
-          },
-        );
-        yield;
-      }
-      return { ...response, groups };
+      const groups = yield* authorizeDescribed(response.groups, access, mayDescribeTopicsOf);
+      return { ...response, groups: [...denied, ...groups] };
     },
   };
 });

@@ -1,14 +1,13 @@
 /** Authorizes the streams group APIs. The heartbeat's handler authorizes the topics that it creates. */
 import { checkedTopicNames } from "../../coordinator/group/streams/topology/topology_check.ts";
 import { forEachInSteps, type Steps } from "../../lib/async/pacer.ts";
-import { ErrorCode } from "../../protocol/errors.ts";
 import { StreamsGroupHeartbeat } from "../../protocol/messages/88_streams_group_heartbeat.ts";
 import {
   StreamsGroupDescribe,
   type StreamsGroupDescribeResponse,
 } from "../../protocol/messages/89_streams_group_describe.ts";
 import type { Access } from "./access.ts";
-import { deniedGroup, withAuthorizedOperations } from "./group_guards.ts";
+import { authorizeDescribed, deniedGroup } from "./group_guards.ts";
 import { authorizeEach, type Guard, guard } from "./guard.ts";
 
 /** Only a join has a topology, so the topics are not authorized again in later heartbeats. */
@@ -45,19 +44,13 @@ const streamsGroupDescribe = guard(StreamsGroupDescribe, function* (request, acc
   return {
     request: { ...request, groupIds },
     *complete(response) {
-      const groups: DescribedGroup[] = denied;
-      for (const group of response.groups ?? []) {
-        groups.push(
-          (yield* mayDescribeTopicsOf(group, access)) ? withAuthorizedOperations(group, access) : {
-            groupId: group.groupId,
-            errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
-            errorMessage:
-              "The described group uses topics that the client is not authorized to describe.",
-          },
-        );
-        yield;
-      }
-      return { ...response, groups };
+      const groups = yield* authorizeDescribed(
+        response.groups,
+        access,
+        mayDescribeTopicsOf,
+        "The described group uses topics that the client is not authorized to describe.",
+      );
+      return { ...response, groups: [...denied, ...groups] };
     },
   };
 });
