@@ -9,6 +9,8 @@ export interface Layer {
   readonly imports: readonly string[];
   /** Paths from which it may import only types. */
   readonly typeImports?: readonly string[];
+  /** Single files of other layers that it may import. */
+  readonly fileImports?: readonly string[];
   /** Set if it must take the clock, randomness and timers as parameters. */
   readonly isPure?: true;
   /** Set if none of it is shipped. It then follows the rules for test code. */
@@ -58,7 +60,12 @@ export const LAYERS: readonly Layer[] = [
   { path: "services/proxy", imports: [...SERVICE_BASE, "services/http", "services/registry"] },
   { path: "services/console", imports: [...SERVICE_BASE, "services/http", "services/registry"] },
   // The web app runs in a browser, so it must not bundle any server code.
-  { path: "services/console/web", imports: [], typeImports: ["services/console/api"] },
+  {
+    path: "services/console/web",
+    imports: [],
+    typeImports: ["services/console/api"],
+    fileImports: ["config/units.ts", "lib/text/units.ts"],
+  },
   { path: "server", imports: [...CORE, "broker", "client", "services/host", ...SERVICES] },
   { path: "cli", imports: [...CORE, "broker", "client", "services/http", ...SERVICES, "server"] },
   { path: "mod.ts", imports: ["lib", "config", "broker", "server"] },

@@ -71,6 +71,7 @@ function checkFileImport(path: string, layer: Layer, imported: Import): string |
   }
   if (isTestCode(target, targetLayer)) return "product code must not import test code";
   if (targetLayer === layer || layer.imports.includes(targetLayer.path)) return null;
+  if (layer.fileImports?.includes(target)) return null;
   const typeSource = layer.typeImports?.find((source) => isWithin(target, source));
   if (typeSource === undefined) return `${layer.path} must not import ${targetLayer.path}`;
   return isTypeOnly ? null : `${layer.path} may only use "import type" for ${typeSource}`;

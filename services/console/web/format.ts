@@ -9,6 +9,11 @@ export function count(value: number | string | bigint): string {
   return plain.format(typeof value === "string" ? BigInt(value) : value);
 }
 
+/** Formats an offset without separators, so that it can be pasted into a command. */
+export function offset(value: number | string | bigint): string {
+  return String(value);
+}
+
 const UNITS = ["B", "KB", "MB", "GB", "TB", "PB"];
 
 /** Formats as `1.2 GB`, in decimal (SI) units. */
