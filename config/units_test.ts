@@ -41,7 +41,7 @@ Deno.test("toConfigValue() rejects the wrong kind of unit, and never rounds a du
 Deno.test("configUnit() agrees with the type and description of every declared key", () => {
   const keys: ConfigKeys = { ...BROKER_CONFIGS, ...TOPIC_CONFIGS, ...GROUP_CONFIGS };
   const mismatches = Object.entries(keys).filter(([name, { type, doc }]) => {
-    if (!["int", "long", "double"].includes(type)) return configUnit(name) !== null;
+    if (!["short", "int", "long", "double"].includes(type)) return configUnit(name) !== null;
     const unit = /\bin (milliseconds|seconds|minutes|hours|bytes( per second)?)\b/.exec(doc)?.[1];
     return unit !== undefined && unit !== configUnit(name);
   });
