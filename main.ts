@@ -9,12 +9,9 @@ function exitWith(problem: string): never {
 const problem = runtimeProblem();
 if (problem !== null) exitWith(problem);
 // Import only after the version check, because an older runtime lacks APIs that these modules use.
-// `start` skips the other commands, which would occupy memory for the lifetime of the node.
-const commands = Deno.args[0] === "start"
-  ? import("./cli/commands/start.ts")
-  : Deno.args[0] === "--service-process"
+const commands = Deno.args[0] === "--service-process"
   ? import("./cli/node/service_process.ts")
-  : import("./cli/mod.ts");
+  : import("./cli/program.ts");
 const { main } = await commands.catch((error) => {
   const problem = Deno.build.standalone ? addonProblem(error) : null;
   if (problem === null) throw error;

@@ -14,6 +14,11 @@ export interface Command {
   run(args: Arguments): Promise<number> | number;
 }
 
+/** A command that has not been loaded yet. */
+export interface CommandEntry extends Pick<Command, "name" | "summary"> {
+  readonly load: () => Promise<Command>;
+}
+
 /** The `--json` flag of commands that have machine-readable output. */
 export const JSON_OPTION = { summary: "Print one JSON object per line" } as const;
 

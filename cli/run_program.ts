@@ -1,13 +1,21 @@
 /** Dispatches the command line to a command and reports its failures. */
-import { AddressError } from "../client/cluster.ts";
+import { AddressError } from "../client/address.ts";
 import { ConfigError } from "../config/parse.ts";
+import { addonProblem } from "../lib/os/runtime.ts";
 import { ArgumentError, readArguments } from "../lib/text/args.ts";
-import { ConnectionError } from "../peers/connection.ts";
+import { ConnectionError } from "../peers/connection_error.ts";
 import { errorName, KafkaError } from "../protocol/errors.ts";
-import { columns, type Command, ExitCode, formatHelp, InputError, PROGRAM } from "./command.ts";
+import {
+  columns,
+  type CommandEntry,
+  ExitCode,
+  formatHelp,
+  InputError,
+  PROGRAM,
+} from "./command.ts";
 import { OutputClosedError, print, printError } from "./format/output.ts";
 
-function overview(commands: readonly Command[]): string {
+function overview(commands: readonly CommandEntry[]): string {
   const rows = commands.map(({ name, summary }) => [`  ${name}`, summary] as const);
   return `${
     [
@@ -26,20 +34,20 @@ function overview(commands: readonly Command[]): string {
 
 /** Finds the command that the leading arguments name. */
 function findCommand(
-  commands: readonly Command[],
+  commands: readonly CommandEntry[],
   args: readonly string[],
-): { command: Command; rest: string[] } | null {
+): { entry: CommandEntry; rest: string[] } | null {
   for (const words of [2, 1]) {
     const name = args.slice(0, words).join(" ");
-    const command = commands.find((each) => each.name === name);
-    if (command !== undefined) return { command, rest: args.slice(words) };
+    const entry = commands.find((each) => each.name === name);
+    if (entry !== undefined) return { entry, rest: args.slice(words) };
   }
   return null;
 }
 
 /** Runs the command that the leading arguments name. Returns the exit code. */
 export async function runProgram(
-  commands: readonly Command[],
+  commands: readonly CommandEntry[],
   args: readonly string[],
 ): Promise<number> {
   try {
@@ -53,13 +61,14 @@ export async function runProgram(
       printError(`${PROGRAM}: ${error.message}`);
       return ExitCode.USAGE;
     }
-    printError(`${PROGRAM}: ${describeFailure(error)}`);
-    return ExitCode.FAILED;
+    const problem = Deno.build.standalone ? addonProblem(error) : null;
+    printError(`${PROGRAM}: ${problem ?? describeFailure(error)}`);
+    return problem === null ? ExitCode.FAILED : ExitCode.USAGE;
   }
 }
 
 async function runCommand(
-  commands: readonly Command[],
+  commands: readonly CommandEntry[],
   args: readonly string[],
 ): Promise<number> {
   const found = findCommand(commands, args);
@@ -77,11 +86,12 @@ async function runCommand(
         : `unknown command ${args[0]}; run \`${PROGRAM} --help\` for a list of commands`,
     );
   }
+  const command = await found.entry.load();
   if (wantsHelp) {
-    print(formatHelp(found.command));
+    print(formatHelp(command));
     return ExitCode.OK;
   }
-  return await found.command.run(readArguments(found.rest, found.command.options));
+  return await command.run(readArguments(found.rest, command.options));
 }
 
 /** Formats an expected failure on one line, and an unexpected one with its stack trace. */

@@ -8,6 +8,7 @@ import { SerialQueue } from "../lib/async/serial_queue.ts";
 import type { Connect, SessionSocket } from "../lib/net/sockets.ts";
 import { Writer } from "../protocol/codec/writer.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";
+import { ConnectionError } from "./connection_error.ts";
 import { decodeFrame, encodeFrame } from "./frames.ts";
 
 /** The maximum size of a response, in bytes. */
@@ -26,10 +27,7 @@ const DEFAULT_CONNECT_TIMEOUT_MS = 10_000;
  */
 const READ_GRACE_MS = 20;
 
-/** The broker is unreachable or closed the connection. */
-export class ConnectionError extends Error {
-  override name = "ConnectionError";
-}
+export { ConnectionError };
 
 export interface ConnectionOptions {
   readonly host: string;

@@ -31,7 +31,7 @@ ${
 
 Targets: ${TARGETS.map(({ name }) => name).join(", ")}`;
 
-/** How long the new executable may take to print its version, in milliseconds. */
+/** How long the new executable may take to run a command, in milliseconds. */
 const RUN_TIMEOUT_MS = 60_000;
 
 const FLAGS = [
@@ -102,20 +102,26 @@ async function verifyPayload({ metadata, files }: Payload, staged: string): Prom
   }
 }
 
-/** Throws unless the executable starts. `version` loads the command modules and their native bindings. */
-async function verifyRuns(executable: string): Promise<void> {
+/** Throws unless the executable succeeds and its output starts with `expected`. */
+async function verifyPrints(executable: string, args: string[], expected: string): Promise<void> {
   const { success, stdout, stderr } = await new Deno.Command(executable, {
-    args: ["version"],
+    args,
     cwd: dirname(executable),
     env: { NO_COLOR: "1" },
     signal: AbortSignal.timeout(RUN_TIMEOUT_MS),
   }).output();
   const [output, errors] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes).trim());
-  if (success && output.startsWith(`takhin ${project.version} `)) return;
+  if (success && output.startsWith(expected)) return;
   throw new Error(
-    `the executable failed to print its version: ${errors || output || "no output"}\n` +
+    `the executable failed to run \`${args.join(" ")}\`: ${errors || output || "no output"}\n` +
       `If DENORT_BIN is set, it must name denort ${Deno.version.deno}, not deno itself.`,
   );
+}
+
+async function verifyRuns(executable: string): Promise<void> {
+  await verifyPrints(executable, ["version"], `takhin ${project.version} `);
+  // This command loads all the native bindings.
+  await verifyPrints(executable, ["dump-log", "--help"], "Usage: takhin dump-log");
 }
 
 /** Replaces `output` only if the new executable passes every check. */

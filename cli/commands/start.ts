@@ -3,7 +3,6 @@ import { type Command, ExitCode } from "../command.ts";
 import { validateNodeConfig } from "../config/options.ts";
 import { configValues } from "../config/sources.ts";
 import { nodeLog } from "../node/node_log.ts";
-import { runProgram } from "../run_program.ts";
 import { nodeCount, START_OPTIONS, startConfig } from "../node/start_options.ts";
 import { inputEnded, stopRequested } from "../node/signals.ts";
 
@@ -40,8 +39,3 @@ export const start: Command = {
     return await runNode(rawConfig, shutdown, () => canReread ? startConfig(args) : rawConfig);
   },
 };
-
-/** The entry point for `start`, which avoids loading the other commands. */
-export function main(args: readonly string[]): Promise<number> {
-  return runProgram([start], args);
-}

@@ -92,7 +92,7 @@ async function checkAddonFailure(payload: Payload): Promise<void> {
       await Deno.writeTextFile(directory.join(fallback, "index.js"), "console.log(__filename);");
     }
   }
-  const { code, stdout, stderr } = await run([program, "version"]);
+  const { code, stdout, stderr } = await run([program, "dump-log", "--help"]);
   requireSame(decode(stdout), "", "the modules that were loaded from outside of the payload");
   requireTrue(code === 2 && /\.node\b.*TMPDIR/s.test(stderr), `exit code ${code}: ${stderr}`);
 }
@@ -146,7 +146,7 @@ async function checkBrokenOutputIsRejected(): Promise<void> {
   await Deno.writeTextFile(output, "previous build");
   const env = { DENORT_BIN: Deno.execPath() };
   const { code, stderr } = await run([...COMPILE, `--output=${output}`], { env });
-  requireTrue(code === 1 && stderr.includes("failed to print its version"), `${code}: ${stderr}`);
+  requireTrue(code === 1 && stderr.includes("failed to run `version`"), `${code}: ${stderr}`);
   requireSame(await Deno.readTextFile(output), "previous build", "the output file");
   requireTrue([...Deno.readDirSync(directory.path)].length === 1, "temporary files remain");
 }

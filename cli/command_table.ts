@@ -1,0 +1,289 @@
+/**
+ * The table of commands. It loads a command's module only when that command runs, so it repeats the
+ * name and summary for the help and for completion. `command_table_test.ts` checks that they match.
+ */
+import type { CommandEntry } from "./command.ts";
+
+/** All commands, in the order that the help lists them. */
+export const COMMAND_TABLE: readonly CommandEntry[] = [
+  {
+    name: "start",
+    summary: "Start a node (broker and controller) or a local cluster",
+    load: async () => (await import("./commands/start.ts")).start,
+  },
+  {
+    name: "topic create",
+    summary: "Create a topic",
+    load: async () => (await import("./commands/topic.ts")).topicCreate,
+  },
+  {
+    name: "topic list",
+    summary: "List topics",
+    load: async () => (await import("./commands/topic.ts")).topicList,
+  },
+  {
+    name: "topic describe",
+    summary: "Show the partitions, leaders, ISR and configs of topics",
+    load: async () => (await import("./commands/topic.ts")).topicDescribe,
+  },
+  {
+    name: "topic delete",
+    summary: "Delete topics and all their records",
+    load: async () => (await import("./commands/topic.ts")).topicDelete,
+  },
+  {
+    name: "topic alter",
+    summary: "Add partitions to a topic or change its configs",
+    load: async () => (await import("./commands/topic.ts")).topicAlter,
+  },
+  {
+    name: "produce",
+    summary: "Write lines from standard input or a file to a topic",
+    load: async () => (await import("./commands/produce.ts")).produce,
+  },
+  {
+    name: "consume",
+    summary: "Read records from a topic",
+    load: async () => (await import("./commands/consume.ts")).consume,
+  },
+  {
+    name: "import",
+    summary: "Import records from a CSV, JSON Lines or JSON file into a topic",
+    load: async () => (await import("./commands/import.ts")).importCommand,
+  },
+  {
+    name: "export",
+    summary: "Export a topic's records as JSON Lines or CSV",
+    load: async () => (await import("./commands/export.ts")).exportCommand,
+  },
+  {
+    name: "group list",
+    summary: "List consumer, share and streams groups",
+    load: async () => (await import("./commands/group.ts")).groupList,
+  },
+  {
+    name: "group describe",
+    summary: "Show a group's state, offsets and lag",
+    load: async () => (await import("./commands/group.ts")).groupDescribe,
+  },
+  {
+    name: "group members",
+    summary: "Show a group's members and their assignments or tasks",
+    load: async () => (await import("./commands/group.ts")).groupMembers,
+  },
+  {
+    name: "group configs",
+    summary: "Show a group's configs",
+    load: async () => (await import("./commands/group_config.ts")).groupShowConfigs,
+  },
+  {
+    name: "group alter",
+    summary: "Change a group's configs",
+    load: async () => (await import("./commands/group_config.ts")).groupAlter,
+  },
+  {
+    name: "group reset-offsets",
+    summary: "Reset a group's offsets (dry run without --execute)",
+    load: async () => (await import("./commands/reset_offsets.ts")).groupResetOffsets,
+  },
+  {
+    name: "group delete-offsets",
+    summary: "Delete a group's offsets for a topic (dry run without --execute)",
+    load: async () => (await import("./commands/reset_offsets.ts")).groupDeleteOffsets,
+  },
+  {
+    name: "group replay",
+    summary: "Replay a share group's dead letters (dry run without --execute)",
+    load: async () => (await import("./commands/group_replay.ts")).groupReplay,
+  },
+  {
+    name: "group delete",
+    summary: "Delete empty groups and their offsets",
+    load: async () => (await import("./commands/group.ts")).groupDelete,
+  },
+  {
+    name: "schema list",
+    summary: "List the subjects in the schema registry",
+    load: async () => (await import("./commands/schema.ts")).schemaList,
+  },
+  {
+    name: "schema show",
+    summary: "Print a schema",
+    load: async () => (await import("./commands/schema.ts")).schemaShow,
+  },
+  {
+    name: "schema register",
+    summary: "Register a schema as the next version of a subject",
+    load: async () => (await import("./commands/schema.ts")).schemaRegister,
+  },
+  {
+    name: "schema check",
+    summary: "Check whether a schema is compatible with a subject",
+    load: async () => (await import("./commands/schema.ts")).schemaCheck,
+  },
+  {
+    name: "schema delete",
+    summary: "Delete a subject or one of its versions",
+    load: async () => (await import("./commands/schema.ts")).schemaDelete,
+  },
+  {
+    name: "client list",
+    summary: "List the clients connected to a node",
+    load: async () => (await import("./commands/client.ts")).clientList,
+  },
+  {
+    name: "user list",
+    summary: "List SCRAM users",
+    load: async () => (await import("./commands/user.ts")).userList,
+  },
+  {
+    name: "user add",
+    summary: "Create a SCRAM user or change a user's password",
+    load: async () => (await import("./commands/user.ts")).userAdd,
+  },
+  {
+    name: "user remove",
+    summary: "Remove a SCRAM user and close their connections and sessions",
+    load: async () => (await import("./commands/user.ts")).userRemove,
+  },
+  {
+    name: "acl list",
+    summary: "List ACLs",
+    load: async () => (await import("./commands/acl.ts")).aclList,
+  },
+  {
+    name: "acl add",
+    summary: "Add ACLs that allow or deny operations for a user",
+    load: async () => (await import("./commands/acl.ts")).aclAdd,
+  },
+  {
+    name: "acl remove",
+    summary: "Remove ACLs",
+    load: async () => (await import("./commands/acl.ts")).aclRemove,
+  },
+  {
+    name: "api-key create",
+    summary: "Create an API key for the console, schema registry and REST proxy",
+    load: async () => (await import("./commands/api_key.ts")).apiKeyCreate,
+  },
+  {
+    name: "api-key list",
+    summary: "List API keys and their roles",
+    load: async () => (await import("./commands/api_key.ts")).apiKeyList,
+  },
+  {
+    name: "api-key revoke",
+    summary: "Revoke an API key immediately on all nodes",
+    load: async () => (await import("./commands/api_key.ts")).apiKeyRevoke,
+  },
+  {
+    name: "cluster status",
+    summary: "Show nodes, the controller, and offline or under-replicated partitions",
+    load: async () => (await import("./commands/cluster/status.ts")).clusterStatus,
+  },
+  {
+    name: "cluster wait",
+    summary: "Wait until nodes are in the ISR of all their partitions",
+    load: async () => (await import("./commands/cluster/wait.ts")).clusterWait,
+  },
+  {
+    name: "cluster rebalance",
+    summary: "Balance replicas and leaders across brokers with the fewest moves",
+    load: async () => (await import("./commands/cluster/rebalance.ts")).clusterRebalance,
+  },
+  {
+    name: "cluster set-min-isr",
+    summary: "Set min.insync.replicas for the cluster and its internal topics",
+    load: async () => (await import("./commands/cluster/min_isr.ts")).clusterSetMinIsr,
+  },
+  {
+    name: "cluster drain",
+    summary: "Move all replicas off a broker before removing it",
+    load: async () => (await import("./commands/cluster/rebalance.ts")).clusterDrain,
+  },
+  {
+    name: "cluster add-voter",
+    summary: "Add a controller to the metadata quorum",
+    load: async () => (await import("./commands/cluster/members.ts")).clusterAddVoter,
+  },
+  {
+    name: "cluster remove-voter",
+    summary: "Remove a controller from the metadata quorum",
+    load: async () => (await import("./commands/cluster/members.ts")).clusterRemoveVoter,
+  },
+  {
+    name: "cluster unregister",
+    summary: "Unregister a broker that has been permanently removed",
+    load: async () => (await import("./commands/cluster/members.ts")).clusterUnregister,
+  },
+  {
+    name: "cluster recover",
+    summary: "Make one controller the only voter after a permanent loss of quorum",
+    load: async () => (await import("./commands/cluster/recover.ts")).clusterRecover,
+  },
+  {
+    name: "snapshot create",
+    summary: "Take a point-in-time snapshot of topics without stopping the broker",
+    load: async () => (await import("./commands/snapshot.ts")).snapshotCreate,
+  },
+  {
+    name: "snapshot verify",
+    summary: "Verify that a snapshot is complete and not corrupt",
+    load: async () => (await import("./commands/snapshot.ts")).snapshotVerify,
+  },
+  {
+    name: "snapshot restore",
+    summary: "Restore a snapshot into a new data directory",
+    load: async () => (await import("./commands/snapshot.ts")).snapshotRestore,
+  },
+  {
+    name: "remote status",
+    summary: "Show the cluster checkpoint and the partitions in the object store",
+    load: async () => (await import("./commands/remote/inspect.ts")).remoteStatus,
+  },
+  {
+    name: "remote verify",
+    summary: "Verify that the object store is complete and not corrupt",
+    load: async () => (await import("./commands/remote/inspect.ts")).remoteVerify,
+  },
+  {
+    name: "remote restore",
+    summary: "Restore a cluster from its object store after all disks were lost",
+    load: async () => (await import("./commands/remote/restore.ts")).remoteRestore,
+  },
+  {
+    name: "debug bundle",
+    summary: "Collect a node's diagnostics into an archive",
+    load: async () => (await import("./commands/debug_bundle.ts")).debugBundle,
+  },
+  {
+    name: "dump-log",
+    summary: "Print and verify log segment, index and snapshot files",
+    load: async () => (await import("./commands/dump_log.ts")).dumpLog,
+  },
+  {
+    name: "log repair",
+    summary: "Find and remove corrupt batches in a partition directory",
+    load: async () => (await import("./commands/log_repair.ts")).logRepair,
+  },
+  {
+    name: "config check",
+    summary: "Validate a configuration without starting a node",
+    load: async () => (await import("./commands/config.ts")).configCheck,
+  },
+  {
+    name: "config show",
+    summary: "Show the effective value and source of each configuration key",
+    load: async () => (await import("./commands/config.ts")).configShow,
+  },
+  {
+    name: "config list",
+    summary: "List all configuration keys with their defaults and descriptions",
+    load: async () => (await import("./commands/config.ts")).configList,
+  },
+  {
+    name: "version",
+    summary: "Print the Takhin and Deno versions",
+    load: async () => (await import("./commands/version.ts")).version,
+  },
+];

@@ -1,0 +1,8 @@
+/** The entry point of the command-line interface. It loads only the command that it runs. */
+import { COMMAND_TABLE } from "./command_table.ts";
+import { runProgram } from "./run_program.ts";
+
+/** Runs the program. Returns its exit code. */
+export function main(args: readonly string[]): Promise<number> {
+  return runProgram(COMMAND_TABLE, args);
+}
