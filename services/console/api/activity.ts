@@ -68,7 +68,9 @@ export const Transaction = z.object({
   producerId: Int64,
   producerEpoch: z.number().int().nullable(),
   startedAt: Timestamp.nullable(),
-  durationMs: Count.nullable(),
+  durationMs: Count.nullable().meta({
+    description: "How long the transaction has been open; null once it has completed",
+  }),
   timeoutMs: Count.nullable(),
   topics: z.array(TopicPartitions),
 }).meta({ id: "Transaction" });

@@ -19,6 +19,9 @@ import {
 
 export const GROUP_SORTS = ["groupId", "state", "members", "topics", "lag", "lagSeconds"] as const;
 
+/** Longer than the commit intervals of Kafka Streams and Kafka Connect. */
+export const STALLED_SECONDS = 120;
+
 export const GroupsQuery = z.strictObject({
   ...listQuery(GROUP_SORTS),
   state: queryList(z.string().max(50), 20).optional().meta({
@@ -32,7 +35,10 @@ export const GroupsQuery = z.strictObject({
   }),
 });
 
-/** The direction of a group's lag over this node's most recent polls. */
+/**
+ * The direction of a group's lag over this node's most recent polls. A time lag below one minute is
+ * steady, and that of a group that has stopped consuming is growing.
+ */
 export const Trend = z.enum(["growing", "steady", "shrinking"]).meta({ id: "Trend" });
 export type Trend = z.infer<typeof Trend>;
 
@@ -58,12 +64,17 @@ export const Group = z.object({
   topics: Count.nullable().meta({ description: "Topics with committed offsets" }),
   lag: Count.nullable().meta({
     description: "Consumer lag in records. For a share group, the records that are neither " +
-      "acknowledged nor archived, in the partitions that have a start offset",
+      "acknowledged nor archived, in the partitions that have a start offset. Null for other " +
+      "groups if they have no committed offsets",
   }),
   lagSeconds: z.number().nullable().meta({
     description: "Time lag: the age of the oldest unconsumed record",
   }),
   trend: Trend.nullable(),
+  isStalled: z.boolean().nullable().meta({
+    description: "Whether the group has members, but a committed offset has not advanced for " +
+      `${STALLED_SECONDS} seconds while records were waiting. Null if unknown, and for share groups`,
+  }),
   unavailablePartitions: UnavailableGroupPartitions,
 }).meta({ id: "Group" });
 export type Group = z.infer<typeof Group>;
@@ -157,6 +168,10 @@ export const GroupPartition = z.object({
   }),
   metadata: z.string().nullable().meta({
     description: "Metadata that the consumer committed with the offset",
+  }),
+  nextRecord: Offset.nullable().meta({
+    description: "The first unconsumed record, after any transaction markers and deleted " +
+      "records. Null if there is none or it is unknown, and for share groups",
   }),
   beginning: Offset.nullable(),
   end: Offset.nullable(),

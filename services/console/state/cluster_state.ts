@@ -13,6 +13,7 @@ import { type GroupLags, groupLags } from "./groups/group_lags.ts";
 import { type LogSizes, logSizes } from "./topics/log_sizes.ts";
 import { type TieredSizes, tieredSizes } from "./topics/tiered_sizes.ts";
 import { Nodes } from "./nodes.ts";
+import { OffsetWatch } from "./groups/offset_watch.ts";
 import { RecordTimes } from "./groups/record_times.ts";
 import { RefreshingCache } from "./refreshing_cache.ts";
 import { type TopicOffsets, topicOffsets } from "./topics/topic_offsets.ts";
@@ -32,6 +33,7 @@ export class ClusterState {
   readonly consumers: RefreshingCache<TopicConsumers>;
   readonly lags: RefreshingCache<GroupLags>;
   readonly times: RecordTimes;
+  readonly offsetWatch = new OffsetWatch();
   /** Lag trends, by group and optionally by partition. */
   readonly trends: Trends;
   /** Growth rates of end offsets, by topic ID. */

@@ -24,6 +24,9 @@ import { operation } from "../operation.ts";
 
 const ONGOING = "Ongoing";
 
+/** The states in which a transaction holds back the last stable offset. */
+const OPEN_STATES = [ONGOING, "PrepareCommit", "PrepareAbort", "PrepareEpochFence"];
+
 /** The maximum number of transactional IDs per DescribeTransactions request. */
 const DESCRIBED_MAX = 500;
 
@@ -83,7 +86,8 @@ async function describeTransactions(
         producerId: String(each.producerId),
         producerEpoch: each.producerEpoch,
         startedAt,
-        durationMs: startedAt === null
+        // The coordinator keeps the start time of a completed transaction, but not its end time.
+        durationMs: startedAt === null || !OPEN_STATES.includes(each.transactionState)
           ? null
           : Math.max(0, Math.round(serviceHost.clock.now()) - startedAt),
         timeoutMs: each.transactionTimeoutMs,

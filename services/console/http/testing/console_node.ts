@@ -43,7 +43,7 @@ export class ConsoleNode implements AsyncDisposable {
 
   static async start(
     configs: Configs = {},
-    options: Pick<StartOptions, "objectStore"> = {},
+    options: Pick<StartOptions, "objectStore" | "clock"> = {},
   ): Promise<ConsoleNode> {
     const role: { current: Role } = { current: "admin" };
     const node = await TestBroker.start(configs, {

@@ -2,6 +2,7 @@
  * Reads a group's recent offset commits, with their timestamps, from its `__consumer_offsets`
  * partition.
  */
+import type { ServiceHost } from "../../../host.ts";
 import { LATEST, listOffsets } from "../../../../client/consumer/reader.ts";
 import { partitionName } from "../../../../client/admin/group_offsets.ts";
 import { GROUP_METADATA_TOPIC } from "../../../../config/internal_topics.ts";
@@ -11,7 +12,6 @@ import { fetchStored } from "../../../../client/consumer/transactions.ts";
 import { offsetsAt } from "../../records/start_offsets.ts";
 import { storedBatches, type StoredRecord } from "../../records/stored_records.ts";
 import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
-import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
 
 /** The maximum number of records to scan. The partition also holds the records of other groups. */
@@ -59,7 +59,7 @@ function parseCommit({ key, value, timestamp }: StoredRecord, groupId: string) {
  * describe the group.
  */
 export async function commitsSince(
-  { serviceHost }: CallerContext,
+  serviceHost: ServiceHost,
   groupId: string,
   sinceMs: number,
 ): Promise<Commits> {

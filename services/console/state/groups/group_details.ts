@@ -1,5 +1,4 @@
 /** The details of one group: its position in each partition, and why it may be stalled. */
-import type { TopicImage } from "../../../host.ts";
 import {
   type CommittedOffset,
   committedOffsets,
@@ -14,13 +13,14 @@ import { isReplayGroupId } from "../../../../client/dead_letters.ts";
 import type { Notice } from "../../api/common.ts";
 import type { Group, GroupDetails, GroupPartition, Topology } from "../../api/groups.ts";
 import type { CallerContext } from "../caller_context.ts";
-import { type ClusterState, getClusterState } from "../cluster_state.ts";
+import { getClusterState } from "../cluster_state.ts";
 import type { CommittedTopic } from "./group_offsets.ts";
 import { fromCoordinator } from "./group_reads.ts";
 import { buildGroupRows } from "./group_rows.ts";
 import { firstUnconsumed, lagAt, secondsSince } from "./lag.ts";
-import { NO_MEMBER, shareDetails } from "./share_details.ts";
-import { describeProducers } from "../topics/producers.ts";
+import { type GroupProgress, lagTrend } from "./progress.ts";
+import { shareDetails } from "./share_details.ts";
+import { StallReasons } from "./stall_reasons.ts";
 import {
   type Offsets,
   offsetsAt,
@@ -29,9 +29,6 @@ import {
 } from "../topics/topic_offsets.ts";
 
 const READ_COMMITTED = 1;
-
-/** The default of the consumer's `max.partition.fetch.bytes`. */
-const PARTITION_FETCH_BYTES_DEFAULT = 1024 * 1024;
 
 function toTopicPartitions(assignment: Assignment | null) {
   return assignment === null
@@ -51,68 +48,6 @@ function ownersOf({ members }: GroupDescription): Map<string, string> {
         .flat()
     ),
   );
-}
-
-/** Reports the open transaction that blocks read_committed consumers of a partition. */
-async function openTransaction(
-  context: CallerContext,
-  topic: TopicImage,
-  partition: number,
-): Promise<Notice[]> {
-  const open = (await describeProducers(context, topic)).producers
-    .filter((each) => each.partition === partition && each.transactionStart !== null)
-    .sort((a, b) => Number(a.transactionStart) - Number(b.transactionStart))[0];
-  if (open === undefined) return [];
-  const { transactionalId, producerId, lastTimestamp } = open;
-  const owner = transactionalId ?? `producer ${producerId}`;
-  const seconds = lastTimestamp === null
-    ? 0
-    : Math.max(0, Math.round((context.serviceHost.clock.now() - lastTimestamp) / 1000));
-  return [{
-    code: "openTransaction",
-    message:
-      `An open transaction of "${owner}" blocks read_committed consumers. Its producer last ` +
-      `wrote ${seconds} s ago.`,
-    remedy: "Wait until the producer ends it or it times out, or abort it with DELETE " +
-      "/transactions/{id}.",
-    values: { whose: owner, seconds },
-  }];
-}
-
-interface PartitionProgress {
-  readonly topic: TopicImage;
-  readonly partition: number;
-  readonly committed: number;
-  readonly offsets: TopicOffsets;
-  readonly stable: Offsets;
-}
-
-async function stallReasons(
-  context: CallerContext,
-  state: ClusterState,
-  { topic, partition, committed, offsets, stable }: PartitionProgress,
-  { hasMembers, hasOwner }: { readonly hasMembers: boolean; readonly hasOwner: boolean },
-): Promise<Notice[]> {
-  const position = firstUnconsumed(topic, offsets, partition, committed);
-  if (position === null) return [];
-  const problems: Notice[] = [];
-  if (hasMembers && !hasOwner) problems.push(NO_MEMBER);
-  const stableEnd = stable[partition];
-  if (stableEnd !== null && committed >= stableEnd && stableEnd < offsets.ends[partition]!) {
-    problems.push(...await openTransaction(context, topic, partition));
-  }
-  const bytes = state.times.bytesAt(position);
-  if (bytes !== null && bytes > PARTITION_FETCH_BYTES_DEFAULT) {
-    problems.push({
-      code: "largeBatch",
-      message: `The next record batch is ${bytes} bytes.`,
-      remedy:
-        "It exceeds the default max.partition.fetch.bytes. Make sure that the consumers have " +
-        "enough memory for it.",
-      values: { bytes },
-    });
-  }
-  return problems;
 }
 
 function groupProblems(
@@ -184,11 +119,22 @@ interface GroupSnapshot {
   /** Keyed by topic, like the last stable offsets in `stable`. */
   readonly offsets: ReadonlyMap<string, TopicOffsets>;
   readonly stable: ReadonlyMap<string, Offsets>;
+  readonly progress: GroupProgress;
+  readonly reasons: StallReasons;
+}
+
+/** Returns the last stable offset if an open transaction holds it below the end offset. */
+function blockedAt(
+  { offsets, stable }: Pick<GroupSnapshot, "offsets" | "stable">,
+  { topic, partition }: TopicPartition,
+): number | null {
+  const offset = stable.get(topic)?.[partition] ?? null;
+  return offset !== null && offset < (offsets.get(topic)?.ends[partition] ?? 0) ? offset : null;
 }
 
 async function partitionRow(
   context: CallerContext,
-  { group, committed, owners, offsets, stable }: GroupSnapshot,
+  { group, committed, owners, offsets, stable, reasons, ...snapshot }: GroupSnapshot,
   { topic: name, partition }: TopicPartition,
 ): Promise<GroupPartition> {
   const { serviceHost } = context;
@@ -203,26 +149,31 @@ async function partitionRow(
     ? null
     : firstUnconsumed(topic, ends, partition, committedOffset.offset);
   const memberId = owners.get(key) ?? null;
+  const progress = snapshot.progress.get(key);
+  const lagSeconds = lag === null
+    ? null
+    : secondsSince(state, unconsumed === null ? [] : [unconsumed]);
+  const trend = lag === null ? null : state.trends.observe(`${group.groupId}/${key}`, lag);
   return {
     topic: name,
     partition,
     committed: committedOffset === null ? null : String(committedOffset.offset),
     metadata: committedOffset?.metadata || null,
+    nextRecord: progress === undefined ? null : String(progress.next.offset),
     beginning: beginning === null ? null : String(beginning),
     end: end === null ? null : String(end),
     lag,
-    lagSeconds: lag === null ? null : secondsSince(state, unconsumed === null ? [] : [unconsumed]),
-    trend: lag === null ? null : state.trends.observe(`${group.groupId}/${key}`, lag),
+    lagSeconds,
+    trend: lagTrend(trend, lagSeconds, progress?.isIdle),
     memberId,
-    problems: committedOffset === null || topic === undefined
-      ? []
-      : await stallReasons(context, state, {
-        topic,
-        partition,
-        committed: committedOffset.offset,
-        offsets: ends,
-        stable: stable.get(name)!,
-      }, { hasMembers: group.members.length > 0, hasOwner: memberId !== null }),
+    problems: topic === undefined ? [] : await reasons.of({
+      topic,
+      partition,
+      committed: committedOffset?.offset ?? null,
+      blockedAt: blockedAt({ offsets, stable }, { topic: name, partition }),
+      progress,
+      isUnassigned: group.state === "Stable" && memberId === null,
+    }),
   };
 }
 
@@ -246,12 +197,27 @@ async function committedDetails(
   ]);
   const { type, protocolType, coordinator: { id: coordinator } } = group;
   const listed = { groupId, type, protocolType, state: group.state, coordinator };
-  const [row] = await buildGroupRows(serviceHost, [listed], {
+  const { rows: [row], progress } = await buildGroupRows(serviceHost, [listed], {
     committed: new Map([[groupId, byTopic(groupId, [...committed.values()])]]),
     members: new Map([[groupId, group.members.length]]),
     offsets,
   });
-  const snapshot = { group, committed, owners, offsets, stable };
+  await state.times.load(topicPartitions.flatMap((each) => {
+    const [topic, offset] = [
+      serviceHost.topics.get(each.topic),
+      blockedAt({ offsets, stable }, each),
+    ];
+    return topic === undefined || offset === null ? [] : [{ ...each, topic, offset }];
+  }));
+  const snapshot = {
+    group,
+    committed,
+    owners,
+    offsets,
+    stable,
+    progress: progress.get(groupId)!,
+    reasons: new StallReasons(context),
+  };
   const partitions = await Promise.all(
     topicPartitions.map((each) => partitionRow(context, snapshot, each)),
   );

@@ -14,6 +14,7 @@ import { type ClusterState, getClusterState } from "../cluster_state.ts";
 import { type CommittedTopic, fetchCommittedOffsets, type ListedGroup } from "./group_offsets.ts";
 import { lagOf } from "./group_lags.ts";
 import { secondsSince } from "./lag.ts";
+import { type GroupProgress, isAnyStalled, lagTrend, progressOf } from "./progress.ts";
 import { type Entry, paginate, type SortValue } from "../page.ts";
 import { lowerBound } from "../partial.ts";
 import { type TopicOffsets, topicOffsets } from "../topics/topic_offsets.ts";
@@ -70,29 +71,50 @@ export interface GroupRowData {
   readonly offsets: ReadonlyMap<string, TopicOffsets>;
 }
 
+export interface GroupRows {
+  readonly rows: Group[];
+  /** Keyed by group. Omits share groups, and groups whose members are unknown. */
+  readonly progress: ReadonlyMap<string, GroupProgress>;
+}
+
 export async function buildGroupRows(
   serviceHost: ServiceHost,
   groups: readonly ListedGroup[],
   { committed, members, offsets }: GroupRowData,
-): Promise<Group[]> {
+): Promise<GroupRows> {
   const state = getClusterState(serviceHost);
   const { topics } = serviceHost;
   const lags = groups.map(({ groupId }) => lagOf(committed.get(groupId) ?? [], topics, offsets));
   await state.times.load(lags.flatMap(({ unconsumed }) => unconsumed));
-  return groups.map((group, i) => {
+  const consuming = groups.filter(({ groupId, type }) => type !== "Share" && members.has(groupId))
+    .map(({ groupId }) => ({
+      groupId,
+      hasMembers: members.get(groupId)! > 0,
+      committed: committed.get(groupId) ?? [],
+    }));
+  const progress = await progressOf(serviceHost, consuming, offsets);
+  const rows = groups.map((group, i): Group => {
+    const { groupId, type } = group;
     const { lag, unconsumed, unavailable } = lags[i];
-    const ofGroup = committed.get(group.groupId);
-    const isComplete = ofGroup !== undefined && lags[i].isComplete;
+    const ofGroup = committed.get(groupId);
+    // Without a committed offset, the group's position depends on its `auto.offset.reset`.
+    const hasPosition = ofGroup !== undefined && (ofGroup.length > 0 || type === "Share");
+    const isComplete = hasPosition && lags[i].isComplete;
+    const lagSeconds = lowerBound(secondsSince(state, unconsumed), isComplete);
+    const partitions = progress.get(groupId);
+    const isIdle = partitions?.values().some(({ isIdle }) => isIdle);
     return {
       ...group,
-      members: members.get(group.groupId) ?? null,
+      members: members.get(groupId) ?? null,
       topics: ofGroup?.length ?? null,
       lag: lowerBound(lag, isComplete),
-      lagSeconds: lowerBound(secondsSince(state, unconsumed), isComplete),
-      trend: isComplete ? state.trends.observe(group.groupId, lag) : null,
+      lagSeconds,
+      trend: isComplete ? lagTrend(state.trends.observe(groupId, lag), lagSeconds, isIdle) : null,
+      isStalled: partitions === undefined ? null : isAnyStalled(partitions, isComplete),
       unavailablePartitions: unavailable,
     };
   });
+  return { rows, progress };
 }
 
 /** Returns the rows of these groups with current values. */
@@ -108,7 +130,7 @@ async function groupRows(
   const names = new Set([...committed.values()].flat().map(({ topic }) => topic));
   const consumed = [...names].flatMap((name) => serviceHost.topics.get(name) ?? []);
   const offsets = await topicOffsets(state.nodes, consumed);
-  return await buildGroupRows(serviceHost, groups, { committed, members, offsets });
+  return (await buildGroupRows(serviceHost, groups, { committed, members, offsets })).rows;
 }
 
 type Sort = typeof GROUP_SORTS[number];

@@ -86,7 +86,7 @@ export async function groupHistory(context: CallerContext, groupId: string): Pro
   if (partitions === 0 || unavailablePartitions.length > 0) {
     return { samples: [], unavailablePartitions };
   }
-  const commits = await commitsSince(context, groupId, now - SPAN_MS);
+  const commits = await commitsSince(serviceHost, groupId, now - SPAN_MS);
   const sampleBudget = Math.floor(LOOKUPS_MAX / partitions);
   const count = Math.max(SAMPLES_MIN, Math.min(SAMPLES_MAX, sampleBudget));
   const samples: GroupHistory["samples"] = [];

@@ -47,6 +47,8 @@ interface CachedBatch {
   readonly time: number | null;
   /** The size of the batch. */
   readonly bytes: number;
+  /** The lowest offset at which a consumer can receive a record of this batch or a later one. */
+  readonly recordsFrom: number;
 }
 
 export class RecordTimes {
@@ -104,6 +106,11 @@ export class RecordTimes {
     return this.cache.get(keyOf(position))?.bytes ?? null;
   }
 
+  /** Returns the offset after the marker or compacted batches at `position`, or else its own offset. */
+  skipGap(position: Position): number {
+    return Math.max(position.offset, this.cache.get(keyOf(position))?.recordsFrom ?? 0);
+  }
+
   /** Returns the positions for which no batch was received. */
   private async fetch(
     positions: readonly Position[],
@@ -150,7 +157,11 @@ export class RecordTimes {
         } else this.pending.delete(keyOf(position));
         if (batch === undefined) return true;
         const time = batch.isLogAppendTime ? batch.maxTimestamp : batch.baseTimestamp;
-        this.cache.set(keyOf(position), { time: time < 0 ? null : time, bytes: batch.size });
+        this.cache.set(keyOf(position), {
+          time: time < 0 ? null : time,
+          bytes: batch.size,
+          recordsFrom: batch.baseOffset + (batch.isControl ? 1 : 0),
+        });
         return false;
       });
     });

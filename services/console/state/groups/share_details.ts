@@ -12,6 +12,7 @@ import { topicOffsets, unknownOffsets } from "../topics/topic_offsets.ts";
 import { fromCoordinator } from "./group_reads.ts";
 import { buildGroupRows } from "./group_rows.ts";
 import { oldestRecord, secondsSince } from "./lag.ts";
+import { lagTrend } from "./progress.ts";
 import { toShareTopics } from "./share_offsets.ts";
 
 export const NO_MEMBER: Notice = {
@@ -51,7 +52,7 @@ export async function shareDetails(
     inFlightRecords({ cluster, monitor }, groupId, visible),
     visibleDeadLetterTopic(cluster, groupId),
   ]);
-  const [row] = await buildGroupRows(
+  const { rows: [row] } = await buildGroupRows(
     serviceHost,
     [{ groupId, type, protocolType, state: group.state, coordinator }],
     { committed, members: new Map([[groupId, members.length]]), offsets },
@@ -69,16 +70,20 @@ export async function shareDetails(
       const name = partitionName(topic.name, partition);
       const { lag } = ofTopic.share[i];
       const oldest = oldestRecord(ofTopic, i, topic, logs);
+      const lagSeconds = lag === null ? null : secondsSince(state, oldest === null ? [] : [oldest]);
       return {
         topic: topic.name,
         partition,
         committed: started.has(name) ? String(ofTopic.offsets[i]) : null,
         metadata: null,
+        nextRecord: null,
         beginning: offsetText(logs.beginnings[partition]),
         end: offsetText(logs.ends[partition]),
         lag,
-        lagSeconds: lag === null ? null : secondsSince(state, oldest === null ? [] : [oldest]),
-        trend: lag === null ? null : state.trends.observe(`${groupId}/${name}`, lag),
+        lagSeconds,
+        trend: lag === null
+          ? null
+          : lagTrend(state.trends.observe(`${groupId}/${name}`, lag), lagSeconds),
         memberId: null,
         problems: lag && members.length > 0 && !assigned.has(name) ? [NO_MEMBER] : [],
       };

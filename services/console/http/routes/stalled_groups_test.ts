@@ -1,0 +1,110 @@
+import {
+  addTopic,
+  append,
+  job,
+  joinStreams,
+  QUICK_GROUPS,
+} from "../../../../tests/support/group_fixtures.ts";
+import { kafkaJs } from "../../../../tests/support/kafkajs.ts";
+import { waitUntil } from "../../../../lib/testing/wait.ts";
+import { commitOffsets } from "../../../../client/admin/group_offsets.ts";
+import { systemClock } from "../../../../lib/async/clock.ts";
+import { assertEquals } from "../../../../lib/testing/assert.ts";
+import type { GroupDetails } from "../../api/groups.ts";
+import { ConsoleNode } from "../testing/console_node.ts";
+
+const MINUTE = 60_000;
+
+/** A node whose wall clock a test can move forward. */
+async function start() {
+  const time = { skewMs: 0 };
+  const clock = { ...systemClock, now: () => Date.now() + time.skewMs };
+  const configs = { ...QUICK_GROUPS, "transaction.state.log.num.partitions": "1" };
+  const api = await ConsoleNode.start(configs, { clock });
+  const client = api.client();
+  const details = async (id: string): Promise<GroupDetails> =>
+    (await api.request("GET", `/groups/${id}`)).body;
+  const causes = async (id: string) =>
+    (await details(id)).partitions.flatMap(({ problems }) => problems.map(({ code }) => code));
+  const commit = (id: string, topic: string, offset: number) =>
+    commitOffsets(client, id, [{ topic, partition: 0, offset }]);
+  const close = async () => {
+    client.close();
+    await api[Symbol.asyncDispose]();
+  };
+  return { api, client, time, details, causes, commit, [Symbol.asyncDispose]: close };
+}
+
+Deno.test("groups: a group is stalled only if its members leave old records unconsumed", async () => {
+  await using node = await start();
+  const { api, client, time, details, causes, commit } = node;
+  await addTopic(client, "orders");
+  await append(client, "orders", [0, 1, 2].map((n) => job(n, Date.now() - 120 * MINUTE)));
+  for (const id of ["stuck", "catching-up", "abandoned", "quiet"]) {
+    await commit(id, "orders", id === "quiet" ? 3 : 1);
+  }
+  time.skewMs = 3 * MINUTE;
+  await commit("stuck", "orders", 1);
+  await commit("catching-up", "orders", 2);
+  await append(client, "orders", [job(3, Date.now() + time.skewMs)]);
+  for (const id of ["stuck", "catching-up", "quiet", "new"]) {
+    await joinStreams(client, id, ["orders"]);
+  }
+
+  const stalled = async () => {
+    const { items } = (await api.request("GET", "/groups")).body as { items: GroupDetails[] };
+    return Object.fromEntries(items.map(({ groupId, isStalled }) => [groupId, isStalled]));
+  };
+  // The clock stands almost still meanwhile, so only the commit history can reveal the stall.
+  await waitUntil(async () => {
+    const found = await stalled();
+    return found.stuck !== null && found["catching-up"] !== null;
+  });
+  const expected = { stuck: true, "catching-up": false, abandoned: false, quiet: false, new: null };
+  assertEquals(await stalled(), expected);
+  assertEquals([await causes("stuck"), await causes("catching-up")], [["noProgress"], []]);
+  assertEquals((await details("stuck")).partitions[0].nextRecord, "1");
+  const { lag, lagSeconds } = await details("new");
+  assertEquals([lag, lagSeconds], [null, null]);
+
+  time.skewMs += 3 * MINUTE;
+  assertEquals(await stalled(), { ...expected, "catching-up": true, quiet: true });
+  assertEquals((await details("abandoned")).trend, "growing");
+});
+
+Deno.test("groups: an open transaction is reported with or without a committed offset", async () => {
+  await using node = await start();
+  const { api, client, time, details, causes, commit } = node;
+  await addTopic(client, "payments");
+  const producer = kafkaJs(`127.0.0.1:${api.node.port}`, 20)
+    .producer({ transactionalId: "pay", transactionTimeout: 15 * MINUTE });
+  await producer.connect();
+  await using _ = { [Symbol.asyncDispose]: () => producer.disconnect() };
+  const begin = async () => {
+    const transaction = await producer.transaction();
+    await transaction.send({ topic: "payments", messages: [{ value: "paid" }] });
+    return transaction;
+  };
+  const transaction = async () => (await api.request("GET", "/transactions")).body.items[0];
+  await (await begin()).commit();
+  await waitUntil(async () => (await transaction()).state === "CompleteCommit");
+  assertEquals((await transaction()).durationMs, null);
+
+  await commit("at-marker", "payments", 1);
+  await joinStreams(client, "at-marker", ["payments"]);
+  time.skewMs = 5 * MINUTE;
+  const { lag, isStalled, partitions } = await details("at-marker");
+  assertEquals([lag, isStalled, partitions[0].nextRecord], [1, false, null]);
+
+  await begin();
+  await commit("uncommitted-reader", "payments", 3);
+  await joinStreams(client, "no-commit", ["payments"]);
+  assertEquals(typeof (await transaction()).durationMs, "number");
+  assertEquals(await causes("uncommitted-reader"), []);
+  for (const id of ["at-marker", "no-commit"]) {
+    assertEquals(await causes(id), ["openTransaction"]);
+    assertEquals((await details(id)).partitions[0].problems[0].values.transactionalId, "pay");
+  }
+  assertEquals((await api.request("DELETE", "/transactions/pay")).status, 200);
+  await waitUntil(async () => (await causes("no-commit")).length === 0);
+});

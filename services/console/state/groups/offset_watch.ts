@@ -1,0 +1,35 @@
+/** Tracks since when each lagging partition has had its current committed offset. */
+import { LRUCache } from "lru-cache";
+
+/** The maximum number of tracked partitions, across all groups. */
+const TRACKED_MAX = 50_000;
+
+/** A change is dated accurately enough if the previous observation is at most this old. */
+const OBSERVATION_GAP_MS_MAX = 30_000;
+
+export interface WatchedOffset {
+  readonly offset: number;
+  /** Unix time in milliseconds. The offset has not changed since then. */
+  sinceMs: number;
+  /** False if the offset may be much older than `sinceMs`. */
+  isDated: boolean;
+  seenMs: number;
+}
+
+export class OffsetWatch {
+  private readonly offsets = new LRUCache<string, WatchedOffset>({ max: TRACKED_MAX });
+  /** The groups whose commit history is being read. */
+  readonly lookups = new Map<string, Promise<void>>();
+
+  observe(key: string, offset: number, nowMs: number): WatchedOffset {
+    const before = this.offsets.get(key);
+    if (before?.offset === offset) {
+      before.seenMs = nowMs;
+      return before;
+    }
+    const isDated = before !== undefined && nowMs - before.seenMs <= OBSERVATION_GAP_MS_MAX;
+    const watched = { offset, sinceMs: nowMs, isDated, seenMs: nowMs };
+    this.offsets.set(key, watched);
+    return watched;
+  }
+}
