@@ -23,6 +23,7 @@ import { PartitionTiering, TopicTiering } from "./tiering.ts";
 export const TOPIC_SORTS = [
   "name",
   "partitions",
+  "replicationFactor",
   "records",
   "bytes",
   "recordsPerSecond",
@@ -30,9 +31,16 @@ export const TOPIC_SORTS = [
   "lagSeconds",
 ] as const;
 
+export const TopicHealth = z.enum(["under-replicated", "offline"]);
+export type TopicHealth = z.infer<typeof TopicHealth>;
+
 export const TopicsQuery = z.strictObject({
   ...listQuery(TOPIC_SORTS),
   internal: QueryFlag.optional().meta({ description: "Include internal topics" }),
+  health: TopicHealth.optional().meta({
+    description:
+      "Return only topics that have a partition in this state, including internal topics",
+  }),
   quick: QueryFlag.optional().meta({
     description: "Return null for group and size data that is not available quickly",
   }),
@@ -51,6 +59,10 @@ export const Topic = z.object({
   isInternal: z.boolean(),
   partitions: Count,
   replicationFactor: Count,
+  cleanupPolicy: z.string().nullable().meta({
+    description: "The effective `cleanup.policy`; null if unknown",
+    example: "compact,delete",
+  }),
   withoutLeader: Count.meta({ description: "Number of offline partitions (without a leader)" }),
   underReplicated: Count.meta({ description: "Number of under-replicated partitions" }),
   unavailablePartitions: UnavailablePartitions,

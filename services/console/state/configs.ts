@@ -27,7 +27,7 @@ import type {
 } from "../api/configs.ts";
 
 /** `ConfigResource.Type`. */
-const TYPES: Readonly<Record<ConfigKind, number>> = {
+export const RESOURCE_TYPES: Readonly<Record<ConfigKind, number>> = {
   topic: 2,
   broker: 4,
   "broker-logger": 8,
@@ -77,7 +77,7 @@ export interface Entity {
 
 function resourceOf({ kind, name }: Entity) {
   const isClusterDefault = kind === "broker" && name === ALL_BROKERS;
-  return { resourceType: TYPES[kind], resourceName: isClusterDefault ? "" : name };
+  return { resourceType: RESOURCE_TYPES[kind], resourceName: isClusterDefault ? "" : name };
 }
 
 /**
@@ -208,10 +208,10 @@ async function listEntities(
   const kinds = all.filter((kind) => kind !== "topic");
   if (kinds.length === 0) return topics;
   const response = await client.request(ListConfigResources, {
-    resourceTypes: kinds.map((kind) => TYPES[kind]),
+    resourceTypes: kinds.map((kind) => RESOURCE_TYPES[kind]),
   });
   requireNoError(response.errorCode);
-  const kindOf = new Map(kinds.map((kind) => [TYPES[kind], kind]));
+  const kindOf = new Map(kinds.map((kind) => [RESOURCE_TYPES[kind], kind]));
   const listed = response.configResources.map(({ resourceName: name, resourceType }) => ({
     kind: kindOf.get(resourceType)!,
     name,

@@ -1,5 +1,6 @@
 /** The cluster overview: nodes, disks, totals and problems. */
-import { type Caller, isInternalTopic, type ServiceHost } from "../../host.ts";
+import { type Caller, type ServiceHost } from "../../host.ts";
+import { isInternalTopic } from "./topics/topic_rows.ts";
 import { ifAvailable } from "../../../client/availability.ts";
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";

@@ -2,6 +2,7 @@ import { commitOffsets } from "../../../../client/admin/group_offsets.ts";
 import { createTopic } from "../../../../tests/support/test_broker.ts";
 import { Producer } from "../../../../client/producer/producer.ts";
 import { assertEquals } from "../../../../lib/testing/assert.ts";
+import type { Topic } from "../../api/topics.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
 Deno.test("topics: the list is paginated and includes totals and the group with the highest lag", async () => {
@@ -145,4 +146,18 @@ Deno.test("topics: unsetting the policy of an internal topic reports the policy 
   const { configs } = (await api.request("GET", "/topics/_schemas")).body;
   const policy = configs.find(({ name }: { name: string }) => name === "cleanup.policy");
   assertEquals([policy.value, policy.inherited.value], ["compact", "compact"]);
+});
+
+Deno.test("topics: the list has the cleanup policy, and hides _schemas as an internal topic", async () => {
+  await using api = await ConsoleNode.start();
+  await api.request("POST", "/topics", { name: "_schemas" });
+  await api.request("POST", "/topics", { name: "orders" });
+  await api.request("POST", "/topics", { name: "users", configs: { "cleanup.policy": "compact" } });
+  const list = async (query: string) =>
+    (await api.request("GET", `/topics?${query}`)).body.items
+      .map(({ name, cleanupPolicy }: Topic) => `${name} ${cleanupPolicy}`);
+  assertEquals(await list(""), ["orders delete", "users compact"]);
+  assertEquals(await list("internal=true&q=schemas"), ["_schemas compact"]);
+  assertEquals(await list("health=under-replicated"), []);
+  assertEquals(await list("health=offline"), []);
 });

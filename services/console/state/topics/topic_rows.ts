@@ -1,14 +1,26 @@
 /** Builds the rows of the topic list. */
 import { isReplayGroupId } from "../../../../client/dead_letters.ts";
-import { type Caller, isInternalTopic, type ServiceHost, type TopicImage } from "../../../host.ts";
+import {
+  type Caller,
+  type PartitionImage,
+  type ServiceHost,
+  type TopicImage,
+} from "../../../host.ts";
+import {
+  CLEANUP_POLICY,
+  isCoordinatorTopic,
+  SCHEMAS_TOPIC,
+} from "../../../../config/internal_topics.ts";
+import { TopicConfig } from "../../../../config/topic/topic_config.ts";
 import { mapInSteps, type Steps } from "../../../../lib/async/pacer.ts";
 import type { SortOrder } from "../../api/common.ts";
-import type { Topic, TOPIC_SORTS, Topics } from "../../api/topics.ts";
+import type { Topic, TOPIC_SORTS, TopicHealth, Topics } from "../../api/topics.ts";
 import { type ClusterState, getClusterState } from "../cluster_state.ts";
 import type { CommittedTopic, TopicConsumers } from "../groups/group_offsets.ts";
 import { oldestRecord, reportedLag, secondsSince, topicLag } from "../groups/lag.ts";
 import { type LogSizes, sizeOf } from "./log_sizes.ts";
 import { topicTiering } from "./tiered_sizes.ts";
+import { topicOverrides } from "./topic_configs.ts";
 import { type Entry, paginate, type SortValue } from "../page.ts";
 import { lowerBound } from "../partial.ts";
 import type { Position } from "../groups/record_times.ts";
@@ -26,6 +38,20 @@ const NO_CONSUMERS: TopicConsumers = {
   byTopic: new Map(),
   unavailableCoordinators: [],
 };
+
+/** The console also treats the schema registry's topic as internal, although Kafka's metadata does not. */
+export function isInternalTopic(name: string): boolean {
+  return isCoordinatorTopic(name) || name === SCHEMAS_TOPIC;
+}
+
+const HAS_HEALTH: Readonly<Record<TopicHealth, (partition: PartitionImage) => boolean>> = {
+  "under-replicated": ({ replicas, isr }) => isr.length < replicas.length,
+  offline: ({ leader }) => leader < 0,
+};
+
+function replicationFactorOf({ partitions }: TopicImage): number {
+  return partitions[0]?.replicas.length ?? 0;
+}
 
 /** Returns the groups that consume a topic and that the caller may describe. */
 type ConsumersOf = (topic: string) => readonly CommittedTopic[];
@@ -112,11 +138,12 @@ export async function topicRows(
   const state = getClusterState(serviceHost);
   const wait = <T>(cache: RefreshingCache<T>) =>
     quick ? cache.getWithTimeout(QUICK_MS) : cache.get();
-  const [offsets, sizes, tiered, consumers] = await Promise.all([
+  const [offsets, sizes, tiered, consumers, overrides] = await Promise.all([
     found ?? topicOffsets(state.nodes, topics),
     wait(state.sizes),
     wait(state.tiered),
     wait(state.consumers),
+    topicOverrides(serviceHost, topics, [CLEANUP_POLICY]),
   ]);
   const consumersOf = visibleConsumers(
     consumers ?? NO_CONSUMERS,
@@ -138,16 +165,18 @@ export async function topicRows(
   return await serviceHost.pacer.run(
     mapInSteps(rows, ({ topic, logOffsets, reading, candidates }) => {
       const { name, id, partitions } = topic;
+      const configs = overrides.get(name);
       return {
         name,
         id,
         isInternal: isInternalTopic(name),
         partitions: partitions.length,
-        replicationFactor: partitions[0]?.replicas.length ?? 0,
-        withoutLeader: partitions.filter(({ leader }) => leader < 0).length,
-        underReplicated: partitions.filter(({ replicas, isr }) =>
-          isr.length < replicas.length
-        ).length,
+        replicationFactor: replicationFactorOf(topic),
+        cleanupPolicy: configs === undefined
+          ? null
+          : new TopicConfig(configs, serviceHost.config).canonicalText(CLEANUP_POLICY),
+        withoutLeader: partitions.filter(HAS_HEALTH.offline).length,
+        underReplicated: partitions.filter(HAS_HEALTH["under-replicated"]).length,
         unavailablePartitions: [...logOffsets.unavailable],
         unavailableCoordinators: [...unavailableCoordinators],
         records: countRecords(logOffsets),
@@ -178,6 +207,8 @@ async function sortValues(
       return ({ name }) => name;
     case "partitions":
       return ({ partitions }) => partitions.length;
+    case "replicationFactor":
+      return replicationFactorOf;
     case "bytes": {
       const sizes = await state.sizes.get();
       return (topic) => bytesOf(topic, sizes);
@@ -229,6 +260,7 @@ function* positionsOf(
 export interface TopicListOptions {
   readonly q?: string;
   readonly internal?: boolean;
+  readonly health?: TopicHealth;
   /** Omits values that would be slow to load. */
   readonly quick?: boolean;
   readonly sort?: Sort;
@@ -239,7 +271,7 @@ export interface TopicListOptions {
 
 function* visibleTopics(
   { topics }: ServiceHost,
-  { q = "", internal = false }: TopicListOptions,
+  { q = "", internal = false, health }: TopicListOptions,
   canDescribe: (name: string) => boolean,
 ): Steps<TopicImage[]> {
   const text = q.toLowerCase();
@@ -247,7 +279,10 @@ function* visibleTopics(
   for (const topic of topics.values()) {
     yield;
     const { name } = topic;
-    if (!internal && isInternalTopic(name)) continue;
+    const isListed = health === undefined
+      ? internal || !isInternalTopic(name)
+      : topic.partitions.some(HAS_HEALTH[health]);
+    if (!isListed) continue;
     if (name.toLowerCase().includes(text) && canDescribe(name)) visible.push(topic);
   }
   return visible;

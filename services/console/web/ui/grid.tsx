@@ -1,12 +1,14 @@
 /**
  * A virtualized table with full keyboard support: arrow keys, Page Up/Down, Home and End move,
- * Enter opens a row, and Space selects it.
+ * Enter opens a row, and Space selects it. Cells wrap instead of being cut off, because similar names can
+ * differ anywhere.
  */
 import { useVirtualizer } from "@tanstack/react-virtual";
 import {
   type KeyboardEvent,
   type MouseEvent,
   type ReactNode,
+  useCallback,
   useEffect,
   useId,
   useLayoutEffect,
@@ -17,6 +19,7 @@ import type { SortOrder } from "../../api/common.ts";
 import { texts } from "../text.ts";
 import { Icon } from "./icon.tsx";
 
+/** The height of a row with one line. */
 const ROW_PX = 34;
 const HEAD_PX = 32;
 /** The number of rows rendered beyond each edge of the viewport. */
@@ -52,6 +55,8 @@ export interface GridProps<T> {
   /** The number of rows, including those that are not loaded yet. */
   readonly total?: number;
   readonly keyOf: (row: T) => string;
+  /** Cuts cells off after one line, for previews of long data. `prependedCount` requires it. */
+  readonly isSingleLine?: boolean;
   readonly sort?: Sort;
   readonly onSort?: (sort: Sort) => void;
   readonly onOpen?: (row: T) => void;
@@ -116,15 +121,16 @@ function useRows<T>(props: GridProps<T>, total: number) {
     virtualizer.scrollToIndex(index, { align: "auto" });
     if (opensOnMove && openKey !== undefined && rows[index] !== undefined) onOpen?.(rows[index]);
   };
+  const height = virtualizer.getTotalSize();
   useEffect(() => {
     if (staysAtEnd.current) move(Infinity);
-  }, [total]);
+  }, [total, height]);
 
   const releaseEnd = () => {
     staysAtEnd.current = false;
   };
-  const height = virtualizer.getTotalSize();
-  return { scroller, items, height, active, setActive, move, releaseEnd };
+  const measure = props.isSingleLine ? undefined : virtualizer.measureElement;
+  return { scroller, items, height, active, setActive, move, releaseEnd, measure };
 }
 
 function toggleRow<T>({ keyOf, selected, onSelect }: GridProps<T>, row: T): void {
@@ -163,7 +169,7 @@ export function Grid<T>(props: GridProps<T>) {
   const { label, columns, rows, total = rows.length, keyOf, onSelect } = props;
   const id = useId();
   const state = useRows(props, total);
-  const { scroller, items, height, active, setActive, releaseEnd } = state;
+  const { scroller, items, height, active, setActive, releaseEnd, measure } = state;
   const width = useWidth(scroller);
   const visibleColumns = columns.filter(({ minGridWidth = 0 }) => width >= minGridWidth);
   const template = [onSelect && "42px", ...visibleColumns.map((column) => column.width)]
@@ -172,6 +178,7 @@ export function Grid<T>(props: GridProps<T>) {
     <div
       ref={scroller}
       className="grid"
+      data-wraps={!props.isSingleLine || undefined}
       role="grid"
       aria-label={label}
       aria-rowcount={total + 1}
@@ -196,6 +203,7 @@ export function Grid<T>(props: GridProps<T>) {
             top={start}
             isActive={index === active}
             onActivate={setActive}
+            measure={measure}
           />
         ))}
       </div>
@@ -252,10 +260,14 @@ interface RowProps<T> extends RowLayout<T> {
   readonly top: number;
   readonly isActive: boolean;
   readonly onActivate: (index: number) => void;
+  readonly measure?: (element: Element | null) => void;
 }
 
 /** Shows placeholders until the row is loaded. */
-function Row<T>({ id, grid, columns, template, index, top, isActive, onActivate }: RowProps<T>) {
+function Row<T>(props: RowProps<T>) {
+  const { id, grid, columns, template, index, top, isActive, onActivate, measure } = props;
+  // Heights are stored by index, so a row that moves must be measured again.
+  const ref = useCallback((element: Element | null) => measure?.(element), [measure, index]);
   const { rows, keyOf, openKey, selected, onOpen, onSelect } = grid;
   const text = useText();
   const row = rows[index];
@@ -270,8 +282,10 @@ function Row<T>({ id, grid, columns, template, index, top, isActive, onActivate 
   };
   return (
     <div
+      ref={ref}
       id={id}
       className="grid-row"
+      data-index={index}
       role="row"
       aria-rowindex={index + 2}
       aria-selected={key !== null && (selected?.has(key) || key === openKey) || undefined}
@@ -298,6 +312,7 @@ function Row<T>({ id, grid, columns, template, index, top, isActive, onActivate 
           key={column.id}
           className="cell"
           role="gridcell"
+          data-first={column === columns[0] || undefined}
           data-end={column.isNumber || undefined}
         >
           {row === undefined ? <span className="skeleton" /> : column.cell(row, index)}

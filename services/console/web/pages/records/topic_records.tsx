@@ -230,6 +230,7 @@ function RecordGrid({ topic, list, onProduce }: ListProps & { readonly topic: st
         columns={columnsOf(text, zone)}
         rows={items}
         keyOf={recordKey}
+        isSingleLine
         prependedCount={tail.count}
         openKey={openKey ?? undefined}
         opensOnMove

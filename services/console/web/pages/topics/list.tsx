@@ -1,5 +1,5 @@
 import { useState } from "react";
-import type { Topic } from "../../../api/topics.ts";
+import type { Topic, TopicHealth } from "../../../api/topics.ts";
 import type { SortOrder } from "../../../api/common.ts";
 import { useList } from "../../data/list.ts";
 import { useHasRole } from "../../data/me.ts";
@@ -14,6 +14,7 @@ import { Checkbox, Filter } from "../../ui/field.tsx";
 import type { Column } from "../../ui/grid.tsx";
 import { EmptyState } from "../../ui/notice.tsx";
 import { Page } from "../../ui/page.tsx";
+import { Select } from "../../ui/select.tsx";
 import { ListGrid } from "../list_view.tsx";
 import { EditTopicConfigs } from "./edit_configs.tsx";
 import { CreateTopic } from "./create.tsx";
@@ -33,8 +34,8 @@ function NameCell({ topic }: { readonly topic: Topic }) {
   const { name, isInternal, withoutLeader, underReplicated, unavailablePartitions } = topic;
   return (
     <>
-      <a href={linkTo(["topics", name])} tabIndex={-1} title={name}>{name}</a>{" "}
-      {isInternal && <span className="tag">{text.internal}</span>}
+      <a href={linkTo(["topics", name])} tabIndex={-1}>{name}</a>{" "}
+      {isInternal && <span className="tag">{text.internal}</span>}{" "}
       {withoutLeader > 0 && <span className="tag" data-kind="bad">{text.offline}</span>}
       {withoutLeader === 0 && unavailablePartitions.length > 0 && (
         <span className="tag" data-kind="bad">{unavailable}</span>
@@ -65,7 +66,7 @@ function columnsOf(text: Text, total: FormatTotal): Column<Topic>[] {
     {
       id: "name",
       title: text.name,
-      width: "minmax(150px, 3fr)",
+      width: "minmax(150px, 4fr)",
       sort: "name",
       cell: (topic) => <NameCell topic={topic} />,
     },
@@ -79,9 +80,25 @@ function columnsOf(text: Text, total: FormatTotal): Column<Topic>[] {
       cell: ({ partitions }) => count(partitions),
     },
     {
+      id: "replicationFactor",
+      title: text.replicationFactor,
+      width: "96px",
+      isNumber: true,
+      sort: "replicationFactor",
+      minGridWidth: 820,
+      cell: ({ replicationFactor }) => replicationFactor,
+    },
+    {
+      id: "cleanupPolicy",
+      title: text.cleanupPolicy,
+      width: "124px",
+      minGridWidth: 820,
+      cell: ({ cleanupPolicy }) => cleanupPolicy === "" ? text.noPolicy : cleanupPolicy ?? "–",
+    },
+    {
       id: "records",
       title: text.records,
-      width: "minmax(112px, 1fr)",
+      width: "minmax(96px, 1fr)",
       isNumber: true,
       sort: "records",
       cell: ({ records, unavailablePartitions }) => total(records, unavailablePartitions),
@@ -92,7 +109,7 @@ function columnsOf(text: Text, total: FormatTotal): Column<Topic>[] {
       width: "minmax(76px, 1fr)",
       isNumber: true,
       sort: "bytes",
-      minGridWidth: 360,
+      minGridWidth: 440,
       cell: (topic) => topic.bytes === null ? "–" : bytes(topic.bytes),
     },
     {
@@ -107,10 +124,10 @@ function columnsOf(text: Text, total: FormatTotal): Column<Topic>[] {
     {
       id: "groups",
       title: text.groups,
-      width: "90px",
+      width: "76px",
       isNumber: true,
       sort: "groups",
-      minGridWidth: 820,
+      minGridWidth: 900,
       cell: ({ groups, unavailableCoordinators }) => total(groups, unavailableCoordinators),
     },
     {
@@ -118,7 +135,7 @@ function columnsOf(text: Text, total: FormatTotal): Column<Topic>[] {
       title: text.maxLag,
       width: "minmax(170px, 1.6fr)",
       sort: "lagSeconds",
-      minGridWidth: 960,
+      minGridWidth: 1040,
       cell: (topic) => <MaxLagCell topic={topic} />,
     },
   ];
@@ -134,7 +151,7 @@ function useColumns(topics: readonly Topic[]): Column<Topic>[] {
     title: remoteSize,
     width: "minmax(100px, 1fr)",
     isNumber: true,
-    minGridWidth: 1080,
+    minGridWidth: 1160,
     cell: ({ tiering }) => tiering ? knownBytes(tiering.remoteBytes) : "",
   };
   return columns.flatMap((column) =>
@@ -176,6 +193,24 @@ function BulkActions({ selectedCount, onOpen, onClear }: BulkActionsProps) {
   );
 }
 
+const HEALTH_FILTERS: readonly TopicHealth[] = ["under-replicated", "offline"];
+
+function HealthFilter({ health }: { readonly health?: TopicHealth }) {
+  const text = useTopicsText();
+  return (
+    <Select
+      label={text.health}
+      value={health ?? "all"}
+      choices={[
+        { value: "all", label: text.anyHealth },
+        { value: "under-replicated", label: text.underReplicated },
+        { value: "offline", label: text.offline },
+      ]}
+      onChange={(value) => changeQuery({ health: value === "all" ? null : value })}
+    />
+  );
+}
+
 /** The topics that match the filter and sort order in the URL. */
 function useTopics() {
   const { query } = useRoute();
@@ -183,12 +218,13 @@ function useTopics() {
   const sort = { by, order: orderOf(by, query.get("order")) };
   const q = query.get("q") ?? "";
   const internal = query.get("internal") === "true";
+  const health = HEALTH_FILTERS.find((each) => each === query.get("health"));
   const list = useList<Topic>(
     "topics",
-    { q, sort: sort.by, order: sort.order, internal: internal || undefined, quick: true },
+    { q, sort: sort.by, order: sort.order, internal: internal || undefined, health, quick: true },
     pollIntervalFor,
   );
-  return { list, q, sort, internal };
+  return { list, q, sort, internal, health };
 }
 
 export function TopicList() {
@@ -196,7 +232,8 @@ export function TopicList() {
   const canChange = useHasRole("admin");
   const [openDialog, setOpenDialog] = useState<DialogName>(null);
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
-  const { list, q, sort, internal } = useTopics();
+  const { list, q, sort, internal, health } = useTopics();
+  const isFiltered = q !== "" || health !== undefined;
   const columns = useColumns(list.items);
   const close = () => setOpenDialog(null);
   const changed = () => {
@@ -219,9 +256,11 @@ export function TopicList() {
     <Page title={text.topics} actions={create}>
       <div className="bar">
         <Filter value={q} onChange={(q) => changeQuery({ q })} placeholder={text.filter} />
+        <HealthFilter health={health} />
         <Checkbox
           label={text.showInternal}
-          checked={internal}
+          checked={internal || health !== undefined}
+          disabled={health !== undefined}
           onChange={(internal) => changeQuery({ internal })}
         />
         <BulkActions
@@ -241,15 +280,13 @@ export function TopicList() {
         onOpen={({ name }) => navigate(linkTo(["topics", name]))}
         selected={canChange ? selected : undefined}
         onSelect={canChange ? setSelected : undefined}
-        empty={
-          <EmptyState
-            icon="topics"
-            title={q === "" ? text.empty : text.noMatch}
-            actions={q === "" && create}
-          >
-            {q === "" && text.emptyHint}
-          </EmptyState>
-        }
+        empty={isFiltered
+          ? <EmptyState icon="topics" title={text.noMatch} />
+          : (
+            <EmptyState icon="topics" title={text.empty} actions={create}>
+              {text.emptyHint}
+            </EmptyState>
+          )}
       />
       {openDialog === "create" && <CreateTopic onClose={close} />}
       {openDialog === "change" && (

@@ -1,5 +1,5 @@
 import type { Partition, TopicDetails } from "../../../api/topics.ts";
-import { bytes, count } from "../../format.ts";
+import { bytes, count, offset } from "../../format.ts";
 import { linkTo, navigate } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { knownBytes, uploadLag, useTieringText } from "../../text/tiering.ts";
@@ -80,7 +80,7 @@ function logColumns(text: Text, unavailable: string): Column<Partition>[] {
       width: "minmax(100px, 1fr)",
       isNumber: true,
       minGridWidth: 760,
-      cell: ({ beginning }) => beginning === null ? "–" : count(beginning),
+      cell: ({ beginning }) => beginning === null ? "–" : offset(beginning),
     },
     {
       id: "end",
@@ -92,7 +92,7 @@ function logColumns(text: Text, unavailable: string): Column<Partition>[] {
         <>
           {lastStable !== null && end !== null && BigInt(lastStable) < BigInt(end) && (
             <span className="tag" data-kind="warn">{text.openTransaction}</span>
-          )} {end === null ? "–" : count(end)}
+          )} {end === null ? "–" : offset(end)}
         </>
       ),
     },
@@ -132,7 +132,7 @@ function tieringColumns(text: ReturnType<typeof useTieringText>): Column<Partiti
       width: "minmax(110px, 1fr)",
       isNumber: true,
       minGridWidth: 1040,
-      cell: ({ tiering }) => tiering?.tieredEnd ? count(tiering.tieredEnd) : "–",
+      cell: ({ tiering }) => tiering?.tieredEnd ? offset(tiering.tieredEnd) : "–",
     },
     {
       id: "uploadLag",
