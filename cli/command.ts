@@ -1,5 +1,6 @@
 /** The command interface, help formatting and shared argument parsers. */
 import { ArgumentError, type Arguments, type Options } from "../lib/text/args.ts";
+import { parseDurationMs } from "../lib/text/units.ts";
 
 export interface Command {
   readonly name: string;
@@ -81,13 +82,26 @@ export function keyValue(text: string, option: string): [key: string, value: str
   throw new ArgumentError(`--${option}: "${text}" is not of the form key=value`);
 }
 
-/** Parses Unix milliseconds or an ISO 8601 time into Unix milliseconds. Throws `ArgumentError`. */
-export function timestamp(text: string, option: string): number {
-  const time = /^\d+$/.test(text) ? Number(text) : Date.parse(text);
+/** The help for options that `timestamp` parses. */
+export const TIME_HELP =
+  "TIME is ISO 8601, Unix milliseconds, now, or relative to now, such as -1h, -2d12h or +30s.";
+
+function parseTime(text: string, nowMs: number): number {
+  if (text === "now") return nowMs;
+  if (/^\d+$/.test(text)) return Number(text);
+  const sign = { "-": -1, "+": 1 }[text[0]];
+  if (sign !== undefined) return nowMs + sign * (parseDurationMs(text.slice(1)) ?? NaN);
+  // `Date.parse` finds a date in almost any text with a number, such as "5 min" or "1.5".
+  return /\d{4}/.test(text) && parseDurationMs(text) === null ? Date.parse(text) : NaN;
+}
+
+/** Parses a time, as `TIME_HELP` describes it, into Unix milliseconds. Throws `ArgumentError`. */
+export function timestamp(text: string, option: string, nowMs = Date.now()): number {
+  const time = parseTime(text, nowMs);
   // ListOffsets reserves negative timestamps for special values.
-  if (time >= 0) return time;
+  if (time >= 0 && Number.isSafeInteger(time)) return time;
   throw new ArgumentError(
-    `--${option}: "${text}" is not a valid time; expected Unix milliseconds or ISO 8601, not ` +
-      "before 1970",
+    `--${option}: "${text}" is not a valid time; expected Unix milliseconds, ISO 8601 or a ` +
+      "relative time such as -1h, not before 1970",
   );
 }

@@ -10,6 +10,7 @@ import {
   ROLES,
 } from "../../config/api_keys.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
+import { parseDurationMs } from "../../lib/text/units.ts";
 import { sleep, systemClock } from "../../lib/async/clock.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
@@ -34,8 +35,6 @@ import { table } from "../format/table.ts";
 const ALL_BROKERS = { resourceType: 4, resourceName: "" };
 const SET = 0;
 const DELETE = 1;
-
-const DAY_MS = 24 * 60 * 60 * 1000;
 
 /** Bounds the retries against a broker whose metadata may lag behind the controller. */
 const LOOKUPS_MAX = 10;
@@ -104,11 +103,16 @@ function roleFrom(text: string | undefined): Role {
   );
 }
 
-/** Parses a number of days from now (`90d`) or an absolute time. */
+/** Parses a duration from now (`90d`) or an absolute time. */
 function expiryFrom(text: string | undefined, nowMs: number): number | null {
   if (text === undefined) return null;
-  const [, days] = /^(\d{1,6})d$/.exec(text) ?? [];
-  const expiresMs = days === undefined ? timestamp(text, "expires") : nowMs + Number(days) * DAY_MS;
+  const durationMs = parseDurationMs(text);
+  const expiresMs = durationMs === null ? timestamp(text, "expires", nowMs) : nowMs + durationMs;
+  if (Number.isNaN(new Date(expiresMs).getTime())) {
+    throw new ArgumentError(
+      `--expires: ${text} is too far in the future; omit it for no expiration`,
+    );
+  }
   if (expiresMs > nowMs) return expiresMs;
   throw new ArgumentError(`--expires: ${text} is in the past`);
 }

@@ -3,6 +3,7 @@ import { BrokerConfig } from "../../config/broker_config.ts";
 import { ArgumentError } from "../../lib/text/args.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { type HttpRequest, httpRequest } from "../../lib/net/http_client.ts";
+import { parseDurationMs } from "../../lib/text/units.ts";
 import { VERSION } from "../../lib/version.ts";
 import { Anonymizer } from "../debug_bundle/anonymizer.ts";
 import { Bundle, type Part } from "../debug_bundle/bundle.ts";
@@ -22,12 +23,10 @@ const MIB = 1024 * 1024;
 /** The default interval between the two metrics samples. */
 const INTERVAL_S = 5;
 
-const UNITS_MS: Readonly<Record<string, number>> = { m: 60_000, h: 3_600_000, d: 86_400_000 };
-
-/** Parses a duration such as `90m`, `24h` or `7d` into milliseconds. Throws `ArgumentError`. */
+/** Parses an age such as `90m`, `7d` or `-1h` into milliseconds. Throws `ArgumentError`. */
 function duration(text: string): number {
-  const [, number, unit] = /^(\d+)([mhd])$/.exec(text) ?? [];
-  if (number !== undefined) return Number(number) * UNITS_MS[unit];
+  const durationMs = parseDurationMs(text.replace(/^-/, ""));
+  if (durationMs !== null) return durationMs;
   throw new ArgumentError(`--since: "${text}" is not a valid duration, such as 90m, 24h or 7d`);
 }
 

@@ -3,7 +3,7 @@ import type { ExportFormat } from "../../client/record_files/write.ts";
 import type { Format } from "../../services/console/records/content.ts";
 import { ENCODINGS } from "../../services/console/records/encodings.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
-import { type Command, onlyArgument, timestamp } from "../command.ts";
+import { type Command, onlyArgument, TIME_HELP, timestamp } from "../command.ts";
 import { CONNECT_OPTIONS } from "../connection/connect.ts";
 import { choice, ISOLATION_OPTION } from "../records/read_options.ts";
 
@@ -28,7 +28,7 @@ export const exportCommand: Command = {
       repeated: true,
       summary: "Partition to export (default: all)",
     },
-    from: { value: "TIME", summary: "Earliest timestamp to export: ISO 8601 or Unix milliseconds" },
+    from: { value: "TIME", summary: "Earliest timestamp to export, such as -1h" },
     to: { value: "TIME", summary: "Export only records before this timestamp" },
     isolation: ISOLATION_OPTION,
     "key-as": {
@@ -40,8 +40,10 @@ export const exportCommand: Command = {
       summary: "Value encoding: text, json, hex or base64 (default: auto)",
     },
   },
-  notes:
+  notes: [
+    TIME_HELP,
     "FILE is created or replaced only if the export succeeds. `takhin import` reads both formats.",
+  ].join("\n"),
   async run(args) {
     const topic = onlyArgument(args, "topic name");
     const file = args.text("output");

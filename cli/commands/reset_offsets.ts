@@ -29,6 +29,7 @@ import {
   InputError,
   onlyArgument,
   PROGRAM,
+  TIME_HELP,
   timestamp,
 } from "../command.ts";
 import { CONNECT_OPTIONS, withMonitoredCluster } from "../connection/connect.ts";
@@ -298,7 +299,7 @@ export const groupResetOffsets: Command = {
     "to-latest": { summary: "Reset to the latest offset" },
     "to-time": {
       value: "TIME",
-      summary: "Reset to this time: ISO 8601 or Unix milliseconds",
+      summary: "Reset to this time, such as -1h",
     },
     shift: { value: "N", summary: "Shift the committed offset by N, which can be negative" },
     "to-offset": { value: "N", summary: "Reset to this offset" },
@@ -313,7 +314,8 @@ export const groupResetOffsets: Command = {
   notes: [
     "SCOPE is --topic or --all-topics. TARGET is --to-earliest, --to-latest, --to-time, " +
     "--to-offset",
-    "or --shift. --from-file provides both.\n",
+    "or --shift. --from-file provides both.",
+    `${TIME_HELP}\n`,
     "The group must have no active members. Offsets outside the log are clamped to its start " +
     "or end.",
     "If a selected partition is unavailable, nothing is committed.",

@@ -21,6 +21,15 @@ export function print(text: string): void {
   writeAll(Deno.stdout, encoder.encode(text));
 }
 
+/** Writes to standard output without blocking the event loop if the pipe is full. */
+export async function writeOutput(bytes: Uint8Array): Promise<void> {
+  try {
+    for (let done = 0; done < bytes.length;) done += await Deno.stdout.write(bytes.subarray(done));
+  } catch (error) {
+    throw error instanceof Deno.errors.BrokenPipe ? new OutputClosedError() : error;
+  }
+}
+
 /** Escapes control characters, because names chosen by clients must not control the terminal. */
 export function printLine(text: string): void {
   print(`${printableLines(text)}\n`);

@@ -1,26 +1,20 @@
 /** Reads the partitions of a topic, either to their current end or continuously. */
 import { type ClusterClient, isRetriableError } from "../../client/cluster.ts";
-import type { FetchedBatches, FetchPosition, Isolation } from "../../client/consumer/fetch.ts";
+import type { FetchedBatches, FetchPosition } from "../../client/consumer/fetch.ts";
 import { Fetcher } from "../../client/consumer/fetcher.ts";
-import {
-  LATEST,
-  listOffsets,
-  resolvePosition,
-  type StartPosition,
-} from "../../client/consumer/reader.ts";
+import { resolvePosition, type StartPosition } from "../../client/consumer/reader.ts";
 import type { CompactRecord } from "../../client/record_files/write_compact.ts";
-import { fetchExisting, unreadableError } from "../../services/console/records/complete_read.ts";
-import { storedBatches } from "../../services/console/records/stored_records.ts";
+import { fetchExisting } from "../../services/console/records/complete_read.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";
+import { PartitionEnds, type ReadLimits, selectRecords } from "./record_selection.ts";
 
 /** An outage is reported after this many consecutive failures, so that a leader change causes no warning. */
 const FAILURES_BEFORE_WARNING = 20;
 
-export interface TopicReaderOptions {
-  /** The maximum number of records, over all partitions. */
-  readonly max: number;
-  readonly isolation: Isolation;
+/** How often a follower that receives no response checks whether the end time has passed. */
+const POLL_MS = 1_000;
+
+export interface TopicReaderOptions extends ReadLimits {
   readonly onRecord: (partition: number, record: CompactRecord) => void;
   /** Called after each fetch response. */
   readonly onProgress: () => void;
@@ -46,8 +40,8 @@ export class TopicReader {
     return this.count >= this.options.max;
   }
 
-  /** Resolves the start offset and the partition's current end offset. */
-  private async range(partition: number, position: StartPosition) {
+  /** Throws OFFSET_OUT_OF_RANGE if the position is past the end of the partition. */
+  private async startOffset(partition: number, position: StartPosition): Promise<number> {
     const { cluster, topic } = this;
     const start = await resolvePosition(
       cluster,
@@ -57,62 +51,48 @@ export class TopicReader {
       this.options.isolation,
     );
     const end = await resolvePosition(cluster, topic, partition, "end");
-    if (start <= end) return { start, end };
+    if (start <= end) return start;
     throw new KafkaError(
       "OFFSET_OUT_OF_RANGE",
       `offset ${start} is past the end offset ${end} of ${topic}-${partition}`,
     );
   }
 
-  /** Emits the records from `offset` up to `end`, and returns the next offset to fetch. */
-  private async emit(
-    partition: number,
-    fetched: FetchedBatches,
-    offset: number,
-    end: number,
-  ): Promise<number> {
-    const { isolation, prepare, onRecord } = this.options;
-    let next = offset;
-    for (const batch of storedBatches(fetched, offset, null, MAX_DECOMPRESSED_BATCH_BYTES)) {
-      if (this.isLimitReached || next >= end) break;
-      if (batch.unreadable !== null) throw unreadableError(this.topic, partition, batch.unreadable);
+  /** Emits the records before `end`. Returns the next offset to fetch, and whether the partition has ended. */
+  private async emit(at: FetchPosition, fetched: FetchedBatches, end: number) {
+    const { prepare, onRecord } = this.options;
+    const limits = { ...this.options, max: this.options.max - this.count };
+    let progress = { nextOffset: at.offset, isEnded: false };
+    if (this.isLimitReached || at.offset >= end) return progress;
+    for (const batch of selectRecords(at, fetched, end, limits)) {
       for (const record of batch.records) {
-        if (this.isLimitReached || record.offset >= end) break;
-        if (record.control !== null) continue;
-        if (isolation === "committed" && record.transaction === "aborted") continue;
         this.count++;
-        onRecord(partition, prepare === undefined ? record : await prepare(record));
+        onRecord(at.partition, prepare === undefined ? record : await prepare(record));
       }
-      next = batch.nextOffset;
+      progress = batch;
     }
-    if (next > offset || fetched.bytes.length === 0 || this.isLimitReached) return next;
-    const reason = "The batch is incomplete or has invalid offsets";
-    throw unreadableError(this.topic, partition, { offset, lastOffset: offset, reason });
+    return progress;
   }
 
   /** Reads one partition up to its current end. Throws if any record before that cannot be read. */
   async read(partition: number, position: StartPosition): Promise<void> {
     if (this.isLimitReached) return;
-    const { cluster, topic, options: { isolation, onProgress } } = this;
+    const { cluster, topic, options, options: { isolation, onProgress } } = this;
     const { topicId } = await cluster.topic(topic);
-    const range = await this.range(partition, position);
-    const visible = await listOffsets(cluster, topic, [partition], LATEST, isolation);
-    const end = Math.min(range.end, visible.get(partition)!);
-    for (let offset = range.start; offset < end && !this.isLimitReached;) {
+    let offset = await this.startOffset(partition, position);
+    const ends = await PartitionEnds.resolve(cluster, topic, [partition], options, false);
+    const end = ends.of(partition);
+    for (let isEnded = offset >= end; !isEnded && !this.isLimitReached;) {
       const at = { topic, topicId, partition, offset };
-      offset = await this.emit(
-        partition,
-        await fetchExisting(cluster, at, { isolation }),
-        offset,
-        end,
-      );
+      const fetched = await fetchExisting(cluster, at, { isolation });
+      ({ nextOffset: offset, isEnded } = await this.emit(at, fetched, end));
       onProgress();
     }
-    if (end < range.end && !this.isLimitReached) this.blocked.push(partition);
+    if (ends.isBlockedAt(partition, offset) && !this.isLimitReached) this.blocked.push(partition);
   }
 
   /**
-   * Reads partitions concurrently and continuously, retrying through broker outages of any length.
+   * Reads partitions concurrently until the limits are reached, retrying through broker outages of any length.
    */
   async follow(partitions: readonly number[], position: StartPosition): Promise<void> {
     const { cluster, topic, options: { isolation, onProgress, warn } } = this;
@@ -127,18 +107,33 @@ export class TopicReader {
     });
     const positions: FetchPosition[] = [];
     for (const partition of partitions) {
-      positions.push({ topic, partition, offset: (await this.range(partition, position)).start });
+      positions.push({ topic, partition, offset: await this.startOffset(partition, position) });
     }
     fetcher.assign(positions);
+    const ends = await PartitionEnds.resolve(cluster, topic, partitions, this.options, true);
     while (!this.isLimitReached) {
-      const { fetched, outOfRange } = await fetcher.poll();
+      await ends.checkEndTime().catch((error) => {
+        if (!isRetriableError(error)) throw error;
+        this.reportOutage(error);
+      });
+      for (const at of fetcher.positions) {
+        if (at.offset >= ends.of(at.partition)) fetcher.unassign(at);
+      }
+      if (fetcher.positions.length === 0) return;
+      const { fetched, outOfRange } = await fetcher.poll(POLL_MS);
       if (this.isOutageReported && !fetcher.isRetrying) {
         this.isOutageReported = false;
         warn("reconnected to the broker");
       }
       for (const each of outOfRange) await this.resetOffset(fetcher, each);
       for (const each of fetched) {
-        fetcher.advance(each, await this.emit(each.partition, each.batches, each.offset, Infinity));
+        const { nextOffset, isEnded } = await this.emit(
+          each,
+          each.batches,
+          ends.of(each.partition),
+        );
+        if (isEnded) fetcher.unassign(each);
+        else fetcher.advance(each, nextOffset);
       }
       onProgress();
     }

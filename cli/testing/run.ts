@@ -23,14 +23,17 @@ function capture(
   onWrite: (b: Uint8Array) => void,
 ) {
   const chunks: Uint8Array[] = [];
-  const original = { writeSync: stream.writeSync, isTerminal: stream.isTerminal };
+  const { write, isTerminal: wasTerminal } = stream;
+  const original = { writeSync: stream.writeSync, write, isTerminal: wasTerminal };
+  const writeSync = (bytes: Uint8Array) => {
+    onWrite(bytes);
+    chunks.push(bytes.slice());
+    return bytes.length;
+  };
   Object.assign(stream, {
     isTerminal: () => isTerminal,
-    writeSync(bytes: Uint8Array) {
-      onWrite(bytes);
-      chunks.push(bytes.slice());
-      return bytes.length;
-    },
+    writeSync,
+    write: (bytes: Uint8Array) => Promise.try(writeSync, bytes),
   });
   return {
     restore: () => void Object.assign(stream, original),

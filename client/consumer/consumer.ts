@@ -50,6 +50,10 @@ export interface ConsumerOptions {
   readonly clock?: Clock;
   /** `isolation.level`: "committed" omits aborted transactions and stops at open ones (default: "uncommitted"). */
   readonly isolation?: Isolation;
+  /** Lists aborted transactions under read_uncommitted too, for `pollBatches`. `poll` then omits them. */
+  readonly includeAborted?: boolean;
+  /** Called before a position that is not in the log is reset to `initial`. */
+  readonly onOutOfRange?: (position: FetchPosition) => void;
   /**
    * Returns the start position for a partition without a committed offset, or null if that is an
    * error.
@@ -110,12 +114,13 @@ export class Consumer implements AsyncDisposable {
   private readonly clock: Clock;
 
   constructor(private readonly options: ConsumerOptions) {
-    const { cluster, clock = systemClock, isolation } = options;
+    const { cluster, clock = systemClock, isolation, includeAborted } = options;
     this.clock = clock;
     this.fetcher = new Fetcher({
       cluster,
       clock,
       isolation,
+      includeAborted,
       bytesMax: FETCH_BYTES_MAX,
       retryBackoffMs: FETCH_BACKOFF_MS,
     });
@@ -128,6 +133,11 @@ export class Consumer implements AsyncDisposable {
 
   get assignment(): Assigned {
     return this.assigned;
+  }
+
+  /** Null unless the consumer has started to join its group. */
+  get memberId(): string | null {
+    return this.session?.identity.memberId ?? null;
   }
 
   /** The next offset to fetch in each partition whose position is known. */
@@ -273,28 +283,58 @@ export class Consumer implements AsyncDisposable {
    * failure.
    */
   async poll(waitMs: number): Promise<ConsumerRecord[]> {
+    const deadlineMs = this.clock.monotonic() + waitMs;
+    await this.startPoll();
+    for (;;) {
+      const { fetched, remainingMs } = await this.fetch(deadlineMs);
+      const records = await this.consume(fetched);
+      // After an empty response, polling again sends the next request, even if no time is left.
+      if (records.length > 0 || (remainingMs === 0 && fetched.length === 0)) return records;
+    }
+  }
+
+  /** Like `poll`, but returns undecoded responses, which may be empty. Call `advance` for each. */
+  async pollBatches(waitMs: number): Promise<readonly FetchedPartition[]> {
+    const deadlineMs = this.clock.monotonic() + waitMs;
+    await this.startPoll();
+    for (;;) {
+      const { fetched, remainingMs } = await this.fetch(deadlineMs);
+      if (fetched.length > 0 || remainingMs === 0) return fetched;
+    }
+  }
+
+  /** Moves a position past processed records, unless the partition was revoked or repositioned meanwhile. */
+  advance(fetched: FetchedPartition, nextOffset: number): void {
+    this.fetcher.advance(fetched, nextOffset);
+  }
+
+  /** Stops fetching an assigned partition until it is revoked. */
+  pause(partition: TopicPartition): void {
+    if (includes(this.assigned, partition)) this.fetcher.pause(partition);
+  }
+
+  private async startPoll(): Promise<void> {
     this.throwFailure();
     if (this.mode.kind === "none") {
       throw new SubscriptionError(
         "Consumer is not subscribed to any topics or assigned any partitions",
       );
     }
-    const deadlineMs = this.clock.monotonic() + waitMs;
     await this.join();
-    for (;;) {
-      await this.findPositions();
-      const remainingMs = Math.max(0, deadlineMs - this.clock.monotonic());
-      const { fetched, outOfRange } = await this.fetcher.poll(Math.min(remainingMs, POLL_CHECK_MS));
-      for (const position of outOfRange) {
-        // A seek may have replaced the position meanwhile.
-        if (this.fetcher.position(position) !== position.offset) continue;
-        this.fetcher.unassign(position);
-        this.needsReset.add(partitionName(position.topic, position.partition));
-      }
-      const records = await this.consume(fetched);
-      // After an empty response, polling again sends the next request, even if no time is left.
-      if (records.length > 0 || (remainingMs === 0 && fetched.length === 0)) return records;
+  }
+
+  private async fetch(deadlineMs: number) {
+    await this.findPositions();
+    const remainingMs = Math.max(0, deadlineMs - this.clock.monotonic());
+    const { fetched, outOfRange } = await this.fetcher.poll(Math.min(remainingMs, POLL_CHECK_MS));
+    for (const position of outOfRange) {
+      // A seek may have replaced the position meanwhile.
+      if (this.fetcher.position(position) !== position.offset) continue;
+      this.fetcher.unassign(position);
+      this.needsReset.add(partitionName(position.topic, position.partition));
+      this.options.onOutOfRange?.(position);
     }
+    return { fetched, remainingMs };
   }
 
   /** Decodes fetched batches, and advances the positions of the partitions that are still assigned afterward. */
