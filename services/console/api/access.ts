@@ -34,7 +34,9 @@ export const Acl = z.strictObject({
     example: "orders",
   }),
   patternType: z.enum(["literal", "prefixed"]),
-  principal: z.string().regex(/^[^:]+:[\s\S]+$/).max(1_000).meta({ example: "User:app" }),
+  principal: z.string().regex(/^[^:]+:[\s\S]+$/, {
+    error: "Expected a type and a name, such as User:app",
+  }).max(1_000).meta({ example: "User:app" }),
   host: z.string().min(1).max(255).meta({ description: "Client IP address, or `*` for all hosts" }),
   operation: z.enum(OPERATIONS),
   permission: z.enum(["allow", "deny"]),

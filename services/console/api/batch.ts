@@ -6,7 +6,9 @@ export const BATCH_OPERATIONS_MAX = 100;
 export const BatchRequest = z.strictObject({
   operations: z.array(z.strictObject({
     method: z.enum(["GET", "POST", "PUT", "PATCH", "DELETE"]),
-    path: z.string().min(1).max(8_000).regex(/^\//).meta({
+    path: z.string().min(1).max(8_000).regex(/^\//, {
+      error: "Expected a path that starts with a slash, such as /topics",
+    }).meta({
       description: "Path relative to `/api/v1`, including the query string",
       example: "/topics/orders?dryRun=true",
     }),

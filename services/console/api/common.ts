@@ -5,12 +5,14 @@ import { z } from "zod";
  * Encoded as a string because JavaScript and many JSON parsers have only 53 bits of integer
  * precision.
  */
-export const Int64 = z.string().regex(/^-?\d{1,19}$/).meta({
+export const Int64 = z.string().regex(/^-?\d{1,19}$/, { error: "Expected a 64-bit integer" }).meta({
   description: "A 64-bit integer as a decimal string",
   example: "9007199254740993",
 });
 
-export const Offset = z.string().regex(/^\d{1,19}$/).meta({
+export const Offset = z.string().regex(/^\d{1,19}$/, {
+  error: "Expected an offset: digits only, such as 881204",
+}).meta({
   description: "An offset as a decimal string",
   example: "881204",
 });
@@ -24,12 +26,17 @@ export const Timestamp = z.number().int().meta({
 /** A count or size. These stay within the safe integer range, so they are JSON numbers. */
 export const Count = z.number().int().min(0);
 
-export const TopicName = z.string().min(1).max(249).regex(/^[\w.-]+$/).meta({
+export const TopicName = z.string().min(1).max(249).regex(/^[\w.-]+$/, {
+  error: "Expected only letters (a-z, A-Z), digits, periods, hyphens and underscores",
+}).meta({
   description: "Topic name",
   example: "orders",
 });
 
 export const PartitionIndex = z.number().int().min(0).max(0x7fffffff).meta({ example: 0 });
+
+/** A partition number as the key of a JSON object. */
+export const PartitionKey = z.string().regex(/^\d{1,9}$/, { error: "Expected a partition number" });
 
 /** An integer query parameter. */
 export function queryInteger(min: number, max: number) {

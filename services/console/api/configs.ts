@@ -1,6 +1,7 @@
 /** Schemas for topic, broker, group, logger and client metrics configs: `/configs`. */
 import { z } from "zod";
 import { dryRunQuery, listOf, listQuery, planFields, QueryFlag, queryList } from "./common.ts";
+import { dataLossFields } from "./data_loss.ts";
 
 export const CONFIG_KINDS = [
   "topic",
@@ -40,6 +41,12 @@ export const Config = z.object({
   }),
   type: z.string().meta({ description: "Kafka config type", example: "LONG" }),
   documentation: z.string().nullable(),
+  validValues: z.array(z.string()).nullable().meta({
+    description: "The accepted values, or the accepted elements of a list; null if not enumerated",
+  }),
+  ignoredReason: z.string().nullable().meta({
+    description: "Why the config has no effect in Takhin; null if it has one",
+  }),
   inherited: z.object({
     name: z.string(),
     value: z.string().nullable(),
@@ -56,6 +63,13 @@ export const ConfigEntity = z.object({
   configs: z.array(Config),
 }).meta({ id: "ConfigEntity" });
 export type ConfigEntity = z.infer<typeof ConfigEntity>;
+
+export const ConfigEntityQuery = z.strictObject({
+  unset: QueryFlag.optional().meta({
+    description:
+      "For the cluster-wide broker defaults, also list the configs that can be set but are not",
+  }),
+});
 
 export const ConfigSearchQuery = z.strictObject({
   ...listQuery(["name"]),
@@ -96,6 +110,7 @@ export type ConfigChange = z.infer<typeof ConfigChange>;
 
 export const ConfigPlan = z.object({
   ...planFields,
+  ...dataLossFields,
   kind: ConfigKind,
   name: z.string(),
   changes: z.array(ConfigChange).meta({ description: "Unchanged configs are omitted" }),

@@ -7,7 +7,7 @@
  * matches `/history`.
  */
 import { z } from "zod";
-import { Offset, PartitionIndex } from "./common.ts";
+import { Offset, PartitionIndex, PartitionKey } from "./common.ts";
 import { Encoding, type Record } from "./records.ts";
 import { RecordFilter, Time } from "./searches.ts";
 
@@ -23,7 +23,7 @@ const Channel = z.string().max(1_000).regex(
 const RecordsFrom = z.union([
   z.enum(["newest", "oldest"]),
   z.strictObject({ time: Time }),
-  z.strictObject({ offsets: z.record(z.string().regex(/^\d{1,9}$/), Offset) }),
+  z.strictObject({ offsets: z.record(PartitionKey, Offset) }),
 ]);
 
 export const Subscribe = z.strictObject({

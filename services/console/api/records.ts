@@ -105,7 +105,7 @@ export type Record = z.infer<typeof Record>;
 
 /** A timestamp in a query parameter. */
 const QueryTime = z.union([
-  z.string().regex(/^\d{1,15}$/).transform(Number),
+  z.string().regex(/^\d{1,15}$/, { error: "Expected Unix time in milliseconds" }).transform(Number),
   z.iso.datetime({ offset: true }).transform((text) => Date.parse(text)),
 ]).meta({ example: "2026-01-01T00:00:00Z" });
 

@@ -18,6 +18,7 @@ import {
   UnavailablePartitions,
 } from "./common.ts";
 import { Config, ConfigChange, ConfigValues } from "./configs.ts";
+import { dataLossFields } from "./data_loss.ts";
 import { PartitionTiering, TopicTiering } from "./tiering.ts";
 
 export const TOPIC_SORTS = [
@@ -147,6 +148,7 @@ export type TopicPatch = z.infer<typeof TopicPatch>;
 
 export const TopicChanged = z.object({
   ...planFields,
+  ...dataLossFields,
   name: z.string(),
   partitions: z.object({ before: Count, after: Count }),
   configs: z.array(ConfigChange),
@@ -171,6 +173,7 @@ export type TopicUsage = z.infer<typeof TopicUsage>;
 
 export const TopicDeleted = z.object({
   ...planFields,
+  ...dataLossFields,
   name: z.string(),
   partitions: Count,
   unavailablePartitions: UnavailablePartitions,
@@ -190,6 +193,7 @@ export const PurgeTopicQuery = z.strictObject({
 
 export const TopicEmptied = z.object({
   ...planFields,
+  ...dataLossFields,
   name: z.string(),
   partitions: z.array(z.object({
     partition: PartitionIndex,

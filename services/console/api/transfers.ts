@@ -6,6 +6,7 @@ import {
   dryRunQuery,
   Offset,
   PartitionIndex,
+  PartitionKey,
   planFields,
   QueryFlag,
   queryList,
@@ -176,7 +177,7 @@ export const ImportStatus = ImportReport.extend({
 }).meta({ id: "ImportStatus" });
 export type ImportStatus = z.infer<typeof ImportStatus>;
 
-const Offsets = z.record(z.string().regex(/^\d{1,9}$/), Offset).meta({
+const Offsets = z.record(PartitionKey, Offset).meta({
   description: "Offsets by partition",
 });
 

@@ -2,7 +2,6 @@
  * REST API errors. Each has a Kafka error name, an HTTP status, and a message that says how to fix
  * it.
  */
-import type { z } from "zod";
 import { ReadDeniedError } from "../../host.ts";
 import { ConnectionError } from "../../../client/cluster.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
@@ -66,7 +65,6 @@ const REMEDIES: Partial<Record<ErrorName, string>> = {
   NON_EMPTY_GROUP: "Stop the group's consumers first.",
   GROUP_SUBSCRIBED_TO_TOPIC: "Stop the group's consumers first.",
   UNKNOWN_MEMBER_ID: "The group has active members; stop them first.",
-  INVALID_CONFIG: "Use GET /api/v1/configs to see each config's description and type.",
   TOPIC_DELETION_DISABLED: "Set delete.topic.enable=true on the nodes.",
   MESSAGE_TOO_LARGE: "Send less data per request, or increase the topic's max.message.bytes.",
   RECORD_LIST_TOO_LARGE: "Send fewer records per request.",
@@ -127,31 +125,4 @@ export function problemOrInternalError(
 
 export function errorBody({ errorName, message, field }: Problem): ApiError {
   return { error: { name: errorName, message, ...(field === undefined ? {} : { field }) } };
-}
-
-/** Returns the path of the invalid field. */
-function fieldOf(issue: z.core.$ZodIssue): string {
-  const path = issue.path.map(String);
-  return (issue.code === "unrecognized_keys" ? [...path, issue.keys[0]] : path).join(".");
-}
-
-function formatIssue(issue: z.core.$ZodIssue, validFields: readonly string[]): string {
-  if (/^Invalid input: .*received undefined$/.test(issue.message)) return "Required";
-  if (issue.code !== "unrecognized_keys") return issue.message;
-  if (issue.path.length > 0) return "Unknown field; see /api/v1/docs for the valid fields";
-  if (validFields.length === 0) return "Unknown field; this operation accepts no fields";
-  return `Unknown field; expected one of ${validFields.join(", ")}`;
-}
-
-/** Returns a 400 for the first validation issue. */
-export function invalidRequest(error: z.ZodError, validFields: readonly string[]): Problem {
-  const [issue] = error.issues;
-  const field = fieldOf(issue);
-  const message = formatIssue(issue, validFields);
-  return new Problem(
-    400,
-    "INVALID_REQUEST",
-    field === "" ? `${message}.` : `${field}: ${message}.`,
-    field || undefined,
-  );
 }

@@ -2,9 +2,10 @@
 import { z } from "zod";
 import { roleIncludes } from "../../host.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
+import { explainInvalid } from "../../http/invalid_input.ts";
 import type { ApiContext } from "./context.ts";
 import type { Operation } from "./operation.ts";
-import { invalidRequest, Problem } from "./problem.ts";
+import { Problem } from "./problem.ts";
 
 const EMPTY_OBJECT = z.strictObject({});
 
@@ -12,8 +13,8 @@ const EMPTY_OBJECT = z.strictObject({});
 export function validate<T extends z.ZodType>(schema: T, raw: unknown): z.output<T> {
   const parsed = schema.safeParse(raw);
   if (parsed.success) return parsed.data;
-  const validFields = schema instanceof z.ZodObject ? Object.keys(schema.shape) : [];
-  throw invalidRequest(parsed.error, validFields);
+  const { field, message } = explainInvalid(schema, raw);
+  throw new Problem(400, "INVALID_REQUEST", `${message}.`, field || undefined);
 }
 
 export interface RawInput {

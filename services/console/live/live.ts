@@ -1,5 +1,6 @@
 /** Manages the live WebSocket connections and their subscriptions. */
 import type { Caller, ExchangeContext, ServiceHost, ServiceSocket } from "../../host.ts";
+import { explainInvalid } from "../../http/invalid_input.ts";
 import { every, type Timer } from "../../../lib/async/clock.ts";
 import type { KafkaError } from "../../../protocol/errors.ts";
 import { LiveRequest, type Subscribe } from "../api/live.ts";
@@ -203,19 +204,5 @@ function parseRequest(data: unknown) {
   }
   const parsed = LiveRequest.safeParse(json);
   if (parsed.success) return parsed.data;
-  throw new RequestError(formatIssues(parsed.error.issues));
+  throw new RequestError(`${explainInvalid(LiveRequest, json).message}.`);
 }
-
-type Issue = { readonly path: readonly PropertyKey[]; readonly message: string };
-
-/** Describes the first issue. For a union, uses the alternative that matched most closely. */
-function formatIssues(issues: readonly Issue[]): string {
-  const [issue] = issues;
-  const alternatives = "errors" in issue ? issue.errors as Issue[][] : [];
-  const nearest = alternatives.toSorted((a, b) => depth(b) - depth(a))[0];
-  if (nearest?.length > 0) return formatIssues(nearest);
-  const field = issue.path.join(".");
-  return field === "" ? `${issue.message}.` : `${field}: ${issue.message}.`;
-}
-
-const depth = (issues: readonly Issue[]) => Math.max(...issues.map(({ path }) => path.length));

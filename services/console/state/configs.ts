@@ -6,7 +6,7 @@ import {
   requireNoError,
 } from "../../../client/cluster.ts";
 import type { ServiceHost } from "../../host.ts";
-import type { BrokerConfig } from "../../../config/broker_config.ts";
+import { type BrokerConfig, brokerConfigKey } from "../../../config/broker_config.ts";
 import { DEAD_LETTER_TOPIC_CONFIGS } from "../../../config/dead_letter_configs.ts";
 import type { ConfigKey, ConfigKeys } from "../../../config/define.ts";
 import { groupConfigKey, storedGroupConfigText } from "../../../config/group_config.ts";
@@ -14,10 +14,12 @@ import { GROUP_CONFIGS, type GroupConfigName } from "../../../config/group_confi
 import { CLEANUP_POLICY, findInternalTopic } from "../../../config/internal_topics.ts";
 import { defaultTopicValue, topicConfigKey } from "../../../config/topic/topic_config.ts";
 import type { TopicConfigName } from "../../../config/topic/topic_configs.ts";
+import { configUnit, isTimeUnit, TIME_UNIT_MS } from "../../../config/units.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
 import { ListConfigResources } from "../../../protocol/messages/74_list_config_resources.ts";
+import type { Notice } from "../api/common.ts";
 import type {
   Config,
   ConfigChange,
@@ -66,7 +68,7 @@ const SET = 0;
 const DELETE = 1;
 
 /** The entity name of the cluster-wide broker defaults. The Kafka protocol uses an empty name. */
-const ALL_BROKERS = "default";
+export const ALL_BROKERS = "default";
 
 const ENTITIES_PER_REQUEST = 50;
 
@@ -141,6 +143,35 @@ function inheritedConfig({ name, synonyms }: Described, entity: Entity, broker: 
   return next === undefined ? null : { name: next.name, value: next.value, source };
 }
 
+/** Returns the inherited value in the config's own unit, since `log.retention.ms` can inherit hours. */
+function inheritedValue({ name, inherited }: Config): string | null {
+  if (inherited === null || inherited.value === null) return null;
+  const [from, to] = [configUnit(inherited.name), configUnit(name)];
+  if (from === to || !isTimeUnit(from) || !isTimeUnit(to)) return inherited.value;
+  const value = Number(inherited.value);
+  return String(value < 0 ? value : value * TIME_UNIT_MS[from] / TIME_UNIT_MS[to]);
+}
+
+const DECLARATIONS: Partial<Record<ConfigKind, (name: string) => ConfigKey | undefined>> = {
+  topic: topicConfigKey,
+  broker: brokerConfigKey,
+  group: groupConfigKey,
+};
+
+function declaredFields(key: ConfigKey | undefined): Pick<Config, "validValues" | "ignoredReason"> {
+  return { validValues: key?.in ? [...key.in] : null, ignoredReason: key?.unused ?? null };
+}
+
+/** Returns a warning for each of the values that has no effect. */
+export function ignoredConfigWarnings(kind: ConfigKind, values: Values): Notice[] {
+  return Object.entries(values).flatMap(([name, value]) => {
+    const reason = DECLARATIONS[kind]?.(name)?.unused;
+    if (value === null || reason === undefined) return [];
+    const message = `${name} has no effect. ${reason}`;
+    return [{ code: "ignoredConfig", message, remedy: null, values: { name, reason } }];
+  });
+}
+
 function toConfig(described: Described, entity: Entity, broker: BrokerConfig): Config {
   const { name, value, configSource, isSensitive, readOnly } = described;
   const source = SOURCES[configSource] ?? "default";
@@ -154,6 +185,7 @@ function toConfig(described: Described, entity: Entity, broker: BrokerConfig): C
     isReadOnly: readOnly,
     type: VALUE_TYPES[described.configType] ?? VALUE_TYPES[0],
     documentation: described.documentation || null,
+    ...declaredFields(DECLARATIONS[entity.kind]?.(name)),
     inherited: isSet && !isSensitive ? inheritedConfig(described, entity, broker) : null,
   };
 }
@@ -174,6 +206,7 @@ function unsetConfig(name: string, key: ConfigKey): Config {
     isReadOnly: false,
     type: key.type.toUpperCase(),
     documentation: key.doc,
+    ...declaredFields(key),
     inherited: null,
   };
 }
@@ -191,6 +224,36 @@ export async function describeConfigs(
     .map(([name, key]) => unsetConfig(name, key));
   return configs.map((each) => toConfig(each, entity, broker)).concat(unset)
     .sort((a, b) => a.name < b.name ? -1 : 1);
+}
+
+/**
+ * Returns the cluster-wide broker defaults, and the other configs that can be set for all brokers. For
+ * those, it returns the value that one broker has without its overrides.
+ */
+export async function describeClusterDefaults(
+  client: ClusterClient,
+  broker: BrokerConfig,
+): Promise<Config[]> {
+  const [{ id }] = await client.nodes();
+  const [set, ofBroker] = await Promise.all(
+    [ALL_BROKERS, String(id)].map((name) =>
+      describeConfigs(client, { kind: "broker", name }, broker)
+    ),
+  );
+  const unset = ofBroker
+    .filter(({ name }) => brokerConfigKey(name)?.update === "cluster-wide")
+    .filter(({ name }) => !set.some((each) => each.name === name))
+    .map((config): Config => {
+      if (!config.isSet) return config;
+      return {
+        ...config,
+        value: inheritedValue(config),
+        source: config.inherited?.source ?? "default",
+        isSet: false,
+        inherited: null,
+      };
+    });
+  return [...set, ...unset].sort((a, b) => a.name < b.name ? -1 : 1);
 }
 
 /**
@@ -287,7 +350,7 @@ function diffConfigs(
       return [{
         name,
         before,
-        after: inherited?.value ?? null,
+        after: inheritedValue(config),
         sourceAfter: inherited?.source ?? "default",
       }];
     }

@@ -2,6 +2,7 @@
  * Parses and validates request bodies. Unknown fields are ignored, and null is treated as absent.
  */
 import { z } from "zod";
+import { explainInvalid } from "../../http/invalid_input.ts";
 import { charsetOf, decodeText, TextEncodingError } from "../../../lib/text/text_encoding.ts";
 import { readBody } from "../../http/body.ts";
 import { invalidLevel, invalidMode, RegistryError } from "../core/errors.ts";
@@ -16,7 +17,7 @@ import { type ConfigChange, LEVELS, type Mode, MODES, POLICIES } from "../core/s
 
 const integer = z.union([
   z.number().int(),
-  z.string().regex(/^-?\d{1,10}$/).transform(Number),
+  z.string().regex(/^-?\d{1,10}$/, { error: "Expected an integer" }).transform(Number),
 ]);
 /** Scalars are coerced: 5 is accepted as "5", and "true" as true. */
 const string = z.union([z.string(), z.number(), z.boolean()]).transform(String);
@@ -144,8 +145,7 @@ async function read<T>(request: Request, schema: z.ZodType<T>): Promise<T> {
   }
   const result = schema.safeParse(json);
   if (result.success) return result.data;
-  const [{ path, message }] = result.error.issues;
-  throw new RegistryError(400, path.length === 0 ? message : `${path.join(".")}: ${message}`);
+  throw new RegistryError(400, explainInvalid(schema, json).message);
 }
 
 /** Throws `RegistryError`, like the other functions in this module. */

@@ -4,6 +4,7 @@ import { PAGE_LIMIT } from "../../api/common.ts";
 import {
   CONFIG_KINDS,
   ConfigEntity,
+  ConfigEntityQuery,
   ConfigKind,
   ConfigPatch,
   ConfigPatchQuery,
@@ -12,8 +13,16 @@ import {
   type FoundConfig,
   FoundConfigs,
 } from "../../api/configs.ts";
-import { allConfigs, changeConfigs, describeConfigs } from "../../state/configs.ts";
+import {
+  ALL_BROKERS,
+  allConfigs,
+  changeConfigs,
+  describeClusterDefaults,
+  describeConfigs,
+  ignoredConfigWarnings,
+} from "../../state/configs.ts";
 import { paginate } from "../../state/page.ts";
+import { configDataLoss } from "../../state/topics/config_data_loss.ts";
 import { operation } from "../operation.ts";
 
 const tag = "Configuration";
@@ -59,10 +68,13 @@ const read = operation({
   summary: "Describe the configs of a topic, broker, group or other entity",
   role: "view",
   params,
+  query: ConfigEntityQuery,
   response: ConfigEntity,
-  run: async ({ params }, { cluster, serviceHost }) => ({
+  run: async ({ params, query }, { cluster, serviceHost }) => ({
     ...params,
-    configs: await describeConfigs(cluster, params, serviceHost.config),
+    configs: query.unset && params.kind === "broker" && params.name === ALL_BROKERS
+      ? await describeClusterDefaults(cluster, serviceHost.config)
+      : await describeConfigs(cluster, params, serviceHost.config),
   }),
 });
 
@@ -76,18 +88,17 @@ const change = operation({
   query: ConfigPatchQuery,
   body: ConfigPatch,
   response: ConfigPlan,
-  run: async (
-    { params, query: { dryRun = false }, body: { configs } },
-    { cluster, serviceHost },
-  ) => ({
-    ...params,
-    dryRun,
-    warnings: [],
-    changes: await changeConfigs(cluster, params, configs, {
+  async run({ params, query: { dryRun = false }, body: { configs } }, context) {
+    const broker = context.serviceHost.config;
+    const changes = await changeConfigs(context.cluster, params, configs, { dryRun, broker });
+    return {
+      ...params,
       dryRun,
-      broker: serviceHost.config,
-    }),
-  }),
+      warnings: ignoredConfigWarnings(params.kind, configs),
+      changes,
+      dataLoss: dryRun ? await configDataLoss(context, params, changes) : null,
+    };
+  },
 });
 
 export const CONFIG_OPERATIONS = [search, read, change];

@@ -39,3 +39,21 @@ Deno.test("configs: a change can be previewed, applied, described and searched",
   assertEquals([missing.status, missing.body.error.name], [404, "BROKER_ID_NOT_REGISTERED"]);
   assertEquals((await api.request("PATCH", path, patch, "write")).status, 403);
 });
+
+Deno.test("configs: ignored configs are marked, and unset cluster defaults can be listed", async () => {
+  await using api = await ConsoleNode.start();
+  await api.request("PATCH", "/configs/broker/1", { configs: { "log.retention.bytes": "5" } });
+  const { configs } = (await api.request("GET", "/configs/broker/default?unset=true")).body;
+  const find = (key: string) => configs.find(({ name }: { name: string }) => name === key);
+  assertEquals([find("log.retention.bytes").value, find("log.retention.bytes").isSet], [
+    "-1",
+    false,
+  ]);
+  assertEquals(find("log.dirs"), undefined);
+  assertEquals(find("log.cleanup.policy").ignoredReason, null);
+  assertEquals(find("background.threads").ignoredReason, "Takhin has no such thread pool to size.");
+
+  const topic = { name: "orders", configs: { "compression.lz4.level": "3" } };
+  const { warnings } = (await api.request("POST", "/topics?dryRun=true", topic)).body;
+  assertEquals(warnings.map(({ code }: { code: string }) => code), ["ignoredConfig"]);
+});

@@ -9,6 +9,7 @@ import { DeleteTopics } from "../../../../protocol/messages/20_delete_topics.ts"
 import { DeleteRecords } from "../../../../protocol/messages/21_delete_records.ts";
 import { CreatePartitions } from "../../../../protocol/messages/37_create_partitions.ts";
 import type { Notice } from "../../api/common.ts";
+import type { DataLoss } from "../../api/data_loss.ts";
 import type {
   NewTopic,
   TopicChanged,
@@ -20,9 +21,11 @@ import type {
 } from "../../api/topics.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { getClusterState } from "../cluster_state.ts";
-import { alterConfigs, changeConfigs, describeConfigs } from "../configs.ts";
+import { alterConfigs, changeConfigs, describeConfigs, ignoredConfigWarnings } from "../configs.ts";
 import { reportedLag, topicLag } from "../groups/lag.ts";
 import { lowerBound } from "../partial.ts";
+import { configDataLoss } from "./config_data_loss.ts";
+import { dataLossOf, type PartitionLog, topicLogs } from "./data_loss.ts";
 import { describeProducers, type Producers } from "./producers.ts";
 import { requireAvailable, topicOffsets } from "./topic_offsets.ts";
 import { topicRows } from "./topic_rows.ts";
@@ -89,7 +92,7 @@ export async function createTopic(
   if (!dryRun) await waitForMetadata(serviceHost, () => serviceHost.topics.has(name));
   return {
     dryRun,
-    warnings: [],
+    warnings: ignoredConfigWarnings("topic", configs),
     name,
     id: dryRun ? null : topicId,
     partitions: created.numPartitions,
@@ -144,7 +147,8 @@ export async function changeTopic(
   }
   return {
     dryRun,
-    warnings: partitionsWarning(before, after),
+    warnings: [...partitionsWarning(before, after), ...ignoredConfigWarnings("topic", configs)],
+    dataLoss: dryRun ? await configDataLoss(context, entity, changes) : null,
     name,
     partitions: { before, after },
     configs: changes,
@@ -237,6 +241,23 @@ function usageWarnings(usage: TopicUsage): Notice[] {
   return warnings;
 }
 
+/** `before` returns the offset before which a partition's records are deleted. */
+async function previewDeletion(
+  context: CallerContext,
+  topic: TopicImage,
+  cause: "purge" | "delete",
+  policy: string | null,
+  before: (log: PartitionLog, partition: number) => number,
+): Promise<DataLoss[]> {
+  const [logs] = await topicLogs(context, [topic]);
+  const deletion = {
+    ...logs,
+    before: logs.partitions.map((log, partition) => log && before(log, partition)),
+    isEstimate: policy?.includes("compact") ?? true,
+  };
+  return [await dataLossOf(context, cause, [deletion])];
+}
+
 export async function deleteTopic(
   context: CallerContext,
   name: string,
@@ -245,7 +266,7 @@ export async function deleteTopic(
   const { serviceHost, caller, cluster } = context;
   const topic = requireTopic(context, name);
   const usedBy = await getTopicUsage(context, topic);
-  const [{ partitions, unavailablePartitions, records, bytes }] = await topicRows(
+  const [{ partitions, unavailablePartitions, records, bytes, cleanupPolicy }] = await topicRows(
     serviceHost,
     caller,
     [
@@ -271,6 +292,9 @@ export async function deleteTopic(
     records,
     bytes,
     usedBy,
+    dataLoss: dryRun
+      ? await previewDeletion(context, topic, "delete", cleanupPolicy, ({ end }) => end)
+      : null,
   };
 }
 
@@ -311,6 +335,8 @@ export async function purgeTopic(
   });
   const usedBy = await getTopicUsage(context, topic);
   if (!dryRun) await deleteRecords(context, topic, moves);
+  const purged = new Map(moves.map(({ partition, after }) => [partition, after]));
+  const before = ({ start }: PartitionLog, partition: number) => purged.get(partition) ?? start;
   return {
     dryRun,
     warnings: usageWarnings(usedBy),
@@ -322,6 +348,7 @@ export async function purgeTopic(
     })),
     records: moves.reduce((sum, { before, after }) => sum + after - before, 0),
     usedBy,
+    dataLoss: dryRun ? await previewDeletion(context, topic, "purge", policy, before) : null,
   };
 }
 

@@ -147,6 +147,7 @@ const CHINESE: Readonly<Record<string, Translation>> = {
   outsideLog: ({ partition, wanted, taken }) => ({
     message: `${partition} 中没有位移 ${wanted}，将使用 ${taken}。`,
   }),
+  ignoredConfig: ({ name, reason }) => ({ message: `${name} 不会生效。原因：${reason}` }),
   keysMove: ({ after }) => ({
     message: `分区数变为 ${after}，同一个键的新消息可能写入其他分区。`,
     remedy: "如果同键消息的顺序很重要，请先让消费者读完。",
