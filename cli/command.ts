@@ -17,6 +17,8 @@ export interface Command {
 
 /** A command that has not been loaded yet. */
 export interface CommandEntry extends Pick<Command, "name" | "summary"> {
+  /** Set if it cannot change a cluster. Any other command first names a cluster that was selected implicitly. */
+  readonly isReadOnly?: true;
   readonly load: () => Promise<Command>;
 }
 

@@ -19,11 +19,13 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "topic list",
     summary: "List topics",
+    isReadOnly: true,
     load: async () => (await import("./commands/topic.ts")).topicList,
   },
   {
     name: "topic describe",
     summary: "Show the partitions, leaders, ISR and configs of topics",
+    isReadOnly: true,
     load: async () => (await import("./commands/topic.ts")).topicDescribe,
   },
   {
@@ -44,6 +46,7 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "consume",
     summary: "Read records from a topic",
+    isReadOnly: true,
     load: async () => (await import("./commands/consume.ts")).consume,
   },
   {
@@ -54,26 +57,31 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "export",
     summary: "Export a topic's records as JSON Lines or CSV",
+    isReadOnly: true,
     load: async () => (await import("./commands/export.ts")).exportCommand,
   },
   {
     name: "group list",
     summary: "List consumer, share and streams groups",
+    isReadOnly: true,
     load: async () => (await import("./commands/group.ts")).groupList,
   },
   {
     name: "group describe",
     summary: "Show a group's state, offsets and lag",
+    isReadOnly: true,
     load: async () => (await import("./commands/group.ts")).groupDescribe,
   },
   {
     name: "group members",
     summary: "Show a group's members and their assignments or tasks",
+    isReadOnly: true,
     load: async () => (await import("./commands/group.ts")).groupMembers,
   },
   {
     name: "group configs",
     summary: "Show a group's configs",
+    isReadOnly: true,
     load: async () => (await import("./commands/group_config.ts")).groupShowConfigs,
   },
   {
@@ -104,11 +112,13 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "schema list",
     summary: "List the subjects in the schema registry",
+    isReadOnly: true,
     load: async () => (await import("./commands/schema.ts")).schemaList,
   },
   {
     name: "schema show",
     summary: "Print a schema",
+    isReadOnly: true,
     load: async () => (await import("./commands/schema.ts")).schemaShow,
   },
   {
@@ -119,6 +129,7 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "schema check",
     summary: "Check whether a schema is compatible with a subject",
+    isReadOnly: true,
     load: async () => (await import("./commands/schema.ts")).schemaCheck,
   },
   {
@@ -134,6 +145,7 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "user list",
     summary: "List SCRAM users",
+    isReadOnly: true,
     load: async () => (await import("./commands/user.ts")).userList,
   },
   {
@@ -149,6 +161,7 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "acl list",
     summary: "List ACLs",
+    isReadOnly: true,
     load: async () => (await import("./commands/acl.ts")).aclList,
   },
   {
@@ -169,6 +182,7 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "api-key list",
     summary: "List API keys and their roles",
+    isReadOnly: true,
     load: async () => (await import("./commands/api_key.ts")).apiKeyList,
   },
   {
@@ -179,11 +193,13 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "cluster status",
     summary: "Show nodes, the controller, and offline or under-replicated partitions",
+    isReadOnly: true,
     load: async () => (await import("./commands/cluster/status.ts")).clusterStatus,
   },
   {
     name: "cluster wait",
     summary: "Wait until nodes are in the ISR of all their partitions",
+    isReadOnly: true,
     load: async () => (await import("./commands/cluster/wait.ts")).clusterWait,
   },
   {
@@ -224,6 +240,7 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "snapshot create",
     summary: "Take a point-in-time snapshot of topics without stopping the broker",
+    isReadOnly: true,
     load: async () => (await import("./commands/snapshot.ts")).snapshotCreate,
   },
   {
@@ -254,6 +271,7 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "debug bundle",
     summary: "Collect a node's diagnostics into an archive",
+    isReadOnly: true,
     load: async () => (await import("./commands/debug_bundle.ts")).debugBundle,
   },
   {
@@ -280,6 +298,41 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
     name: "config list",
     summary: "List all configuration keys with their defaults and descriptions",
     load: async () => (await import("./commands/config.ts")).configList,
+  },
+  {
+    name: "profile create",
+    summary: "Save a cluster's address and credentials as a profile",
+    load: async () => (await import("./commands/profile.ts")).profileCreate,
+  },
+  {
+    name: "profile set",
+    summary: "Change a profile",
+    load: async () => (await import("./commands/profile.ts")).profileSet,
+  },
+  {
+    name: "profile use",
+    summary: "Select the profile that commands use by default",
+    load: async () => (await import("./commands/profile.ts")).profileUse,
+  },
+  {
+    name: "profile list",
+    summary: "List profiles",
+    load: async () => (await import("./commands/profile.ts")).profileList,
+  },
+  {
+    name: "profile current",
+    summary: "Print the name of the profile in effect",
+    load: async () => (await import("./commands/profile.ts")).profileCurrent,
+  },
+  {
+    name: "profile show",
+    summary: "Show a profile's properties, without its secrets",
+    load: async () => (await import("./commands/profile.ts")).profileShow,
+  },
+  {
+    name: "profile delete",
+    summary: "Delete a profile",
+    load: async () => (await import("./commands/profile.ts")).profileDelete,
   },
   {
     name: "version",

@@ -65,6 +65,13 @@ Deno.test("command line: the help of a command group lists only its subcommands"
 Deno.test("command line: a usage error prints one line and exits with 2", async () => {
   const cases: [args: string[], expected: string][] = [
     [["nonsense"], "unknown command nonsense"],
+    [["strat"], "did you mean `takhin start`?"],
+    [["topics", "lsit"], "did you mean `takhin topic list`?"],
+    [["topic", "rm", "t"], "did you mean `takhin topic delete`?"],
+    [["topic", "consume", "t"], "did you mean `takhin consume`?"],
+    [["list", "topics"], "did you mean `takhin topic list`?"],
+    [["constructor"], "unknown command constructor; run"],
+    [["--profile", "prod", "topic", "list"], "options go after the command"],
     [["version", "--nonsense"], "--nonsense"],
     [["topic", "create", "t", "-x"], "-x"],
     [["topic", "create"], "missing argument: topic name"],

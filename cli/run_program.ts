@@ -13,6 +13,7 @@ import {
   InputError,
   PROGRAM,
 } from "./command.ts";
+import { findCommand, unknownCommand } from "./find_command.ts";
 import { OutputClosedError, print, printError } from "./format/output.ts";
 
 function overview(commands: readonly CommandEntry[]): string {
@@ -30,19 +31,6 @@ function overview(commands: readonly CommandEntry[]): string {
       "Exit codes: 0 success, 1 failure, 2 invalid command line or configuration.",
     ].join("\n")
   }\n`;
-}
-
-/** Finds the command that the leading arguments name. */
-function findCommand(
-  commands: readonly CommandEntry[],
-  args: readonly string[],
-): { entry: CommandEntry; rest: string[] } | null {
-  for (const words of [2, 1]) {
-    const name = args.slice(0, words).join(" ");
-    const entry = commands.find((each) => each.name === name);
-    if (entry !== undefined) return { entry, rest: args.slice(words) };
-  }
-  return null;
 }
 
 /** Runs the command that the leading arguments name. Returns the exit code. */
@@ -79,19 +67,24 @@ async function runCommand(
       print(overview(group.length > 0 ? group : commands));
       return args.length === 0 ? ExitCode.USAGE : ExitCode.OK;
     }
-    throw new ArgumentError(
-      group.length > 0
-        ? `${args[0]} requires a subcommand: ` +
-          `${group.map(({ name }) => name.split(" ")[1]).join(", ")}`
-        : `unknown command ${args[0]}; run \`${PROGRAM} --help\` for a list of commands`,
-    );
+    throw new ArgumentError(unknownCommand(commands, args));
   }
   const command = await found.entry.load();
   if (wantsHelp) {
     print(formatHelp(command));
     return ExitCode.OK;
   }
-  return await command.run(readArguments(found.rest, command.options));
+  const parsed = readArguments(found.rest, command.options);
+  if (!("bootstrap-server" in command.options && "profile" in command.options)) {
+    return await command.run(parsed);
+  }
+  const { announceTarget, explainConnectionError } = await import("./connection/target.ts");
+  try {
+    if (!found.entry.isReadOnly) await announceTarget(parsed);
+    return await command.run(parsed);
+  } catch (error) {
+    throw error instanceof ConnectionError ? explainConnectionError(error, parsed) : error;
+  }
 }
 
 /** Formats an expected failure on one line, and an unexpected one with its stack trace. */

@@ -7,8 +7,9 @@ import { type Clock, systemClock, type Timer } from "../lib/async/clock.ts";
 import { SerialQueue } from "../lib/async/serial_queue.ts";
 import type { Connect, SessionSocket } from "../lib/net/sockets.ts";
 import { Writer } from "../protocol/codec/writer.ts";
+import { foreignResponse } from "../protocol/foreign_response.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../protocol/schema/schema.ts";
-import { ConnectionError } from "./connection_error.ts";
+import { ConnectionClosedError, ConnectionError } from "./connection_error.ts";
 import { decodeFrame, encodeFrame } from "./frames.ts";
 
 /** The maximum size of a response, in bytes. */
@@ -214,17 +215,23 @@ export class ClientConnection {
   private async readAll(): Promise<void> {
     const length = new Uint8Array(4);
     const view = new DataView(length.buffer);
+    const address = `${this.options.host}:${this.options.port}`;
+    let responseCount = 0;
     try {
       while (await this.fill(length)) {
         const size = view.getInt32(0);
         if (size < 4 || size > RESPONSE_BYTES_MAX) {
-          throw new ConnectionError(`invalid response size: ${size} bytes`);
+          const foreign = responseCount === 0 ? foreignResponse(size) : null;
+          throw new ConnectionError(
+            `${address} ${foreign ?? `sent an invalid response size: ${size} bytes`}`,
+          );
         }
         const frame = new Uint8Array(size);
         if (!await this.fill(frame)) break;
+        responseCount++;
         this.deliver(frame);
       }
-      throw new ConnectionError("the broker closed the connection");
+      throw new ConnectionClosedError(address, responseCount);
     } catch (error) {
       this.fail(error instanceof Error ? error : new Error(String(error)));
     }

@@ -24,7 +24,8 @@ export type {
   SchemaValidator,
   SubjectNameStrategy,
 } from "../protocol/records/schema_validator.ts";
-export { isInternalTopic, topicNameProblem } from "../storage/topic_partition.ts";
+export { isCoordinatorTopic as isInternalTopic } from "../config/internal_topics.ts";
+export { topicNameProblem } from "../protocol/topic_name.ts";
 export { type Caller, type Role, roleIncludes, ROLES } from "./host/caller.ts";
 export { ReadDeniedError } from "./host/read_denied.ts";
 export type * from "./host/reports.ts";

@@ -1,6 +1,7 @@
 /** Topic names, partition identifiers and partition directory names. */
 import type { Random } from "../lib/random.ts";
 import { randomUuidBytes } from "../lib/uuid.ts";
+import { TOPIC_NAME_LENGTH_MAX, topicNameProblem } from "../protocol/topic_name.ts";
 
 export interface TopicPartition {
   readonly topic: string;
@@ -58,21 +59,7 @@ export function parseFutureDirectoryName(name: string): TopicPartition | null {
   return partition === undefined ? null : parsePartitionDirectoryName(partition);
 }
 
-/** The longest topic name (`Topic.MAX_NAME_LENGTH`). */
-export const TOPIC_NAME_LENGTH_MAX = 249;
-
-/** Returns the reason that a topic name is invalid, or null if it is valid. */
-export function topicNameProblem(name: string): string | null {
-  if (name === "") return "the empty string is not allowed";
-  if (name === "." || name === "..") return "'.' or '..' is not allowed";
-  if (name.length > TOPIC_NAME_LENGTH_MAX) {
-    return `the length of '${name}' is longer than the max allowed length ${TOPIC_NAME_LENGTH_MAX}`;
-  }
-  if (!/^[a-zA-Z0-9._-]+$/.test(name)) {
-    return `'${name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'`;
-  }
-  return null;
-}
+export { TOPIC_NAME_LENGTH_MAX, topicNameProblem };
 
 /**
  * Returns a valid name unchanged, and shortens one that is too long for a topic. A request names a

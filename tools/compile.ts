@@ -120,8 +120,8 @@ async function verifyPrints(executable: string, args: string[], expected: string
 
 async function verifyRuns(executable: string): Promise<void> {
   await verifyPrints(executable, ["version"], `takhin ${project.version} `);
-  // This command loads all the native bindings.
-  await verifyPrints(executable, ["dump-log", "--help"], "Usage: takhin dump-log");
+  // Unlike `version`, this command loads the broker and its native bindings.
+  await verifyPrints(executable, ["config", "check", "--help"], "Usage: takhin config check");
 }
 
 /** Replaces `output` only if the new executable passes every check. */

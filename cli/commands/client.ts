@@ -1,8 +1,10 @@
 /** `client list`: shows the clients connected to a node and their metrics. */
 import type { ClientReport } from "../../services/host.ts";
-import { type HttpRequest, httpRequest } from "../../lib/net/http_client.ts";
+import { httpRequest } from "../../lib/net/http_client.ts";
+import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { type Command, ExitCode, InputError, JSON_OPTION, noArguments } from "../command.ts";
 import { HTTP_AUTH_OPTIONS, httpCredentials, httpUrl } from "../connection/http_credentials.ts";
+import { PROFILE_OPTION, selectedProfile } from "../connection/target.ts";
 import { printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
 
@@ -10,17 +12,30 @@ const DEFAULT_ADDRESS = "127.0.0.1:8080";
 
 const RESPONSE_MS_MAX = 10_000;
 
-async function fetchClients(address: string, credentials: HttpRequest): Promise<ClientReport[]> {
-  const url = `${httpUrl(address)}/clients`;
+async function fetchClients(args: Arguments): Promise<ClientReport[]> {
+  const flag = args.text("http");
+  const profile = await selectedProfile(args, flag === undefined);
+  // The default address would show the clients of another cluster.
+  if (flag === undefined && profile !== undefined && profile.http.url === undefined) {
+    throw new ArgumentError(
+      `profile ${profile.name} has no HTTP address; use --http, or add one with ` +
+        `\`takhin profile set ${profile.name} --http URL\``,
+    );
+  }
+  const url = `${httpUrl(flag ?? profile?.http.url ?? DEFAULT_ADDRESS)}/clients`;
+  const origin = flag === undefined && profile !== undefined ? ` from profile ${profile.name}` : "";
+  const credentials = httpCredentials(args, profile);
   try {
     const response = await httpRequest(url, { ...credentials, timeoutMs: RESPONSE_MS_MAX });
     if (response.ok) return await response.json();
-    throw new InputError(`${url} returned HTTP ${response.status}: ${await response.text()}`);
+    throw new InputError(
+      `${url}${origin} returned HTTP ${response.status}: ${await response.text()}`,
+    );
   } catch (error) {
     if (error instanceof InputError) throw error;
     const reason = error instanceof Error ? error.message : String(error);
     throw new InputError(
-      `request to ${url} failed (${reason}); set --http to the node's takhin.http.address`,
+      `request to ${url}${origin} failed (${reason}); set --http to the node's takhin.http.address`,
     );
   }
 }
@@ -38,6 +53,7 @@ export const clientList: Command = {
   options: {
     http: { value: "HOST:PORT", summary: `HTTP address of the node (default: ${DEFAULT_ADDRESS})` },
     ...HTTP_AUTH_OPTIONS,
+    profile: PROFILE_OPTION,
     json: JSON_OPTION,
   },
   notes: "Clients report latency and lag themselves (KIP-714). To subscribe to these metrics, " +
@@ -45,7 +61,7 @@ export const clientList: Command = {
     "--add-config interval.ms=60000,metrics='*'",
   async run(args) {
     noArguments(args);
-    const clients = await fetchClients(args.text("http") ?? DEFAULT_ADDRESS, httpCredentials(args));
+    const clients = await fetchClients(args);
     if (args.has("json")) {
       for (const client of clients) printLine(JSON.stringify(client));
       return ExitCode.OK;

@@ -15,6 +15,7 @@ import { CONFIG_OPTIONS, loadRawConfig } from "../config/options.ts";
 import { configValues } from "../config/sources.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { HTTP_AUTH_OPTIONS, httpCredentials, httpUrl } from "../connection/http_credentials.ts";
+import { selectedProfile } from "../connection/target.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { printError, printLine } from "../format/output.ts";
 
@@ -113,7 +114,7 @@ export const debugBundle: Command = {
     const config = new BrokerConfig(new Map(Object.entries(configValues(rawConfig))));
     const path = args.text("to") ?? defaultPath();
     if (systemFiles.exists(path)) throw new ArgumentError(`--to: ${path} already exists`);
-    const credentials = httpCredentials(args);
+    const credentials = httpCredentials(args, await selectedProfile(args, false));
     const isAnonymous = args.has("anonymize");
     const anonymizer = new Anonymizer();
     anonymizer.learn("host", [Deno.hostname()]);

@@ -27,6 +27,7 @@ import { verifySnapshot } from "../../storage/backup/verify.ts";
 import { type Command, ExitCode, onlyArgument, PROGRAM } from "../command.ts";
 import { CONFIG_OPTIONS, configFrom } from "../config/options.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
+import { DEFAULT_BOOTSTRAP_SERVERS } from "../connection/target.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { printError, printLine, withProgress } from "../format/output.ts";
 import { sizeText } from "../format/size.ts";
@@ -183,7 +184,7 @@ async function create(args: Arguments): Promise<number> {
         owner,
         directory,
       );
-    });
+    }, DEFAULT_BOOTSTRAP_SERVERS);
   }
   try {
     printError("The node is stopped; reading end offsets from its log directories.");

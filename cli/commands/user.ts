@@ -9,34 +9,11 @@ import {
   setPassword,
   type UserChange,
 } from "../../client/admin/scram_passwords.ts";
-import { ArgumentError } from "../../lib/text/args.ts";
 import type { ClientConfig } from "../connection/client_config.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments, onlyArgument } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { printLine } from "../format/output.ts";
-
-const PASSWORD_BYTES_MAX = 4096;
-
-/**
- * Reads the first line of a file or of standard input. Throws `ArgumentError` if it is empty or too
- * long.
- */
-async function readPassword(path: string | undefined): Promise<string> {
-  const source = path === undefined ? Deno.stdin : await Deno.open(path).catch((error) => {
-    throw new ArgumentError(`--password-file: ${error.message}`);
-  });
-  let text = "";
-  for await (const chunk of source.readable.pipeThrough(new TextDecoderStream())) {
-    text += chunk;
-    if (text.includes("\n") || text.length > PASSWORD_BYTES_MAX) break;
-  }
-  const [password] = text.split(/\r?\n/);
-  if (password !== "" && password.length <= PASSWORD_BYTES_MAX) return password;
-  throw new ArgumentError(
-    `expected a password of 1 to ${PASSWORD_BYTES_MAX} characters on the first line of ` +
-      "standard input or --password-file",
-  );
-}
+import { PASSWORD_FILE_OPTION, readPassword } from "../format/password.ts";
 
 function userChangeOptions({ security }: ClientConfig): UserChange {
   return { callerMechanism: security?.entries.get("sasl.mechanism")?.value.trim() };
@@ -72,10 +49,7 @@ export const userAdd: Command = {
   usage: "user add NAME [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
-    "password-file": {
-      value: "FILE",
-      summary: "File with the password on line 1 (default: standard input)",
-    },
+    "password-file": PASSWORD_FILE_OPTION,
   },
   async run(args) {
     const name = onlyArgument(args, "username");

@@ -17,6 +17,11 @@ export interface ConfigFile {
   readonly entries: readonly FileEntry[];
 }
 
+/** `path:line`, or only the path for an entry that is not in the file (line 0). */
+export function entryLocation(path: string, line = 0): string {
+  return line === 0 ? path : `${path}:${line}`;
+}
+
 /**
  * Reads the file that an option such as `--config` specifies. Throws `ConfigError` with the path
  * and line.

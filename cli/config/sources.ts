@@ -6,6 +6,7 @@ import { brokerConfigKey } from "../../config/broker_config.ts";
 import { canonicalValue, ConfigError } from "../../config/parse.ts";
 import { isUnknownSecurityKey } from "../../config/security_keys.ts";
 import { expandHome, NoHomeDirectoryError } from "../../lib/fs/home_directory.ts";
+import { CLIENT_VARIABLES } from "../connection/variables.ts";
 import { checkDuplicates } from "./duplicates.ts";
 import { isListenerVariable, keyOfVariable, LISTENER_KEYS } from "./environment.ts";
 import { readConfigFile } from "./file.ts";
@@ -57,7 +58,7 @@ export function collectConfig(sources: ConfigSources): RawConfig {
   });
   // Per-listener environment variables can only be resolved once all listener names are known.
   const variables = Object.entries(environment)
-    .filter(([name]) => name.startsWith(ENVIRONMENT_PREFIX));
+    .filter(([name]) => name.startsWith(ENVIRONMENT_PREFIX) && !CLIENT_VARIABLES.includes(name));
   const general = fromEnvironment(variables.filter(([name]) => !isListenerVariable(name)), []);
   const listeners = listenerValues([...file, ...general, ...flags], environment);
   const entries = [...file, ...fromEnvironment(variables, listeners), ...flags];

@@ -2,18 +2,15 @@
  * `--command-config FILE`: reads Kafka client properties, as Kafka's own tools do. Keys that have
  * no effect are accepted, unless they are security settings.
  */
-import { parseAddress } from "../../client/cluster.ts";
+import { parseAddress } from "../../client/address.ts";
 import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { CLIENT_SECURITY_KEYS, mentionsSecureProtocol } from "../../config/security_keys.ts";
-import {
-  type CompressionId,
-  compressionId,
-} from "../../protocol/records/compression/compression.ts";
+import { type CompressionId, compressionId } from "../../protocol/records/compression/codecs.ts";
 import { closestMatch } from "../../lib/text/spelling.ts";
 import { checkDuplicates } from "../config/duplicates.ts";
-import { type FileEntry, readConfigFile } from "../config/file.ts";
+import { type ConfigFile, entryLocation, type FileEntry, readConfigFile } from "../config/file.ts";
 
 /** The supported client properties. */
 export interface ClientConfig {
@@ -56,6 +53,9 @@ const SUPPORTED_KEYS: Readonly<Record<string, (value: string) => ClientConfig>> 
   "isolation.level": (value) => ({ readsCommitted: value.toLowerCase() === "read_committed" }),
 };
 
+/** The supported keys, apart from the security settings. */
+export const CLIENT_KEYS: readonly string[] = Object.keys(SUPPORTED_KEYS);
+
 const PROTOCOL = "security.protocol";
 
 /** Matches the keys that configure encryption or authentication. */
@@ -91,7 +91,11 @@ function unknownKeyProblem(
 
 /** Reads a client properties file. Throws `ConfigError` with the path, line and key. */
 export function readClientConfig(path: string, warn: (message: string) => void): ClientConfig {
-  const file = readConfigFile(path, "--command-config");
+  return parseClientConfig(readConfigFile(path, "--command-config"), warn);
+}
+
+/** Validates client properties. Throws like `readClientConfig`. */
+export function parseClientConfig(file: ConfigFile, warn: (message: string) => void): ClientConfig {
   checkDuplicates(file, warn);
   const entries = new Map(file.entries.map((entry) => [entry.key, entry]));
   const protocol = entries.get(PROTOCOL)?.value.trim().toUpperCase();
@@ -102,7 +106,7 @@ export function readClientConfig(path: string, warn: (message: string) => void):
     ? {}
     : { security: { path: file.path, entries: securityEntries } };
   for (const { key, value, line } of entries.values()) {
-    const location = `${file.path}:${line}: `;
+    const location = `${entryLocation(file.path, line)}: `;
     const fail = (problem: string): never => {
       throw new ConfigError(key, `${location}${key}: ${problem}`);
     };
@@ -121,7 +125,7 @@ export function readClientConfig(path: string, warn: (message: string) => void):
       }
       continue;
     }
-    const closest = closestMatch(key, [...Object.keys(SUPPORTED_KEYS), PROTOCOL]);
+    const closest = closestMatch(key, [...CLIENT_KEYS, PROTOCOL]);
     if (closest !== null) {
       warn(`${location}unknown key ${key} is ignored; did you mean ${closest}?`);
     }

@@ -9,6 +9,7 @@ import { systemRandom } from "../../lib/random.ts";
 import type { Connect } from "../../lib/net/sockets.ts";
 import { readClientSecurity } from "../../security/client_security.ts";
 import { secureConnect } from "../../security/secure_connect.ts";
+import { entryLocation } from "../config/file.ts";
 import type { SecurityEntries } from "./client_config.ts";
 
 const PROTOCOLS = ["SSL", "SASL_PLAINTEXT", "SASL_SSL"];
@@ -33,8 +34,7 @@ export async function createSecureConnect({ path, entries }: SecurityEntries): P
     return secureConnect(Deno.connect, security, systemRandom);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    const line = entries.get(error.key)?.line;
-    const location = line === undefined ? path : `${path}:${line}`;
+    const location = entryLocation(path, entries.get(error.key)?.line);
     throw new ConfigError(error.key, `${location}: ${error.message}`);
   }
 }

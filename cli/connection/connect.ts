@@ -3,23 +3,21 @@ import type { MonitoredCluster } from "../../client/availability.ts";
 import { BrokerMonitor } from "../../client/broker_monitor.ts";
 import { ClusterClient } from "../../client/cluster.ts";
 import type { Arguments, Options } from "../../lib/text/args.ts";
-import { type ClientConfig, readClientConfig } from "./client_config.ts";
-import { createSecureConnect } from "./client_security.ts";
-import { printError } from "../format/output.ts";
+import type { ClientConfig } from "./client_config.ts";
+import { PROFILE_OPTION, resolveTarget } from "./target.ts";
 
 export const CONNECT_OPTIONS = {
   "bootstrap-server": {
     value: "HOST:PORT",
     letter: "b",
-    summary: "Broker to connect to (default: 127.0.0.1:9092)",
+    summary: "Broker to connect to (default: profile or 127.0.0.1:9092)",
   },
   "command-config": {
     value: "FILE",
     summary: "Kafka client properties file, such as for TLS and SASL",
   },
+  profile: PROFILE_OPTION,
 } as const satisfies Options;
-
-const BOOTSTRAP_SERVERS = "127.0.0.1:9092";
 
 /** Creates clients for the cluster that the options specify, and exposes their configuration. */
 export interface ClusterOpener {
@@ -27,19 +25,18 @@ export interface ClusterOpener {
   readonly config: ClientConfig;
 }
 
-/** `--bootstrap-server` overrides the properties file, which overrides `bootstrapServers`. */
+/** See `TargetOptions` for `localServers`. */
 export async function clusterOpener(
   args: Arguments,
-  bootstrapServers = BOOTSTRAP_SERVERS,
+  localServers?: string,
 ): Promise<ClusterOpener> {
-  const file = args.text("command-config");
-  const config = file === undefined ? {} : readClientConfig(file, printError);
-  const connect = config.security && await createSecureConnect(config.security);
+  const { bootstrapServers, config } = await resolveTarget(args, { localServers });
+  const connect = config.security &&
+    await (await import("./client_security.ts")).createSecureConnect(config.security);
   const open = () =>
     new ClusterClient({
       connect,
-      bootstrapServers: args.text("bootstrap-server") ?? config.bootstrapServers ??
-        bootstrapServers,
+      bootstrapServers,
       clientId: config.clientId ?? "takhin-cli",
       requestTimeoutMs: config.requestTimeoutMs,
     });
@@ -60,9 +57,9 @@ export async function withMonitoredCluster<T>(
 export async function withCluster<T>(
   args: Arguments,
   run: (cluster: ClusterClient, config: ClientConfig) => Promise<T>,
-  bootstrapServers?: string,
+  localServers?: string,
 ): Promise<T> {
-  const { open, config } = await clusterOpener(args, bootstrapServers);
+  const { open, config } = await clusterOpener(args, localServers);
   const cluster = open();
   try {
     return await run(cluster, config);

@@ -1,6 +1,7 @@
 /** Credentials for commands that call a node's HTTP API. */
 import { ArgumentError, type Arguments, type Options } from "../../lib/text/args.ts";
 import type { HttpRequest } from "../../lib/net/http_client.ts";
+import type { Profile } from "../profiles/profile.ts";
 
 /** Enough for the metrics of a node with very many partitions. */
 const RESPONSE_BYTES_MAX = 256 * 1024 * 1024;
@@ -20,25 +21,37 @@ export const HTTP_AUTH_OPTIONS = {
 export const httpUrl = (address: string) =>
   /^https?:/.test(address) ? address : `http://${address}`;
 
-function readOption(args: Arguments, option: keyof typeof HTTP_AUTH_OPTIONS): string | null {
-  const path = args.text(option);
+/** Reads a small text file. Throws `ArgumentError`, prefixed with the option or key that names it. */
+export function readOptionFile(option: string, path: string): string {
   try {
-    return path === undefined ? null : Deno.readTextFileSync(path).trim();
+    return Deno.readTextFileSync(path).trim();
   } catch (error) {
-    throw new ArgumentError(`--${option}: ${(error as Error).message}`);
+    throw new ArgumentError(`${option}: ${(error as Error).message}`);
   }
 }
 
-/** The parts of a request that authenticate the command and the node to each other. */
-export function httpCredentials(args: Arguments): HttpRequest {
-  const key = readOption(args, "api-key-file");
+/** Returns the key in `--api-key-file`, if the option is set. */
+export function readApiKey(args: Arguments): string | undefined {
+  const path = args.text("api-key-file");
+  const key = path === undefined ? undefined : readOptionFile("--api-key-file", path);
   // The runtime's error for an invalid header would print the key.
-  if (key !== null && /[^\x21-\x7e]/.test(key)) {
+  if (key !== undefined && /[^\x21-\x7e]/.test(key)) {
     throw new ArgumentError("--api-key-file: the file must contain the key and nothing else");
   }
+  return key;
+}
+
+/**
+ * The parts of a request that authenticate the command and the node to each other. The options
+ * override the profile.
+ */
+export function httpCredentials(args: Arguments, profile?: Profile): HttpRequest {
+  const key = readApiKey(args) ?? profile?.http.apiKey;
+  const caFile = args.text("ca-file") ?? profile?.http.caFile;
+  const origin = caFile === args.text("ca-file") ? "--ca-file" : `profile ${profile?.name}`;
   return {
-    headers: key === null ? {} : { authorization: `Bearer ${key}` },
-    truststore: readOption(args, "ca-file"),
+    headers: key === undefined ? {} : { authorization: `Bearer ${key}` },
+    truststore: caFile === undefined ? null : readOptionFile(origin, caFile),
     bodyBytesMax: RESPONSE_BYTES_MAX,
   };
 }

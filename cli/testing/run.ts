@@ -1,4 +1,6 @@
 /** Runs the program inside the test process and captures its output. */
+import { EMPTY_CONFIG_HOME } from "../../tests/support/config_home.ts";
+import { CLIENT_VARIABLES } from "../connection/variables.ts";
 import { main } from "../mod.ts";
 
 export interface Run {
@@ -8,6 +10,8 @@ export interface Run {
 }
 
 export interface RunOptions {
+  /** Variables that `Deno.env.get` returns instead of the real ones. */
+  readonly environment?: Readonly<Record<string, string>>;
   /** Whether standard output and standard error act as a terminal. */
   readonly isTerminal?: boolean;
   /** Called with each chunk of standard output. If it throws, the write throws. */
@@ -41,11 +45,24 @@ function capture(
   };
 }
 
+/** Overrides variables in this test file only; parallel test files share the real environment. */
+export function overrideEnvironment(environment: RunOptions["environment"]): Disposable {
+  const overrides: Record<string, string> = {
+    ...Object.fromEntries(CLIENT_VARIABLES.map((name) => [name, ""])),
+    XDG_CONFIG_HOME: EMPTY_CONFIG_HOME,
+    ...environment,
+  };
+  const { get } = Deno.env;
+  Deno.env.get = (name) => overrides[name] ?? get(name);
+  return { [Symbol.dispose]: () => void (Deno.env.get = get) };
+}
+
 export function run(...args: string[]): Promise<Run> {
   return runWith({}, ...args);
 }
 
 export async function runWith(options: RunOptions, ...args: string[]): Promise<Run> {
+  using _ = overrideEnvironment(options.environment);
   const out = capture(Deno.stdout, options, options.onOutput ?? (() => {}));
   const err = capture(Deno.stderr, options, () => {});
   try {

@@ -16,6 +16,8 @@ export interface Option {
    * it contains FILE or DIR, `~` in the value expands to the home directory.
    */
   readonly value?: string;
+  /** The values that shell completion offers. The command validates the value itself. */
+  readonly choices?: readonly string[];
   /** The single-letter alias. */
   readonly letter?: string;
   /** The option can be repeated. */

@@ -2,6 +2,7 @@
 import type { Socket } from "../../lib/net/sockets.ts";
 import { decodeFrame, encodeFrame } from "../../peers/frames.ts";
 import { Writer } from "../../protocol/codec/writer.ts";
+import { foreignResponse } from "../../protocol/foreign_response.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { SaslTransport } from "./client_authentication.ts";
 
@@ -28,6 +29,8 @@ export class SocketTransport implements SaslTransport {
     }
     const length = new DataView((await this.read(4)).buffer).getInt32(0);
     if (length < 4 || length > RESPONSE_BYTES_MAX) {
+      const foreign = foreignResponse(length);
+      if (foreign !== null) throw new Error(`it ${foreign}`);
       throw new Error(`invalid response size during authentication: ${length} bytes`);
     }
     return decodeFrame(api, version, await this.read(length));
@@ -37,7 +40,11 @@ export class SocketTransport implements SaslTransport {
     const bytes = new Uint8Array(length);
     for (let at = 0; at < length;) {
       const read = await this.socket.read(bytes.subarray(at));
-      if (read === null) throw new Error("the server closed the connection during authentication");
+      if (read === null) {
+        const isFirstRequest = this.correlationId === 1;
+        const hint = isFirstRequest ? "; if its listener uses TLS, use SASL_SSL" : "";
+        throw new Error(`the server closed the connection during authentication${hint}`);
+      }
       at += read;
     }
     return bytes;

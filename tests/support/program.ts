@@ -1,10 +1,11 @@
 /**
  * Runs Takhin as users do: as a separate process with the permissions from `deno.json`. `TAKHIN_`
- * variables are removed from its environment.
+ * variables are removed from its environment, and it does not see the developer's profiles.
  *
  * Set `TEST_PROGRAM=PATH` to test a packaged build instead: the npm package's command, or the
  * output of `deno task bundle` or `deno task compile`.
  */
+import { EMPTY_CONFIG_HOME } from "./config_home.ts";
 
 const ROOT = decodeURIComponent(new URL("../../", import.meta.url).pathname);
 
@@ -39,7 +40,7 @@ function inheritedEnvironment(command: string): Record<string, string> {
   const inherited = Object.entries(Deno.env.toObject()).filter(([name]) =>
     !name.startsWith("TAKHIN_") && !(isCovered && name === COVERAGE_VARIABLE)
   );
-  return Object.fromEntries(inherited);
+  return { ...Object.fromEntries(inherited), XDG_CONFIG_HOME: EMPTY_CONFIG_HOME };
 }
 
 export interface ProgramOptions {

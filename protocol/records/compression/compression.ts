@@ -1,7 +1,4 @@
-/**
- * Record batch compression: Kafka's codec IDs and names, compression, and size-limited
- * decompression.
- */
+/** Record batch compression and size-limited decompression. */
 import { gunzipInto, gzip, GZIP_DEFAULT_LEVEL } from "../../../lib/compression/gzip.ts";
 import type { Implementation } from "../../../lib/compression/implementation.ts";
 import {
@@ -10,35 +7,14 @@ import {
   withOutputBuffer,
 } from "../../../lib/compression/output_buffer.ts";
 import { zstdCompress } from "../../../lib/compression/zstd.ts";
+import { Compression, type CompressionId, compressionName } from "./codecs.ts";
 import { DecompressError, DecompressLimitError } from "./error.ts";
 import { lz4CompressFrame, lz4DecompressFrame } from "./lz4_frames.ts";
 import { snappyCompressXerial, snappyDecompress } from "./snappy_xerial.ts";
 import { zstdDecompressFrames, zstdDecompressFramesAsync } from "./zstd_frames.ts";
 
+export * from "./codecs.ts";
 export { DecompressError, DecompressLimitError };
-
-/** The codec IDs stored in a batch's attributes. */
-export const Compression = { NONE: 0, GZIP: 1, SNAPPY: 2, LZ4: 3, ZSTD: 4 } as const;
-
-export type CompressionId = (typeof Compression)[keyof typeof Compression];
-
-const NAMES = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
-
-export type CompressionName = (typeof NAMES)[number];
-
-/** The largest valid codec ID. */
-export const MAX_COMPRESSION_ID = NAMES.length - 1;
-
-/** Returns the codec's name, as used in configs and tools. */
-export function compressionName(id: number): CompressionName {
-  return NAMES[id] ?? NAMES[0];
-}
-
-/** Returns the ID of a codec name, or undefined. */
-export function compressionId(name: string): CompressionId | undefined {
-  const id = NAMES.indexOf(name as CompressionName);
-  return id < 0 ? undefined : id as CompressionId;
-}
 
 /** Compression levels by codec, from topic configs such as `compression.gzip.level`. */
 export interface CompressionLevels {

@@ -92,7 +92,7 @@ async function checkAddonFailure(payload: Payload): Promise<void> {
       await Deno.writeTextFile(directory.join(fallback, "index.js"), "console.log(__filename);");
     }
   }
-  const { code, stdout, stderr } = await run([program, "dump-log", "--help"]);
+  const { code, stdout, stderr } = await run([program, "config", "check", "--help"]);
   requireSame(decode(stdout), "", "the modules that were loaded from outside of the payload");
   requireTrue(code === 2 && /\.node\b.*TMPDIR/s.test(stderr), `exit code ${code}: ${stderr}`);
 }

@@ -1,0 +1,67 @@
+/** Keeps commands quick to start, by limiting the modules that each one loads before it runs. */
+import { COMMAND_TABLE } from "../../cli/command_table.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { parseSourceFile } from "./import_graph.ts";
+
+const ROOT = new URL("../../", import.meta.url);
+
+const NODE_CODE = /^(?:broker|server|cluster|coordinator|raft|storage)\//;
+
+/** The commands that run a node, validate its configuration or read its files. */
+const NODE_COMMANDS =
+  /^(?:start|dump-log|log repair|cluster recover|debug bundle|(?:config|snapshot|remote) .*)$/;
+
+const NATIVE_PACKAGE = /^(?:@node-rs\/|@mongodb-js\/|lz4-napi$|snappy$)/;
+
+const MODULES_FOR_HELP_MAX = 25;
+
+/** Maps each module and package that `entry` loads to the chain of imports that leads to it. */
+function loadedBy(entry: string, { followsDynamic = false } = {}): Map<string, string> {
+  const chains = new Map([[entry, entry]]);
+  for (const [path, chain] of chains) {
+    if (!path.endsWith(".ts")) continue;
+    const text = Deno.readTextFileSync(new URL(path, ROOT));
+    const { imports } = parseSourceFile(
+      path,
+      followsDynamic ? text : text.replace(/\bimport\(/g, "("),
+    );
+    for (const { target, isTypeOnly } of imports) {
+      if (!isTypeOnly && !chains.has(target)) chains.set(target, `${chain} > ${target}`);
+    }
+  }
+  return chains;
+}
+
+function moduleOf(name: string): string {
+  const { load } = COMMAND_TABLE.find((entry) => entry.name === name)!;
+  return `cli/${/import\("\.\/(.+?)"\)/.exec(String(load))![1]}`;
+}
+
+function matching(chains: ReadonlyMap<string, string>, pattern: RegExp): string[] {
+  return [...chains].filter(([target]) => pattern.test(target)).map(([, chain]) => chain);
+}
+
+Deno.test("startup: client commands never import the node's code", () => {
+  const names = COMMAND_TABLE.map(({ name }) => name).filter((name) => !NODE_COMMANDS.test(name));
+  // Completion loads whichever command is being typed.
+  for (const path of new Set(names.filter((name) => name !== "completion").map(moduleOf))) {
+    assertEquals(matching(loadedBy(path, { followsDynamic: true }), NODE_CODE).slice(0, 1), []);
+  }
+});
+
+Deno.test("startup: the help and `version` load only a few modules", () => {
+  for (const path of ["cli/program.ts", moduleOf("version")]) {
+    const modules = [...loadedBy(path).keys()].filter((target) => target.endsWith(".ts"));
+    assert(modules.length <= MODULES_FOR_HELP_MAX, modules.join(", "));
+  }
+});
+
+Deno.test("startup: connecting loads no native library, and TLS and SASL only if needed", () => {
+  const connect = "cli/connection/connect.ts";
+  assertEquals(matching(loadedBy(connect, { followsDynamic: true }), NATIVE_PACKAGE), []);
+  assertEquals(matching(loadedBy(connect), /^(?:security|config\/broker)\//), []);
+});
+
+Deno.test("startup: `config check`, with which a new executable is verified, loads the native libraries", () => {
+  assert(matching(loadedBy(moduleOf("config check")), NATIVE_PACKAGE).length >= 4);
+});
