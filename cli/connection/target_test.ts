@@ -7,6 +7,9 @@ import { type Run, run, runWith } from "../testing/run.ts";
 
 type Environment = Readonly<Record<string, string>>;
 
+const OK = { code: 0, out: "", err: "" };
+const UNAUTHENTICATED = "as a SASL listener does to an unauthenticated client";
+
 /** An address on which nothing listens. */
 function closedAddress(): string {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
@@ -33,8 +36,6 @@ Deno.test("connection target: precedence, credentials and messages", async (t) =
   const password = await write("password", "admin-secret\n");
   await takhin({}, "profile", "create", "prod", "-b", address, ...login, password, "--use");
   await takhin({}, "profile", "create", "other", "-b", other);
-  const OK = { code: 0, out: "", err: "" };
-  const UNAUTHENTICATED = "as a SASL listener does to an unauthenticated client";
 
   await t.step("the current profile supplies the address and the credentials", async () => {
     assertEquals(await list({}), OK);
@@ -81,14 +82,6 @@ Deno.test("connection target: precedence, credentials and messages", async (t) =
     assertEquals([created.code, created.err], [0, `Using ${address} from profile prod.\n`]);
     const deleted = await takhin({}, "topic", "delete", "t", "--profile", "prod");
     assertEquals([deleted.code, deleted.err], [0, ""]);
-  });
-
-  await t.step("node configuration ignores the variables of client commands", async () => {
-    const { toObject } = Deno.env;
-    Deno.env.toObject = () => ({ TAKHIN_PROFILE: "prod", TAKHIN_BOOTSTRAP_SERVERS: other });
-    const shown = await run("config", "show", "--given", "--json")
-      .finally(() => Deno.env.toObject = toObject);
-    assertEquals(shown, OK);
   });
 });
 
@@ -141,4 +134,12 @@ Deno.test("connection errors: an HTTP port and a TLS listener are recognized", a
   );
   assertMatch(await list(http, "--command-config", sasl), /it is an HTTP port/);
   assertMatch(await list(tls, "--command-config", sasl), /if its listener uses TLS, use SASL_SSL/);
+});
+
+Deno.test("node configuration ignores the variables of client commands", async () => {
+  const { toObject } = Deno.env;
+  Deno.env.toObject = () => ({ TAKHIN_PROFILE: "prod", TAKHIN_BOOTSTRAP_SERVERS: "a:1" });
+  const shown = await run("config", "show", "--given", "--json")
+    .finally(() => Deno.env.toObject = toObject);
+  assertEquals(shown, { code: 0, out: "", err: "" });
 });
