@@ -4,6 +4,7 @@ import { createTopic, expectText, produce, type Scenarios } from "./steps.ts";
 
 const VIEWS = {
   "": "Busiest topics",
+  "brokers": "Controller quorum",
   "topics": "looks",
   "topics/looks": "hello",
   "topics/looks/partitions": "End offset",

@@ -40,17 +40,47 @@ export async function newPage(browser: Browser, options: PageOptions): Promise<P
   return await context.newPage();
 }
 
-export class ConsoleFixture implements AsyncDisposable {
+/** The browser pages of one console. */
+export abstract class PageFixture implements AsyncDisposable {
   /** Uncaught errors and CSP violations from all pages. Any entry fails the scenario. */
   readonly pageErrors: string[] = [];
   private readonly pages: Page[] = [];
 
+  constructor(private readonly browser: Browser) {}
+
+  /** The node that serves the console. */
+  abstract get node(): NodeProcess;
+  abstract get url(): string;
+  abstract [Symbol.asyncDispose](): Promise<void>;
+
+  /** Opens a view, such as `topics/orders`, in a fresh browser context. */
+  async page(view = "", options: PageOptions = {}): Promise<Page> {
+    const page = await newPage(this.browser, options);
+    page.on("pageerror", (error) => this.pageErrors.push(error.stack ?? error.message));
+    page.on("console", (message) => {
+      const text = message.text();
+      // Content Security Policy violations appear only in the browser's console.
+      if (text.includes("Content Security Policy")) this.pageErrors.push(text);
+    });
+    this.pages.push(page);
+    await page.goto(`${options.url ?? this.url}/#/${view}`);
+    return page;
+  }
+
+  async closePages(): Promise<void> {
+    for (const page of this.pages.splice(0)) await page.context().close();
+  }
+}
+
+export class ConsoleFixture extends PageFixture {
   private constructor(
-    private readonly browser: Browser,
+    browser: Browser,
     private readonly directory: TemporaryDirectory,
     private readonly settings: Readonly<Record<string, string>>,
     private running: NodeProcess,
-  ) {}
+  ) {
+    super(browser);
+  }
 
   static async open(browser: Browser, settings: Readonly<Record<string, string>> = {}) {
     const directory = await TemporaryDirectory.create();
@@ -79,24 +109,6 @@ export class ConsoleFixture implements AsyncDisposable {
     await whileDown();
     const settings = { ...this.settings, "takhin.http.address": address };
     this.running = await NodeProcess.start({ dataDirectory: this.directory.path, settings });
-  }
-
-  /** Opens a view, such as `topics/orders`, in a fresh browser context. */
-  async page(view = "", options: PageOptions = {}): Promise<Page> {
-    const page = await newPage(this.browser, options);
-    page.on("pageerror", (error) => this.pageErrors.push(error.stack ?? error.message));
-    page.on("console", (message) => {
-      const text = message.text();
-      // Content Security Policy violations appear only in the browser's console.
-      if (text.includes("Content Security Policy")) this.pageErrors.push(text);
-    });
-    this.pages.push(page);
-    await page.goto(`${options.url ?? this.url}/#/${view}`);
-    return page;
-  }
-
-  async closePages(): Promise<void> {
-    for (const page of this.pages.splice(0)) await page.context().close();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -5,7 +5,10 @@
  */
 import { findBrowser, openBrowser } from "./browser.ts";
 import { type Suite, SUITES } from "./scenarios.ts";
-import { ConsoleFixture } from "./console_fixture.ts";
+import { CLUSTER } from "./cluster.ts";
+import { ClusterFixture } from "./cluster_fixture.ts";
+import { ConsoleFixture, type PageFixture } from "./console_fixture.ts";
+import type { Scenarios } from "./steps.ts";
 
 /** A scenario's result. */
 export interface Outcome {
@@ -15,10 +18,10 @@ export interface Outcome {
   readonly failure: string | null;
 }
 
-async function runScenario(
+async function runScenario<F extends PageFixture>(
   name: string,
-  fixture: ConsoleFixture,
-  run: (fixture: ConsoleFixture) => Promise<void>,
+  fixture: F,
+  run: (fixture: F) => Promise<void>,
 ): Promise<Outcome> {
   const startedAt = performance.now();
   let failure: string | null = null;
@@ -35,17 +38,26 @@ async function runScenario(
   return { name, seconds: Math.round((performance.now() - startedAt) / 1000), failure };
 }
 
+async function runSuite<F extends PageFixture>(
+  suite: string,
+  open: () => Promise<F>,
+  scenarios: Scenarios<F>,
+): Promise<void> {
+  if (Deno.args.length > 0 && !Deno.args.includes(suite)) return;
+  await using fixture = await open();
+  for (const [name, run] of Object.entries(scenarios)) {
+    console.log(JSON.stringify(await runScenario(name, fixture, run)));
+  }
+}
+
 const path = findBrowser();
 if (path === null) throw new Error("Chromium not found; install it or set CHROMIUM to its path");
 const browser = await openBrowser(path);
 try {
   for (const [suite, { settings, scenarios }] of Object.entries<Suite>(SUITES)) {
-    if (Deno.args.length > 0 && !Deno.args.includes(suite)) continue;
-    await using fixture = await ConsoleFixture.open(browser, settings);
-    for (const [name, run] of Object.entries(scenarios)) {
-      console.log(JSON.stringify(await runScenario(name, fixture, run)));
-    }
+    await runSuite(suite, () => ConsoleFixture.open(browser, settings), scenarios);
   }
+  await runSuite("cluster", () => ClusterFixture.open(browser), CLUSTER);
 } finally {
   await browser.close();
 }

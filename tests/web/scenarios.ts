@@ -32,4 +32,5 @@ export const SUITES = {
   keys: { settings: { "takhin.http.auth": "required" }, scenarios: KEYS },
 } satisfies Record<string, Suite>;
 
-export type SuiteName = keyof typeof SUITES;
+/** The suite `cluster` is separate, because it needs three nodes. */
+export type SuiteName = keyof typeof SUITES | "cluster";

@@ -4,10 +4,10 @@
 import { Producer } from "../../client/producer/producer.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import type { Locator, Page } from "./browser.ts";
-import type { ConsoleFixture } from "./console_fixture.ts";
+import type { ConsoleFixture, PageFixture } from "./console_fixture.ts";
 
 /** Tests by name. */
-export type Scenarios = Readonly<Record<string, (fixture: ConsoleFixture) => Promise<void>>>;
+export type Scenarios<F = ConsoleFixture> = Readonly<Record<string, (fixture: F) => Promise<void>>>;
 
 export function button(scope: Page | Locator, name: string | RegExp): Locator {
   return scope.getByRole("button", { name, exact: typeof name === "string" });
@@ -42,7 +42,7 @@ export function row(page: Page, text: string | RegExp): Locator {
 
 /** Calls the API directly: a GET, or a POST if there is a body. */
 export async function api<T>(
-  fixture: ConsoleFixture,
+  fixture: PageFixture,
   path: string,
   body?: unknown,
   headers: Readonly<Record<string, string>> = {},
@@ -56,7 +56,7 @@ export async function api<T>(
 }
 
 export async function createTopic(
-  fixture: ConsoleFixture,
+  fixture: PageFixture,
   name: string,
   partitions = 1,
 ): Promise<void> {
@@ -66,7 +66,7 @@ export async function createTopic(
 
 /** Produces small, numbered records over the Kafka protocol. */
 export async function produceNumbered(
-  fixture: ConsoleFixture,
+  fixture: PageFixture,
   topic: string,
   count: number,
 ): Promise<void> {
@@ -85,7 +85,7 @@ export async function produceNumbered(
 
 /** Produces records through the API, and fails if it rejects them. */
 export async function produce(
-  fixture: ConsoleFixture,
+  fixture: PageFixture,
   topic: string,
   records: readonly object[],
 ): Promise<void> {

@@ -35,6 +35,17 @@ export const Node = z.object({
   }),
   partitionsLed: Count,
   replicas: Count,
+  preferredLeaders: Count.meta({ description: "Partitions in which it is the first replica" }),
+  electableLeaders: Count.meta({
+    description: "Partitions that it would take over in a preferred leader election",
+  }),
+  unavailableLeaders: Count.meta({
+    description:
+      "Partitions in `partitionsLed` that it cannot serve, because it is down or isolated",
+  }),
+  outOfSyncReplicas: Count.meta({
+    description: "Replicas outside the ISR, except new ones of a reassignment; all if it is down",
+  }),
   bytes: Count.nullable(),
   disks: z.array(Disk),
   metadataLag: Count.nullable().meta({
@@ -43,13 +54,23 @@ export const Node = z.object({
 }).meta({ id: "Node" });
 export type Node = z.infer<typeof Node>;
 
+export const Issue = Notice.extend({
+  severity: z.enum(["critical", "warning"]).meta({
+    description: "Critical if reads, writes or metadata changes fail",
+  }),
+  nodeIds: z.array(z.number().int()).meta({ description: "The nodes that cause it, if any" }),
+  since: Timestamp.nullable().meta({ description: "When this node first detected it" }),
+}).meta({ id: "Issue" });
+export type Issue = z.infer<typeof Issue>;
+
 export const Cluster = z.object({
   clusterId: z.string(),
   nodeId: z.number().int().meta({ description: "ID of the node that served this request" }),
   version: z.string().meta({ description: "Takhin version of that node" }),
   nodes: z.array(Node),
   topics: Count,
-  partitions: Count,
+  partitions: Count.meta({ description: "Excludes internal topics" }),
+  internalPartitions: Count,
   groups: Count.nullable(),
   unavailableCoordinators: UnavailableCoordinators,
   bytes: Count.nullable().meta({ description: "Total size of all replicas" }),
@@ -63,9 +84,23 @@ export const Cluster = z.object({
   problems: z.array(Notice.extend({
     nodeId: z.number().int().nullable().meta({ description: "Null for a cluster-wide problem" }),
     since: Timestamp.nullable().meta({ description: "When this node first detected the problem" }),
-  })).meta({ description: "Empty if the cluster is healthy" }),
+  })).meta({ description: "The problems as each node reports them" }),
+  issues: z.array(Issue).meta({
+    description: "The problems grouped by cause, and leader imbalance, with critical ones first. " +
+      "Partition counts include internal topics. See also `GET /stalls`",
+  }),
 }).meta({ id: "Cluster" });
 export type Cluster = z.infer<typeof Cluster>;
+
+export const Stalls = z.object({
+  issues: z.array(Issue).meta({ description: "The longest stalls of each kind" }),
+  omitted: Count.meta({ description: "Stalls that are not listed in `issues`" }),
+  isComplete: z.boolean().meta({
+    description: "False if there may be other stalls, for example because a coordinator or a " +
+      "consumed partition is unavailable",
+  }),
+}).meta({ id: "Stalls" });
+export type Stalls = z.infer<typeof Stalls>;
 
 export const Availability = z.object({
   hasController: z.boolean().meta({

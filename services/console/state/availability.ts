@@ -1,5 +1,5 @@
 /** Which brokers and partitions are unavailable now. Every open page polls this for its banner. */
-import type { Caller, IsolatedLeaders, ServiceHost } from "../../host.ts";
+import type { Caller, IsolatedLeaders, ServiceHost, TopicImage } from "../../host.ts";
 import { ascending } from "../../../client/availability.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
@@ -28,30 +28,17 @@ export async function withFencedBrokers<T extends { readonly missingNodes: reado
   return { ...report, missingNodes };
 }
 
-/** Without a quorum, no controller removes a dead leader from the metadata, so `leader >= 0` is not enough. */
-function* countUnavailable(
-  serviceHost: ServiceHost,
-  responding: ReadonlySet<number>,
-  isolated: IsolatedLeaders,
-  isVisible: (topic: string) => boolean,
-): Steps<number> {
-  let count = 0;
-  for (const { name, partitions } of serviceHost.topics.values()) {
-    yield;
-    const down = partitions.filter(({ leader }, index) =>
-      !responding.has(leader) || isolated.get(name)?.has(index)
-    ).length;
-    if (down > 0 && isVisible(name)) {
-      count += down;
-    }
-  }
-  return count;
+export interface Liveness {
+  readonly hasController: boolean;
+  /** The unfenced brokers that respond. */
+  readonly responding: ReadonlySet<number>;
+  /** The registered brokers that are fenced or do not respond, in ascending order. */
+  readonly down: readonly number[];
+  readonly isolated: IsolatedLeaders;
 }
 
-export async function getAvailability(
-  serviceHost: ServiceHost,
-  caller: Caller,
-): Promise<Availability> {
+/** Probes all brokers. It is never cached, and does not wait for a dead or hung broker. */
+export async function getLiveness(serviceHost: ServiceHost): Promise<Liveness> {
   const { nodes } = getClusterState(serviceHost);
   const [unfenced, fenced, problems, isolated, responded] = await Promise.all([
     nodes.client.nodes(),
@@ -67,14 +54,45 @@ export async function getAvailability(
   const unresponsive = unfenced.map(({ id }) => id).filter((id) => !responding.has(id));
   return {
     hasController: !problems.some(({ code }) => code === "noController"),
-    unavailableBrokers: ascending([...fenced, ...unresponsive]),
+    responding,
+    down: ascending([...fenced, ...unresponsive]),
+    isolated,
+  };
+}
+
+/** Without a quorum, no controller removes a dead leader from the metadata, so `leader >= 0` is not enough. */
+export function isUnavailable(
+  { responding, isolated }: Liveness,
+  { name, partitions }: TopicImage,
+  index: number,
+): boolean {
+  return !responding.has(partitions[index].leader) || (isolated.get(name)?.has(index) ?? false);
+}
+
+function* countUnavailable(
+  serviceHost: ServiceHost,
+  liveness: Liveness,
+  isVisible: (topic: string) => boolean,
+): Steps<number> {
+  let count = 0;
+  for (const topic of serviceHost.topics.values()) {
+    yield;
+    const down = topic.partitions.filter((_, i) => isUnavailable(liveness, topic, i)).length;
+    if (down > 0 && isVisible(topic.name)) count += down;
+  }
+  return count;
+}
+
+export async function getAvailability(
+  serviceHost: ServiceHost,
+  caller: Caller,
+): Promise<Availability> {
+  const liveness = await getLiveness(serviceHost);
+  return {
+    hasController: liveness.hasController,
+    unavailableBrokers: [...liveness.down],
     unavailablePartitionCount: await serviceHost.pacer.run(
-      countUnavailable(
-        serviceHost,
-        responding,
-        isolated,
-        serviceHost.describeFilter(caller, "TOPIC"),
-      ),
+      countUnavailable(serviceHost, liveness, serviceHost.describeFilter(caller, "TOPIC")),
     ),
   };
 }

@@ -16,7 +16,8 @@ import { Nodes } from "./nodes.ts";
 import { OffsetWatch } from "./groups/offset_watch.ts";
 import { RecordTimes } from "./groups/record_times.ts";
 import { RefreshingCache } from "./refreshing_cache.ts";
-import { type TopicOffsets, topicOffsets } from "./topics/topic_offsets.ts";
+import { endOffsetSums, type TopicOffsets, topicOffsets } from "./topics/topic_offsets.ts";
+import { TopicRates } from "./topics/topic_rates.ts";
 import { Rates, Trends } from "./trends.ts";
 
 export class ClusterState {
@@ -38,6 +39,7 @@ export class ClusterState {
   readonly trends: Trends;
   /** Growth rates of end offsets, by topic ID. */
   readonly rates: Rates;
+  readonly allRates: TopicRates;
   readonly identities: ProducerIdentities;
   /** The share groups whose dead letters this node is replaying. */
   readonly replayingGroups = new Set<string>();
@@ -90,6 +92,10 @@ export class ClusterState {
     this.times = new RecordTimes(nodes);
     this.trends = new Trends(clock);
     this.rates = new Rates(clock);
+    this.allRates = new TopicRates(
+      clock,
+      () => endOffsetSums(nodes, [...serviceHost.topics.values()]),
+    );
     this.identities = new ProducerIdentities(this.client);
   }
 

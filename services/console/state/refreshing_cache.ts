@@ -54,11 +54,6 @@ export class RefreshingCache<T> {
     return cached.value;
   }
 
-  /** When the cached value was loaded, on the monotonic clock. */
-  get loadedMs(): number {
-    return this.cached?.atMs ?? this.clock.monotonic();
-  }
-
   /** Like `get`, but resolves to null if no value is available within `ms`. */
   getWithTimeout(ms: number): Promise<T | null> {
     return awaitWithTimeout(this.clock, ms, this.get());

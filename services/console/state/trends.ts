@@ -61,11 +61,12 @@ export class Rates {
   constructor(private readonly clock: Clock) {}
 
   /**
-   * Records a cumulative total at time `atMs` and returns its growth per second, or null until
+   * Records a cumulative total and returns its growth per second, or null until
    * there is enough data.
    */
-  observe(key: string, total: number | null, atMs = this.clock.monotonic()): number | null {
+  observe(key: string, total: number | null): number | null {
     if (total === null) return null;
+    const atMs = this.clock.monotonic();
     const before = this.seen.get(key);
     if (before !== undefined && atMs - before.atMs < RATE_MS_MIN) return before.rate;
     const rate = before === undefined

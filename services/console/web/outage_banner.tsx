@@ -1,6 +1,7 @@
 import type { Availability } from "../api/cluster.ts";
 import { useReachable } from "./data/reachable.ts";
 import { useResource } from "./data/resource.ts";
+import { linkTo, useRoute } from "./router.ts";
 import { useUnavailableText } from "./text/unavailable.ts";
 import { Icon } from "./ui/icon.tsx";
 
@@ -9,6 +10,7 @@ const POLL_INTERVAL_MS = 5_000;
 /** The banner on every page while partitions are unavailable or there is no controller. */
 export function OutageBanner() {
   const text = useUnavailableText();
+  const [section] = useRoute().segments;
   const isReachable = useReachable();
   const { data } = useResource<Availability>("availability", { pollMs: POLL_INTERVAL_MS });
   if (data === undefined || !isReachable) return null;
@@ -22,7 +24,10 @@ export function OutageBanner() {
   return (
     <div className="banner" role="status">
       <Icon name="warning" />
-      {sentences.join(" ")}
+      <div>
+        {sentences.join(" ")}{" "}
+        {section !== "brokers" && <a href={linkTo(["brokers"])}>{text.viewBrokers}</a>}
+      </div>
     </div>
   );
 }

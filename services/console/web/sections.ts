@@ -8,6 +8,7 @@ import { lazyComponent } from "./ui/lazy_component.ts";
 
 export type SectionId =
   | "overview"
+  | "brokers"
   | "topics"
   | "groups"
   | "schemas"
@@ -31,6 +32,7 @@ function secondary(id: SectionId, name: keyof typeof import("./pages/secondary.t
 
 export const SECTIONS: readonly Section[] = [
   { id: "overview", Page: Overview },
+  { id: "brokers", Page: lazyComponent(() => import("./pages/brokers.tsx"), (m) => m.default) },
   { id: "topics", Page: Topics },
   { id: "groups", Page: Groups },
   secondary("schemas", "Schemas"),

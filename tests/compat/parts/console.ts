@@ -14,6 +14,7 @@ const SUITES: readonly SuiteName[] = [
   "restart",
   "proxy",
   "keys",
+  "cluster",
 ];
 
 /** The number of suites that run at small size. */

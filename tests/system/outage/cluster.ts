@@ -4,13 +4,11 @@ import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../../config/internal_topics.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { systemFiles } from "../../../lib/fs/files.ts";
-import { systemRandom } from "../../../lib/random.ts";
-import { planCluster } from "../../../server/local_cluster/cluster_plan.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
-import { NodeProcess } from "../../support/node_process.ts";
+import { launchThreeNodes } from "../../support/node_cluster.ts";
+import type { NodeProcess } from "../../support/node_process.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 export const RECORDS_PER_PARTITION = 10;
@@ -62,15 +60,7 @@ export class OutageCluster implements AsyncDisposable {
   }
 
   private async launch(common: Record<string, string>): Promise<void> {
-    const plan = planCluster(common, 3, { files: systemFiles, random: systemRandom });
-    using _ports = plan.reserved;
-    for (const { id, configs: settings } of plan.nodes) {
-      this.nodes.set(
-        id,
-        await NodeProcess.launch({ dataDirectory: settings["log.dirs"], settings }),
-      );
-    }
-    await Promise.all(this.nodes.values().map((node) => node.logged("takhin is ready")));
+    await launchThreeNodes(common, this.nodes);
     this.url = String((await this.nodes.get(1)!.logged("listening for HTTP")).address);
   }
 

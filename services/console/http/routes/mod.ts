@@ -2,6 +2,7 @@
 import type { Operation } from "../operation.ts";
 import { ACL_OPERATIONS } from "./acls.ts";
 import { createBatchOperation } from "./batch.ts";
+import { BROKER_OPERATIONS } from "./brokers.ts";
 import { CLUSTER_OPERATIONS } from "./cluster.ts";
 import { CONFIG_OPERATIONS } from "./configs.ts";
 import { GROUP_OPERATIONS } from "./groups.ts";
@@ -18,6 +19,7 @@ import { USER_OPERATIONS } from "./users.ts";
 const SINGLE: readonly Operation[] = [
   ...CLUSTER_OPERATIONS,
   ...OVERVIEW_OPERATIONS,
+  ...BROKER_OPERATIONS,
   ...TOPIC_OPERATIONS,
   ...RECORD_OPERATIONS,
   ...SEARCH_OPERATIONS,

@@ -1,9 +1,10 @@
 /** Routes for cluster health, throughput and connected clients. */
 import type { ClientReport } from "../../../host.ts";
 import { type Client, Clients, ClientsQuery } from "../../api/activity.ts";
-import { Availability, Cluster, History } from "../../api/cluster.ts";
+import { Availability, Cluster, History, Stalls } from "../../api/cluster.ts";
 import { PAGE_LIMIT } from "../../api/common.ts";
 import { getAvailability, withFencedBrokers } from "../../state/availability.ts";
+import { findStalls } from "../../state/health/stalls.ts";
 import { listPage } from "../../state/list_page.ts";
 import { clusterOverview } from "../../state/overview.ts";
 import { operation } from "../operation.ts";
@@ -15,7 +16,7 @@ const cluster = operation({
   summary: "Describe the cluster's nodes, disks, totals and problems",
   role: "view",
   response: Cluster,
-  run: (_, { serviceHost, caller, cluster }) => clusterOverview(serviceHost, caller, cluster),
+  run: (_, context) => clusterOverview(context),
 });
 
 const availability = operation({
@@ -26,6 +27,17 @@ const availability = operation({
   role: "view",
   response: Availability,
   run: (_, { serviceHost, caller }) => getAvailability(serviceHost, caller),
+});
+
+const stalls = operation({
+  method: "get",
+  path: "/stalls",
+  tag: "Cluster",
+  summary: "Find stalled consumer groups, and open transactions that block consumers",
+  description: "Groups without members and share groups never count as stalled.",
+  role: "view",
+  response: Stalls,
+  run: (_, context) => findStalls(context),
 });
 
 const history = operation({
@@ -81,4 +93,4 @@ const clients = operation({
   },
 });
 
-export const OVERVIEW_OPERATIONS = [cluster, availability, history, clients];
+export const OVERVIEW_OPERATIONS = [cluster, availability, stalls, history, clients];

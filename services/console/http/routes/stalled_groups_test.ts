@@ -10,6 +10,7 @@ import { waitUntil } from "../../../../lib/testing/wait.ts";
 import { commitOffsets } from "../../../../client/admin/group_offsets.ts";
 import { systemClock } from "../../../../lib/async/clock.ts";
 import { assertEquals } from "../../../../lib/testing/assert.ts";
+import type { Stalls } from "../../api/cluster.ts";
 import type { GroupDetails } from "../../api/groups.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
@@ -28,11 +29,12 @@ async function start() {
     (await details(id)).partitions.flatMap(({ problems }) => problems.map(({ code }) => code));
   const commit = (id: string, topic: string, offset: number) =>
     commitOffsets(client, id, [{ topic, partition: 0, offset }]);
+  const stalls = async (): Promise<Stalls> => (await api.request("GET", "/stalls")).body;
   const close = async () => {
     client.close();
     await api[Symbol.asyncDispose]();
   };
-  return { api, client, time, details, causes, commit, [Symbol.asyncDispose]: close };
+  return { api, client, time, details, causes, stalls, commit, [Symbol.asyncDispose]: close };
 }
 
 Deno.test("groups: a group is stalled only if its members leave old records unconsumed", async () => {
@@ -63,6 +65,8 @@ Deno.test("groups: a group is stalled only if its members leave old records unco
   const expected = { stuck: true, "catching-up": false, abandoned: false, quiet: false, new: null };
   assertEquals(await stalled(), expected);
   assertEquals([await causes("stuck"), await causes("catching-up")], [["noProgress"], []]);
+  const { issues, isComplete } = await node.stalls();
+  assertEquals([issues.map(({ values }) => values), isComplete], [[{ groupId: "stuck" }], true]);
   assertEquals((await details("stuck")).partitions[0].nextRecord, "1");
   const { lag, lagSeconds } = await details("new");
   assertEquals([lag, lagSeconds], [null, null]);
@@ -105,6 +109,10 @@ Deno.test("groups: an open transaction is reported with or without a committed o
     assertEquals(await causes(id), ["openTransaction"]);
     assertEquals((await details(id)).partitions[0].problems[0].values.transactionalId, "pay");
   }
+  const stalls = async () => (await node.stalls()).issues.map(({ code }) => code);
+  time.skewMs += 3 * MINUTE;
+  await waitUntil(async () => (await details("at-marker")).isStalled === true);
+  assertEquals(await stalls(), ["transactionBlocking"]);
   assertEquals((await api.request("DELETE", "/transactions/pay")).status, 200);
   await waitUntil(async () => (await causes("no-commit")).length === 0);
 });

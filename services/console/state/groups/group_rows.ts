@@ -118,10 +118,10 @@ export async function buildGroupRows(
 }
 
 /** Returns the rows of these groups with current values. */
-async function groupRows(
+export async function currentGroupRows(
   serviceHost: ServiceHost,
   groups: readonly ListedGroup[],
-): Promise<Group[]> {
+): Promise<GroupRows> {
   const state = getClusterState(serviceHost);
   const [committed, members] = await Promise.all([
     fetchCommittedOffsets(state.nodes, groups),
@@ -130,7 +130,7 @@ async function groupRows(
   const names = new Set([...committed.values()].flat().map(({ topic }) => topic));
   const consumed = [...names].flatMap((name) => serviceHost.topics.get(name) ?? []);
   const offsets = await topicOffsets(state.nodes, consumed);
-  return (await buildGroupRows(serviceHost, groups, { committed, members, offsets })).rows;
+  return await buildGroupRows(serviceHost, groups, { committed, members, offsets });
 }
 
 type Sort = typeof GROUP_SORTS[number];
@@ -218,7 +218,7 @@ export async function groupsPage(
   const order = options.order ?? (sort === "groupId" || sort === "state" ? "asc" : "desc");
   const { items, total, next } = await pacer.run(paginate(entries(), { order, limit, after }));
   return {
-    items: await groupRows(serviceHost, items),
+    items: (await currentGroupRows(serviceHost, items)).rows,
     total,
     next,
     unavailableCoordinators: ascending(unavailable),

@@ -138,3 +138,17 @@ export function countRecords({ beginnings, ends, unavailable }: TopicOffsets): n
 export function sumEndOffsets({ ends, unavailable }: TopicOffsets): number | null {
   return unavailable.length > 0 ? null : ends.reduce<number>((sum, end) => sum + end!, 0);
 }
+
+/** Like `sumEndOffsets` for many topics, by topic ID. Omits topics with an unavailable partition. */
+export async function endOffsetSums(
+  nodes: Nodes,
+  topics: readonly TopicImage[],
+): Promise<Map<string, number>> {
+  const found = await offsetsAt(nodes, topics, LATEST);
+  const sums = new Map<string, number>();
+  for (const { name, id } of topics) {
+    const ends = found.get(name)!;
+    if (!ends.includes(null)) sums.set(id, ends.reduce<number>((sum, end) => sum + end!, 0));
+  }
+  return sums;
+}

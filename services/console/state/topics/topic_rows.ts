@@ -213,6 +213,10 @@ async function sortValues(
       const sizes = await state.sizes.get();
       return (topic) => bytesOf(topic, sizes);
     }
+    case "recordsPerSecond": {
+      const rates = await state.allRates.get();
+      return ({ id }) => rates.get(id) ?? null;
+    }
     case "groups": {
       const consumers = await state.consumers.get();
       const consumersOf = visibleConsumers(consumers, serviceHost.describeFilter(caller, "GROUP"));
@@ -223,13 +227,6 @@ async function sortValues(
   const offsets = await state.offsets.get();
   const offsetsOf = (topic: TopicImage) => offsets.get(topic.name) ?? unknownOffsets(topic);
   if (sort === "records") return (topic) => countRecords(offsetsOf(topic));
-  if (sort === "recordsPerSecond") {
-    // Use the time when the offsets were loaded. With the current time, cached offsets would yield
-    // a rate of zero.
-    const { loadedMs } = state.offsets;
-    return (topic) =>
-      state.rates.observe(`all/${topic.id}`, sumEndOffsets(offsetsOf(topic)), loadedMs);
-  }
   const consumersOf = visibleConsumers(
     await state.consumers.get(),
     serviceHost.describeFilter(caller, "GROUP"),
@@ -304,5 +301,12 @@ export async function topicsPage(
   };
   const order = options.order ?? (sort === "name" ? "asc" : "desc");
   const { items, total, next } = await pacer.run(paginate(entries(), { order, limit, after }));
-  return { items: await topicRows(serviceHost, caller, items, { quick }), total, next };
+  const rows = await topicRows(serviceHost, caller, items, { quick });
+  if (sort === "recordsPerSecond") {
+    // A row's own rate covers another interval, so it would contradict the order.
+    for (const [i, row] of rows.entries()) {
+      row.recordsPerSecond = valueOf(items[i]) as number | null;
+    }
+  }
+  return { items: rows, total, next };
 }

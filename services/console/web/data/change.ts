@@ -76,9 +76,9 @@ export interface Plan<T> {
   readonly isCurrent: boolean;
 }
 
-/** Sends a dry run whenever `changes` changes. Pass null while the form is incomplete. */
-export function usePlan<T>(changes: readonly Change[] | null): Plan<T> {
-  const key = JSON.stringify(changes);
+/** Sends a dry run whenever `changes` or `revision` changes. Pass null while the form is incomplete. */
+export function usePlan<T>(changes: readonly Change[] | null, revision = 0): Plan<T> {
+  const key = JSON.stringify([changes, revision]);
   const [latest, setLatest] = useState<{ readonly key: string } & Omit<Plan<T>, "isCurrent">>({
     key: "",
     outcomes: null,

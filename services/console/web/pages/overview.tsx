@@ -1,17 +1,18 @@
 /** The overview page: cluster health first, then activity. */
-import type { Cluster, History } from "../../api/cluster.ts";
+import type { Cluster, History, Issue, Stalls } from "../../api/cluster.ts";
+import { useReloadOnOutage } from "../data/availability.ts";
 import { useResource } from "../data/resource.ts";
 import { bytes, count, rate } from "../format.ts";
 import { texts } from "../text.ts";
 import { useTotal } from "../text/unavailable.ts";
-import { useTime } from "../time.ts";
 import { Chart } from "../ui/chart.tsx";
 import { Icon } from "../ui/icon.tsx";
-import { ErrorNotice, ServerNotice } from "../ui/notice.tsx";
+import { ErrorNotice } from "../ui/notice.tsx";
 import { Page } from "../ui/page.tsx";
 import type { PlotData } from "../ui/plot.ts";
 import { GettingStarted } from "./overview/getting_started.tsx";
-import { nodeName, Nodes } from "./overview/nodes.tsx";
+import { Issues } from "./overview/issues.tsx";
+import { Nodes } from "./overview/nodes.tsx";
 import { TieredStorage } from "./overview/tiered_storage.tsx";
 import { BusyTopics, LaggingGroups } from "./overview/top_lists.tsx";
 
@@ -19,13 +20,15 @@ const useText = texts({
   overview: "Overview",
   healthy: "Cluster is healthy",
   problems: (n: number) => n === 1 ? "1 issue needs attention" : `${n} issues need attention`,
-  since: (time: string) => `since ${time}`,
-  nodePrefix: (name: string) => `${name}: `,
+  brokersHealthy: "Brokers are healthy",
+  moreStalls: (n: number) => `Stalled groups and open transactions not shown: ${count(n)}.`,
+  unchecked: "Not all consumer groups and transactions could be checked for stalls.",
   missingNodes: (ids: string) => `Throughput excludes brokers that are not reporting: ${ids}.`,
   version: (version: string) => `Takhin ${version}`,
   cluster: (id: string) => `Cluster ID ${id}`,
   topics: (n: number): string => n === 1 ? "topic" : "topics",
   partitions: (n: number): string => n === 1 ? "partition" : "partitions",
+  withInternal: (n: number) => `partitions (${count(n)} internal)`,
   groups: (n: number): string => n === 1 ? "consumer group" : "consumer groups",
   stored: "on disk",
   records: "records in/s",
@@ -39,13 +42,15 @@ const useText = texts({
   overview: "概览",
   healthy: "集群运行正常",
   problems: (n: number) => `有 ${n} 个问题需要处理`,
-  since: (time: string) => `自 ${time} 起`,
-  nodePrefix: (name: string) => `${name}：`,
+  brokersHealthy: "Broker 运行正常",
+  moreStalls: (n: number) => `另有 ${count(n)} 个停滞的消费组或未结束的事务未显示。`,
+  unchecked: "部分消费组和事务未能检查是否停滞。",
   missingNodes: (ids: string) => `吞吐量不含未上报数据的 Broker：${ids}。`,
   version: (version: string) => `Takhin ${version}`,
   cluster: (id: string) => `集群 ID ${id}`,
   topics: () => "主题",
   partitions: () => "分区",
+  withInternal: (n: number) => `分区（含 ${count(n)} 个内部分区）`,
   groups: () => "消费组",
   stored: "磁盘占用",
   records: "每秒写入消息数",
@@ -69,35 +74,36 @@ const ITEMS_PER_PERIOD = 2_500;
 const topListPollMs = ({ partitions, groups }: Cluster) =>
   POLL_INTERVAL_MS * Math.min(12, 1 + Math.floor((partitions + (groups ?? 0)) / ITEMS_PER_PERIOD));
 
-function Health({ cluster }: { readonly cluster: Cluster }) {
+interface HeadlineProps {
+  readonly issues: readonly Issue[];
+  /** Undefined while it is loading, and after an error. */
+  readonly stalls: Stalls | undefined;
+}
+
+/** The cluster counts as healthy only if its consumers are known not to be stalled. */
+function Headline({ issues, stalls }: HeadlineProps) {
   const text = useText();
-  const formatTime = useTime();
-  const { problems, nodes } = cluster;
-  if (problems.length === 0) return null;
-  const prefixOf = (id: number) =>
-    text.nodePrefix(nodeName(nodes.find((node) => node.id === id) ?? { id, isBroker: true }));
+  if (issues.length === 0) {
+    return (
+      <span className="headline good">
+        <Icon name="good" />
+        {stalls?.isComplete ? text.healthy : text.brokersHealthy}
+      </span>
+    );
+  }
+  const isCritical = issues.some(({ severity }) => severity === "critical");
   return (
-    <section className="stack-small" aria-label={text.problems(problems.length)}>
-      {problems.map((problem, i) => (
-        <ServerNotice
-          key={`${problem.code} ${problem.nodeId} ${i}`}
-          notice={problem}
-          subject={nodes.length > 1 && problem.nodeId !== null
-            ? prefixOf(problem.nodeId)
-            : undefined}
-        >
-          {problem.since !== null && (
-            <div className="muted number">{text.since(formatTime(problem.since, false))}</div>
-          )}
-        </ServerNotice>
-      ))}
-    </section>
+    <span className={`headline ${isCritical ? "bad" : "warn"}`}>
+      <Icon name="warning" />
+      {text.problems(issues.length + (stalls?.omitted ?? 0))}
+    </span>
   );
 }
 
 function Stats({ cluster, history }: { readonly cluster: Cluster; readonly history?: History }) {
   const text = useText();
   const total = useTotal();
+  const { partitions, internalPartitions } = cluster;
   const last = history?.samples.at(-1);
   const missing = history?.missingNodes ?? [];
   const recordsIn = last === undefined || (last.recordsIn === 0 && missing.length > 0)
@@ -107,7 +113,13 @@ function Stats({ cluster, history }: { readonly cluster: Cluster; readonly histo
     <section className="figures">
       <Stat value={total(recordsIn, missing, rate)} name={text.records} />
       <Stat value={count(cluster.topics)} name={text.topics(cluster.topics)} link="#/topics" />
-      <Stat value={count(cluster.partitions)} name={text.partitions(cluster.partitions)} />
+      <Stat
+        value={count(partitions + internalPartitions)}
+        name={internalPartitions > 0
+          ? text.withInternal(internalPartitions)
+          : text.partitions(partitions)}
+        link="#/brokers/partitions"
+      />
       <Stat
         value={total(cluster.groups, cluster.unavailableCoordinators)}
         name={text.groups(cluster.groups ?? 0)}
@@ -171,18 +183,18 @@ export default function Overview() {
     pollMs: POLL_INTERVAL_MS,
   });
   const { data: history } = useResource<History>("history", { pollMs: POLL_INTERVAL_MS });
-  const isHealthy = cluster?.problems.length === 0;
+  useReloadOnOutage(reload);
+  const consumers = useResource<Stalls>(cluster ? "stalls" : null, {
+    pollMs: cluster && topListPollMs(cluster),
+  });
+  const stalls = consumers.error === null ? consumers.data : undefined;
+  const issues = [...cluster?.issues ?? [], ...stalls?.issues ?? []];
+  // After an error, the cached response says nothing about the cluster's health.
+  const isKnown = cluster !== undefined && error === null;
   return (
     <Page
       name={text.overview}
-      title={cluster === undefined
-        ? text.overview
-        : (
-          <span className={`headline ${isHealthy ? "good" : "warn"}`}>
-            <Icon name={isHealthy ? "good" : "warning"} />
-            {isHealthy ? text.healthy : text.problems(cluster.problems.length)}
-          </span>
-        )}
+      title={isKnown ? <Headline issues={issues} stalls={stalls} /> : text.overview}
       summary={cluster && (
         <>
           <span>{text.version(cluster.version)}</span>
@@ -194,7 +206,13 @@ export default function Overview() {
         {error && <ErrorNotice error={error} onRetry={reload} />}
         {cluster && (
           <>
-            <Health cluster={cluster} />
+            <Issues issues={issues} nodes={cluster.nodes} />
+            {stalls && stalls.omitted > 0 && (
+              <p className="muted">{text.moreStalls(stalls.omitted)}</p>
+            )}
+            {issues.length === 0 && (consumers.error !== null || stalls?.isComplete === false) && (
+              <p className="muted">{text.unchecked}</p>
+            )}
             {cluster.topics === 0 && <GettingStarted />}
             <Stats cluster={cluster} history={history} />
             {history && history.samples.length > 1 && <Charts history={history} />}

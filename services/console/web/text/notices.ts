@@ -1,8 +1,10 @@
 /** Translations of server notices. Notices without a translation are shown in English. */
 import type { Notice } from "../../api/common.ts";
 import { useSettings } from "../settings.ts";
+import { CHINESE_ISSUES } from "./issues.ts";
+import { CHINESE_PLANS } from "./plans.ts";
 
-type Translation = (
+export type Translation = (
   values: Notice["values"],
   english: string,
 ) => { readonly message: string; readonly remedy?: string };
@@ -19,6 +21,8 @@ function causeOf(english: string): string {
 
 /** Keyed by notice code. */
 const CHINESE: Readonly<Record<string, Translation>> = {
+  ...CHINESE_ISSUES,
+  ...CHINESE_PLANS,
   recovering: () => ({
     message: "Broker 上次未正常关闭，正在恢复日志。",
     remedy: "请等待恢复完成。",
@@ -33,11 +37,11 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     remedy: "损坏的文件或离线的目录详见 Broker 日志。",
   }),
   diskFull: () => ({
-    message: "磁盘空间不足，详见下方的 Broker 列表。",
+    message: "磁盘空间不足。",
     remedy: "缩短大主题的保留时间，或将分区迁移到其他 Broker。",
   }),
   directoryOffline: () => ({
-    message: "有日志目录已离线，详见下方的 Broker 列表。",
+    message: "有日志目录已离线。",
     remedy: "腾出空间或修复磁盘，然后重启 Broker。",
   }),
   remoteStoreUnavailable: (_, english) => ({
@@ -76,26 +80,6 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     message: `${partitionCount(values)}的死信无法写入。${causeOf(english)}`,
     remedy:
       "请修复死信主题，或从共享组中移除 errors.deadletterqueue.topic.name。在此之前，该组会在在途窗口占满后停滞。",
-  }),
-  nodeAway: ({ id }) => ({
-    message: "该节点已离线。",
-    remedy: `请启动它；如已永久移除，请运行“takhin cluster unregister ${id}”。`,
-  }),
-  noController: () => ({
-    message: "没有活跃的 Controller。",
-    remedy: "请确保多数 Controller 正在运行且能互相连接。",
-  }),
-  withoutLeader: (values) => ({
-    message: `${partitionCount(values)}没有 Leader。`,
-    remedy: "请恢复这些分区 ISR 中的 Broker。",
-  }),
-  underMinIsr: (values) => ({
-    message: `${partitionCount(values)}的同步副本数少于 min.insync.replicas。`,
-    remedy: "请恢复相关 Broker；在此之前，acks=all 的写入会被拒绝。",
-  }),
-  underReplicated: (values) => ({
-    message: `${partitionCount(values)}存在未同步的副本。`,
-    remedy: "请恢复相关 Broker，或检查运行中 Broker 的磁盘和网络。",
   }),
   internalTopicUnsafe: () => ({
     message: "有内部主题的 cleanup.policy 不安全。Broker 已忽略该配置并请求修复。",

@@ -2,6 +2,7 @@ import { texts } from "../text.ts";
 
 export const useSectionText = texts({
   overview: "Overview",
+  brokers: "Brokers",
   topics: "Topics",
   groups: "Consumer groups",
   schemas: "Schemas",
@@ -12,6 +13,7 @@ export const useSectionText = texts({
   more: "More",
 }, {
   overview: "概览",
+  brokers: "Broker",
   topics: "主题",
   groups: "消费组",
   schemas: "Schema",

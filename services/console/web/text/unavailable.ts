@@ -34,6 +34,7 @@ export const useUnavailableText = texts({
   list: (ids: readonly number[]) => `This list is incomplete: no data from ${brokers(ids)}.`,
   usage: "Some brokers are unavailable, so there may be other consumers or producers.",
   reload: "Reload",
+  viewBrokers: "View brokers",
 }, {
   atLeast: (value: string) => `至少 ${value}`,
   unavailable: "不可用",
@@ -50,6 +51,7 @@ export const useUnavailableText = texts({
   list: (ids: readonly number[]) => `此列表不完整：缺少 Broker ${formatList(ids)} 的数据。`,
   usage: "部分 Broker 不可用，可能还有其他消费者或生产者。",
   reload: "重新加载",
+  viewBrokers: "查看 Broker",
 });
 
 /** Formats a total: "–" if it is null, and "at least 200" if any parts are `missing`. */

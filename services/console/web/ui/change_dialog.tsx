@@ -38,6 +38,8 @@ interface ChangeDialogProps<T extends Planned> {
   /** Renders the preview. */
   readonly children: (responses: readonly T[]) => ReactNode;
   readonly onDone: (responses: readonly T[]) => void;
+  /** Called if the server rejects a change. The dialog stays open and shows the error. */
+  readonly onFailed?: () => void;
   readonly onClose: () => void;
 }
 
@@ -69,7 +71,10 @@ export function ChangeDialog<T extends Planned>(props: ChangeDialogProps<T>) {
     try {
       const outcomes = await sendAll<T>(changes, { dryRun: false });
       if (outcomes.every(({ error }) => error === null)) onDone(responsesOf(outcomes));
-      else setFailed(outcomes);
+      else {
+        setFailed(outcomes);
+        props.onFailed?.();
+      }
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       setFailed([{ response: null, error }]);

@@ -1,6 +1,7 @@
 /** Line icons on a 16×16 grid. */
 const PATHS = {
   overview: "M2.5 9.5 5.5 6l3 3 5-5.5M2.5 13.5h11",
+  brokers: "M2.5 3h11v4h-11zM2.5 9h11v4h-11zM5 5h.01M5 11h.01",
   topics: "M3 4h10M3 8h6M12 8h1M3 12h2M8 12h5",
   groups:
     "M6 7.5a2 2 0 1 0 0-4 2 2 0 0 0 0 4ZM2.5 13c0-2 1.5-3.2 3.5-3.2S9.5 11 9.5 13M11 7.5a1.7 1.7 0 0 0 0-3.4M11.5 9.9c1.3.3 2 1.4 2 3.1",

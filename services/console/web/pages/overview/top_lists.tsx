@@ -13,6 +13,7 @@ import { useTotal, useUnavailableText } from "../../text/unavailable.ts";
 const useText = texts({
   busiest: "Busiest topics",
   perSecond: (n: string) => `${n} records/s`,
+  measuring: "Measuring traffic…",
   noTopics: "No topics yet.",
   mostLag: "Highest consumer lag",
   lag: (records: string) => pluralize(records, "record"),
@@ -21,6 +22,7 @@ const useText = texts({
 }, {
   busiest: "最繁忙的主题",
   perSecond: (n: string) => `${n} 条/秒`,
+  measuring: "正在测量流量…",
   noTopics: "暂无主题。",
   mostLag: "积压最多的消费组",
   lag: (records: string) => `${records} 条消息`,
@@ -35,6 +37,9 @@ interface TopProps {
   readonly pollMs: number;
 }
 
+const isPending = ({ recordsPerSecond, unavailablePartitions }: Topic) =>
+  recordsPerSecond === null && unavailablePartitions.length === 0;
+
 export function BusyTopics({ pollMs }: TopProps) {
   const text = useText();
   const [lacksRates, setLacksRates] = useState(false);
@@ -42,10 +47,11 @@ export function BusyTopics({ pollMs }: TopProps) {
     pollMs: lacksRates ? SECOND_SAMPLE_MS : pollMs,
   });
   useEffect(() => {
-    const isPending = ({ recordsPerSecond, unavailablePartitions }: Topic) =>
-      recordsPerSecond === null && unavailablePartitions.length === 0;
     setLacksRates(data?.items.some(isPending) ?? false);
   }, [data]);
+  // Until there are rates, the server's order is alphabetical.
+  const isMeasuring = data !== undefined && data.items.some(isPending) &&
+    data.items.every(({ recordsPerSecond }) => recordsPerSecond === null);
   return (
     <section className="card">
       <div className="card-head">
@@ -53,7 +59,8 @@ export function BusyTopics({ pollMs }: TopProps) {
         <a href={linkTo(["topics"], { sort: "recordsPerSecond" })}>{text.viewAll}</a>
       </div>
       <ul className="rows rows-five">
-        {data?.items.map(({ name, recordsPerSecond }) => (
+        {isMeasuring && <li className="muted">{text.measuring}</li>}
+        {!isMeasuring && data?.items.map(({ name, recordsPerSecond }) => (
           <li key={name}>
             <a className="clipped" href={linkTo(["topics", name])}>{name}</a>
             <span className="number muted">

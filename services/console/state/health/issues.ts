@@ -1,0 +1,200 @@
+/** Groups the symptoms that the nodes report by their cause, so that one fault is one issue. */
+import { ascending } from "../../../../client/availability.ts";
+import { pluralize } from "../../../../lib/text/pluralize.ts";
+import type { Cluster, Issue, Node } from "../../api/cluster.ts";
+import type { Affected, PartitionTotals } from "./partitions.ts";
+
+export type NodeProblem = Omit<Cluster["problems"][number], "since">;
+export type Finding = Omit<Issue, "since">;
+
+export interface Symptoms {
+  readonly nodes: readonly Node[];
+  readonly hasController: boolean;
+  readonly totals: PartitionTotals;
+  readonly problems: readonly NodeProblem[];
+}
+
+/** The share of its preferred partitions that a broker may leave to others. It is Kafka's default. */
+const IMBALANCE_RATIO_MAX = 0.1;
+
+/** These are derived from the partition totals, which cover the whole cluster. */
+const DERIVED_CODES = ["noController", "withoutLeader", "underReplicated", "underMinIsr"];
+const CRITICAL_CODES = ["directoryOffline", "replicasUnusable", "keyMissing", "leaderAwaitsStore"];
+
+const QUORUM_REMEDY = "Until a majority of the controllers is running and connected, leaders " +
+  "cannot fail over, and topics and configs cannot be changed.";
+
+const idsOf = (nodes: readonly Node[]): number[] => nodes.map(({ id }) => id);
+
+/** Such as `Broker 3 is` or `Brokers 2, 3 are`. */
+function subject(noun: string, ids: readonly number[], singular: string, plural: string): string {
+  return ids.length === 1
+    ? `${noun} ${ids[0]} ${singular}`
+    : `${noun}s ${ids.join(", ")} ${plural}`;
+}
+
+interface Effects extends Affected {
+  readonly underMinIsr: number;
+  readonly noController: number;
+}
+
+function withEffects(cause: string, effects: Partial<Effects>): string {
+  const { noController, unavailable, underReplicated, underMinIsr } = effects;
+  const parts = [
+    noController && "no active controller",
+    unavailable && pluralize(unavailable, "unavailable partition"),
+    underReplicated && pluralize(underReplicated, "under-replicated partition"),
+    underMinIsr && `${pluralize(underMinIsr, "partition")} below min.insync.replicas`,
+  ].filter(Boolean);
+  return parts.length === 0 ? `${cause}.` : `${cause}: ${parts.join(", ")}.`;
+}
+
+function outage(nodeIds: number[], effects: Effects): Finding {
+  const { noController, unavailable, underMinIsr } = effects;
+  const [them, id] = nodeIds.length === 1 ? ["it", nodeIds[0]] : ["them", "ID"];
+  return {
+    code: "brokersOffline",
+    severity: noController + unavailable + underMinIsr > 0 ? "critical" : "warning",
+    nodeIds,
+    message: withEffects(`${subject("Broker", nodeIds, "is", "are")} offline`, effects),
+    remedy: `Restart ${them}. ` +
+      (noController ? QUORUM_REMEDY : "To remove a broker permanently, drain it, then run " +
+        `"takhin cluster unregister ${id}".`),
+    values: { nodes: nodeIds.join(", "), ...effects },
+  };
+}
+
+function* replicationIssues(symptoms: Symptoms): Iterable<Finding> {
+  const { nodes, hasController, totals: { byOutage, byOtherCause, lagging }, problems } = symptoms;
+  const down = idsOf(nodes.filter(({ isBroker, state }) => isBroker && state !== "serving"));
+  const reported = problems.filter(({ code }) => code === "underMinIsr")
+    .reduce((sum, { values }) => sum + Number(values.partitions ?? 0), 0);
+  // Leaders report only a count, which is attributed to the outage as far as that explains it.
+  const underMinIsr = Math.min(reported, byOutage.underReplicated);
+  // A leader that cannot reach a controller stops serving, even if all its followers are up.
+  const isolated = hasController ? 0 : byOtherCause.unavailable;
+  if (down.length > 0) {
+    const unavailable = byOutage.unavailable + isolated;
+    yield outage(down, { ...byOutage, unavailable, underMinIsr, noController: +!hasController });
+  } else if (!hasController) {
+    yield {
+      code: "quorumLost",
+      severity: "critical",
+      nodeIds: [],
+      message: withEffects("There is no active controller", { unavailable: isolated }),
+      remedy: `Check the controllers and their network. ${QUORUM_REMEDY}`,
+      values: { unavailable: isolated },
+    };
+  }
+  if (hasController && byOtherCause.unavailable > 0) {
+    const { unavailable } = byOtherCause;
+    yield {
+      code: "partitionsUnavailable",
+      severity: "critical",
+      nodeIds: [],
+      message: `${pluralize(unavailable, "partition has", "partitions have")} no available leader.`,
+      remedy: "Check the log directories and the logs of the brokers that host the replicas.",
+      values: { unavailable },
+    };
+  }
+  if (byOtherCause.underReplicated > 0) {
+    const nodeIds = ascending(lagging);
+    const { underReplicated } = byOtherCause;
+    const effects = {
+      underReplicated,
+      underMinIsr: Math.min(reported - underMinIsr, underReplicated),
+    };
+    yield {
+      code: "replicasOutOfSync",
+      severity: effects.underMinIsr > 0 ? "critical" : "warning",
+      nodeIds,
+      message: withEffects(`${subject("Broker", nodeIds, "is", "are")} out of sync`, effects),
+      remedy: "A broker that was restarted catches up automatically. Otherwise, check its disks " +
+        "and network.",
+      values: { nodes: nodeIds.join(", "), ...effects },
+    };
+  }
+}
+
+function* controllerIssues({ nodes }: Symptoms): Iterable<Finding> {
+  const nodeIds = idsOf(nodes.filter(({ isBroker, state }) => !isBroker && state !== "serving"));
+  if (nodeIds.length === 0) return;
+  yield {
+    code: "controllersOffline",
+    severity: "warning",
+    nodeIds,
+    message: `${subject("Controller", nodeIds, "is", "are")} offline.`,
+    remedy: "Restart offline controllers, so that the quorum can survive another failure.",
+    values: { nodes: nodeIds.join(", ") },
+  };
+}
+
+/** An outage or a reassignment changes the balance anyway, so it is judged only without them. */
+function* balanceIssues({ nodes, hasController, totals }: Symptoms): Iterable<Finding> {
+  const brokers = nodes.filter(({ isBroker }) => isBroker);
+  const isSettled = brokers.every(({ state }) => state === "serving") && totals.reassigning === 0;
+  if (!hasController || !isSettled) return;
+  const displaced = brokers.filter(({ electableLeaders, preferredLeaders }) =>
+    electableLeaders > IMBALANCE_RATIO_MAX * preferredLeaders
+  );
+  if (displaced.length > 0) {
+    const nodeIds = idsOf(displaced);
+    const preferred = displaced.reduce((sum, each) => sum + each.preferredLeaders, 0);
+    const partitions = displaced.reduce((sum, each) => sum + each.electableLeaders, 0);
+    yield {
+      code: "leaderImbalance",
+      severity: "warning",
+      nodeIds,
+      message: `Leader imbalance: ${subject("broker", nodeIds, "does", "do")} not lead ` +
+        `${partitions} of ${nodeIds.length === 1 ? "its" : "their"} ` +
+        `${pluralize(preferred, "preferred partition")}.`,
+      remedy: "This is common after a restart. Elect the preferred leaders to spread the load.",
+      values: { nodes: nodeIds.join(", "), partitions, preferred },
+    };
+  }
+  const led = brokers.reduce((sum, { partitionsLed }) => sum + partitionsLed, 0);
+  const idle = idsOf(brokers.filter((each) => each.partitionsLed + each.preferredLeaders === 0));
+  if (idle.length > 0 && led >= brokers.length) {
+    yield {
+      code: "brokersIdle",
+      severity: "warning",
+      nodeIds: idle,
+      message: `${subject("Broker", idle, "leads", "lead")} no partitions.`,
+      remedy: "Rebalance to use a new broker. To remove a drained broker, stop it, then run " +
+        `"takhin cluster unregister ${idle.length === 1 ? idle[0] : "ID"}".`,
+      values: { nodes: idle.join(", ") },
+    };
+  }
+}
+
+/** Merges the problems that several nodes report in the same words. */
+function reportedIssues({ nodes, problems }: Symptoms): Finding[] {
+  const isExplained = ({ code, nodeId }: NodeProblem) =>
+    DERIVED_CODES.includes(code) ||
+    (code === "notServing" && nodes.some(({ id, state }) => id === nodeId && state === "fenced")) ||
+    (code === "replicasUnusable" &&
+      problems.some((each) => each.code === "directoryOffline" && each.nodeId === nodeId));
+  const groups = Map.groupBy(
+    problems.filter((problem) => !isExplained(problem)),
+    // A count of partitions covers one node only.
+    ({ code, message, nodeId, values }) =>
+      `${code} ${"partitions" in values || code === "replicasUnusable" ? nodeId : ""} ${message}`,
+  );
+  return Array.from(groups.values(), (group): Finding => {
+    const [{ code, message, remedy, values }] = group;
+    const nodeIds = ascending(group.flatMap(({ nodeId }) => nodeId ?? []));
+    const severity = CRITICAL_CODES.includes(code) ? "critical" : "warning";
+    return { code, severity, nodeIds, message, remedy, values };
+  });
+}
+
+/** Returns the issues, with the critical ones first. */
+export function findIssues(symptoms: Symptoms): Finding[] {
+  const rank = ({ severity }: Finding) => severity === "critical" ? 0 : 1;
+  return [
+    ...replicationIssues(symptoms),
+    ...controllerIssues(symptoms),
+    ...reportedIssues(symptoms),
+    ...balanceIssues(symptoms),
+  ].sort((a, b) => rank(a) - rank(b));
+}

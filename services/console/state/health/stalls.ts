@@ -1,0 +1,144 @@
+/** Finds stalled consumer groups, and open transactions that block consumers. */
+import { partitionName } from "../../../../client/admin/group_offsets.ts";
+import type { Steps } from "../../../../lib/async/pacer.ts";
+import type { Transaction } from "../../api/activity.ts";
+import type { Issue, Stalls } from "../../api/cluster.ts";
+import { STALLED_SECONDS } from "../../api/groups.ts";
+import type { CallerContext } from "../caller_context.ts";
+import { getClusterState } from "../cluster_state.ts";
+import type { GroupLags } from "../groups/group_lags.ts";
+import type { GroupListing, ListedGroup } from "../groups/group_offsets.ts";
+import { currentGroupRows } from "../groups/group_rows.ts";
+import { listTransactions } from "../transactions.ts";
+
+/** Only this many groups, those with the highest time lag, are inspected per request. */
+const INSPECTED_GROUPS_MAX = 20;
+
+/** The maximum number of listed issues of each kind, and of names in a message. */
+const LISTED_MAX = 3;
+
+/** A transaction counts after this time if an active group consumes its topics, and otherwise after `STALLED_SECONDS`. */
+const BLOCKING_MS_MIN = 30_000;
+
+const hasMembers = ({ state }: ListedGroup): boolean => state !== "Empty" && state !== "Dead";
+
+function nameList(names: readonly string[]): string {
+  return names.slice(0, LISTED_MAX).join(", ") + (names.length > LISTED_MAX ? ", …" : "");
+}
+
+/** A group can be stalled only if it has an old unconsumed record, which the cached lags show. */
+function* suspectsOf(
+  { byId }: GroupListing,
+  { byGroup }: GroupLags,
+  canDescribe: (groupId: string) => boolean,
+): Steps<ListedGroup[]> {
+  const suspects: { group: ListedGroup; seconds: number }[] = [];
+  for (const [groupId, { lag, seconds }] of byGroup) {
+    yield;
+    const group = byId.get(groupId);
+    if (!lag || (seconds !== null && seconds < STALLED_SECONDS) || group === undefined) continue;
+    if (group.type === "Share" || !hasMembers(group) || !canDescribe(groupId)) continue;
+    suspects.push({ group, seconds: seconds ?? 0 });
+  }
+  return suspects.sort((a, b) => b.seconds - a.seconds).map(({ group }) => group);
+}
+
+interface StalledGroup {
+  readonly groupId: string;
+  /** By `partitionName`. */
+  readonly partitions: readonly string[];
+}
+
+async function stalledGroups({ serviceHost, caller }: CallerContext) {
+  const state = getClusterState(serviceHost);
+  const [listing, lags] = await Promise.all([state.groups.get(), state.lags.get()]);
+  const suspects = await serviceHost.pacer.run(
+    suspectsOf(listing, lags, serviceHost.describeFilter(caller, "GROUP")),
+  );
+  const inspected = suspects.slice(0, INSPECTED_GROUPS_MAX);
+  const { rows, progress } = await currentGroupRows(serviceHost, inspected);
+  const stalled = rows.filter(({ isStalled }) => isStalled).map(({ groupId }): StalledGroup => ({
+    groupId,
+    partitions: [...progress.get(groupId)!].flatMap(([name, each]) => each.isStalled ? name : []),
+  }));
+  const isComplete = lags.isComplete && inspected.length === suspects.length &&
+    rows.every(({ isStalled }) => isStalled !== null);
+  return { stalled, isComplete };
+}
+
+async function blockingTransactions({ serviceHost, cluster }: CallerContext) {
+  const { transactions, unavailable } = await listTransactions(serviceHost, cluster, {
+    openMsMin: BLOCKING_MS_MIN,
+  });
+  const isComplete = unavailable.length === 0;
+  if (transactions.length === 0) return { blocking: [], isComplete };
+  const state = getClusterState(serviceHost);
+  const [{ byId }, { byTopic }] = await Promise.all([state.groups.get(), state.consumers.get()]);
+  const isConsumed = ({ topic }: { readonly topic: string }) =>
+    byTopic.get(topic)?.some(({ groupId }) => byId.has(groupId) && hasMembers(byId.get(groupId)!));
+  const blocking = transactions.map(({ transaction }) => transaction)
+    .filter(({ durationMs, topics }) =>
+      durationMs !== null && (durationMs >= STALLED_SECONDS * 1000 || topics.some(isConsumed))
+    )
+    .sort((a, b) => b.durationMs! - a.durationMs!);
+  return { blocking, isComplete };
+}
+
+function partitionsOf({ topics }: Transaction): string[] {
+  return topics.flatMap(({ topic, partitions }) =>
+    partitions.map((partition) => partitionName(topic, partition))
+  );
+}
+
+function transactionIssue(transaction: Transaction): Issue {
+  const { transactionalId, durationMs, startedAt } = transaction;
+  const seconds = Math.floor(durationMs! / 1000);
+  const time = seconds < STALLED_SECONDS ? `${seconds} s` : `${Math.floor(seconds / 60)} min`;
+  // The coordinator omits the topics that the caller may not describe.
+  const topics = nameList(transaction.topics.map(({ topic }) => topic));
+  return {
+    code: "transactionBlocking",
+    severity: "warning",
+    nodeIds: [],
+    message: `The transaction of "${transactionalId}" has been open for ${time}, and blocks ` +
+      `read_committed consumers${topics && ` of ${topics}`}.`,
+    remedy: "Wait until the producer ends the transaction or it times out, or abort it.",
+    values: { transactionalId, seconds, topics },
+    since: startedAt,
+  };
+}
+
+function groupIssue({ groupId }: StalledGroup): Issue {
+  return {
+    code: "groupStalled",
+    severity: "warning",
+    nodeIds: [],
+    message: `Consumer group "${groupId}" is stalled: it has members and records are waiting, ` +
+      "but a committed offset does not advance.",
+    remedy: "The group's page shows the stalled partitions and the cause.",
+    values: { groupId },
+    since: null,
+  };
+}
+
+export async function findStalls(context: CallerContext): Promise<Stalls> {
+  const [groups, transactions] = await Promise.all([
+    stalledGroups(context),
+    blockingTransactions(context),
+  ]);
+  const { blocking } = transactions;
+  // A group that waits only for an open transaction is a symptom of that transaction.
+  const blocked = new Set(blocking.flatMap(partitionsOf));
+  const stalled = groups.stalled.filter(({ partitions }) =>
+    partitions.some((name) => !blocked.has(name))
+  );
+  const issues = [
+    ...blocking.slice(0, LISTED_MAX).map(transactionIssue),
+    ...stalled.slice(0, LISTED_MAX).map(groupIssue),
+  ];
+  return {
+    issues,
+    omitted: blocking.length + stalled.length - issues.length,
+    isComplete: groups.isComplete && transactions.isComplete,
+  };
+}

@@ -1,0 +1,69 @@
+/** Chinese translations of the cluster's issues, keyed by notice code. */
+import type { Notice } from "../../api/common.ts";
+import { duration } from "../format.ts";
+import type { Translation } from "./notices.ts";
+
+const QUORUM_REMEDY =
+  "在多数 Controller 恢复运行并互相连接之前，Leader 无法故障转移，主题和配置也无法修改。";
+
+function withEffects(cause: string, values: Notice["values"]): string {
+  const { noController, unavailable, underReplicated, underMinIsr } = values;
+  const parts = [
+    noController && "没有活跃的 Controller",
+    unavailable && `${unavailable} 个分区不可用`,
+    underReplicated && `${underReplicated} 个分区副本不足`,
+    underMinIsr && `${underMinIsr} 个分区低于 min.insync.replicas`,
+  ].filter(Boolean);
+  return parts.length === 0 ? `${cause}。` : `${cause}：${parts.join("，")}。`;
+}
+
+function unregister({ nodes }: Notice["values"]): string {
+  return `“takhin cluster unregister ${String(nodes).includes(",") ? "ID" : nodes}”`;
+}
+
+export const CHINESE_ISSUES: Readonly<Record<string, Translation>> = {
+  brokersOffline: (values) => ({
+    message: withEffects(`Broker ${values.nodes} 已离线`, values),
+    remedy: "请重启离线的 Broker。" +
+      (values.noController
+        ? QUORUM_REMEDY
+        : `如需永久移除，请先迁出，再运行${unregister(values)}。`),
+  }),
+  quorumLost: (values) => ({
+    message: withEffects("没有活跃的 Controller", values),
+    remedy: `请检查 Controller 及其网络。${QUORUM_REMEDY}`,
+  }),
+  partitionsUnavailable: ({ unavailable }) => ({
+    message: `${unavailable} 个分区没有可用的 Leader。`,
+    remedy: "请检查副本所在 Broker 的日志目录和日志。",
+  }),
+  replicasOutOfSync: (values) => ({
+    message: withEffects(`Broker ${values.nodes} 未同步`, values),
+    remedy: "刚重启的 Broker 会自动追上；否则请检查其磁盘和网络。",
+  }),
+  controllersOffline: ({ nodes }) => ({
+    message: `Controller ${nodes} 已离线。`,
+    remedy: "请重启离线的 Controller，以便仲裁能承受下一次故障。",
+  }),
+  leaderImbalance: ({ nodes, partitions, preferred }) => ({
+    message:
+      `Leader 不均衡：Broker ${nodes} 是 ${preferred} 个分区的首选副本，但不是其中 ${partitions} 个的 Leader。`,
+    remedy: "这在重启后很常见。请选举首选 Leader 以分散负载。",
+  }),
+  brokersIdle: (values) => ({
+    message: `Broker ${values.nodes} 没有 Leader 分区。`,
+    remedy: `如是新 Broker，请重新均衡；如需移除已迁出的 Broker，请先停止它，再运行${
+      unregister(values)
+    }。`,
+  }),
+  groupStalled: ({ groupId }) => ({
+    message: `消费组“${groupId}”已停滞：有活跃成员和待消费的消息，但已提交位移没有前进。`,
+    remedy: "消费组页面会显示停滞的分区和原因。",
+  }),
+  transactionBlocking: ({ transactionalId, seconds, topics }) => ({
+    message: `“${transactionalId}”的事务已持续 ${duration(Number(seconds))}，阻塞了 ${
+      topics && `${topics} 的 `
+    }read_committed 消费者。`,
+    remedy: "请等待生产者结束事务或事务超时，也可以中止它。",
+  }),
+};
