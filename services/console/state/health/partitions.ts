@@ -130,7 +130,8 @@ export class PartitionTotals {
     const [preferred] = replicas;
     const counts = this.countsOf(preferred);
     counts.preferredLeaders++;
-    if (leader !== preferred && !outOfSync.includes(preferred) && !isReassigning(image)) {
+    const isElectable = state !== "unavailable" && !outOfSync.includes(preferred);
+    if (leader !== preferred && isElectable && !isReassigning(image)) {
       counts.electableLeaders++;
     }
   }
