@@ -24,7 +24,7 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   },
   {
     name: "topic describe",
-    summary: "Show the partitions, leaders, ISR and configs of topics",
+    summary: "Show the partitions, offsets, sizes and configs of topics",
     isReadOnly: true,
     load: async () => (await import("./commands/topic.ts")).topicDescribe,
   },

@@ -54,6 +54,8 @@ const UNKNOWN_TYPE = 0;
 export interface DescribeOptions {
   readonly withSynonyms: boolean;
   readonly withDocumentation: boolean;
+  /** Whether the request names the keys of the resource. Only then are unset internal group configs included. */
+  readonly hasKeys?: boolean;
   /** Entries shared by the resources of this request. */
   readonly shared: SharedEntries;
 }
@@ -179,7 +181,8 @@ function groupEntries(group: string, services: Services, options: DescribeOption
   const { image, config } = services;
   const overrides = configsOf(image, ConfigResourceType.GROUP, group);
   const defaults = options.shared.getOrCreate("groups", () => defaultGroupEntries(config, options));
-  const isListed = (name: string) => !groupConfigKey(name)!.internal || overrides.has(name);
+  const isListed = (name: string) =>
+    options.hasKeys || !groupConfigKey(name)!.internal || overrides.has(name);
   return GROUP_CONFIG_NAMES.filter(isListed).map((name) => {
     if (!overrides.has(name)) return defaults.get(name)!;
     const value = storedGroupConfigText(name, overrides, config);

@@ -29,9 +29,10 @@ function describe(
   { services }: RequestContext,
 ) {
   try {
-    const entries = describeResource(resourceType, resourceName, services, options);
     const keys = new Set(configurationKeys);
-    const configs = keys.size === 0 ? entries : entries.filter(({ name }) => keys.has(name!));
+    const hasKeys = keys.size > 0;
+    const entries = describeResource(resourceType, resourceName, services, { ...options, hasKeys });
+    const configs = hasKeys ? entries.filter(({ name }) => keys.has(name!)) : entries;
     return { errorCode: ErrorCode.NONE, errorMessage: "", resourceType, resourceName, configs };
   } catch (error) {
     if (!(error instanceof KafkaError)) {

@@ -20,6 +20,7 @@ import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts"
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { printLine } from "../format/output.ts";
+import { printResult } from "../format/result.ts";
 import { table } from "../format/table.ts";
 
 const RESOURCES = {
@@ -42,6 +43,7 @@ const ACL_OPTIONS = {
   prefix: { summary: "Match the resource name as a prefix (default: literal)" },
   deny: { summary: "Deny the operations, overriding allow ACLs (default: allow)" },
   host: { value: "ADDRESS", summary: "Client IP address to apply to (default: all)" },
+  json: JSON_OPTION,
 } as const;
 
 const OPERATIONS = Object.keys(AclOperation).slice(2) as OperationName[];
@@ -156,14 +158,19 @@ export const aclAdd: Command = {
   options: ACL_OPTIONS,
   notes: NOTES,
   run(args) {
-    const creations = aclsFrom(args).map(({ patternType, ...binding }) => ({
+    const acls = aclsFrom(args);
+    const creations = acls.map(({ patternType, ...binding }) => ({
       ...binding,
       resourcePatternType: patternType,
     }));
     return withCluster(args, async (cluster) => {
       const { results } = await cluster.request(CreateAcls, { creations });
       for (const { errorCode, errorMessage } of results) requireNoError(errorCode, errorMessage);
-      printLine(`Added ${pluralize(creations.length, "ACL")}.`);
+      printResult(
+        args,
+        { added: acls.map(columnsOf) },
+        `Added ${pluralize(creations.length, "ACL")}.`,
+      );
       return ExitCode.OK;
     });
   },
@@ -190,8 +197,13 @@ export const aclRemove: Command = {
       for (const { errorCode, errorMessage } of filterResults) {
         requireNoError(errorCode, errorMessage);
       }
-      const count = filterResults.flatMap(({ matchingAcls }) => matchingAcls).length;
-      printLine(`Removed ${pluralize(count, "ACL")}.`);
+      const removed = filterResults.flatMap(({ matchingAcls }) => matchingAcls);
+      for (const { errorCode, errorMessage } of removed) requireNoError(errorCode, errorMessage);
+      printResult(
+        args,
+        { removed: removed.map(columnsOf) },
+        `Removed ${pluralize(removed.length, "ACL")}.`,
+      );
       return ExitCode.OK;
     });
   },

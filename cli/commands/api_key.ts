@@ -29,6 +29,7 @@ import {
 } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { printError, printLine } from "../format/output.ts";
+import { printResult } from "../format/result.ts";
 import { table } from "../format/table.ts";
 
 /** The cluster-wide broker config resource. */
@@ -139,6 +140,7 @@ export const apiKeyCreate: Command = {
       value: "TIME",
       summary: "Expiration, such as 90d or an ISO 8601 time (default: never)",
     },
+    json: JSON_OPTION,
   },
   notes: "The key is printed only once. Send it as `Authorization: Bearer KEY`, as `X-API-Key: " +
     "KEY`, or\nas the password of HTTP Basic authentication.\n\nRoles:\n  view   Read " +
@@ -162,7 +164,8 @@ export const apiKeyCreate: Command = {
         throw new InputError(`API key ${name} already exists; revoke it first`);
       }
       await alter(cluster, name, SET, JSON.stringify(value));
-      printLine(key);
+      const { role, principal, created, expires } = value;
+      printResult(args, { name, key, role, principal, created, expires }, key);
       printError("Save this key now. The cluster stores only its hash and cannot show it again.");
       return ExitCode.OK;
     });
@@ -194,7 +197,7 @@ export const apiKeyRevoke: Command = {
   name: "api-key revoke",
   summary: "Revoke an API key immediately on all nodes",
   usage: "api-key revoke NAME [OPTION]...",
-  options: CONNECT_OPTIONS,
+  options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
   run(args) {
     const name = nameFrom(args);
     return withCluster(args, async (cluster) => {
@@ -202,7 +205,7 @@ export const apiKeyRevoke: Command = {
       // Stale metadata must never prevent a revocation.
       await alter(cluster, name, DELETE, null);
       if (!existed) throw new InputError(`API key ${redactSecrets(name)} not found`);
-      printLine(`Revoked API key ${name}.`);
+      printResult(args, { name, revoked: true }, `Revoked API key ${name}.`);
       return ExitCode.OK;
     });
   },

@@ -8,19 +8,23 @@ import { CONFIG_OPTIONS, loadRawConfig, runStartupChecks } from "../config/optio
 import { configValues, type Origin, originText, type RawConfig } from "../config/sources.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { printError, printLine } from "../format/output.ts";
+import { printResult } from "../format/result.ts";
 import { table } from "../format/table.ts";
 
 export const configCheck: Command = {
   name: "config check",
   summary: "Validate a configuration without starting a node",
-  usage: "config check [--config FILE] [--set KEY=VALUE]...",
-  options: CONFIG_OPTIONS,
+  usage: "config check [--config FILE] [--set KEY=VALUE]... [--json]",
+  options: { ...CONFIG_OPTIONS, json: JSON_OPTION },
   async run(args) {
     const rawConfig = loadRawConfig(args);
-    for (const { key, reason } of await runStartupChecks(rawConfig)) {
+    const ignored = (await runStartupChecks(rawConfig)).map(({ key, reason }) => ({ key, reason }));
+    for (const { key, reason } of ignored) {
       printError(`${key} has no effect: ${reason}`);
     }
-    printLine(
+    printResult(
+      args,
+      { isValid: true, keysSet: rawConfig.size, ignored },
       `The configuration is valid: ${pluralize(rawConfig.size, "key is", "keys are")} set.`,
     );
     return ExitCode.OK;

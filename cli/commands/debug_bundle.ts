@@ -10,14 +10,15 @@ import { Bundle, type Part } from "../debug_bundle/bundle.ts";
 import { directoryParts } from "../debug_bundle/directory_parts.ts";
 import { kafkaParts } from "../debug_bundle/kafka_parts.ts";
 import { machineParts } from "../debug_bundle/machine_parts.ts";
-import { type Command, ExitCode } from "../command.ts";
+import { type Command, ExitCode, JSON_OPTION } from "../command.ts";
 import { CONFIG_OPTIONS, loadRawConfig } from "../config/options.ts";
 import { configValues } from "../config/sources.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { HTTP_AUTH_OPTIONS, httpCredentials, httpUrl } from "../connection/http_credentials.ts";
 import { selectedProfile } from "../connection/target.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
-import { printError, printLine } from "../format/output.ts";
+import { printError } from "../format/output.ts";
+import { printResult } from "../format/result.ts";
 
 const MIB = 1024 * 1024;
 
@@ -103,6 +104,7 @@ export const debugBundle: Command = {
     ...CONFIG_OPTIONS,
     ...CONNECT_OPTIONS,
     ...HTTP_AUTH_OPTIONS,
+    json: JSON_OPTION,
   },
   notes:
     "Run this on the node's machine with the node's configuration. It also works if the node " +
@@ -145,7 +147,11 @@ export const debugBundle: Command = {
     for (const { name, incomplete } of bundle.reports) {
       if (incomplete !== null) printError(`${name} is incomplete: ${incomplete}`);
     }
-    printLine(`Wrote ${path} (${pluralize(bundle.reports.length, "part")}).`);
+    printResult(
+      args,
+      { path, parts: bundle.reports },
+      `Wrote ${path} (${pluralize(bundle.reports.length, "part")}).`,
+    );
     return ExitCode.OK;
   },
 };

@@ -39,6 +39,7 @@ export const exportCommand: Command = {
       value: "ENCODING",
       summary: "Value encoding: text, json, hex or base64 (default: auto)",
     },
+    json: { summary: "With --output: print the result as one JSON object" },
   },
   notes: [
     TIME_HELP,
@@ -61,6 +62,11 @@ export const exportCommand: Command = {
       keyFormat: choice(args, "key-as", ENCODING_CHOICES) ?? "auto",
       valueFormat: choice(args, "value-as", ENCODING_CHOICES) ?? "auto",
     } as const;
+    if (
+      args.has("json") && request.file === undefined && (request.format !== "jsonl" || request.bom)
+    ) {
+      throw new ArgumentError("--json requires --output if the export is not plain JSON Lines");
+    }
     const { exportTopic } = await import("../records/export_topic.ts");
     return await exportTopic(args, request);
   },

@@ -21,6 +21,7 @@ import {
   type GroupMember,
   listAvailableGroups,
 } from "../../client/admin/groups.ts";
+import { groupLags } from "../../client/admin/group_lags.ts";
 import { LATEST } from "../../client/consumer/reader.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -34,8 +35,10 @@ import {
   PROGRAM,
 } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster, withMonitoredCluster } from "../connection/connect.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
 import { printable } from "../../lib/text/printable.ts";
 import { printError, printLine } from "../format/output.ts";
+import { printJson, printResult, UNKNOWN } from "../format/result.ts";
 import { type Cell, table } from "../format/table.ts";
 import { printShareStatus, shareStatus, shareUnavailableError } from "./share_group.ts";
 
@@ -90,6 +93,8 @@ export const groupList: Command = {
     `STATE: ${GROUP_STATES.slice(0, 4).join(", ")},`,
     `  ${GROUP_STATES.slice(4).join(", ")}.`,
     `TYPE: ${GROUP_TYPES.join(", ")}. States and types are case-insensitive.`,
+    'LAG is the sum over the partitions that have an offset, "-" if there are none, or "unknown".',
+    "It omits topics that you may not describe.",
     "If a coordinator is unavailable, its groups are missing and the exit code is 1.",
   ].join("\n"),
   run(args) {
@@ -99,29 +104,34 @@ export const groupList: Command = {
       types: choicesFrom(args, "type", GROUP_TYPES),
     };
     return withMonitoredCluster(args, async (monitored) => {
-      const { groups, unavailableCoordinators: missing, isVerified } = await listAvailableGroups(
-        monitored.cluster,
-        filter,
-        monitored.monitor,
-      );
+      const listing = await listAvailableGroups(monitored.cluster, filter, monitored.monitor);
+      const { groups, unavailableCoordinators: missing, isVerified } = listing;
       if (!isVerified) await warnOfFencedBrokers(monitored);
       const errors = missing.length === 0 ? [] : [coordinatorsUnavailableError(missing)];
+      const { lags, problems } = await groupLags(monitored, listing);
       if (args.has("json")) {
-        for (const { groupId, type, protocolType, state } of groups) {
-          printLine(JSON.stringify({ group: groupId, type, protocolType, state }));
+        for (const { groupId: group, type, protocolType, state } of groups) {
+          const lag = lags.get(group) ?? null;
+          printJson({ group, type, protocolType, state, lag, isLagKnown: lags.has(group) });
         }
-        return reportIncomplete(errors);
+      } else {
+        printTable(
+          ["GROUP", "TYPE", "PROTOCOL", "STATE", "LAG"],
+          groups.map(({ groupId, type, protocolType, state }) => [
+            groupId,
+            type || null,
+            protocolType || null,
+            state || null,
+            lags.has(groupId) ? lags.get(groupId)! : UNKNOWN,
+          ]),
+        );
       }
-      printTable(
-        ["GROUP", "TYPE", "PROTOCOL", "STATE"],
-        groups.map(({ groupId, type, protocolType, state }) => [
-          groupId,
-          type || null,
-          protocolType || null,
-          state || null,
-        ]),
-      );
-      return reportIncomplete(errors);
+      const exitCode = reportIncomplete(errors);
+      if (lags.size < groups.length) {
+        const count = pluralize(groups.length - lags.size, "group");
+        printError(`The lag of ${count} is unknown: ${[...problems].join(", ")}.`);
+      }
+      return exitCode;
     });
   },
 };
@@ -372,7 +382,7 @@ export const groupDelete: Command = {
   name: "group delete",
   summary: "Delete empty groups and their offsets",
   usage: "group delete GROUP... [OPTION]...",
-  options: CONNECT_OPTIONS,
+  options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
   notes:
     "If a group cannot be deleted, the command continues with the others and exits with code 1.",
   run(args) {
@@ -382,7 +392,7 @@ export const groupDelete: Command = {
       for (const groupId of args.positional) {
         try {
           await deleteGroup(cluster, groupId);
-          printLine(`Deleted group ${groupId}.`);
+          printResult(args, { group: groupId, deleted: true }, `Deleted group ${groupId}.`);
         } catch (error) {
           if (!(error instanceof KafkaError)) throw error;
           printError(`${PROGRAM}: ${error.errorName}: ${groupId}: ${error.message}`);

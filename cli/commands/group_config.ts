@@ -1,9 +1,10 @@
 /** `group configs|alter`. */
-import { GROUP_RESOURCE, groupConfigs } from "../../client/admin/group_configs.ts";
+import { allGroupConfigs, GROUP_RESOURCE } from "../../client/admin/group_configs.ts";
 import { ArgumentError } from "../../lib/text/args.ts";
 import { type Command, ExitCode, JSON_OPTION, onlyArgument } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { printLine } from "../format/output.ts";
+import { printResult } from "../format/result.ts";
 import { table } from "../format/table.ts";
 import { alterConfigs } from "./topic.ts";
 
@@ -15,7 +16,7 @@ export const groupShowConfigs: Command = {
   run(args) {
     const groupId = onlyArgument(args, "group ID");
     return withCluster(args, async (cluster) => {
-      const configs = (await groupConfigs(cluster, groupId))
+      const configs = (await allGroupConfigs(cluster, groupId))
         .map(({ name, value, isSet }) => ({ name, value, source: isSet ? "group" : "default" }));
       if (args.has("json")) {
         for (const config of configs) printLine(JSON.stringify({ group: groupId, ...config }));
@@ -34,12 +35,18 @@ export const groupAlter: Command = {
   usage: "group alter GROUP [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
-    config: { value: "KEY=VALUE", letter: "c", repeated: true, summary: "Group config to set" },
+    config: {
+      value: "KEY=VALUE",
+      letter: "c",
+      repeated: true,
+      summary: "Group config to set; durations accept units",
+    },
     "delete-config": {
       value: "KEY",
       repeated: true,
       summary: "Group config to reset to its default",
     },
+    json: JSON_OPTION,
   },
   notes: "The group does not have to exist, so you can configure it before its first member joins.",
   run(args) {
@@ -48,8 +55,8 @@ export const groupAlter: Command = {
       throw new ArgumentError("nothing to alter; specify --config or --delete-config");
     }
     return withCluster(args, async (cluster) => {
-      await alterConfigs(cluster, GROUP_RESOURCE, groupId, args);
-      printLine(`Altered group ${groupId}.`);
+      const changes = await alterConfigs(cluster, GROUP_RESOURCE, groupId, args);
+      printResult(args, { group: groupId, ...changes }, `Altered group ${groupId}.`);
       return ExitCode.OK;
     });
   },

@@ -1,6 +1,8 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { DeleteGroups } from "../../protocol/messages/42_delete_groups.ts";
+import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";
+import { DescribeShareGroupOffsets } from "../../protocol/messages/90_describe_share_group_offsets.ts";
 import { FakeCluster, type FakeClusterOptions } from "../../client/testing/fake_groups.ts";
 import { lines, type Run, run } from "../testing/run.ts";
 
@@ -46,23 +48,56 @@ const GROUPS = () => ({
   },
 });
 
-Deno.test("group list: prints the type, protocol and state of the groups of all coordinators", async () => {
+Deno.test("group list: prints the type, protocol, state and lag of the groups of all coordinators", async () => {
   await using fixture = withGroups({
     brokerCount: 2,
+    topics: TOPICS,
     groups: {
       ...GROUPS(),
       simple: { protocolType: "", coordinator: 1 },
       shared: { type: "share", protocolType: "share", coordinator: 1 },
     },
   });
+  fixture.fake.brokers[1].on(DescribeShareGroupOffsets, () => ({
+    groups: [{
+      groupId: "shared",
+      topics: [{ partitions: [{ startOffset: 1, lag: 3 }, { startOffset: -1, lag: -1 }] }],
+    }],
+  }));
   const { code, out, err } = await fixture.group("list");
   assertEquals([code, err], [0, ""]);
   assertEquals(lines(out), [
-    "GROUP    TYPE      PROTOCOL  STATE",
-    "classic  Classic   consumer  Stable",
-    "modern   Consumer  consumer  Reconciling",
-    "shared   Share     share     Empty",
-    "simple   Classic   -         Empty",
+    "GROUP    TYPE      PROTOCOL  STATE        LAG",
+    "classic  Classic   consumer  Stable        11",
+    "modern   Consumer  consumer  Reconciling    1",
+    "shared   Share     share     Empty          3",
+    "simple   Classic   -         Empty          -",
+  ]);
+});
+
+Deno.test("group list: the lag is unknown if a leader is down or the offsets are denied", async () => {
+  await using fixture = withGroups({
+    brokerCount: 2,
+    topics: { t: [{ end: 10 }, { end: 10, leader: -1 }, { end: 10 }] },
+    groups: {
+      denied: { coordinator: 1 },
+      known: { committed: { t: { 0: 4, 2: 99 }, deleted: { 0: 1 } } },
+      partial: { committed: { t: { 0: 4, 1: 4 } } },
+    },
+  });
+  fixture.fake.brokers[1].on(OffsetFetch, () => ({
+    groups: [{ groupId: "denied", errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED }],
+  }));
+  const { code, out, err } = await fixture.group("list");
+  assertEquals(lines(out).map((line) => line.split(" ").at(-1)), [
+    "LAG",
+    "unknown",
+    "6",
+    "unknown",
+  ]);
+  assertEquals([code, err], [
+    0,
+    "The lag of 2 groups is unknown: GROUP_AUTHORIZATION_FAILED, LEADER_NOT_AVAILABLE.\n",
   ]);
 });
 
@@ -83,7 +118,7 @@ Deno.test("group list: prints JSON, and nothing if there are no groups", async (
   await using fixture = withGroups({ groups: { g: { state: "Stable" } } });
   assertEquals(
     (await fixture.group("list", "--json")).out,
-    '{"group":"g","type":"Classic","protocolType":"consumer","state":"Stable"}\n',
+    '{"group":"g","type":"Classic","protocolType":"consumer","state":"Stable","lag":null,"isLagKnown":true}\n',
   );
   await using none = withGroups({});
   assertEquals(await none.group("list"), { code: 0, out: "", err: "" });

@@ -7,12 +7,13 @@ import { InvalidOptionError } from "../../client/record_files/import/types.ts";
 import { readRecordFile } from "../../client/record_files/read/read.ts";
 import type { ReadOptions } from "../../client/record_files/types.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
-import { type Command, ExitCode, InputError } from "../command.ts";
+import { type Command, ExitCode, InputError, JSON_OPTION } from "../command.ts";
 import { CONNECT_OPTIONS } from "../connection/connect.ts";
 import {
   encodingFrom,
   printNotes,
   printOutcome,
+  printPassJson,
   printProblem,
   runPass,
   withDestination,
@@ -125,11 +126,12 @@ export const importCommand: Command = {
     "keep-partitions": { summary: "Use the partitions in the file (default: partition by key)" },
     "discard-timestamps": { summary: "Use the current time (default: the file's timestamps)" },
     ...WRITE_OPTIONS,
+    json: JSON_OPTION,
   },
   notes: [
     "FILE may be - for standard input. A regular file is checked first: if it cannot be read to its",
     "end, nothing is written. Rejected records are listed, the others are written, and the exit code",
-    "is 1. After a failure or rejection, --resume writes exactly the missing records.",
+    "is 1. After a failure, rejection or Ctrl-C, --resume writes exactly the missing records.",
   ].join("\n"),
   async run(args) {
     if (args.positional.length !== 2) throw new ArgumentError("expected a topic and a file");
@@ -147,22 +149,25 @@ export const importCommand: Command = {
       if (args.has("dry-run")) {
         await requireWriteAccess(destination.cluster, topic);
         const dryRun = { ...options, dryRun: true, onRejected: printProblem };
-        const { report, failure } = await runPass(dryRun, input.chunks());
+        const { report, failure } = await runPass(dryRun, input);
         printNotes(report);
-        printPlan(report);
+        if (args.has("json")) printPassJson({ report, failure }, topic, true);
+        else printPlan(report);
         if (failure !== null) throw failure;
         return exitCodeOf(report);
       }
       if (input.isRegular) {
         const check = { ...options, dryRun: true, predictsRejections: false };
-        const { failure } = await runPass(check, input.chunks());
+        const { report, failure } = await runPass(check, input);
         if (failure !== null) {
           printError(`0 records written to ${topic}.`);
+          if (args.has("json")) printPassJson({ report, failure }, topic, true);
           throw failure;
         }
       }
-      const pass = await runPass({ ...options, onRejected: printProblem }, input.chunks());
+      const pass = await runPass({ ...options, onRejected: printProblem }, input);
       printOutcome(pass, topic);
+      if (args.has("json")) printPassJson(pass, topic, false);
       const { report, failure } = pass;
       if (failure !== null) throw failure;
       if (report.rejected > 0) {

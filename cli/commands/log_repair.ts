@@ -1,5 +1,5 @@
 /** `log repair`: reports corruption in a partition directory and, with `--apply`, removes it. */
-import { ArgumentError } from "../../lib/text/args.ts";
+import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { type FileLock, lockFile } from "../../lib/fs/file_lock.ts";
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
@@ -13,9 +13,10 @@ import {
 } from "../../storage/recovery/inspect_log.ts";
 import { finishSwaps, repairLog } from "../../storage/recovery/repair_log.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
-import { type Command, ExitCode, InputError, onlyArgument } from "../command.ts";
+import { type Command, ExitCode, InputError, JSON_OPTION, onlyArgument } from "../command.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
-import { printLine } from "../format/output.ts";
+import { printError, printLine } from "../format/output.ts";
+import { printJson } from "../format/result.ts";
 
 const NO_LOCK: FileLock = { release() {} };
 
@@ -30,8 +31,8 @@ function lockLogDirectory(directory: string): FileLock {
   throw new InputError(`${directory} is in use by a running node; stop the node first`);
 }
 
-/** Prints the corrupt regions and returns their count. */
-function printCorruption({ segments, files, ...inspection }: LogInspection): number {
+/** Prints the corrupt regions. */
+function printCorruption({ segments, files, ...inspection }: LogInspection): void {
   const batches = segments.reduce((sum, segment) => sum + segment.batches, 0);
   printLine(
     `${inspection.directory}: ${pluralize(segments.length, "segment")}, ` +
@@ -55,15 +56,51 @@ function printCorruption({ segments, files, ...inspection }: LogInspection): num
   else {printLine(
       `Found ${pluralize(regions, "corrupt region")} (${pluralize(bytes, "byte")} of batches).`,
     );}
-  return regions;
+}
+
+function inspectionJson({ directory, segments, files }: LogInspection): object {
+  return {
+    directory,
+    segments: segments.length,
+    validBatches: segments.reduce((sum, { batches }) => sum + batches, 0),
+    corruptRegions: segments.flatMap(({ path, corrupt }) =>
+      corrupt.map(({ kind, position, end, firstOffset, lastOffset }) => (
+        { path, kind, position, bytes: end - position, firstOffset, lastOffset }
+      ))
+    ),
+    corruptFiles: files,
+  };
+}
+
+function repair(args: Arguments, directory: string): number {
+  const asJson = args.has("json");
+  const report = asJson ? printError : printLine;
+  if (args.has("apply")) finishSwaps(systemFiles, systemClock, directory, report);
+  const inspection = inspectLog(systemFiles, directory);
+  if (inspection.segments.length === 0) {
+    throw new ArgumentError(`${directory} is not a partition directory: it contains no segments`);
+  }
+  if (!asJson) printCorruption(inspection);
+  const { length: segments } = corruptSegments(inspection);
+  const isCorrupt = segments + inspection.files.length > 0;
+  const repaired = isCorrupt && args.has("apply");
+  const savedFiles = repaired ? [...repairLog(systemFiles, systemClock, inspection)] : [];
+  if (asJson) printJson({ ...inspectionJson(inspection), repaired, savedFiles });
+  else if (repaired) {
+    for (const path of savedFiles) printLine(`Saved corrupt data to ${path}`);
+    const written = pluralize(segments, "segment was", "segments were");
+    printLine(`${written} rewritten. You can start the node now.`);
+  } else if (isCorrupt) printLine("Nothing was changed. Add --apply to remove the corrupt data.");
+  return isCorrupt && !repaired ? ExitCode.FAILED : ExitCode.OK;
 }
 
 export const logRepair: Command = {
   name: "log repair",
   summary: "Find and remove corrupt batches in a partition directory",
-  usage: "log repair DIR [--apply]",
+  usage: "log repair DIR [--apply] [--json]",
   options: {
     apply: { summary: "Move corrupt data to files named damaged-* (default: only report it)" },
+    json: JSON_OPTION,
   },
   notes: "DIR is a partition directory, such as data/orders-0. The node must be stopped.\nValid " +
     "batches keep their offsets, and consumers skip the gap. If you have a snapshot or " +
@@ -79,24 +116,7 @@ export const logRepair: Command = {
     }
     const lock = lockLogDirectory(directory);
     try {
-      if (args.has("apply")) finishSwaps(systemFiles, systemClock, directory, printLine);
-      const inspection = inspectLog(systemFiles, directory);
-      if (inspection.segments.length === 0) {
-        throw new ArgumentError(
-          `${directory} is not a partition directory: it contains no segments`,
-        );
-      }
-      if (printCorruption(inspection) === 0) return ExitCode.OK;
-      if (!args.has("apply")) {
-        printLine("Nothing was changed. Add --apply to remove the corrupt data.");
-        return ExitCode.FAILED;
-      }
-      for (const path of repairLog(systemFiles, systemClock, inspection)) {
-        printLine(`Saved corrupt data to ${path}`);
-      }
-      const written = pluralize(corruptSegments(inspection).length, "segment was", "segments were");
-      printLine(`${written} rewritten. You can start the node now.`);
-      return ExitCode.OK;
+      return repair(args, directory);
     } finally {
       lock.release();
     }

@@ -9,6 +9,7 @@ import { CONNECT_OPTIONS } from "../connection/connect.ts";
 import {
   encodingFrom,
   printOutcome,
+  printPassJson,
   printProblem,
   runPass,
   withDestination,
@@ -126,6 +127,7 @@ export const produce: Command = {
     json: { summary: "Parse each line as a JSON record" },
     encoding: { value: "NAME", summary: "With --json: text encoding (default: detect Unicode)" },
     ...WRITE_OPTIONS,
+    "json-result": { summary: "Print the result as one JSON object" },
   },
   notes: [
     "Each line is one record, written with acks=all. If a line is rejected, it is reported, the",
@@ -166,8 +168,9 @@ export const produce: Command = {
           rejected++;
           printProblem(problem);
         },
-      }, input.chunks());
+      }, input);
       printOutcome(pass, topic);
+      if (args.has("json-result")) printPassJson(pass, topic, false);
       if (pass.failure !== null) throw pass.failure;
       return pass.report.hasRejections ? ExitCode.FAILED : ExitCode.OK;
     });

@@ -27,6 +27,7 @@ import {
   type Command,
   ExitCode,
   InputError,
+  JSON_OPTION,
   onlyArgument,
   PROGRAM,
   TIME_HELP,
@@ -36,6 +37,7 @@ import { CONNECT_OPTIONS, withMonitoredCluster } from "../connection/connect.ts"
 import { formatOffset, parseOffsets } from "../format/offset_file.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { printError, printLine } from "../format/output.ts";
+import { printJson } from "../format/result.ts";
 import { table } from "../format/table.ts";
 
 /** The position to reset to. */
@@ -270,8 +272,15 @@ async function execute(
   return resets.filter(({ topic, partition }) => !failed.has(partitionName(topic, partition)));
 }
 
-function printResets(resets: readonly OffsetReset[], asFile: boolean): void {
-  if (asFile) return resets.forEach((reset) => printLine(formatOffset(reset)));
+function printResets(args: Arguments, group: string, resets: readonly OffsetReset[]): void {
+  if (args.has("json")) {
+    const dryRun = !args.has("execute");
+    for (const { topic, partition, before: oldOffset, offset: newOffset } of resets) {
+      printJson({ group, topic, partition, oldOffset, newOffset, dryRun });
+    }
+    return;
+  }
+  if (args.has("export")) return resets.forEach((reset) => printLine(formatOffset(reset)));
   if (resets.length === 0) return;
   const rows = resets.map(({ topic, partition, before, offset }) => [
     topic,
@@ -310,6 +319,7 @@ export const groupResetOffsets: Command = {
     share: { summary: "If the group does not exist, create a share group" },
     execute: { summary: "Commit the new offsets (default: dry run)" },
     export: { summary: "Print the new offsets as CSV for --from-file" },
+    json: JSON_OPTION,
   },
   notes: [
     "SCOPE is --topic or --all-topics. TARGET is --to-earliest, --to-latest, --to-time, " +
@@ -326,6 +336,9 @@ export const groupResetOffsets: Command = {
   async run(args) {
     const groupId = onlyArgument(args, "group ID");
     const target = targetFrom(args);
+    if (args.has("json") && args.has("export")) {
+      throw new ArgumentError("--json and --export are mutually exclusive");
+    }
     const scope = await scopeFrom(args, groupId);
     return await withMonitoredCluster(args, async (monitored) => {
       const { cluster } = monitored;
@@ -337,14 +350,13 @@ export const groupResetOffsets: Command = {
       for (const [topic, topicPartitions] of Map.groupBy(selected, ({ topic }) => topic)) {
         resets.push(...await planTopic(monitored, topic, topicPartitions, committed, target));
       }
-      const asFile = args.has("export");
       if (!args.has("execute")) {
-        printResets(resets, asFile);
+        printResets(args, groupId, resets);
         printError("Dry run: nothing was changed. Add --execute to commit these offsets.");
         return ExitCode.OK;
       }
       const applied = await execute(cluster, group, resets);
-      printResets(applied, asFile);
+      printResets(args, groupId, applied);
       if (applied.length < resets.length) return ExitCode.FAILED;
       printError(
         `Reset the offsets of ${pluralize(applied.length, "partition")}.`,
@@ -366,6 +378,7 @@ export const groupDeleteOffsets: Command = {
       summary: "Delete the offsets of this topic, or only of these partitions",
     },
     execute: { summary: "Delete the offsets (default: dry run)" },
+    json: JSON_OPTION,
   },
   notes: "No member may consume the topic. A share group must have no members, and its offsets " +
     "can\nonly be deleted for a whole topic.",
@@ -382,9 +395,15 @@ export const groupDeleteOffsets: Command = {
         throw new InputError(`group ${groupId} has no offsets for ${scope}`);
       }
       if (args.has("execute")) await deleteGroupOffsets(cluster, group, offsets);
-      const rows = offsets.sort(comparePartitions)
-        .map(({ partition, offset }) => [topic, partition, offset]);
-      table(["TOPIC", "PARTITION", "OFFSET"], rows).forEach(printLine);
+      offsets.sort(comparePartitions);
+      if (args.has("json")) {
+        for (const { partition, offset } of offsets) {
+          printJson({ group: groupId, topic, partition, offset, dryRun: !args.has("execute") });
+        }
+      } else {
+        const rows = offsets.map(({ partition, offset }) => [topic, partition, offset]);
+        table(["TOPIC", "PARTITION", "OFFSET"], rows).forEach(printLine);
+      }
       printError(
         args.has("execute")
           ? `Deleted the offsets of ${pluralize(offsets.length, "partition")}.`

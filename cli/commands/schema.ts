@@ -15,6 +15,7 @@ import { type Command, ExitCode, JSON_OPTION, keyValue, onlyArgument } from "../
 import { CONNECT_OPTIONS } from "../connection/connect.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { print, printLine } from "../format/output.ts";
+import { printResult } from "../format/result.ts";
 import { readSchemaFile, SCHEMA_FILE_OPTIONS } from "../format/schema_file.ts";
 import { withRegistry } from "../connection/schema_registry.ts";
 import { table } from "../format/table.ts";
@@ -31,6 +32,7 @@ const SCHEMA_OPTIONS = {
     repeated: true,
     summary: "Schema that this one references",
   },
+  json: JSON_OPTION,
 } as const;
 
 function versionFrom(args: Arguments): number {
@@ -136,7 +138,11 @@ export const schemaRegister: Command = {
         const options = { normalize, force: args.has("force") };
         return new Registration(state, parser).register(subject, request, options);
       });
-      printLine(`Registered version ${version} of ${subject} with schema ID ${id}.`);
+      printResult(
+        args,
+        { subject, version, id },
+        `Registered version ${version} of ${subject} with schema ID ${id}.`,
+      );
       return ExitCode.OK;
     });
   },
@@ -159,13 +165,12 @@ export const schemaCheck: Command = {
           new Registration(state, parser).check(subject, request, previous, normalize),
         ];
       });
-      if (reasons.length === 0) {
-        printLine(`The schema is compatible with ${subject} (${level}).`);
-        return ExitCode.OK;
-      }
-      printLine(`The schema is incompatible with ${subject} (${level}):`);
-      for (const reason of reasons) printLine(reason);
-      return ExitCode.FAILED;
+      const isCompatible = reasons.length === 0;
+      const text = isCompatible
+        ? `The schema is compatible with ${subject} (${level}).`
+        : [`The schema is incompatible with ${subject} (${level}):`, ...reasons].join("\n");
+      printResult(args, { subject, compatibility: level, isCompatible, reasons }, text);
+      return isCompatible ? ExitCode.OK : ExitCode.FAILED;
     });
   },
 };
@@ -178,6 +183,7 @@ export const schemaDelete: Command = {
     ...CONNECT_OPTIONS,
     version: { value: "N", summary: "Version to delete (default: all)" },
     permanent: { summary: "Permanently delete a soft-deleted subject or version" },
+    json: JSON_OPTION,
   },
   notes: "A soft-deleted schema can still be fetched by ID, so existing records remain readable.",
   run: (args) =>
@@ -193,7 +199,11 @@ export const schemaDelete: Command = {
       const description = Array.isArray(deleted)
         ? `subject ${subject} (${pluralize(deleted.length, "version")})`
         : `version ${deleted} of ${subject}`;
-      printLine(`${permanent ? "Permanently deleted" : "Deleted"} ${description}.`);
+      printResult(
+        args,
+        { subject, deletedVersions: [deleted].flat(), permanent },
+        `${permanent ? "Permanently deleted" : "Deleted"} ${description}.`,
+      );
       return ExitCode.OK;
     }),
 };

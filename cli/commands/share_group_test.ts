@@ -45,6 +45,9 @@ Deno.test("group describe: a share group shows its lag, in-flight records and de
   const { client, group } = test;
   await addTopic(client, "dlq.jobs", 1, { "errors.deadletterqueue.group.enable": "true" });
   const key = "errors.deadletterqueue.topic.name";
+  const unset = (await group("configs", "workers")).out;
+  assertMatch(unset, /topic\.name +default +-\n/);
+  assertMatch(unset, /takhin\.share\.retry\.backoff\.max\.ms +default +300000\n/);
   assertEquals((await group("alter", "workers", "-c", `${key}=dlq.jobs`)).err, "");
   assertMatch((await group("configs", "workers")).out, /topic\.name +group +dlq\.jobs/);
   await using held = await acquire(test.open, "workers", "jobs", 4);

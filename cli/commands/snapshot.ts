@@ -23,13 +23,20 @@ import {
 import { CorruptPartitionError } from "../../storage/backup/trim_partition.ts";
 import type { SnapshotTopic } from "../../storage/backup/manifest.ts";
 import { hasRemoteStorage } from "../../storage/backup/tiered_topics.ts";
-import { verifySnapshot } from "../../storage/backup/verify.ts";
-import { type Command, ExitCode, onlyArgument, PROGRAM } from "../command.ts";
+import { type VerifiedSnapshot, verifySnapshot } from "../../storage/backup/verify.ts";
+import { type Command, ExitCode, JSON_OPTION, onlyArgument, PROGRAM } from "../command.ts";
 import { CONFIG_OPTIONS, configFrom } from "../config/options.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { DEFAULT_BOOTSTRAP_SERVERS } from "../connection/target.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
-import { printError, printLine, withProgress } from "../format/output.ts";
+import {
+  type OnBytes,
+  printError,
+  printLine,
+  warnOfInterruption,
+  withProgress,
+} from "../format/output.ts";
+import { printJson } from "../format/result.ts";
 import { sizeText } from "../format/size.ts";
 import { BrokerSource } from "../connection/snapshot_source.ts";
 import { VERSION } from "../../lib/version.ts";
@@ -91,6 +98,18 @@ function printOmitted(topics: readonly SnapshotTopic[]): void {
         `${pluralize(omitted, "earlier offset")} in the object store.`,
     );
   }
+}
+
+function topicsJson(topics: readonly SnapshotTopic[]): object[] {
+  return topics.map(({ name, id, partitions }) => ({
+    name,
+    id,
+    partitions: partitions.map((
+      { partition, startOffset, endOffset, remoteStartOffset, records },
+    ) => (
+      { partition, startOffset, endOffset, remoteStartOffset, records }
+    )),
+  }));
 }
 
 function bytesText({ linkedBytes, copiedBytes }: { linkedBytes: number; copiedBytes: number }) {
@@ -179,6 +198,7 @@ async function create(args: Arguments): Promise<number> {
     return await withCluster(args, async (cluster) => {
       await requireSameCluster(cluster, owner);
       return await takeSnapshot(
+        args,
         new BrokerSource(cluster, nodeId, topicNames),
         settings,
         owner,
@@ -189,20 +209,22 @@ async function create(args: Arguments): Promise<number> {
   try {
     printError("The node is stopped; reading end offsets from its log directories.");
     const node = new StoppedNode({ ...settings, files: systemFiles, nodeId, topicNames });
-    return await takeSnapshot(node, settings, owner, directory);
+    return await takeSnapshot(args, node, settings, owner, directory);
   } finally {
     for (const lock of locks) lock.release();
   }
 }
 
 async function takeSnapshot(
+  args: Arguments,
   source: SnapshotSource,
   { logDirs }: NodeSettings,
   { clusterId, nodeId }: MetaProperties,
   directory: string,
 ): Promise<number> {
   const createdAt = new Date(systemClock.now()).toISOString();
-  const created = await withProgress((onStep) =>
+  warnOfInterruption(`${directory} is not a valid snapshot; delete it and start again`);
+  const created = await withProgress((onStep, onBytes) =>
     createSnapshot({
       files: systemFiles,
       source,
@@ -211,8 +233,13 @@ async function takeSnapshot(
       about: { createdAt, clusterId, nodeId, programVersion: VERSION },
       backoff: () => new Promise((resolve) => setTimeout(resolve, BACKOFF_MS)),
       onStep,
+      onBytes,
     })
   );
+  if (args.has("json")) {
+    printJson({ directory, createdAt, ...created, topics: topicsJson(created.topics) });
+    return ExitCode.OK;
+  }
   printLine(`Snapshot ${directory}: ${formatSummary(created.topics)}; ${bytesText(created)}.`);
   printOmitted(created.topics);
   return ExitCode.OK;
@@ -233,6 +260,7 @@ export const snapshotCreate: Command = {
     },
     ...CONFIG_OPTIONS,
     offline: { summary: "Fail unless the broker is stopped" },
+    json: JSON_OPTION,
   },
   notes: [
     "Run this on the broker's machine. It finds the log directories the same way as `takhin " +
@@ -240,12 +268,17 @@ export const snapshotCreate: Command = {
     "If the node is stopped and --bootstrap-server is not set, it reads the directories " +
     "directly.",
     "Closed segments are hard-linked instead of copied if DIR is on the same file system.",
+    "If it is interrupted, DIR has no manifest and cannot be restored. Delete it and start again.",
   ].join("\n"),
   run: (args) => reportingFailures(() => create(args)),
 };
 
-/** Verifies a snapshot. If it is invalid, prints the problems and returns null. */
-function verifyAndReport(directory: string, onPartition: (line: string) => void) {
+/** Verifies a snapshot, and prints its problems. */
+function verifyAndReport(
+  directory: string,
+  onPartition: (line: string) => void,
+  onBytes?: OnBytes,
+) {
   const snapshot = verifySnapshot(systemFiles, directory, ({ name }, partition, records) => {
     const { startOffset, remoteStartOffset, endOffset } = partition;
     const omitted = remoteStartOffset === undefined
@@ -253,27 +286,40 @@ function verifyAndReport(directory: string, onPartition: (line: string) => void)
       : ` (omits remote offsets ${remoteStartOffset} to ${startOffset})`;
     const bounds = `offsets ${startOffset} to ${endOffset}${omitted}`;
     onPartition(`${name}-${partition.partition}  ${bounds}  ${pluralize(records, "record")}`);
-  });
+  }, onBytes);
   for (const problem of snapshot.problems) printError(problem);
-  return snapshot.problems.length === 0 ? snapshot : null;
+  return snapshot;
 }
 
 export const snapshotVerify: Command = {
   name: "snapshot verify",
   summary: "Verify that a snapshot is complete and not corrupt",
-  usage: "snapshot verify DIR",
-  options: {},
-  run: (args) =>
-    reportingFailures(() => {
-      const directory = onlyArgument(args, "snapshot directory");
-      const snapshot = verifyAndReport(directory, printLine);
-      if (snapshot === null) return Promise.resolve(ExitCode.FAILED);
-      const { createdAt, topics } = snapshot.manifest;
-      printLine(`The snapshot of ${createdAt} is valid: ${formatSummary(topics)}.`);
-      printOmitted(topics);
-      return Promise.resolve(ExitCode.OK);
-    }),
+  usage: "snapshot verify DIR [--json]",
+  options: { json: JSON_OPTION },
+  run: (args) => reportingFailures(() => verify(args)),
 };
+
+async function verify(args: Arguments): Promise<number> {
+  const directory = onlyArgument(args, "snapshot directory");
+  const { manifest: { createdAt, topics }, problems } = args.has("json")
+    ? await verifyWithProgress(directory)
+    : verifyAndReport(directory, printLine);
+  const isValid = problems.length === 0;
+  if (args.has("json")) {
+    printJson({ directory, createdAt, isValid, problems, topics: topicsJson(topics) });
+  } else if (isValid) {
+    printLine(`The snapshot of ${createdAt} is valid: ${formatSummary(topics)}.`);
+    printOmitted(topics);
+  }
+  return isValid ? ExitCode.OK : ExitCode.FAILED;
+}
+
+function verifyWithProgress(directory: string): Promise<VerifiedSnapshot> {
+  return withProgress((onStep, onBytes) => {
+    onStep("verifying the snapshot");
+    return Promise.resolve(verifyAndReport(directory, () => {}, onBytes));
+  });
+}
 
 async function restore(args: Arguments): Promise<number> {
   const snapshotDirectory = onlyArgument(args, "snapshot directory");
@@ -284,11 +330,14 @@ async function restore(args: Arguments): Promise<number> {
   const nodeId = args.integer("node-id", 0) ?? DEFAULT_NODE_ID;
   const clusterId = args.text("cluster-id") ?? randomUuid(systemRandom);
   const names = args.text("topics");
-  const { snapshot, restored, topics } = await withProgress(async (onStep) => {
-    const snapshot = verifyAndReport(snapshotDirectory, (line) => onStep(`verified ${line}`));
-    if (snapshot === null) throw new SnapshotError("the snapshot is corrupt; nothing was restored");
-    const topics = restoredTopics(snapshot.manifest.topics, names);
-    const restored = await restoreSnapshot({
+  const snapshot = await verifyWithProgress(snapshotDirectory);
+  if (snapshot.problems.length > 0) {
+    throw new SnapshotError("the snapshot is corrupt; nothing was restored");
+  }
+  const topics = restoredTopics(snapshot.manifest.topics, names);
+  warnOfInterruption(`a node cannot use ${dataDirectory}; delete it and start again`);
+  const restored = await withProgress((onStep, onBytes) =>
+    restoreSnapshot({
       files: systemFiles,
       clock: systemClock,
       random: systemRandom,
@@ -300,20 +349,25 @@ async function restore(args: Arguments): Promise<number> {
       nodeId,
       clusterId,
       onStep,
-    });
-    return { snapshot, restored, topics };
-  });
+      onBytes,
+    })
+  );
   const { createdAt, groups } = snapshot.manifest;
+  const warnings = topics.filter(({ configs }) => hasRemoteStorage(configs))
+    .map(({ name }) => `${name} was restored without its tiered storage configs.`);
+  if (includesGroups(topics) && groups === undefined) {
+    warnings.push("The snapshot has no group configs; set them again with `takhin group alter`.");
+  }
+  if (args.has("json")) {
+    const about = { directory: dataDirectory, nodeId, clusterId, createdAt };
+    printJson({ ...about, ...restored, topics: topicsJson(topics), warnings });
+    return ExitCode.OK;
+  }
   printLine(
     `Restored the snapshot of ${createdAt}: ${formatSummary(topics)}; ${bytesText(restored)}.`,
   );
   printOmitted(topics);
-  for (const { name } of topics.filter(({ configs }) => hasRemoteStorage(configs))) {
-    printLine(`${name} was restored without its tiered storage configs.`);
-  }
-  if (includesGroups(topics) && groups === undefined) {
-    printLine("The snapshot has no group configs; set them again with `takhin group alter`.");
-  }
+  for (const warning of warnings) printLine(warning);
   printLine(
     `${dataDirectory} is now the data directory of node ${nodeId} in cluster ${clusterId}.`,
   );
@@ -344,12 +398,13 @@ export const snapshotRestore: Command = {
     topics: { value: "NAME,...", summary: "Topics to restore (default: all)" },
     "node-id": { value: "N", summary: `ID of the restored node (default: ${DEFAULT_NODE_ID})` },
     "cluster-id": { value: "ID", summary: "ID of the restored cluster (default: a new random ID)" },
+    json: JSON_OPTION,
   },
   notes: [
     "The snapshot is verified first. Topics keep their IDs, configs and offsets. If " +
     "__consumer_offsets",
     "is restored too, groups keep their committed offsets and configs. Share groups also need",
-    "__share_group_state.",
+    "__share_group_state. If it is interrupted, delete DATA_DIR and start again.",
   ].join("\n"),
   run: (args) => reportingFailures(() => restore(args)),
 };

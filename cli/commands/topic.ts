@@ -1,5 +1,6 @@
 /** `topic create|list|describe|delete|alter`. */
-import { type ClusterClient, requireNoError, type TopicMetadata } from "../../client/cluster.ts";
+import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
+import { toConfigValue } from "../../config/units.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
@@ -16,9 +17,11 @@ import {
   onlyArgument,
   PROGRAM,
 } from "../command.ts";
-import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
+import { CONNECT_OPTIONS, withCluster, withMonitoredCluster } from "../connection/connect.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { printError, printLine } from "../format/output.ts";
+import { printJson, printResult } from "../format/result.ts";
+import { partitionStatuses, printTopicStatus } from "./topic_status.ts";
 
 const TIMEOUT_MS = 30_000;
 
@@ -34,11 +37,15 @@ const CONFIG_OPTION = {
   value: "KEY=VALUE",
   letter: "c",
   repeated: true,
-  summary: "Topic config to set",
+  summary: "Topic config to set, such as retention.ms=3d",
 } as const;
 
+/** Converts durations and sizes with units. Throws `ConfigError` for an invalid one. */
 function configsFrom(args: Arguments): [key: string, value: string][] {
-  return args.texts("config").map((text) => keyValue(text, "config"));
+  return args.texts("config").map((text) => {
+    const [key, value] = keyValue(text, "config");
+    return [key, toConfigValue(key, value)];
+  });
 }
 
 export const topicCreate: Command = {
@@ -59,26 +66,40 @@ export const topicCreate: Command = {
     },
     config: CONFIG_OPTION,
     "if-not-exists": { summary: "Succeed if the topic already exists" },
+    json: JSON_OPTION,
   },
   run: (args) =>
     withCluster(args, async (cluster) => {
       const name = onlyArgument(args, "topic name");
+      const configs = configsFrom(args);
       const response = await cluster.request(CreateTopics, {
         topics: [{
           name,
           numPartitions: args.integer("partitions", 1) ?? BROKER_DEFAULT,
           replicationFactor: args.integer("replication-factor", 1) ?? BROKER_DEFAULT,
-          configs: configsFrom(args).map(([name, value]) => ({ name, value })),
+          configs: configs.map(([name, value]) => ({ name, value })),
         }],
         timeoutMs: TIMEOUT_MS,
       });
-      const [{ errorCode, errorMessage, numPartitions }] = response.topics;
+      const [{ errorCode, errorMessage, topicId, numPartitions, replicationFactor }] =
+        response.topics;
       if (errorCode === ErrorCode.TOPIC_ALREADY_EXISTS && args.has("if-not-exists")) {
-        printLine(`Topic ${name} already exists.`);
+        printResult(args, { name, created: false }, `Topic ${name} already exists.`);
         return ExitCode.OK;
       }
       requireNoError(errorCode, errorMessage);
-      printLine(`Created topic ${name} with ${pluralize(numPartitions, "partition")}.`);
+      printResult(
+        args,
+        {
+          name,
+          created: true,
+          id: topicId,
+          partitions: numPartitions,
+          replicationFactor,
+          configs: Object.fromEntries(configs),
+        },
+        `Created topic ${name} with ${pluralize(numPartitions, "partition")}.`,
+      );
       return ExitCode.OK;
     }),
 };
@@ -118,36 +139,11 @@ export function configOverridesOf(
   );
 }
 
-async function describeOverrides(
-  cluster: ClusterClient,
-  name: string,
-): Promise<Record<string, string>> {
+async function describeConfigs(cluster: ClusterClient, name: string) {
   const response = await cluster.request(DescribeConfigs, {
     resources: [{ resourceType: TOPIC_RESOURCE, resourceName: name, configurationKeys: null }],
   });
-  const [{ errorCode, errorMessage, configs }] = response.results;
-  requireNoError(errorCode, errorMessage);
-  return configOverridesOf(configs);
-}
-
-function printTopic(topic: TopicMetadata, configs: Record<string, string>, asJson: boolean): void {
-  const partitions = topic.partitions.map((p) => ({
-    partition: p.partitionIndex,
-    leader: p.leaderId,
-    leaderEpoch: p.leaderEpoch,
-    replicas: p.replicaNodes,
-    inSync: p.isrNodes,
-  })).sort((a, b) => a.partition - b.partition);
-  const { name, topicId: id } = topic;
-  if (asJson) return printLine(JSON.stringify({ name, id, configs, partitions }));
-  printLine(`${name}  id ${id}  partitions ${partitions.length}`);
-  for (const [key, value] of Object.entries(configs)) printLine(`  ${key}=${value}`);
-  for (const { partition, leader, leaderEpoch, replicas, inSync } of partitions) {
-    printLine(
-      `  partition ${partition}  leader ${leader} (epoch ${leaderEpoch})  replicas ` +
-        `${replicas.join(",")}  ISR ${inSync.join(",")}`,
-    );
-  }
+  return response.results[0];
 }
 
 /**
@@ -173,16 +169,33 @@ async function forEach<T extends { readonly name: string | null }>(
 
 export const topicDescribe: Command = {
   name: "topic describe",
-  summary: "Show the partitions, leaders, ISR and configs of topics",
+  summary: "Show the partitions, offsets, sizes and configs of topics",
   usage: "topic describe NAME... [OPTION]...",
   options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
+  notes: [
+    "END-OFFSET is the high watermark. SIZE is the size on the leader's disk, and requires DESCRIBE",
+    'on the cluster. A value that cannot be read is "unknown", or null in JSON. If that applies to',
+    "the configs, the exit code is 1.",
+  ].join("\n"),
   run: (args) =>
-    withCluster(args, async (cluster) => {
+    withMonitoredCluster(args, async (monitored) => {
       if (args.positional.length === 0) throw new ArgumentError("missing argument: topic name");
-      const { topics } = await cluster.metadata(args.positional);
+      const { brokers, topics } = await monitored.cluster.metadata(args.positional);
+      const nodes = brokers.map(({ nodeId: id, host, port }) => ({ id, host, port }));
       return await forEach(topics, async (topic) => {
         requireNoError(topic.errorCode);
-        printTopic(topic, await describeOverrides(cluster, topic.name!), args.has("json"));
+        const name = topic.name!;
+        const { errorCode, errorMessage, configs } = await describeConfigs(monitored.cluster, name);
+        const isTiered = configs.some((each) =>
+          each.name === "remote.storage.enable" && each.value === "true"
+        );
+        const { partitions, warnings } = await partitionStatuses(monitored, nodes, topic, isTiered);
+        const overrides = errorCode === ErrorCode.NONE ? configOverridesOf(configs) : null;
+        const status = { name, id: topic.topicId, configs: overrides, partitions };
+        if (args.has("json")) printJson(status);
+        else printTopicStatus(status);
+        for (const warning of warnings) printError(`${PROGRAM}: ${warning}`);
+        requireNoError(errorCode, errorMessage);
       });
     }),
 };
@@ -194,6 +207,7 @@ export const topicDelete: Command = {
   options: {
     ...CONNECT_OPTIONS,
     "if-exists": { summary: "Succeed if a topic does not exist" },
+    json: JSON_OPTION,
   },
   run: (args) =>
     withCluster(args, async (cluster) => {
@@ -205,12 +219,21 @@ export const topicDelete: Command = {
       });
       return await forEach(response.responses, ({ name, errorCode, errorMessage }) => {
         const missing = errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-        if (missing && args.has("if-exists")) return;
+        if (missing && args.has("if-exists")) {
+          if (args.has("json")) printJson({ name, deleted: false });
+          return;
+        }
         requireNoError(errorCode, errorMessage);
-        printLine(`Deleted topic ${name}.`);
+        printResult(args, { name, deleted: true }, `Deleted topic ${name}.`);
       });
     }),
 };
+
+export interface ConfigChanges {
+  /** The values that were sent, without units. */
+  readonly configs: Readonly<Record<string, string>>;
+  readonly deletedConfigs: readonly string[];
+}
 
 /** Applies `--config` and `--delete-config` to a topic or a group. */
 export async function alterConfigs(
@@ -218,16 +241,22 @@ export async function alterConfigs(
   resourceType: number,
   name: string,
   args: Arguments,
-): Promise<void> {
-  const set = configsFrom(args).map(([name, value]) => ({ name, value, configOperation: SET }));
-  const deleted = args.texts("delete-config")
+): Promise<ConfigChanges> {
+  const values = configsFrom(args);
+  const changes = {
+    configs: Object.fromEntries(values),
+    deletedConfigs: args.texts("delete-config"),
+  };
+  const set = values.map(([name, value]) => ({ name, value, configOperation: SET }));
+  const deleted = changes.deletedConfigs
     .map((name) => ({ name, value: null, configOperation: DELETE }));
   const configs = [...set, ...deleted];
-  if (configs.length === 0) return;
+  if (configs.length === 0) return changes;
   const response = await cluster.request(IncrementalAlterConfigs, {
     resources: [{ resourceType, resourceName: name, configs }],
   });
   requireNoError(response.responses[0].errorCode, response.responses[0].errorMessage);
+  return changes;
 }
 
 export const topicAlter: Command = {
@@ -243,6 +272,7 @@ export const topicAlter: Command = {
       repeated: true,
       summary: "Topic config to reset to its default",
     },
+    json: JSON_OPTION,
   },
   run: (args) =>
     withCluster(args, async (cluster) => {
@@ -255,7 +285,7 @@ export const topicAlter: Command = {
           "nothing to alter; specify --partitions, --config or --delete-config",
         );
       }
-      await alterConfigs(cluster, TOPIC_RESOURCE, name, args);
+      const changes = await alterConfigs(cluster, TOPIC_RESOURCE, name, args);
       if (count !== undefined) {
         const response = await cluster.request(CreatePartitions, {
           topics: [{ name, count, assignments: null }],
@@ -263,7 +293,7 @@ export const topicAlter: Command = {
         });
         requireNoError(response.results[0].errorCode, response.results[0].errorMessage);
       }
-      printLine(`Altered topic ${name}.`);
+      printResult(args, { name, partitions: count, ...changes }, `Altered topic ${name}.`);
       return ExitCode.OK;
     }),
 };

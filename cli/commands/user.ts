@@ -14,6 +14,7 @@ import { type Command, ExitCode, JSON_OPTION, noArguments, onlyArgument } from "
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { printLine } from "../format/output.ts";
 import { PASSWORD_FILE_OPTION, readPassword } from "../format/password.ts";
+import { printResult } from "../format/result.ts";
 
 function userChangeOptions({ security }: ClientConfig): UserChange {
   return { callerMechanism: security?.entries.get("sasl.mechanism")?.value.trim() };
@@ -50,13 +51,14 @@ export const userAdd: Command = {
   options: {
     ...CONNECT_OPTIONS,
     "password-file": PASSWORD_FILE_OPTION,
+    json: JSON_OPTION,
   },
   async run(args) {
     const name = onlyArgument(args, "username");
     const password = await readPassword(args.text("password-file"));
     return await withCluster(args, async (cluster, config) => {
       await setPassword(cluster, name, password, userChangeOptions(config));
-      printLine(`Set the password of user ${name}.`);
+      printResult(args, { name, passwordSet: true }, `Set the password of user ${name}.`);
       return ExitCode.OK;
     });
   },
@@ -66,12 +68,12 @@ export const userRemove: Command = {
   name: "user remove",
   summary: "Remove a SCRAM user and close their connections and sessions",
   usage: "user remove NAME [OPTION]...",
-  options: CONNECT_OPTIONS,
+  options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
   run(args) {
     const name = onlyArgument(args, "username");
     return withCluster(args, async (cluster, config) => {
       await removeUser(cluster, name, userChangeOptions(config));
-      printLine(`Removed user ${name}.`);
+      printResult(args, { name, removed: true }, `Removed user ${name}.`);
       return ExitCode.OK;
     });
   },

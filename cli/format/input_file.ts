@@ -4,17 +4,22 @@ import { ArgumentError } from "../../lib/text/args.ts";
 const CHUNK_BYTES = 256 * 1024;
 
 export class InputFile implements Disposable {
+  /** `size` is null unless it is a regular file. */
+  private constructor(private readonly file: Deno.FsFile | null, readonly size: number | null) {}
+
   /** Only a regular file can be read more than once. */
-  private constructor(private readonly file: Deno.FsFile | null, readonly isRegular: boolean) {}
+  get isRegular(): boolean {
+    return this.size !== null;
+  }
 
   /** Standard input if there is no path. Throws `ArgumentError`. */
   static async open(path: string | undefined): Promise<InputFile> {
-    if (path === undefined) return new InputFile(null, false);
+    if (path === undefined) return new InputFile(null, null);
     const file = await Deno.open(path).catch((error) => {
       throw new ArgumentError(`cannot read ${path}: ${error.message}`);
     });
-    const { isFile, isDirectory } = await file.stat();
-    if (!isDirectory) return new InputFile(file, isFile);
+    const { isFile, isDirectory, size } = await file.stat();
+    if (!isDirectory) return new InputFile(file, isFile ? size : null);
     file.close();
     throw new ArgumentError(`cannot read ${path}: it is a directory`);
   }

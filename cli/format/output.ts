@@ -1,5 +1,6 @@
 /** Writes to standard output and standard error, handling partial writes and closed pipes. */
 import { printableLines } from "../../lib/text/printable.ts";
+import { type Transfer, transferText } from "./transfer.ts";
 
 const encoder = new TextEncoder();
 
@@ -67,9 +68,10 @@ export class BufferedOutput {
 export class Progress {
   private static readonly INTERVAL_MS = 1000;
   private lastMs = performance.now();
+  private readonly startedMs = this.lastMs;
   private isVisible = false;
 
-  constructor(private readonly describe: () => string) {}
+  constructor(private readonly describe: (elapsedMs: number) => string) {}
 
   /** Updates the progress line at most once per second. Safe to call frequently. */
   tick(): void {
@@ -78,7 +80,9 @@ export class Progress {
     if (now - this.lastMs < Progress.INTERVAL_MS) return;
     this.lastMs = now;
     this.isVisible = true;
-    writeAll(Deno.stderr, encoder.encode(`\r${this.describe()}\x1b[K`));
+    // Line wrapping is turned off for this line, because a carriage return cannot erase a wrapped one.
+    const line = this.describe(now - this.startedMs);
+    writeAll(Deno.stderr, encoder.encode(`\r\x1b[?7l${line}\x1b[K\x1b[?7h`));
   }
 
   /** Clears the progress line, if one was shown. */
@@ -87,17 +91,37 @@ export class Progress {
   }
 }
 
-/** Runs a long operation and shows its current step on a terminal. */
+/** Says in advance, on a terminal, what an operation that cannot handle Ctrl-C leaves behind. */
+export function warnOfInterruption(consequence: string): void {
+  if (Deno.stderr.isTerminal()) printError(`If this command is interrupted, ${consequence}.`);
+}
+
+/** Reports the bytes processed in the current phase of an operation. A phase starts with a call for 0 bytes. */
+export type OnBytes = (bytes: number, totalBytes: number | null) => void;
+
+/** Runs a long operation, and shows its bytes and its current step on a terminal. */
 export async function withProgress<T>(
-  run: (onStep: (step: string) => void) => Promise<T>,
+  run: (onStep: (step: string) => void, onBytes: OnBytes) => Promise<T>,
 ): Promise<T> {
   let currentStep = "";
-  const progress = new Progress(() => currentStep);
+  let transfer: Transfer | null = null;
+  let phaseStartedMs = 0;
+  const progress = new Progress(() =>
+    transfer === null
+      ? currentStep
+      : `${transferText(transfer, performance.now() - phaseStartedMs)}: ${currentStep}`
+  );
+  const onStep = (step: string) => {
+    currentStep = step;
+    progress.tick();
+  };
+  const onBytes: OnBytes = (bytes, totalBytes) => {
+    if (bytes === 0) phaseStartedMs = performance.now();
+    transfer = totalBytes === 0 ? null : { bytes, totalBytes };
+    progress.tick();
+  };
   try {
-    return await run((step) => {
-      currentStep = step;
-      progress.tick();
-    });
+    return await run(onStep, onBytes);
   } finally {
     progress.end();
   }

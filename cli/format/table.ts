@@ -1,4 +1,5 @@
 /** Formats human-readable tables with aligned columns. */
+import { displayWidth } from "../../lib/text/display_width.ts";
 import { printable } from "../../lib/text/printable.ts";
 
 /** Null is shown as a dash. */
@@ -13,14 +14,15 @@ export function table(
 ): string[] {
   const texts = [header, ...rows.map((row) => row.map((cell) => printable(String(cell ?? "-"))))];
   const columns = header.map((_, i) => ({
-    width: Math.max(...texts.map((row) => row[i].length)),
+    width: texts.reduce((max, row) => Math.max(max, displayWidth(row[i])), 0),
     isNumeric: rows.some((row) => typeof row[i] === "number"),
   }));
   return texts.map((row) =>
     row
       .map((text, i) => {
         const { width, isNumeric } = columns[i];
-        return isNumeric ? text.padStart(width) : text.padEnd(width);
+        const padding = " ".repeat(width - displayWidth(text));
+        return isNumeric ? padding + text : text + padding;
       })
       .join(GAP)
       .trimEnd()

@@ -18,3 +18,15 @@ Deno.test("table: a missing value in a numeric column is right-aligned", () => {
   ]);
   assertEquals(table(["A", "B"], []), ["A  B"]);
 });
+
+Deno.test("table: wide characters, emoji and combining marks keep the columns aligned", () => {
+  const names = ["订单", "👍🏽", "❤️", "🇩🇪", "e\u0301"];
+  assertEquals(table(["GROUP", "N"], names.map((name) => [name, 1])), [
+    "GROUP  N",
+    "订单   1",
+    "👍🏽     1",
+    "❤️     1",
+    "🇩🇪     1",
+    "e\u0301      1",
+  ]);
+});

@@ -1,4 +1,5 @@
 /** Runs `export` with the scan that the export API uses, so that both write the same bytes. */
+import { Buffer } from "node:buffer";
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { Format } from "../../services/console/records/content.ts";
 import {
@@ -16,6 +17,8 @@ import { ExitCode, PROGRAM } from "../command.ts";
 import { withCluster } from "../connection/connect.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { print, printError, Progress } from "../format/output.ts";
+import { printJson } from "../format/result.ts";
+import { transferText } from "../format/transfer.ts";
 import { writeFileAtomically } from "../format/output_file.ts";
 import { isolationFrom, openTransactionWarning, selectedPartitions } from "./read_options.ts";
 import { withSerdes } from "../connection/schema_registry.ts";
@@ -35,13 +38,23 @@ export function exportTopic(args: Arguments, request: ExportRequest): Promise<nu
       const isolation = isolationFrom(args, config);
       const partitions = selectedPartitions(args, await cluster.topic(topic));
       const range = { partitions, from, to, isolation };
-      const text = new ExportText(await openScan(cluster, serdes, request, range), request);
+      const scan = await openScan(cluster, serdes, request, range);
+      const text = new ExportText(scan, request);
       const blocked = await blockedPartitions(cluster, topic, range);
-      if (file === undefined) await writeAll(text, print);
-      else await writeFileAtomically(file, (write) => writeAll(text, write));
+      if (file === undefined) await writeAll(scan, text, print);
+      else await writeFileAtomically(file, (write) => writeAll(scan, text, write));
       if (blocked.length > 0) printError(`${PROGRAM}: ${openTransactionWarning(blocked)}`);
       if (file !== undefined || Deno.stderr.isTerminal()) {
         printError(`${pluralize(text.records, "record")} exported.`);
+      }
+      if (file !== undefined && args.has("json")) {
+        printJson({
+          topic,
+          file,
+          format: request.format,
+          records: text.records,
+          blockedPartitions: blocked,
+        });
       }
       return ExitCode.OK;
     }));
@@ -76,11 +89,23 @@ async function openScan(
   );
 }
 
-async function writeAll(text: ExportText, write: (chunk: string) => void): Promise<void> {
-  const progress = new Progress(() => `${pluralize(text.records, "record")} exported`);
+async function writeAll(
+  scan: TopicScan,
+  text: ExportText,
+  write: (chunk: string) => void,
+): Promise<void> {
+  const { offsetsLeft: offsets } = scan;
+  let bytes = 0;
+  // The size of the output is unknown until the end, so the ETA follows from the offsets.
+  const progress = new Progress((elapsedMs) => {
+    const transfer = { bytes, totalBytes: null, fraction: 1 - scan.offsetsLeft / offsets };
+    return `${pluralize(text.records, "record")} exported, ${transferText(transfer, elapsedMs)}`;
+  });
   try {
     while (!text.isDone) {
-      write(await text.next());
+      const chunk = await text.next();
+      write(chunk);
+      bytes += Buffer.byteLength(chunk);
       if (!Deno.stdout.isTerminal() || write !== print) progress.tick();
     }
   } finally {

@@ -17,6 +17,9 @@ import { ExitCode, InputError, PROGRAM } from "../command.ts";
 import { withCluster } from "../connection/connect.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { OutputClosedError, printError, Progress } from "../format/output.ts";
+import { printJson } from "../format/result.ts";
+import { transferText } from "../format/transfer.ts";
+import type { InputFile } from "../format/input_file.ts";
 import { choice } from "./read_options.ts";
 import { onInterrupt } from "../node/signals.ts";
 
@@ -129,16 +132,18 @@ function asInputError(error: unknown): unknown {
 /** Reads the input once. SIGINT and SIGTERM stop it as a failure. Throws only if it cannot start. */
 export async function runPass(
   options: Omit<ImportOptions, "clock" | "yielder" | "onProgress">,
-  input: AsyncIterable<Uint8Array>,
+  input: InputFile,
 ): Promise<Pass> {
   const clock = systemClock;
   const pacer = new Pacer(clock, (run) => afterIoPoll(clock, run));
   const yielder = new EventLoopYielder({ clock, pacer }, SLICE_MS_MAX);
-  const progress = new Progress(() =>
-    options.dryRun
-      ? `${pluralize(job.report.records, "record")} checked`
-      : `${pluralize(job.report.written, "record")} written`
-  );
+  const progress = new Progress((elapsedMs) => {
+    const { records, written, bytesRead: bytes } = job.report;
+    const count = options.dryRun
+      ? `${pluralize(records, "record")} checked`
+      : `${pluralize(written, "record")} written`;
+    return `${count}, ${transferText({ bytes, totalBytes: input.size }, elapsedMs)}`;
+  });
   let job: RecordImport;
   try {
     job = new RecordImport({ ...options, clock, yielder, onProgress: () => progress.tick() });
@@ -147,7 +152,7 @@ export async function runPass(
   }
   using _signals = onInterrupt(() => job.stop(new InputError("interrupted")));
   try {
-    await job.run(input);
+    await job.run(input.chunks());
     return { report: job.report, failure: null };
   } catch (error) {
     return { report: job.report, failure: asInputError(error) };
@@ -165,6 +170,21 @@ export function printNotes({ warnings, skipped, alreadyWritten }: ImportReport):
     printError(`${pluralize(skipped, "aborted, pending or control record")} skipped.`);
   }
   if (alreadyWritten > 0) printError(`${pluralize(alreadyWritten, "record")} skipped by --resume.`);
+}
+
+/** Prints the counts of a pass as JSON, also after a failure, so that a script can resume it. */
+export function printPassJson({ report, failure }: Pass, topic: string, dryRun: boolean): void {
+  const { records, tombstones, written, rejected, skipped, alreadyWritten, unconfirmed } = report;
+  printJson({
+    topic,
+    dryRun,
+    ...{ records, tombstones, written, rejected, skipped, alreadyWritten, unconfirmed },
+    resumeToken: dryRun ? null : report.resumeToken,
+    problems: report.problems.map(({ line, message }) => ({ line, message })),
+    warnings: report.warnings,
+    error: failure === null ? null : (failure as Error).message,
+    ...dryRun && { detected: report.detected, preview: report.preview },
+  });
 }
 
 /** Prints what was written and, after a failure, how to continue. */

@@ -1,4 +1,5 @@
 /** Reads the configs of a group. A group need not exist to have configs. */
+import { GROUP_CONFIGS } from "../../config/group_configs.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
 import { ListConfigResources } from "../../protocol/messages/74_list_config_resources.ts";
@@ -37,6 +38,21 @@ export async function groupConfigs(
       isSet: configSource === GROUP_CONFIG_SOURCE,
     }))
     .sort((a, b) => a.name < b.name ? -1 : 1);
+}
+
+/** Like `groupConfigs`, but includes the configs that Takhin lists only if they are set or requested by name. */
+export async function allGroupConfigs(
+  cluster: ClusterClient,
+  groupId: string,
+): Promise<GroupConfig[]> {
+  const listed = await groupConfigs(cluster, groupId);
+  const others = Object.keys(GROUP_CONFIGS).filter((key) =>
+    !listed.some(({ name }) => name === key)
+  );
+  if (others.length === 0) return listed;
+  return [...listed, ...await groupConfigs(cluster, groupId, others)].sort((a, b) =>
+    a.name < b.name ? -1 : 1
+  );
 }
 
 /** Returns the config overrides of every group that has some, by group ID. Throws `KafkaError`. */

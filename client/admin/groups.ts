@@ -123,6 +123,8 @@ export interface GroupFilter {
 
 export interface GroupListing {
   readonly groups: readonly ListedGroup[];
+  /** The broker that listed each group, by group ID. */
+  readonly coordinators: ReadonlyMap<string, Node>;
   /** Brokers whose groups are missing. */
   readonly unavailableCoordinators: readonly number[];
   /** False if the offsets topic is missing or hidden from the caller, so that an offline coordinator would go unnoticed. */
@@ -138,6 +140,7 @@ export async function listAvailableGroups(
   // Naming the offsets topic would log a denial for every caller that may not describe it.
   const { brokers, topics } = await cluster.withRetries(() => cluster.metadata(null));
   const responded = new Set<number>();
+  const coordinators = new Map<string, Node>();
   const lists = await Promise.all(brokers.map(async ({ nodeId: id, host, port }) => {
     const node = { id, host, port };
     const list = () =>
@@ -151,6 +154,7 @@ export async function listAvailableGroups(
       });
     const groups = await ifAvailable(monitor?.read(node, list) ?? list());
     if (groups !== null) responded.add(id);
+    for (const { groupId } of groups ?? []) coordinators.set(groupId, node);
     return groups ?? [];
   }));
   const offsetsTopic = topics.find(({ name, errorCode }) =>
@@ -162,6 +166,7 @@ export async function listAvailableGroups(
     brokers.map(({ nodeId }) => ({ leader: nodeId, replicas: [nodeId] }));
   return {
     groups: mergeListings(lists),
+    coordinators,
     unavailableCoordinators: unavailableCoordinators(partitions, responded),
     isVerified: offsetsTopic !== undefined,
   };

@@ -239,19 +239,21 @@ export class FakeCluster implements AsyncDisposable {
 
   private serveOffsets(broker: FakeBroker, index: number): void {
     broker
-      .on(OffsetFetch, ({ groups: [{ groupId }] }) => {
-        const { committed = {}, coordinator = 0 } = this.groups[groupId] ?? {};
-        const errorCode = coordinator === index ? ErrorCode.NONE : ErrorCode.NOT_COORDINATOR;
-        const topics = Object.entries(committed).map(([name, offsets]) => ({
-          name,
-          partitions: Object.entries(offsets).map(([partition, committedOffset]) => ({
-            partitionIndex: Number(partition),
-            committedOffset,
-            metadata: "",
-          })),
-        }));
-        return { groups: [{ groupId, errorCode, topics: errorCode === 0 ? topics : [] }] };
-      })
+      .on(OffsetFetch, ({ groups }) => ({
+        groups: groups.map(({ groupId }) => {
+          const { committed = {}, coordinator = 0 } = this.groups[groupId] ?? {};
+          const errorCode = coordinator === index ? ErrorCode.NONE : ErrorCode.NOT_COORDINATOR;
+          const topics = Object.entries(committed).map(([name, offsets]) => ({
+            name,
+            partitions: Object.entries(offsets).map(([partition, committedOffset]) => ({
+              partitionIndex: Number(partition),
+              committedOffset,
+              metadata: "",
+            })),
+          }));
+          return { groupId, errorCode, topics: errorCode === 0 ? topics : [] };
+        }),
+      }))
       .on(OffsetCommit, ({ groupId, topics }) => {
         const group = this.groups[groupId] ??= {};
         const errorCode = (group.coordinator ?? 0) !== index

@@ -40,6 +40,8 @@ export interface RestoreOptions {
   readonly clusterId: string;
   /** Called with a description of each step before it starts. */
   readonly onStep: (step: string) => void;
+  /** Called with the bytes processed so far, starting with 0. */
+  readonly onBytes?: (bytes: number, totalBytes: number) => void;
 }
 
 /**

@@ -13,7 +13,7 @@ import {
 import { partitionPrefix } from "../../storage/remote/layout.ts";
 import { EMPTY_MANIFEST, type Manifest } from "../../storage/remote/manifest.ts";
 import { PartitionObjects } from "../../storage/remote/partition_objects.ts";
-import { rebuildAsLeader } from "../../storage/remote/rebuild_log.ts";
+import { type Rebuild, rebuildAsLeader } from "../../storage/remote/rebuild_log.ts";
 import type { RemoteIo } from "../../storage/remote/remote_io.ts";
 import {
   CLEANER_CHECKPOINT,
@@ -41,6 +41,8 @@ const LEADER_EPOCH_MAX = 2 ** 30;
 export interface RestoreLogsOptions extends StandaloneLogOptions, LogReading {
   readonly io: RemoteIo;
   readonly onStep: (step: string) => void;
+  /** Called with the bytes of records downloaded so far, starting with 0. */
+  readonly onBytes?: (bytes: number, totalBytes: number) => void;
 }
 
 export interface RestoredLog {
@@ -64,6 +66,8 @@ export class LogsRestoration {
   readonly logs = new Map<string, RestoredLog>();
   readonly offsetResets: OffsetReset[] = [];
   highestSchemaId = 0;
+  private downloadedBytes = 0;
+  private totalBytes = 0;
 
   constructor(private readonly options: RestoreLogsOptions, private readonly directory: string) {}
 
@@ -71,6 +75,9 @@ export class LogsRestoration {
   async run(topics: readonly PlannedTopic[], generation: number): Promise<void> {
     const all = topics.flatMap((topic) => topic.partitions.map((_, index) => ({ topic, index })));
     const fenced = await mapConcurrently(all, (each) => this.fence(each, generation));
+    this.totalBytes = topics.filter(({ records }) => records === "downloaded")
+      .reduce((sum, { logBytes }) => sum + logBytes, 0);
+    this.options.onBytes?.(0, this.totalBytes);
     // Group offsets come last, because they depend on the end offsets of the other logs.
     for (const isOffsets of [false, true]) {
       const due = fenced.filter(({ topic }) => (topic.name === GROUP_METADATA_TOPIC) === isOffsets);
@@ -149,7 +156,16 @@ export class LogsRestoration {
     { topic, objects, manifest }: FencedPartition,
     leaderEpoch: number,
   ): Promise<void> {
-    const { options, options: { io, clock } } = this;
+    const { options, options: { clock } } = this;
+    const io: Rebuild["io"] = {
+      readFooter: (...args) => options.io.readFooter(...args),
+      readChunk: async (...args) => {
+        const chunk = await options.io.readChunk(...args);
+        this.downloadedBytes += chunk.batches.length;
+        options.onBytes?.(this.downloadedBytes, this.totalBytes);
+        return chunk;
+      },
+    };
     if (manifest.endOffset === 0 && manifest.startOffset === 0) return;
     const truncateFully = (offset: number) => log.truncateFullyAndStartAt(offset);
     const nowMs = clock.now();

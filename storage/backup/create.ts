@@ -79,6 +79,8 @@ export interface CreateOptions {
   readonly backoff: () => Promise<void>;
   /** Called with a description of each step before it starts. */
   readonly onStep: (step: string) => void;
+  /** Called with the bytes that were pinned and then, starting with 0 again, with those that were checked. */
+  readonly onBytes?: (bytes: number, totalBytes: number | null) => void;
 }
 
 export interface CreatedSnapshot {
@@ -145,6 +147,9 @@ class SnapshotCreator {
     const { topics, starts, ends } = await this.findPoint();
     let linkedBytes = 0;
     let copiedBytes = 0;
+    const totalBytes = this.pinned.values().reduce((sum, each) => sum + pinnedBytes(each), 0);
+    let checkedBytes = 0;
+    this.options.onBytes?.(0, totalBytes);
     const snapshotTopics = topics.map((topic): SnapshotTopic => ({
       name: topic.name,
       id: topic.id,
@@ -158,7 +163,9 @@ class SnapshotCreator {
         const remote = logStartOffset < startOffset && { remoteStartOffset: logStartOffset };
         // The log start offset may be above the last stable offset.
         const endOffset = Math.max(startOffset, ends.get(name)!);
+        checkedBytes += pinnedBytes(this.partition(topic, partition));
         const trimmed = this.trim(topic, partition, startOffset, endOffset);
+        this.options.onBytes?.(checkedBytes, totalBytes);
         linkedBytes += trimmed.linkedBytes;
         copiedBytes += trimmed.copiedBytes;
         const { records, files } = trimmed;
@@ -196,12 +203,16 @@ class SnapshotCreator {
   }
 
   private async tryPoint(): Promise<SnapshotPoint> {
-    const { source, onStep } = this.options;
+    const { source, onStep, onBytes } = this.options;
     const before = await source.topics();
     this.unpinAllExcept(before);
+    let bytes = 0;
+    onBytes?.(bytes, null);
     for (const [topic, partition] of listPartitions(before)) {
       onStep(`pinning ${topic.name}-${partition}`);
       await this.partition(topic, partition).pin();
+      bytes += pinnedBytes(this.partition(topic, partition));
+      onBytes?.(bytes, null);
     }
     onStep("fetching the end offsets of all partitions");
     const starts = await source.startOffsets(before);
@@ -245,6 +256,10 @@ class SnapshotCreator {
     this.pinned.set(key, pinned);
     return pinned;
   }
+}
+
+function pinnedBytes({ logs }: PinnedPartition): number {
+  return logs.reduce((sum, { found }) => sum + found.size, 0);
 }
 
 /** Adds the partition name to a corruption error. */

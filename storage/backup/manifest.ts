@@ -194,3 +194,15 @@ function parsePartition(json: Field): SnapshotPartition {
     })),
   };
 }
+
+/** Returns a function to call for each processed file, which reports the running total to `onBytes`. */
+export function fileCounter(
+  topics: readonly SnapshotTopic[],
+  onBytes: (bytes: number, totalBytes: number) => void = () => {},
+): (file: SnapshotFile) => void {
+  const totalBytes = topics.flatMap(({ partitions }) => partitions).flatMap(({ files }) => files)
+    .reduce((sum, { length }) => sum + length, 0);
+  let bytes = 0;
+  onBytes(bytes, totalBytes);
+  return ({ length }) => onBytes(bytes += length, totalBytes);
+}

@@ -23,7 +23,12 @@ import { LOG_SUFFIX, offsetFileName } from "../segment/file_names.ts";
 import { TailCache } from "../segment/tail_cache.ts";
 import { partitionDirectoryName, type TopicPartition } from "../topic_partition.ts";
 import { copyBytes, syncFile, tryLink } from "./copy_file.ts";
-import type { SnapshotFile, SnapshotPartition, SnapshotTopic } from "./manifest.ts";
+import {
+  fileCounter,
+  type SnapshotFile,
+  type SnapshotPartition,
+  type SnapshotTopic,
+} from "./manifest.ts";
 
 /** Maximum number of open segment files. A log reads its segments sequentially. */
 const OPEN_FILES_MAX = 8;
@@ -42,6 +47,8 @@ export interface RestoreLogsOptions {
   readonly configOf: (topic: SnapshotTopic) => LogConfig;
   /** Called with a description of each step before it starts. */
   readonly onStep: (step: string) => void;
+  /** Called with the bytes processed so far, starting with 0. */
+  readonly onBytes?: (bytes: number, totalBytes: number) => void;
 }
 
 /** How many bytes were hard-linked and how many were copied. */
@@ -55,9 +62,10 @@ export async function restoreLogs(options: RestoreLogsOptions): Promise<Restored
   const { files, dataDirectory, topics } = options;
   let linkedBytes = 0;
   let copiedBytes = 0;
+  const onFile = fileCounter(topics, options.onBytes);
   for (const topic of topics) {
     for (const partition of topic.partitions) {
-      const restored = await new LogRestoration(options, topic, partition).run();
+      const restored = await new LogRestoration(options, topic, partition).run(onFile);
       linkedBytes += restored.linkedBytes;
       copiedBytes += restored.copiedBytes;
     }
@@ -101,13 +109,14 @@ class LogRestoration {
     this.directory = joinPath(options.dataDirectory, this.name);
   }
 
-  async run(): Promise<RestoredBytes> {
+  async run(onFile: (file: SnapshotFile) => void): Promise<RestoredBytes> {
     const { files, onStep } = this.options;
     onStep(`restoring ${this.name}`);
     files.createDirectory(this.directory);
     const logs = this.partition.files.filter(({ name }) => name.endsWith(LOG_SUFFIX));
     for (const file of this.partition.files) {
       this.restoreFile(file, logs.includes(file) && file !== logs.at(-1));
+      onFile(file);
     }
     const active = offsetFileName(this.partition.endOffset, LOG_SUFFIX);
     files.openWrite(joinPath(this.directory, active)).close();

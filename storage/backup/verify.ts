@@ -8,6 +8,7 @@ import { LOG_SUFFIX } from "../segment/file_names.ts";
 import { readTransactionIndex } from "../segment/transaction_index.ts";
 import { computeChecksum, inspectSegmentFile } from "./inspect_segment_file.ts";
 import {
+  fileCounter,
   readManifest,
   type SnapshotFile,
   type SnapshotManifest,
@@ -35,14 +36,16 @@ export function verifySnapshot(
   files: FileSystem,
   directory: string,
   onVerified: OnVerified = () => {},
+  onBytes?: (bytes: number, totalBytes: number) => void,
 ): VerifiedSnapshot {
   const manifest = readManifest(files, directory);
   const problems: string[] = [];
   let producerIdMax = -1;
+  const onFile = fileCounter(manifest.topics, onBytes);
   for (const topic of manifest.topics) {
     for (const partition of topic.partitions) {
       const check = new PartitionCheck(files, directory, `${topic.name}-${partition.partition}`);
-      check.run(partition);
+      check.run(partition, onFile);
       problems.push(...check.problems);
       producerIdMax = Math.max(producerIdMax, check.producerIdMax);
       onVerified(topic, partition, check.records);
@@ -66,7 +69,10 @@ class PartitionCheck {
     this.problems.push(`${this.name}/${file}: ${message}`);
   }
 
-  run({ startOffset, endOffset, records, files }: SnapshotPartition): void {
+  run(
+    { startOffset, endOffset, records, files }: SnapshotPartition,
+    onFile: (file: SnapshotFile) => void,
+  ): void {
     const logs = files.filter(({ name }) => name.endsWith(LOG_SUFFIX));
     const bases = logs.map(({ name }) => Number(name.slice(0, -LOG_SUFFIX.length)));
     if (startOffset < endOffset && !(bases[0] <= startOffset)) {
@@ -78,6 +84,7 @@ class PartitionCheck {
       if (!this.checkFile(file, path)) continue;
       if (at < 0) this.checkTransactionIndex(file, path, endOffset);
       else this.checkLog(file, path, bases[at], Math.min(bases[at + 1] ?? endOffset, endOffset));
+      onFile(file);
     }
     if (this.problems.length === 0 && this.records !== records) {
       this.problems.push(`${this.name}: found ${this.records} records, expected ${records}`);

@@ -13,10 +13,11 @@ import { nodeDirectory } from "../../../server/local_cluster/node_configs.ts";
 import { NodeEncryption } from "../../../server/node_encryption.ts";
 import { DirectoryUnusableError, lockDirectory } from "../../../storage/manager/log_directory.ts";
 import type { RemoteIo } from "../../../storage/remote/remote_io.ts";
-import { type Command, ExitCode, InputError, PROGRAM } from "../../command.ts";
-import { printLine, withProgress } from "../../format/output.ts";
+import { type Command, ExitCode, InputError, JSON_OPTION, PROGRAM } from "../../command.ts";
+import { printError, printLine, warnOfInterruption, withProgress } from "../../format/output.ts";
+import { printJson } from "../../format/result.ts";
 import { nodeCount } from "../../node/start_options.ts";
-import { printPlan, printResult } from "./restore_report.ts";
+import { planJson, printPlan, printResult } from "./restore_report.ts";
 import { STORE_OPTIONS, storeConfig, SYSTEM, withStore } from "./store.ts";
 
 const WARNING =
@@ -127,10 +128,13 @@ async function restore(args: Arguments, config: BrokerConfig, io: RemoteIo): Pro
   const plan = await planRestore(options);
   const clusterId = config.text("cluster.id") ?? plan.owner.clusterId;
   const node = `node ${target.nodeId} of cluster ${clusterId}`;
+  const about = { nodeId: target.nodeId, clusterId, directory: target.logDirs[0] };
+  const report = args.has("json") ? printError : printLine;
   if (!args.has("apply")) {
-    printPlan(plan);
-    printLine(`\n${WARNING}\n`);
-    printLine(`Nothing was changed. Add --apply to restore ${node} to ${target.logDirs[0]}.`);
+    if (args.has("json")) printJson({ applied: false, ...about, ...planJson(plan) });
+    else printPlan(plan);
+    report(`\n${WARNING}\n`);
+    report(`Nothing was changed. Add --apply to restore ${node} to ${target.logDirs[0]}.`);
     return ExitCode.OK;
   }
   using locks = new DisposableStack();
@@ -139,13 +143,16 @@ async function restore(args: Arguments, config: BrokerConfig, io: RemoteIo): Pro
   }
   const users = parseInitialUsers(config.string("initial.users"));
   const initialUsers = initialUserRecords(users, SYSTEM.random);
-  printResult(
-    await withProgress((onStep) =>
-      restoreFromStore({ ...options, clusterId, initialUsers, onStep })
-    ),
+  warnOfInterruption("the node cannot start until you run it again");
+  const result = await withProgress((onStep, onBytes) =>
+    restoreFromStore({ ...options, clusterId, initialUsers, onStep, onBytes })
   );
-  printLine(`Restored ${node} to ${target.logDirs[0]}.`);
-  printLine(nextStep(target, nodeCount(args)));
+  if (args.has("json")) {
+    const { offsetResets, firstSchemaId } = result;
+    printJson({ applied: true, ...about, ...planJson(result.plan), offsetResets, firstSchemaId });
+  } else printResult(result);
+  report(`Restored ${node} to ${target.logDirs[0]}.`);
+  report(nextStep(target, nodeCount(args)));
   return ExitCode.OK;
 }
 
@@ -172,6 +179,7 @@ export const remoteRestore: Command = {
     "without-secrets": {
       summary: "Discard users and passwords if their encryption key is missing (default: fail)",
     },
+    json: JSON_OPTION,
   },
   notes: "Run it on one node, with that node's configuration and an empty data directory. The " +
     `other nodes\nthen join with empty data directories. If it is interrupted, run it again.\n\n${WARNING}`,

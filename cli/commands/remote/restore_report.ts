@@ -42,6 +42,22 @@ function warningsOf(plan: RestorePlan): string[] {
   return warnings;
 }
 
+export function planJson(plan: RestorePlan): object {
+  return {
+    checkpointCreatedMs: plan.checkpoint.createdMs,
+    brokers: plan.brokers,
+    oldBrokers: plan.oldBrokers,
+    topics: plan.topics.map(({ name, partitions, records, logBytes }) => ({
+      name,
+      partitions: partitions.length,
+      replicationFactor: partitions[0]?.replicas.length ?? null,
+      records,
+      logBytes,
+    })),
+    warnings: warningsOf(plan),
+  };
+}
+
 export function printPlan(plan: RestorePlan): void {
   const { checkpoint, image, brokers, oldBrokers, topics } = plan;
   const users = new Set(image.scramCredentials.values().map(({ name }) => name));

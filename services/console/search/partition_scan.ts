@@ -80,6 +80,10 @@ export class PartitionScan {
     return this.from >= this.to;
   }
 
+  get offsetsLeft(): number {
+    return Math.max(0, this.to - this.from);
+  }
+
   get bytesLeft(): number {
     return Math.round((this.to - this.from) * this.bytesPerOffset);
   }

@@ -50,6 +50,10 @@ export class TopicScan {
     return this.partitions.every(({ isDone, found }) => isDone && found.length === 0);
   }
 
+  get offsetsLeft(): number {
+    return this.partitions.reduce((sum, { offsetsLeft }) => sum + offsetsLeft, 0);
+  }
+
   get bytesLeft(): number {
     return this.partitions.reduce((sum, { bytesLeft }) => sum + bytesLeft, 0);
   }

@@ -48,6 +48,8 @@ Deno.test("remote: status, verify, a dry run and a new cluster with the same ID 
   const plan = succeeded(await site.restore("new", "--without-secrets"));
   assertStringIncludes(plan, "not restored, because encryption key first is missing");
   assertStringIncludes(plan, "Nothing was changed");
+  const planned = JSON.parse(succeeded(await site.restore("new", "--without-secrets", "--json")));
+  assertEquals([planned.applied, planned.clusterId], [false, clusterId]);
   assertEquals(existsSync(site.directory.join("new")), false);
   assertStringIncludes((await site.restore("old", "--apply")).err, "is not empty");
 
