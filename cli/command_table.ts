@@ -218,6 +218,26 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
     load: async () => (await import("./commands/cluster/rebalance.ts")).clusterDrain,
   },
   {
+    name: "cluster elect-leaders",
+    summary: "Move leadership back to the preferred replicas",
+    load: async () => (await import("./commands/cluster/rebalance.ts")).clusterElectLeaders,
+  },
+  {
+    name: "cluster reassignments",
+    summary: "Show the progress of partition reassignments",
+    load: async () => (await import("./commands/cluster/reassignments.ts")).clusterReassignments,
+  },
+  {
+    name: "cluster cancel",
+    summary: "Cancel partition reassignments",
+    load: async () => (await import("./commands/cluster/reassignments.ts")).clusterCancel,
+  },
+  {
+    name: "cluster throttle",
+    summary: "Show, change or remove the throttles of reassignments",
+    load: async () => (await import("./commands/cluster/throttle.ts")).clusterThrottle,
+  },
+  {
     name: "cluster add-voter",
     summary: "Add a controller to the metadata quorum",
     load: async () => (await import("./commands/cluster/members.ts")).clusterAddVoter,

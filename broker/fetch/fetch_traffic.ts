@@ -25,11 +25,15 @@ export function countSent(reads: readonly PartitionRead[], to: Client, isReplica
 }
 
 /** Charges the bytes sent to the leader's replication throttle. */
-export function countThrottled(reads: readonly PartitionRead[], replicas: ReplicaManager): void {
+export function countThrottled(
+  reads: readonly PartitionRead[],
+  followerId: number,
+  replicas: ReplicaManager,
+): void {
   const { leaderThrottle } = replicas;
   if (!leaderThrottle.isActive) return;
   for (const { source, info } of reads) {
     const bytes = info?.slice?.byteLength ?? 0;
-    if (source !== null) leaderThrottle.record(source, bytes);
+    if (source !== null) leaderThrottle.record(source, followerId, bytes);
   }
 }

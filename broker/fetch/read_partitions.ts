@@ -220,7 +220,7 @@ function readPartition(
 
 function isThrottled(partition: Partition, { throttle, replicaId }: FetchParams): boolean {
   return throttle !== null &&
-    throttle.shouldThrottle(partition, partition.image!.isr.includes(replicaId));
+    throttle.shouldThrottle(partition, replicaId, partition.image!.isr.includes(replicaId));
 }
 
 /**

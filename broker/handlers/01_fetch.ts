@@ -330,7 +330,7 @@ export const fetch = apiHandler({
     }
     const response = sessionless ?? session.respond(all);
     countSent(reads, client, isReplica);
-    if (isReplica) countThrottled(reads, services.replicas);
+    if (isReplica) countThrottled(reads, replicaId, services.replicas);
     // Followers get the other brokers' endpoints from the metadata log.
     return isReplica ? response : { ...response, nodeEndpoints };
   },

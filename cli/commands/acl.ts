@@ -15,7 +15,7 @@ import {
   ResourceType,
   resourceTypeText,
 } from "../../security/acl.ts";
-import { chunks } from "../chunks.ts";
+import { chunks } from "../../lib/collections/chunks.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";

@@ -25,7 +25,7 @@ import { groupLags } from "../../client/admin/group_lags.ts";
 import { LATEST } from "../../client/consumer/reader.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import { readNodes } from "./cluster/state.ts";
+import { readNodes } from "../../client/admin/reassignment/layout.ts";
 import {
   type Command,
   ExitCode,

@@ -13,7 +13,7 @@ import { DescribeCluster } from "../../protocol/messages/60_describe_cluster.ts"
 import { DescribeProducers } from "../../protocol/messages/61_describe_producers.ts";
 import { ListTransactions } from "../../protocol/messages/66_list_transactions.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
-import { chunks } from "../chunks.ts";
+import { chunks } from "../../lib/collections/chunks.ts";
 import type { Part } from "./bundle.ts";
 
 const BYTES_MAX = 20 * 1024 * 1024;

@@ -179,7 +179,7 @@ function requirePartition(
   );
 }
 
-function isReassigning({ addingReplicas, removingReplicas }: PartitionImage): boolean {
+export function isReassigning({ addingReplicas, removingReplicas }: PartitionImage): boolean {
   return addingReplicas.length > 0 || removingReplicas.length > 0;
 }
 

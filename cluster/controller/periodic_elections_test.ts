@@ -4,6 +4,7 @@ import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { TestCluster } from "../testing/test_cluster.ts";
+import type { ControllerContext } from "./operation.ts";
 import { electPreferredLeaders, electUncleanLeaders } from "./periodic_elections.ts";
 import { PeriodicWork } from "./periodic_work.ts";
 
@@ -59,6 +60,8 @@ Deno.test("PeriodicWork: runs only on the active controller", async () => {
     isActive: false,
     submit: <R>(operation: Parameters<typeof cluster.submit<R>>[0]) =>
       Promise.resolve(cluster.submit(operation)),
+    inspect: <R>(query: (context: ControllerContext) => R) =>
+      cluster.submit((context) => ({ records: [], response: query(context) })),
   };
   const work = new PeriodicWork({ controller, config: cluster.config, clock, logger: silentLog });
   const advance = async (isActive: boolean) => {

@@ -11,9 +11,10 @@ import {
   electUncleanLeaders,
   isUnfinished,
 } from "./periodic_elections.ts";
+import { CLEANUP_CHECK_MS, ReassignmentCleanup } from "./reassignment_cleanup.ts";
 
 export interface PeriodicWorkOptions {
-  readonly controller: Pick<Controller, "submit" | "isActive">;
+  readonly controller: Pick<Controller, "submit" | "inspect" | "isActive">;
   readonly config: BrokerConfig;
   readonly clock: Clock;
   readonly logger: LogOutput;
@@ -31,7 +32,9 @@ export class PeriodicWork implements RaftListener {
     if (!controller.isActive) return;
     const schedule = (periodMs: number, work: (context: ControllerContext) => Elections) =>
       every(clock, periodMs, () => void this.runElections(work));
+    const cleanup = new ReassignmentCleanup();
     const timers = [
+      every(clock, CLEANUP_CHECK_MS, () => void this.runCleanup(cleanup)),
       schedule(config.number("unclean.leader.election.interval.ms"), electUncleanLeaders),
     ];
     if (config.boolean("auto.leader.rebalance.enable")) {
@@ -55,6 +58,21 @@ export class PeriodicWork implements RaftListener {
       // If leadership was lost, the next controller runs the elections.
       if (controller.isActive) {
         logger.error("failed to elect partition leaders", { error: String(error) });
+      }
+    }
+  }
+
+  private async runCleanup(cleanup: ReassignmentCleanup): Promise<void> {
+    const { controller, logger } = this.options;
+    try {
+      if (!controller.isActive || !controller.inspect(({ image }) => cleanup.isDue(image))) return;
+      const { elected, deleted } = await controller.submit((context) => cleanup.run(context));
+      if (elected + deleted.length === 0) return;
+      logger.info("cleaned up after reassignments", { elected, deletedConfigs: deleted.join() });
+    } catch (error) {
+      // If leadership was lost, the next controller cleans up.
+      if (controller.isActive) {
+        logger.error("failed to clean up after reassignments", { error: String(error) });
       }
     }
   }

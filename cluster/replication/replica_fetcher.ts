@@ -294,7 +294,8 @@ export class ReplicaFetcher implements PartitionWatcher {
       followed.wasReset = false;
       const { highWatermark, logStartOffset } = log;
       const bytes = records?.length ?? 0;
-      this.options.throttle.record(partition, bytes);
+      const { throttle, nodeId } = this.options;
+      throttle.record(partition, nodeId, bytes);
       const congested = bytes > 0 ? this.congestedWriteback(partition) : null;
       if (congested?.isOverloaded) return this.pause(followed, congested, bytes);
       if (partition.appendFetched(data)) this.unflushed.add(partition);
@@ -302,7 +303,7 @@ export class ReplicaFetcher implements PartitionWatcher {
         if (log.highWatermark === highWatermark || !this.hasConsumers) return;
       }
       const isInSync = log.logEndOffset >= data.highWatermark;
-      if (this.options.throttle.shouldThrottle(partition, isInSync)) this.delay(followed);
+      if (throttle.shouldThrottle(partition, nodeId, isInSync)) this.delay(followed);
       else if (congested !== null) this.pause(followed, congested, bytes);
       else this.session.put(followed);
     } catch (error) {

@@ -1,7 +1,9 @@
 /**
  * The leader-side or follower-side replication throttle (KIP-73). It applies to the replicas in a
- * topic's throttled replica list while they are out of sync.
+ * topic's throttled replica list while they are out of sync. The reassignment throttle is a second,
+ * independent limit for the replicas that a reassignment is adding.
  */
+import { REASSIGNMENT_RATE } from "../../config/broker/replication_throttle.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
@@ -15,8 +17,10 @@ const LISTS_MAX = 1000;
 
 type Side = "leader" | "follower";
 
-function throttleSettings(config: BrokerConfig, side: Side): QuotaSettings {
-  const rate = config.canonicalText(`${side}.replication.throttled.rate`);
+type RateKey = `${Side}.replication.throttled.rate` | typeof REASSIGNMENT_RATE;
+
+function throttleSettings(config: BrokerConfig, key: RateKey): QuotaSettings {
+  const rate = config.canonicalText(key);
   return {
     bytesPerSecond: rate === null ? Infinity : Number(rate),
     windows: config.number("replication.quota.window.num"),
@@ -32,6 +36,9 @@ export interface ReplicationThrottleOptions {
 
 export class ReplicationThrottle {
   private readonly quota: ReplicationQuota;
+  private readonly reassignmentQuota: ReplicationQuota;
+  private hasRate = false;
+  private hasReassignmentRate = false;
   /** Parsed throttled replica lists, keyed by config value. */
   private readonly lists = new Map<string, ReadonlySet<string>>();
   /**
@@ -45,9 +52,15 @@ export class ReplicationThrottle {
     private readonly image: () => MetadataImage,
   ) {
     const { clock, config } = options;
-    this.quota = new ReplicationQuota(clock, () => throttleSettings(config, side));
+    const rateKey: RateKey = `${side}.replication.throttled.rate`;
+    const quotaOf = (key: RateKey) =>
+      new ReplicationQuota(clock, () => throttleSettings(config, key));
+    this.quota = quotaOf(rateKey);
+    this.reassignmentQuota = quotaOf(REASSIGNMENT_RATE);
     const refresh = () => {
-      this.isActive = config.canonicalText(`${side}.replication.throttled.rate`) !== null;
+      this.hasRate = config.canonicalText(rateKey) !== null;
+      this.hasReassignmentRate = config.canonicalText(REASSIGNMENT_RATE) !== null;
+      this.isActive = this.hasRate || this.hasReassignmentRate;
     };
     refresh();
     config.onChange(refresh);
@@ -66,14 +79,21 @@ export class ReplicationThrottle {
     return list.has(`${index}:${this.options.nodeId}`);
   }
 
-  /** Whether replication of the partition must be delayed now. */
-  shouldThrottle(partition: Partition, isInSync: boolean): boolean {
-    return !isInSync && this.isActive && this.isThrottledReplica(partition) &&
-      this.quota.isExceeded;
+  private isThrottledReassignment({ image }: Partition, followerId: number): boolean {
+    return this.hasReassignmentRate && image !== null && image.addingReplicas.includes(followerId);
   }
 
-  /** Records bytes sent or received for a throttled replica. */
-  record(partition: Partition, bytes: number): void {
-    if (bytes > 0 && this.isActive && this.isThrottledReplica(partition)) this.quota.record(bytes);
+  /** Whether replication of the partition to a follower must be delayed now. */
+  shouldThrottle(partition: Partition, followerId: number, isInSync: boolean): boolean {
+    if (isInSync || !this.isActive) return false;
+    return (this.hasRate && this.isThrottledReplica(partition) && this.quota.isExceeded) ||
+      (this.isThrottledReassignment(partition, followerId) && this.reassignmentQuota.isExceeded);
+  }
+
+  /** Records bytes sent to, or received by, a follower. */
+  record(partition: Partition, followerId: number, bytes: number): void {
+    if (bytes === 0 || !this.isActive) return;
+    if (this.hasRate && this.isThrottledReplica(partition)) this.quota.record(bytes);
+    if (this.isThrottledReassignment(partition, followerId)) this.reassignmentQuota.record(bytes);
   }
 }

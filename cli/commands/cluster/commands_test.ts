@@ -2,7 +2,10 @@ import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing
 import { FakeBroker } from "../../../peers/testing/fake_broker.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
+import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
+import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
 import { ElectLeaders } from "../../../protocol/messages/43_elect_leaders.ts";
+import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
 import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
 import { ListPartitionReassignments } from "../../../protocol/messages/46_list_partition_reassignments.ts";
 import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
@@ -67,6 +70,20 @@ function fakeCluster(count: number, partitions: FakePartition[], down: readonly 
       }],
       nodes: [{ nodeId: 1, listeners: [{ name: "CTL", host: "127.0.0.1", port: 1 }] }],
     }))
+    .on(DescribeLogDirs, () => ({
+      results: [{
+        topics: [{
+          name: "t",
+          partitions: partitions.map((_, partitionIndex) => ({
+            partitionIndex,
+            partitionSize: 1024,
+          })),
+        }],
+      }],
+    }))
+    .on(DescribeConfigs, () => ({ results: [{ resourceName: "t", configs: [{ value: "2" }] }] }))
+    // Like Kafka, it accepts any value for a broker config that it does not know.
+    .on(IncrementalAlterConfigs, () => ({ responses: [{ errorCode: ErrorCode.NONE }] }))
     .on(ListPartitionReassignments, () => ({ topics: [] }))
     .on(AlterPartitionReassignments, ({ topics }) => {
       for (const { partitions: changed } of topics) {
@@ -169,6 +186,7 @@ Deno.test("cluster rebalance: previews the reassignments with --dry-run, and app
   await using fixture = fakeCluster(2, partitions);
   const dry = await fixture.cluster("rebalance", "--dry-run");
   assertEquals(lines(dry.out).at(-1), "Would reassign 2 partitions (2 new replicas).");
+  assertStringIncludes(dry.err, "2.0 KiB to copy");
   assertEquals(partitions.filter(({ replicas }) => replicas[0] === 2), []);
   const { code, out } = await fixture.cluster("rebalance");
   assertEquals([code, lines(out).length], [0, 3], out);
@@ -213,6 +231,35 @@ Deno.test("cluster drain: moves all replicas to other brokers, or fails if there
   ]);
 });
 
+Deno.test("cluster drain: fails if an offline partition keeps a replica on the broker", async () => {
+  await using fixture = fakeCluster(3, [onBrokers(1, 3), { replicas: [3], leader: -1 }], [3]);
+  const { code, out, err } = await fixture.cluster("drain", "3", "--json");
+  assertEquals([code, JSON.parse(out).incomplete], [1, [{ topic: "t", partition: 1 }]]);
+  assertStringIncludes(err, "broker 3 still has replicas of 1 partition: t-1");
+});
+
+Deno.test("cluster drain: --throttle changes nothing if it is invalid or a broker would ignore it", async () => {
+  await using fixture = fakeCluster(3, [onBrokers(1, 3)]);
+  for (const rate of ["fast", "50", "0MB"]) {
+    assertEquals((await fixture.cluster("drain", "3", "--throttle", rate)).code, 2, rate);
+  }
+  const { code, err } = await fixture.cluster("drain", "3", "--throttle", "50MB/s");
+  assertEquals([code, fixture.broker.requestsOf(AlterPartitionReassignments)], [1, []]);
+  assertStringIncludes(err, "does not support takhin.reassignment.throttled.rate");
+  assert(fixture.broker.requestsOf(IncrementalAlterConfigs).every((each) => each.validateOnly));
+});
+
+Deno.test("cluster elect-leaders: elects preferred leaders that are in the ISR, and reports the others", async () => {
+  const partitions = [{ replicas: [1, 2], leader: 2 }, { replicas: [3, 2], leader: 2 }];
+  await using fixture = fakeCluster(3, partitions, [3]);
+  const dry = await fixture.cluster("elect-leaders", "--dry-run");
+  assertEquals(lines(dry.out), ["t-0  leader 2 -> 1", "Would elect 1 preferred leader."]);
+  assertStringIncludes(dry.err, "preferred leader is not in the ISR: t-1");
+  assertEquals(partitions.map(({ leader }) => leader), [2, 2]);
+  assertEquals(JSON.parse((await fixture.cluster("elect-leaders", "--json")).out).elected, 1);
+  assertEquals(partitions.map(({ leader }) => leader), [1, 2]);
+});
+
 Deno.test("cluster add-voter, remove-voter: use the directory ID that the quorum reports", async () => {
   await using fixture = fakeCluster(4, []);
   const added = await fixture.cluster("add-voter", "4", "10.0.0.4:9093");
@@ -233,7 +280,10 @@ Deno.test("cluster add-voter, remove-voter: use the directory ID that the quorum
 Deno.test("cluster unregister: rejects a running broker", async () => {
   await using fixture = fakeCluster(3, [], [3]);
   assertEquals((await fixture.cluster("unregister", "3")).out, "Unregistered broker 3.\n");
+  assertEquals(JSON.parse((await fixture.cluster("unregister", "3", "--json")).out), {
+    unregisteredBroker: 3,
+  });
   const running = await fixture.cluster("unregister", "2");
   assertStringIncludes(running.err, "broker 2 is running and would register again; stop it first");
-  assertEquals(fixture.broker.requestsOf(UnregisterBroker).length, 1);
+  assertEquals(fixture.broker.requestsOf(UnregisterBroker).length, 2);
 });

@@ -2,6 +2,7 @@
  * `cluster add-voter|remove-voter|unregister`: changes the membership of the cluster and its
  * metadata quorum.
  */
+import { readNodes } from "../../../client/admin/reassignment/layout.ts";
 import { type ClusterClient, parseAddress, requireNoError } from "../../../client/cluster.ts";
 import { ArgumentError } from "../../../lib/text/args.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
@@ -9,13 +10,15 @@ import { UpdateFeatures } from "../../../protocol/messages/57_update_features.ts
 import { UnregisterBroker } from "../../../protocol/messages/64_unregister_broker.ts";
 import { AddRaftVoter } from "../../../protocol/messages/80_add_raft_voter.ts";
 import { RemoveRaftVoter } from "../../../protocol/messages/81_remove_raft_voter.ts";
-import { type Command, ExitCode, InputError, onlyArgument } from "../../command.ts";
+import { type Command, ExitCode, InputError, JSON_OPTION, onlyArgument } from "../../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
-import { printLine } from "../../format/output.ts";
 import { nodeId } from "./node_id.ts";
-import { latestReplica, type Quorum, readNodes, readQuorum } from "./state.ts";
+import { printResult } from "./result.ts";
+import { latestReplica, type Quorum, readQuorum } from "./state.ts";
 
 const TIMEOUT_MS = 30_000;
+
+const OPTIONS = { ...CONNECT_OPTIONS, json: JSON_OPTION } as const;
 
 async function requireQuorum(cluster: ClusterClient): Promise<Quorum> {
   const quorum = await readQuorum(cluster);
@@ -50,7 +53,7 @@ export const clusterAddVoter: Command = {
   name: "cluster add-voter",
   summary: "Add a controller to the metadata quorum",
   usage: "cluster add-voter NODE HOST:PORT [OPTION]...",
-  options: CONNECT_OPTIONS,
+  options: OPTIONS,
   notes: "HOST:PORT is the node's controller listener. The node must be running and shown as an " +
     "observer\nby `takhin cluster status`. A static quorum is first upgraded to " +
     "kraft.version 1, which cannot\nbe undone.",
@@ -73,7 +76,9 @@ export const clusterAddVoter: Command = {
         listeners: [{ name, host, port }],
       });
       requireNoError(response.errorCode, response.errorMessage);
-      printLine(`Added node ${id} as a voter.`);
+      printResult(args, { addedVoter: voterId, directoryId: observer.replicaDirectoryId }, [
+        `Added node ${id} as a voter.`,
+      ]);
       return ExitCode.OK;
     });
   },
@@ -83,7 +88,7 @@ export const clusterRemoveVoter: Command = {
   name: "cluster remove-voter",
   summary: "Remove a controller from the metadata quorum",
   usage: "cluster remove-voter NODE [OPTION]...",
-  options: CONNECT_OPTIONS,
+  options: OPTIONS,
   notes: "Requires a dynamic quorum (kraft.version 1).",
   run(args) {
     const voterId = nodeId(onlyArgument(args, "node ID"));
@@ -97,7 +102,9 @@ export const clusterRemoveVoter: Command = {
         voterDirectoryId: voter.replicaDirectoryId,
       });
       requireNoError(response.errorCode, response.errorMessage);
-      printLine(`Removed node ${voterId} from the voters.`);
+      printResult(args, { removedVoter: voterId, directoryId: voter.replicaDirectoryId }, [
+        `Removed node ${voterId} from the voters.`,
+      ]);
       return ExitCode.OK;
     });
   },
@@ -107,7 +114,7 @@ export const clusterUnregister: Command = {
   name: "cluster unregister",
   summary: "Unregister a broker that has been permanently removed",
   usage: "cluster unregister NODE [OPTION]...",
-  options: CONNECT_OPTIONS,
+  options: OPTIONS,
   run(args) {
     const brokerId = nodeId(onlyArgument(args, "node ID"));
     return withCluster(args, async (cluster) => {
@@ -119,7 +126,7 @@ export const clusterUnregister: Command = {
       }
       const response = await cluster.request(UnregisterBroker, { brokerId });
       requireNoError(response.errorCode, response.errorMessage);
-      printLine(`Unregistered broker ${brokerId}.`);
+      printResult(args, { unregisteredBroker: brokerId }, [`Unregistered broker ${brokerId}.`]);
       return ExitCode.OK;
     });
   },

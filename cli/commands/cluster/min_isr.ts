@@ -6,20 +6,19 @@ import {
   planMinIsr,
   readMinIsr,
 } from "../../../client/admin/min_isr.ts";
+import type { PlacedPartition } from "../../../client/admin/reassignment/placement.ts";
 import { ArgumentError } from "../../../lib/text/args.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { type Command, ExitCode, onlyArgument } from "../../command.ts";
-import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
+import { withCluster } from "../../connection/connect.ts";
 import { printError, printLine } from "../../format/output.ts";
-import type { PlacedPartition } from "./placement.ts";
+import { CHANGE_OPTIONS, printResult } from "./result.ts";
 
 /** Further topics are only counted; the JSON output has all of them. */
 const TOPICS_SHOWN_MAX = 20;
 
-export function printMinIsrChanges(changes: readonly MinIsrChange[]): void {
-  for (const { topic, from, to } of changes) {
-    printLine(`min.insync.replicas of ${topic ?? "the cluster"}  ${from} -> ${to}`);
-  }
+export function minIsrChangeText({ topic, from, to }: MinIsrChange): string {
+  return `min.insync.replicas of ${topic ?? "the cluster"}  ${from} -> ${to}`;
 }
 
 /**
@@ -58,7 +57,7 @@ export const clusterSetMinIsr: Command = {
   name: "cluster set-min-isr",
   summary: "Set min.insync.replicas for the cluster and its internal topics",
   usage: "cluster set-min-isr N [--dry-run] [OPTION]...",
-  options: { ...CONNECT_OPTIONS, "dry-run": { summary: "Show the changes without applying them" } },
+  options: CHANGE_OPTIONS,
   notes: "The cluster-wide value overrides the configuration files. Use 2 with three replicas.\n" +
     "Other topics with a topic-level value keep it; remove one with\n" +
     "`takhin topic alter NAME --delete-config min.insync.replicas`.",
@@ -69,9 +68,10 @@ export const clusterSetMinIsr: Command = {
     }
     return withCluster(args, async (cluster) => {
       const changes = await cluster.withRetries(() => planMinIsr(cluster, Number(text)));
-      if (args.has("dry-run")) printLine("Would change:");
-      else await cluster.withRetries(() => applyMinIsr(cluster, changes));
-      printMinIsrChanges(changes);
+      const dryRun = args.has("dry-run");
+      if (!dryRun) await cluster.withRetries(() => applyMinIsr(cluster, changes));
+      const lines = changes.map(minIsrChangeText);
+      printResult(args, { dryRun, changes }, dryRun ? ["Would change:", ...lines] : lines);
       return ExitCode.OK;
     });
   },

@@ -1,85 +1,142 @@
-/** `cluster rebalance` and `cluster drain`: redistribute replicas and leaders. */
+/** `cluster rebalance`, `cluster drain` and `cluster elect-leaders`: redistribute replicas and leaders. */
+import {
+  applyMinIsr,
+  type MinIsrChange,
+  planConfiguredMinIsr,
+} from "../../../client/admin/min_isr.ts";
+import {
+  canRecord,
+  clearFinishedOperation,
+  electLeaders,
+  startPlan,
+} from "../../../client/admin/reassignment/execute.ts";
+import {
+  type PartitionId,
+  partitionLabel,
+  readPartitions,
+} from "../../../client/admin/reassignment/layout.ts";
+import { noticeText, partitionList } from "../../../client/admin/reassignment/notices.ts";
+import {
+  changesReplicas,
+  durationMsMin,
+  type Goal,
+  type Plan,
+} from "../../../client/admin/reassignment/plan.ts";
+import { readPlan } from "../../../client/admin/reassignment/read_plan.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { applyMinIsr, planConfiguredMinIsr } from "../../../client/admin/min_isr.ts";
 import type { Arguments } from "../../../lib/text/args.ts";
+import { pluralize } from "../../../lib/text/pluralize.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { type Command, ExitCode, InputError, noArguments, onlyArgument } from "../../command.ts";
-import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
-import { pluralize } from "../../../lib/text/pluralize.ts";
+import { withCluster } from "../../connection/connect.ts";
 import { printError, printLine } from "../../format/output.ts";
-import { balanceLeaders } from "./leadership.ts";
-import { printMinIsrChanges } from "./min_isr.ts";
+import { sizeText } from "../../format/size.ts";
+import { minIsrChangeText } from "./min_isr.ts";
 import { nodeId } from "./node_id.ts";
-import { electPreferred, reassign, reassigningPartitions } from "./reassignment.ts";
-import {
-  changedPartitions,
-  type PlacedPartition,
-  PlacementError,
-  planDrain,
-  planRebalance,
-  planReplicationFactor,
-} from "./placement.ts";
-import { type ClusterNode, partitionLabel, readNodes, readPartitions } from "./state.ts";
+import { durationText, pollDelay, rateText, waitForReassignments } from "./progress.ts";
+import { CHANGE_OPTIONS, printResult, printWarnings } from "./result.ts";
+import { throttleRate } from "./throttle.ts";
+
+/** A broker's metadata can trail the controller's, so the result is checked up to this many times. */
+const VERIFY_ATTEMPTS_MAX = 10;
 
 const OPTIONS = {
-  ...CONNECT_OPTIONS,
-  "dry-run": { summary: "Show the changes without applying them" },
+  ...CHANGE_OPTIONS,
+  throttle: {
+    value: "RATE",
+    summary: "Limit the bytes per second that each broker copies, such as 50MB (default: none)",
+  },
 } as const;
 
-/** Returns the target assignment of all partitions, in the same order. */
-type Plan = (
-  partitions: readonly PlacedPartition[],
-  nodes: readonly ClusterNode[],
-) => readonly PlacedPartition[];
+const WAIT_NOTES =
+  "The command shows its progress and waits for the reassignments. If you interrupt it, they\n" +
+  "continue; see `takhin cluster reassignments` and `takhin cluster cancel`.";
 
-/** Replaces each partition with its changed version, if there is one. */
-function withChanges(
-  partitions: readonly PlacedPartition[],
-  changes: readonly PlacedPartition[],
-): PlacedPartition[] {
-  const byName = new Map(changes.map((each) => [partitionLabel(each), each]));
-  return partitions.map((each) => byName.get(partitionLabel(each)) ?? each);
+function throttleOption(args: Arguments): number | null {
+  const text = args.text("throttle");
+  return text === undefined ? null : throttleRate(text);
 }
 
-/** Prints the plan and, unless this is a dry run, executes it. */
-async function executePlan(args: Arguments, cluster: ClusterClient, plan: Plan): Promise<void> {
-  const moving = await reassigningPartitions(cluster);
-  if (moving.size > 0) {
-    throw new InputError(
-      `${pluralize(moving.size, "reassignment is", "reassignments are")} in progress; retry ` +
-        "after completion",
+/** Throws `InputError` if the goal is impossible. */
+async function requirePlan(cluster: ClusterClient, goal: Goal): Promise<Plan> {
+  const plan = await cluster.withRetries(() => readPlan(cluster, goal));
+  if (plan.impossible !== null) throw new InputError(noticeText(plan.impossible));
+  printWarnings(plan.warnings);
+  return plan;
+}
+
+function printPlan(args: Arguments, plan: Plan, throttle: number | null): void {
+  for (const change of args.has("json") ? [] : plan.changes.filter(changesReplicas)) {
+    printLine(`${partitionLabel(change)}  ${change.before} -> ${change.after}`);
+  }
+  if (plan.partitionsMoved === 0 || plan.bytesToCopy === null) return;
+  const ms = durationMsMin(plan, throttle);
+  const duration = ms === null
+    ? ""
+    : `, which takes about ${durationText(ms)} at ${rateText(throttle!)} per broker`;
+  printError(`${sizeText(plan.bytesToCopy)} to copy${duration}`);
+}
+
+/** The partitions that did not reach their target, or that are still on the drained broker. */
+async function findIncomplete(
+  cluster: ClusterClient,
+  { goal, changes }: Plan,
+): Promise<PartitionId[]> {
+  const targets = new Map(changes.map((each) => [partitionLabel(each), `${each.after}`]));
+  for (let attempt = 1;; attempt++) {
+    const all = await cluster.withRetries(() => readPartitions(cluster));
+    const missed = all.filter((each) =>
+      (targets.get(partitionLabel(each)) ?? `${each.replicas}`) !== `${each.replicas}`
     );
+    if (missed.length === 0 || attempt === VERIFY_ATTEMPTS_MAX) {
+      const left = goal.kind === "drain"
+        ? all.filter(({ replicas }) => replicas.includes(goal.broker))
+        : missed;
+      return left.map(({ topic, partition }) => ({ topic, partition }));
+    }
+    await pollDelay();
   }
-  const { nodes } = await readNodes(cluster);
-  const all = await readPartitions(cluster);
-  const partitions = all.filter(({ leader }) => leader !== null);
-  const offline = all.filter(({ leader }) => leader === null);
-  if (offline.length > 0) {
-    printError(`skipping offline partitions: ${offline.map(partitionLabel)}`);
-  }
-  const changes = changedPartitions(partitions, plan(partitions, nodes));
-  const before = new Map(partitions.map((each) => [partitionLabel(each), each.replicas]));
-  let newReplicas = 0;
-  for (const change of changes) {
-    const old = before.get(partitionLabel(change))!;
-    newReplicas += change.replicas.filter((id) => !old.includes(id)).length;
-    printLine(`${partitionLabel(change)}  ${old} -> ${change.replicas}`);
-  }
-  const summary = `${pluralize(changes.length, "partition")} (${
-    pluralize(newReplicas, "new replica")
-  })`;
-  if (args.has("dry-run")) return printLine(`Would reassign ${summary}.`);
-  await reassign(cluster, changes);
-  const elected = await electPreferred(cluster);
-  printLine(`Reassigned ${summary} and elected ${pluralize(elected, "preferred leader")}.`);
+}
+
+interface Outcome {
+  readonly elected: number;
+  readonly incomplete: readonly PartitionId[];
+}
+
+async function executePlan(
+  cluster: ClusterClient,
+  plan: Plan,
+  throttle: number | null,
+): Promise<Outcome> {
+  const isRecorded = await startPlan(cluster, plan, throttle);
+  const labels = new Set(plan.changes.map(partitionLabel));
+  const afterward = isRecorded
+    ? `the controller ${
+      throttle === null ? "" : "removes the throttle and "
+    }elects the preferred leaders`
+    : "run `takhin cluster elect-leaders`";
+  const minIsr = plan.goal.kind === "rebalance" && plan.goal.replicationFactor !== undefined
+    ? " Then run this command again to raise min.insync.replicas."
+    : "";
+  await waitForReassignments(cluster, {
+    isDone: ({ partitions }) => !partitions.some((each) => labels.has(partitionLabel(each))),
+    note: `When they are complete, ${afterward}.${minIsr}`,
+  });
+  if (isRecorded) await cluster.withRetries(() => clearFinishedOperation(cluster));
+  const incomplete = await findIncomplete(cluster, plan);
+  const skipped = new Set(incomplete.map(partitionLabel));
+  const changes = plan.changes.filter((each) => !skipped.has(partitionLabel(each)));
+  const { elected, warnings } = await cluster.withRetries(() => electLeaders(cluster, { changes }));
+  printWarnings(warnings);
+  return { elected, incomplete };
 }
 
 /** Must run after the replicas are copied: until then, a higher minimum would block acks=all. */
-async function raiseMinIsr(args: Arguments, cluster: ClusterClient): Promise<void> {
+async function raiseMinIsr(cluster: ClusterClient, isDryRun: boolean): Promise<MinIsrChange[]> {
   try {
     const changes = await cluster.withRetries(() => planConfiguredMinIsr(cluster));
-    if (!args.has("dry-run")) await cluster.withRetries(() => applyMinIsr(cluster, changes));
-    printMinIsrChanges(changes);
+    if (!isDryRun) await cluster.withRetries(() => applyMinIsr(cluster, changes));
+    return changes;
   } catch (error) {
     // Rebalancing itself needs only the Alter permission, and has succeeded.
     if (!(error instanceof KafkaError && error.errorName.endsWith("AUTHORIZATION_FAILED"))) {
@@ -89,13 +146,67 @@ async function raiseMinIsr(args: Arguments, cluster: ClusterClient): Promise<voi
       `min.insync.replicas was not raised (${error.errorName}); run "takhin cluster set-min-isr" ` +
         "with the DescribeConfigs and AlterConfigs permissions",
     );
+    return [];
   }
+}
+
+function incompleteError({ goal }: Plan, incomplete: readonly PartitionId[]): InputError {
+  const count = pluralize(incomplete.length, "partition");
+  const problem = goal.kind === "drain"
+    ? `broker ${goal.broker} still has replicas of ${count}`
+    : `the reassignment of ${count} was canceled or replaced`;
+  return new InputError(
+    `${problem}: ${partitionList(incomplete)}; run this command again to finish`,
+  );
+}
+
+/** Prints the plan and, unless this is a dry run, executes it. */
+function reassign(args: Arguments, goal: Goal): Promise<number> {
+  const throttle = throttleOption(args);
+  const dryRun = args.has("dry-run");
+  return withCluster(args, async (cluster) => {
+    const plan = await requirePlan(cluster, goal);
+    if (throttle !== null) await canRecord(cluster, plan, throttle);
+    printPlan(args, plan, throttle);
+    const { elected, incomplete } = dryRun
+      ? { elected: 0, incomplete: [] }
+      : await executePlan(cluster, plan, throttle);
+    const grows = goal.kind === "rebalance" && goal.replicationFactor !== undefined;
+    const minIsrChanges = grows && incomplete.length === 0
+      ? await raiseMinIsr(cluster, dryRun)
+      : [];
+    const { changes: partitions, brokers, partitionsMoved, newReplicas, bytesToCopy, warnings } =
+      plan;
+    const count = partitions.filter(changesReplicas).length;
+    const summary = `${pluralize(count, "partition")} (${pluralize(newReplicas, "new replica")})`;
+    const line = dryRun
+      ? `Would reassign ${summary}.`
+      : `Reassigned ${summary} and elected ${pluralize(elected, "preferred leader")}.`;
+    printResult(
+      args,
+      {
+        dryRun,
+        partitionsMoved,
+        newReplicas,
+        bytesToCopy,
+        elected,
+        incomplete,
+        minIsrChanges,
+        warnings,
+        brokers,
+        partitions,
+      },
+      incomplete.length > 0 ? [] : [line, ...minIsrChanges.map(minIsrChangeText)],
+    );
+    if (incomplete.length > 0) throw incompleteError(plan, incomplete);
+    return ExitCode.OK;
+  });
 }
 
 export const clusterRebalance: Command = {
   name: "cluster rebalance",
   summary: "Balance replicas and leaders across brokers with the fewest moves",
-  usage: "cluster rebalance [--replication-factor N] [--dry-run] [OPTION]...",
+  usage: "cluster rebalance [--replication-factor N] [--throttle RATE] [--dry-run] [OPTION]...",
   options: {
     ...OPTIONS,
     "replication-factor": {
@@ -104,30 +215,15 @@ export const clusterRebalance: Command = {
       summary: "Add replicas to partitions that have fewer than N",
     },
   },
-  notes: "The replicas of a partition are placed in different racks if possible. The command " +
-    "waits for the\nreassignments to complete. If you interrupt it, they continue; run it " +
-    "again to finish.\nWith --replication-factor, min.insync.replicas is then raised to the " +
+  notes: `${WAIT_NOTES}\nThe replicas of a partition are placed in different racks if possible.\n` +
+    "With --replication-factor, min.insync.replicas is then raised to the " +
     "value in the brokers'\nconfiguration files, for the cluster and its internal topics.",
   run(args) {
     noArguments(args);
     const replicas = args.integer("replication-factor", 1) ?? 1;
-    return withCluster(args, async (cluster) => {
-      await executePlan(args, cluster, (partitions, nodes) => {
-        const [up, down] = [nodes.filter(({ isUp }) => isUp), nodes.filter(({ isUp }) => !isUp)];
-        if (down.length > 0) {
-          printError(`skipping replicas on brokers that are down: ${down.map(({ id }) => id)}`);
-        }
-        if (up.length < replicas) {
-          printError(
-            `replication factor ${replicas} needs ${replicas} running brokers, found ${up.length}; run this again once they are up`,
-          );
-        }
-        const expanded = withChanges(partitions, planReplicationFactor(partitions, replicas, up));
-        const placed = withChanges(expanded, planRebalance(expanded, up, down));
-        return balanceLeaders(placed, up.map(({ id }) => id));
-      });
-      if (replicas > 1) await raiseMinIsr(args, cluster);
-      return ExitCode.OK;
+    return reassign(args, {
+      kind: "rebalance",
+      replicationFactor: replicas > 1 ? replicas : undefined,
     });
   },
 };
@@ -135,35 +231,44 @@ export const clusterRebalance: Command = {
 export const clusterDrain: Command = {
   name: "cluster drain",
   summary: "Move all replicas off a broker before removing it",
-  usage: "cluster drain NODE [--dry-run] [OPTION]...",
+  usage: "cluster drain NODE [--throttle RATE] [--dry-run] [OPTION]...",
   options: OPTIONS,
+  notes: `${WAIT_NOTES}\nIt exits with code 1 if the broker still has replicas at the end.`,
+  run: (args) => reassign(args, { kind: "drain", broker: nodeId(onlyArgument(args, "node ID")) }),
+};
+
+export const clusterElectLeaders: Command = {
+  name: "cluster elect-leaders",
+  summary: "Move leadership back to the preferred replicas",
+  usage: "cluster elect-leaders [--dry-run] [OPTION]...",
+  options: CHANGE_OPTIONS,
+  notes:
+    "The preferred leader is a partition's first replica. It is elected only if it is in the ISR.",
   run(args) {
-    const leaving = nodeId(onlyArgument(args, "node ID"));
+    noArguments(args);
+    const dryRun = args.has("dry-run");
     return withCluster(args, async (cluster) => {
-      await executePlan(args, cluster, (partitions, nodes) => {
-        if (!nodes.some(({ id }) => id === leaving)) {
-          throw new InputError(
-            `broker ${leaving} not found; the brokers are ${nodes.map(({ id }) => id)}`,
-          );
-        }
-        const others = nodes.filter(({ id, isUp }) => isUp && id !== leaving);
-        const changes = orInputError(() => planDrain(partitions, leaving, others));
-        const names = new Set(changes.map(partitionLabel));
-        const placed = withChanges(partitions, changes);
-        const ids = others.map(({ id }) => id);
-        return balanceLeaders(placed, ids, (each) => names.has(partitionLabel(each)));
-      });
-      return ExitCode.OK;
+      const plan = await requirePlan(cluster, { kind: "election" });
+      const { changes: partitions, brokers } = plan;
+      const { elected, warnings: failures } = dryRun
+        ? { elected: 0, warnings: [] }
+        : await electLeaders(cluster, plan);
+      printWarnings(failures);
+      printResult(args, {
+        dryRun,
+        elected,
+        warnings: [...plan.warnings, ...failures],
+        brokers,
+        partitions,
+      }, [
+        ...partitions.map((each) =>
+          `${partitionLabel(each)}  leader ${each.leaderBefore} -> ${each.leaderAfter}`
+        ),
+        `${dryRun ? "Would elect" : "Elected"} ${
+          pluralize(dryRun ? partitions.length : elected, "preferred leader")
+        }.`,
+      ]);
+      return failures.length === 0 ? ExitCode.OK : ExitCode.FAILED;
     });
   },
 };
-
-/** Reports an impossible plan as a user error, without a stack trace. */
-function orInputError<T>(run: () => T): T {
-  try {
-    return run();
-  } catch (error) {
-    if (error instanceof PlacementError) throw new InputError(error.message);
-    throw error;
-  }
-}

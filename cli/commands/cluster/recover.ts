@@ -1,14 +1,14 @@
 /** `cluster recover`: makes one controller the only voter after the majority has lost its disks. */
 import { MetadataRecovery } from "../../../cluster/metadata/metadata_recovery.ts";
-import { ArgumentError } from "../../../lib/text/args.ts";
+import { ArgumentError, type Arguments } from "../../../lib/text/args.ts";
 import { systemClock } from "../../../lib/async/clock.ts";
 import { lockFile } from "../../../lib/fs/file_lock.ts";
 import { systemFiles } from "../../../lib/fs/files.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { MalformedFileError } from "../../../storage/text_formats.ts";
 import { DirectoryUnusableError, lockDirectory } from "../../../storage/manager/log_directory.ts";
-import { type Command, ExitCode, InputError, onlyArgument } from "../../command.ts";
-import { printLine } from "../../format/output.ts";
+import { type Command, ExitCode, InputError, JSON_OPTION, onlyArgument } from "../../command.ts";
+import { printResult } from "./result.ts";
 
 const WARNING =
   "Metadata changes that this node has not received are lost permanently: topics, configs, users,\n" +
@@ -16,24 +16,32 @@ const WARNING =
   "including broker-only nodes. Recover only one controller: the one with the highest epoch, and\n" +
   "then the highest offset. See docs/operate/disaster-recovery.md.";
 
-async function recover(directory: string, isApplied: boolean): Promise<number> {
+async function recover(directory: string, args: Arguments): Promise<number> {
   const environment = { files: systemFiles, clock: systemClock, random: systemRandom };
   const recovery = new MetadataRecovery(environment, directory);
   try {
     const { nodeId, storedQuorum: { epoch, endOffset, voters } } = recovery;
-    printLine(`Node ${nodeId} has the metadata log up to epoch ${epoch}, offset ${endOffset}.`);
-    printLine(`The other voters are ${recovery.otherVoterIds().join(", ")}.`);
-    if (!isApplied) {
-      printLine(`\n${WARNING}\n\nNothing was changed. Add --apply to make it the only voter.`);
-      return ExitCode.OK;
-    }
-    await recovery.apply();
-    printLine(`Node ${nodeId} is now the only voter. Start it first, then the broker-only nodes.`);
-    if (voters === null) {
-      printLine(
-        `The quorum is static: first remove the other voters from its controller.quorum.voters.`,
+    const otherVoters = recovery.otherVoterIds();
+    const applied = args.has("apply");
+    const lines = [
+      `Node ${nodeId} has the metadata log up to epoch ${epoch}, offset ${endOffset}.`,
+      `The other voters are ${otherVoters.join(", ")}.`,
+    ];
+    const isStatic = voters === null;
+    if (applied) {
+      await recovery.apply();
+      lines.push(
+        `Node ${nodeId} is now the only voter. Start it first, then the broker-only nodes.`,
       );
-    }
+      if (isStatic) {
+        lines.push(
+          "The quorum is static: first remove the other voters from its controller.quorum.voters.",
+        );
+      }
+    } else {lines.push(
+        `\n${WARNING}\n\nNothing was changed. Add --apply to make it the only voter.`,
+      );}
+    printResult(args, { applied, nodeId, epoch, endOffset, otherVoters, isStatic }, lines);
     return ExitCode.OK;
   } finally {
     await recovery.close();
@@ -43,9 +51,10 @@ async function recover(directory: string, isApplied: boolean): Promise<number> {
 export const clusterRecover: Command = {
   name: "cluster recover",
   summary: "Make one controller the only voter after a permanent loss of quorum",
-  usage: "cluster recover DIR [--apply]",
+  usage: "cluster recover DIR [--apply] [--json]",
   options: {
     apply: { summary: "Perform the recovery (default: only show the node's metadata state)" },
+    json: JSON_OPTION,
   },
   notes: `DIR is the data directory of a stopped controller.\n\n${WARNING}`,
   async run(args) {
@@ -54,7 +63,7 @@ export const clusterRecover: Command = {
     try {
       const lock = lockDirectory(systemFiles, lockFile, directory);
       try {
-        return await recover(directory, args.has("apply"));
+        return await recover(directory, args);
       } finally {
         lock.release();
       }

@@ -1,62 +1,12 @@
-/** Reads cluster state through the Kafka protocol. */
+/** Reads the state of the metadata quorum through the Kafka protocol. */
 import { type ClusterClient, isRetriableError, requireNoError } from "../../../client/cluster.ts";
 import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
-import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
-import type { PlacedPartition, PlacementNode } from "./placement.ts";
 
 /** A healthy quorum elects a leader within this time. */
 const LEADER_MS_MAX = 5_000;
 
 /** A healthy voter fetches twice per second. After this many milliseconds it counts as stalled. */
 const FETCH_AGE_MS_MAX = 3_000;
-
-export interface ClusterNode extends PlacementNode {
-  readonly host: string;
-  readonly port: number;
-  /** Whether the broker is unfenced, meaning that the controller receives its heartbeats. */
-  readonly isUp: boolean;
-}
-
-export interface ClusterPartition extends PlacedPartition {
-  /** Null if the partition has no leader. */
-  readonly leader: number | null;
-  readonly inSync: readonly number[];
-}
-
-/** Returns all registered brokers, including fenced ones. */
-export async function readNodes(
-  cluster: ClusterClient,
-): Promise<{ clusterId: string; nodes: ClusterNode[] }> {
-  const response = await cluster.request(DescribeCluster, { includeFencedBrokers: true });
-  requireNoError(response.errorCode, response.errorMessage);
-  const nodes = response.brokers
-    .map(({ brokerId: id, host, port, rack, isFenced }) => ({
-      id,
-      host,
-      port,
-      rack,
-      isUp: !isFenced,
-    }))
-    .sort((a, b) => a.id - b.id);
-  return { clusterId: response.clusterId, nodes };
-}
-
-/** Returns all partitions, sorted by topic and index. */
-export async function readPartitions(cluster: ClusterClient): Promise<ClusterPartition[]> {
-  const { topics } = await cluster.metadata(null);
-  const byName = topics.toSorted((a, b) => a.name! < b.name! ? -1 : 1);
-  return byName.flatMap(({ name, partitions }) =>
-    partitions
-      .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
-      .map(({ partitionIndex, leaderId, replicaNodes, isrNodes }) => ({
-        topic: name!,
-        partition: partitionIndex,
-        leader: leaderId < 0 ? null : leaderId,
-        replicas: replicaNodes,
-        inSync: isrNodes,
-      }))
-  );
-}
 
 /** Describes the metadata quorum from its leader's point of view. */
 async function describeQuorum(cluster: ClusterClient) {
@@ -114,5 +64,3 @@ export async function readQuorum(cluster: ClusterClient): Promise<Quorum | null>
     clearTimeout(timer);
   }
 }
-
-export const partitionLabel = ({ topic, partition }: PlacedPartition) => `${topic}-${partition}`;

@@ -1,4 +1,11 @@
 /** `cluster status`: shows the nodes, the active controller and unhealthy partitions. */
+import {
+  type ClusterNode,
+  type ClusterPartition,
+  partitionLabel,
+  readNodes,
+  readPartitions,
+} from "../../../client/admin/reassignment/layout.ts";
 import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../../command.ts";
 import { CONNECT_OPTIONS, withMonitoredCluster } from "../../connection/connect.ts";
@@ -6,17 +13,7 @@ import { pluralize } from "../../../lib/text/pluralize.ts";
 import { printError, printLine } from "../../format/output.ts";
 import { table } from "../../format/table.ts";
 import { printMinIsrOneTopics, readMinIsrOneTopics } from "./min_isr.ts";
-import {
-  type ClusterNode,
-  type ClusterPartition,
-  latestReplica,
-  partitionLabel,
-  type Quorum,
-  readNodes,
-  readPartitions,
-  readQuorum,
-  stalledVoters,
-} from "./state.ts";
+import { latestReplica, type Quorum, readQuorum, stalledVoters } from "./state.ts";
 
 /** Further partitions are only counted; the JSON output has all of them. */
 const SHOWN_MAX = 20;

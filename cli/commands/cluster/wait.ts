@@ -1,10 +1,11 @@
 /** `cluster wait`: blocks until nodes are back in sync, for rolling restarts. */
 import { isRetriableError } from "../../../client/cluster.ts";
 import { NodeSyncCheck } from "../../../client/admin/node_sync.ts";
-import { type Command, ExitCode, InputError } from "../../command.ts";
+import { type Command, ExitCode, InputError, JSON_OPTION } from "../../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
-import { printLine, Progress } from "../../format/output.ts";
+import { Progress } from "../../format/output.ts";
 import { nodeId } from "./node_id.ts";
+import { printResult } from "./result.ts";
 
 const TIMEOUT_SECONDS_DEFAULT = 600;
 const POLL_MS = 500;
@@ -60,6 +61,7 @@ export const clusterWait: Command = {
       value: "SECONDS",
       summary: `Exit with code 1 after this time (default: ${TIMEOUT_SECONDS_DEFAULT})`,
     },
+    json: JSON_OPTION,
   },
   notes:
     "Without NODE, wait for every broker and voter. Each node must also have caught up with the\n" +
@@ -70,8 +72,9 @@ export const clusterWait: Command = {
     const timeoutSeconds = args.integer("timeout", 1) ?? TIMEOUT_SECONDS_DEFAULT;
     return withCluster(args, async (cluster) => {
       await waitUntilInSync(new NodeSyncCheck(cluster, ids), timeoutSeconds);
-      if (ids.length === 0) printLine("All nodes are in sync.");
-      for (const id of ids) printLine(`Node ${id} is in sync.`);
+      const isAll = ids.length === 0;
+      const lines = isAll ? ["All nodes are in sync."] : ids.map((id) => `Node ${id} is in sync.`);
+      printResult(args, { inSync: true, nodes: isAll ? null : ids }, lines);
       return ExitCode.OK;
     });
   },

@@ -92,8 +92,6 @@ export const Reassignment = z.object({
   removing: z.array(z.number().int()),
 }).meta({ id: "Reassignment" });
 export type Reassignment = z.infer<typeof Reassignment>;
-export const Reassignments = listOf(Reassignment, "Reassignments");
-export type Reassignments = z.infer<typeof Reassignments>;
 
 export const ActivityChangeQuery = z.strictObject({ ...dryRunQuery });
 export const Reassign = z.strictObject({

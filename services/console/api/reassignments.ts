@@ -128,7 +128,9 @@ export const ReassignmentSummary = z.object({
   partitionsLeft: Count,
   partitionsTotal: Count.meta({ description: "Includes the operation's completed partitions" }),
   ...progressFields,
-  throttleBytesPerSecond: Count.nullable().meta({ description: "Null if there is none" }),
+  throttleBytesPerSecond: Count.nullable().meta({
+    description: "Null if there is none, or if the caller lacks the DescribeConfigs permission",
+  }),
   waitingFor: BrokerIds,
 }).meta({ id: "ReassignmentSummary" });
 export type ReassignmentSummary = z.infer<typeof ReassignmentSummary>;

@@ -1,53 +1,53 @@
 /** Routes for partition reassignments. */
+import { cancelReassignments } from "../../../../client/admin/reassignment/execute.ts";
+import { listReassignments, partitionLabel } from "../../../../client/admin/reassignment/layout.ts";
+import { partitionList } from "../../../../client/admin/reassignment/notices.ts";
+import { ProgressMeter } from "../../../../client/admin/reassignment/progress.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
-import { awaitWithTimeout } from "../../../../lib/async/clock.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import { AlterPartitionReassignments } from "../../../../protocol/messages/45_alter_partition_reassignments.ts";
-import { ListPartitionReassignments } from "../../../../protocol/messages/46_list_partition_reassignments.ts";
+import type { ServiceHost } from "../../../host.ts";
 import {
   ActivityChangeQuery,
   Reassign,
   Reassigned,
-  Reassignments,
   ReassignmentsQuery,
 } from "../../api/activity.ts";
 import { PAGE_LIMIT } from "../../api/common.ts";
+import {
+  CancelReassignments,
+  LISTED_PARTITIONS_MAX,
+  ReassignmentList,
+  ReassignmentsCanceled,
+} from "../../api/reassignments.ts";
 import { listPage } from "../../state/list_page.ts";
 import { requireTopic } from "../../state/topics/topic_changes.ts";
 import type { ApiContext } from "../context.ts";
 import { operation } from "../operation.ts";
+import { PLAN_OPERATIONS, toNotice } from "./reassignment_plans.ts";
+import { THROTTLE_OPERATIONS } from "./throttles.ts";
 
 const path = "/reassignments";
 const tag = "Activity";
 
-/** How long to wait for the active controller. Without a quorum, no controller ever responds. */
-const CONTROLLER_MS_MAX = 5_000;
+const metersByHost = new WeakMap<ServiceHost, ProgressMeter>();
+
+function meterOf(host: ServiceHost): ProgressMeter {
+  if (!metersByHost.has(host)) metersByHost.set(host, new ProgressMeter());
+  return metersByHost.get(host)!;
+}
 
 const list = operation({
   method: "get",
   path,
   tag,
-  summary: "List ongoing partition reassignments",
+  summary: "List ongoing partition reassignments and their progress",
   role: "view",
   query: ReassignmentsQuery,
-  response: Reassignments,
+  response: ReassignmentList,
   async run({ query: { q = "", order = "asc", limit = PAGE_LIMIT, after } }, context) {
-    const request = context.cluster.request(ListPartitionReassignments, { topics: null });
-    const response = await awaitWithTimeout(context.serviceHost.clock, CONTROLLER_MS_MAX, request);
-    if (response === null) {
-      throw new KafkaError("REQUEST_TIMED_OUT", "The controller did not respond");
-    }
-    requireNoError(response.errorCode, response.errorMessage);
-    const all = response.topics.flatMap(({ name: topic, partitions }) =>
-      partitions.map((each) => ({
-        topic,
-        partition: each.partitionIndex,
-        replicas: [...each.replicas],
-        adding: [...each.addingReplicas],
-        removing: [...each.removingReplicas],
-      }))
-    );
-    return await listPage(context.serviceHost, all, {
+    const { partitions, summary } = await meterOf(context.serviceHost).read(context.cluster);
+    const page = await listPage(context.serviceHost, partitions, {
       q,
       order,
       limit,
@@ -56,6 +56,7 @@ const list = operation({
       valueOf: ({ topic }) => topic,
       nameOf: ({ partition }) => String(partition).padStart(10, "0"),
     });
+    return { ...page, summary };
   },
 });
 
@@ -119,4 +120,39 @@ const change = operation({
   },
 });
 
-export const REASSIGNMENT_OPERATIONS = [list, change];
+const cancel = operation({
+  method: "post",
+  path: `${path}/cancel`,
+  tag,
+  summary: "Cancel some or all partition reassignments",
+  role: "admin",
+  query: ActivityChangeQuery,
+  body: CancelReassignments,
+  response: ReassignmentsCanceled,
+  async run({ query: { dryRun = false }, body: { partitions: requested } }, { cluster }) {
+    const ongoing = await listReassignments(cluster);
+    const labels = new Set((requested ?? ongoing).map(partitionLabel));
+    const selected = ongoing.filter((each) => labels.has(partitionLabel(each)));
+    if (requested !== undefined && selected.length === 0) {
+      throw new KafkaError(
+        "NO_REASSIGNMENT_IN_PROGRESS",
+        `No reassignment is in progress for ${partitionList(requested)}`,
+      );
+    }
+    const { partitions, warnings } = await cancelReassignments(cluster, selected, dryRun);
+    return {
+      dryRun,
+      warnings: warnings.map(toNotice),
+      canceled: partitions.length,
+      partitions: partitions.slice(0, LISTED_PARTITIONS_MAX),
+    };
+  },
+});
+
+export const REASSIGNMENT_OPERATIONS = [
+  list,
+  change,
+  cancel,
+  ...PLAN_OPERATIONS,
+  ...THROTTLE_OPERATIONS,
+];

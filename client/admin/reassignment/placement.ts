@@ -18,6 +18,10 @@ export interface PlacementNode {
 /** There are too few brokers for a partition's replication factor. */
 export class PlacementError extends Error {
   override name = "PlacementError";
+
+  constructor(readonly partition: PlacedPartition) {
+    super(`too few brokers for the replication factor of topic ${partition.topic}`);
+  }
 }
 
 /** A partition whose replica list can be modified during planning. */
@@ -32,8 +36,9 @@ class Placement {
   readonly partitions: readonly MutablePartition[];
   private readonly racks: ReadonlyMap<number, string | null>;
   private readonly partitionsByNode = new Map<number, Set<MutablePartition>>();
-  /** Replica counts, keyed by `topic/node`. */
-  private readonly topicLoads = new Map<string, number>();
+  private readonly cursors = new Map<number, SetIterator<MutablePartition>>();
+  /** Replica counts by topic and broker. */
+  private readonly topicLoads = new Map<string, Map<number, number>>();
 
   /** Replicas move only between `nodes`. Replicas on `others` stay in place. */
   constructor(
@@ -55,8 +60,8 @@ class Placement {
   }
 
   private addTopicLoad({ topic }: MutablePartition, id: number, by: number): void {
-    const key = `${topic}/${id}`;
-    this.topicLoads.set(key, (this.topicLoads.get(key) ?? 0) + by);
+    const loads = this.topicLoads.get(topic) ?? new Map<number, number>();
+    this.topicLoads.set(topic, loads.set(id, (loads.get(id) ?? 0) + by));
   }
 
   load(id: number): number {
@@ -64,11 +69,21 @@ class Placement {
   }
 
   topicLoad({ topic }: MutablePartition, id: number): number {
-    return this.topicLoads.get(`${topic}/${id}`) ?? 0;
+    return this.topicLoads.get(topic)?.get(id) ?? 0;
   }
 
-  assignedPartitions(id: number): ReadonlySet<MutablePartition> {
-    return this.partitionsByNode.get(id)!;
+  /** Yields each partition of a broker once, starting where the previous scan stopped. */
+  *scanPartitions(id: number): Generator<MutablePartition> {
+    const assigned = this.partitionsByNode.get(id)!;
+    for (let left = assigned.size; left > 0; left--) {
+      let partition = this.cursors.get(id)?.next().value;
+      if (partition === undefined) {
+        const cursor = assigned.values();
+        this.cursors.set(id, cursor);
+        partition = cursor.next().value!;
+      }
+      yield partition;
+    }
   }
 
   /** Counts the partition's racks, assuming that the replica on `from` moves to `to`. */
@@ -134,6 +149,9 @@ function spreadOverRacks(placement: Placement): void {
   }
 }
 
+/** Comparing all partitions for each move would take quadratic time. */
+const CANDIDATES_MAX = 200;
+
 /** Picks the partition whose move between two brokers most improves the balance of its topic. */
 function pickPartitionToMove(
   placement: Placement,
@@ -142,7 +160,9 @@ function pickPartitionToMove(
 ): MutablePartition | undefined {
   let best: MutablePartition | undefined;
   let bestGain = -Infinity;
-  for (const partition of placement.assignedPartitions(from)) {
+  let scanned = 0;
+  for (const partition of placement.scanPartitions(from)) {
+    if (best !== undefined && ++scanned > CANDIDATES_MAX) break;
     const gain = placement.topicLoad(partition, from) - placement.topicLoad(partition, to);
     if (gain <= bestGain || !placement.mayMove(partition, from, to)) continue;
     best = partition;
@@ -234,24 +254,19 @@ export function planRebalance(
 
 /**
  * Moves all replicas of broker `leaving` to `nodes`. Returns the changed partitions. Throws
- * `PlacementError` if there are too few brokers.
+ * `PlacementError` if there are too few brokers. `others` are only needed for their racks.
  */
 export function planDrain(
   partitions: readonly PlacedPartition[],
   leaving: number,
   nodes: readonly PlacementNode[],
+  others: readonly PlacementNode[] = [],
 ): PlacedPartition[] {
-  const placement = new Placement(partitions, nodes);
+  const placement = new Placement(partitions, nodes, others);
   for (const partition of placement.partitions) {
     if (!partition.replicas.includes(leaving)) continue;
     const to = placement.bestNode(partition, leaving);
-    if (to === undefined) {
-      const { topic, replicas } = partition;
-      throw new PlacementError(
-        `cannot drain broker ${leaving}: too few brokers would remain for replication factor ` +
-          `${replicas.length} of topic ${topic}; add a broker first`,
-      );
-    }
+    if (to === undefined) throw new PlacementError(partition);
     placement.move(partition, leaving, to);
   }
   return changedPartitions(partitions, placement.partitions);

@@ -1,0 +1,135 @@
+/**
+ * The two cluster-wide configs that record a drain or a rebalance and its throttle. They are separate
+ * from Kafka's replication throttles, which stay as they are. The controller deletes both when no
+ * reassignment is left.
+ */
+import {
+  REASSIGNMENT_OPERATION,
+  REASSIGNMENT_RATE,
+} from "../../../config/broker/replication_throttle.ts";
+import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
+import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
+import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
+import { ifAvailable } from "../../availability.ts";
+import { type ClusterClient, type Node, requireNoError } from "../../cluster.ts";
+
+const CLUSTER_DEFAULT = { resourceType: 4, resourceName: "" } as const;
+const ConfigOperation = { SET: 0, DELETE: 1 } as const;
+
+/** The lowest throttle, in bytes per second. A lower value is almost certainly a missing unit. */
+export const THROTTLE_BYTES_PER_SECOND_MIN = 1_000;
+
+export interface RecordedOperation {
+  readonly kind: "drain" | "rebalance";
+  readonly broker: number | null;
+  readonly startedAt: number;
+  /** The planned totals. Completed reassignments are not listed anywhere else. */
+  readonly partitions: number;
+  readonly bytes: number | null;
+}
+
+export interface OperationConfigs {
+  readonly operation: RecordedOperation | null;
+  readonly throttleBytesPerSecond: number | null;
+}
+
+export const NO_OPERATION: OperationConfigs = { operation: null, throttleBytesPerSecond: null };
+
+const isCount = (value: unknown): value is number =>
+  Number.isSafeInteger(value) && Number(value) >= 0;
+
+/** Returns null for an invalid value, which any client with AlterConfigs can write. */
+function parseOperation(text: string): RecordedOperation | null {
+  try {
+    const { kind, broker, startedAt, partitions, bytes } = JSON.parse(text) ?? {};
+    const isValid = (kind === "drain" || kind === "rebalance") &&
+      [startedAt, partitions].every(isCount) &&
+      [broker, bytes].every((value) => value === null || isCount(value));
+    return isValid ? { kind, broker, startedAt, partitions, bytes } : null;
+  } catch (error) {
+    if (error instanceof SyntaxError) return null;
+    throw error;
+  }
+}
+
+/** Returns null if the caller lacks the DescribeConfigs permission. */
+export async function readOperationConfigs(
+  cluster: ClusterClient,
+): Promise<OperationConfigs | null> {
+  const { results: [{ errorCode, errorMessage, configs }] } = await cluster.request(
+    DescribeConfigs,
+    {
+      resources: [{
+        ...CLUSTER_DEFAULT,
+        configurationKeys: [REASSIGNMENT_OPERATION, REASSIGNMENT_RATE],
+      }],
+    },
+  );
+  if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return null;
+  requireNoError(errorCode, errorMessage);
+  const valueOf = (key: string) => configs.find(({ name }) => name === key)?.value ?? null;
+  const rate = valueOf(REASSIGNMENT_RATE);
+  return {
+    operation: parseOperation(valueOf(REASSIGNMENT_OPERATION) ?? "null"),
+    throttleBytesPerSecond: rate === null ? null : Math.min(Number(rate), Number.MAX_SAFE_INTEGER),
+  };
+}
+
+/** Null deletes a config, and an omitted one is unchanged. */
+export async function writeOperationConfigs(
+  cluster: ClusterClient,
+  { operation, throttleBytesPerSecond }: Partial<OperationConfigs>,
+): Promise<void> {
+  const values = [[REASSIGNMENT_OPERATION, operation], [
+    REASSIGNMENT_RATE,
+    throttleBytesPerSecond,
+  ]] as const;
+  const configs = values.filter(([, value]) => value !== undefined).map(([name, value]) =>
+    value === null
+      ? { name, value, configOperation: ConfigOperation.DELETE }
+      : { name, value: JSON.stringify(value), configOperation: ConfigOperation.SET }
+  );
+  const { responses } = await cluster.request(IncrementalAlterConfigs, {
+    resources: [{ ...CLUSTER_DEFAULT, configs }],
+  });
+  for (const { errorCode, errorMessage } of responses) requireNoError(errorCode, errorMessage);
+}
+
+/** Kafka stores unknown broker configs and ignores them. Only a broker that knows the key rejects 0. */
+async function probe(cluster: ClusterClient, node: Node): Promise<KafkaError | null> {
+  const configs = [{ name: REASSIGNMENT_RATE, value: "0", configOperation: ConfigOperation.SET }];
+  const { responses: [{ errorCode, errorMessage }] } = await cluster.sendToNode(
+    node,
+    IncrementalAlterConfigs,
+    {
+      resources: [{ ...CLUSTER_DEFAULT, configs }],
+      validateOnly: true,
+    },
+  );
+  if (errorCode === ErrorCode.INVALID_CONFIG || errorCode === ErrorCode.INVALID_REQUEST) {
+    return null;
+  }
+  if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) {
+    return new KafkaError(
+      "CLUSTER_AUTHORIZATION_FAILED",
+      "A throttle requires the AlterConfigs permission for the cluster",
+    );
+  }
+  requireNoError(errorCode, errorMessage);
+  return new KafkaError(
+    "UNSUPPORTED_VERSION",
+    `Broker ${node.id} does not support ${REASSIGNMENT_RATE}. Omit the throttle, or use kafka-reassign-partitions --throttle`,
+  );
+}
+
+/** Returns the reason why the configs cannot be used in this cluster or by this caller, or null. */
+export async function operationConfigsProblem(cluster: ClusterClient): Promise<KafkaError | null> {
+  const results = await Promise.all(
+    (await cluster.nodes()).map((node) =>
+      ifAvailable(probe(cluster, node).then((problem) => ({ problem })))
+    ),
+  );
+  const responses = results.filter((each) => each !== null);
+  if (responses.length === 0) throw new KafkaError("REQUEST_TIMED_OUT", "No broker responded");
+  return responses.find(({ problem }) => problem !== null)?.problem ?? null;
+}
