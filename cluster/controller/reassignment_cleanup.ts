@@ -3,10 +3,7 @@
  * leaders and deletes the reassignment throttle. The state is in the metadata log, so this does not
  * depend on the client that started the operation, or on a particular controller.
  */
-import {
-  REASSIGNMENT_OPERATION,
-  REASSIGNMENT_RATE,
-} from "../../config/broker/replication_throttle.ts";
+import { REASSIGNMENT_OPERATION, REASSIGNMENT_RATE } from "../../config/reassignment_keys.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";

@@ -3,7 +3,7 @@
  * topic's throttled replica list while they are out of sync. The reassignment throttle is a second,
  * independent limit for the replicas that a reassignment is adding.
  */
-import { REASSIGNMENT_RATE } from "../../config/broker/replication_throttle.ts";
+import { REASSIGNMENT_RATE } from "../../config/reassignment_keys.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";

@@ -4,10 +4,6 @@
  */
 import { type ConfigKeys, long, string } from "../define.ts";
 
-/** The controller deletes the cluster-wide values of these two keys when no reassignment is left. */
-export const REASSIGNMENT_RATE = "takhin.reassignment.throttled.rate";
-export const REASSIGNMENT_OPERATION = "takhin.reassignment.operation";
-
 export const REPLICATION_THROTTLE_CONFIGS = {
   "leader.replication.throttled.rate": long(null, {
     doc: "Maximum rate at which a broker sends data for throttled leader replicas, in bytes per " +

@@ -3,10 +3,7 @@
  * from Kafka's replication throttles, which stay as they are. The controller deletes both when no
  * reassignment is left.
  */
-import {
-  REASSIGNMENT_OPERATION,
-  REASSIGNMENT_RATE,
-} from "../../../config/broker/replication_throttle.ts";
+import { REASSIGNMENT_OPERATION, REASSIGNMENT_RATE } from "../../../config/reassignment_keys.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";

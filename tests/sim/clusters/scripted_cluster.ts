@@ -1,4 +1,5 @@
 /** A three-node cluster on virtual time, for tests that inject one specific sequence of faults. */
+import { ClusterClient } from "../../../client/cluster.ts";
 import type { Partition } from "../../../cluster/replicas/partition.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
@@ -106,6 +107,19 @@ export class ScriptedCluster {
     const host = { machine: CLIENT_ADDRESS, process: new SimulatedProcess(this.sim.clock) };
     const address = { hostname: `10.0.0.${id}`, port: CLIENT_PORT };
     return WireClient.over(await this.network.connect(host)(address));
+  }
+
+  /** Returns a client that bootstraps from all nodes. The caller must close it. */
+  client(): ClusterClient {
+    const { clock } = this.sim;
+    return new ClusterClient({
+      bootstrapServers: NODE_IDS.map((id) => `10.0.0.${id}:${CLIENT_PORT}`).join(),
+      clock,
+      connect: this.network.connect({
+        machine: CLIENT_ADDRESS,
+        process: new SimulatedProcess(clock),
+      }),
+    });
   }
 
   /** Isolates a node from the other nodes, but not from clients. */
