@@ -22,6 +22,24 @@ interface FakePartition {
   leader: number;
 }
 
+function withSizesAndConfigs(broker: FakeBroker, partitions: readonly FakePartition[]): FakeBroker {
+  return broker
+    .on(DescribeLogDirs, () => ({
+      results: [{
+        topics: [{
+          name: "t",
+          partitions: partitions.map((_, partitionIndex) => ({
+            partitionIndex,
+            partitionSize: 1024,
+          })),
+        }],
+      }],
+    }))
+    .on(DescribeConfigs, () => ({ results: [{ resourceName: "t", configs: [{ value: "2" }] }] }))
+    // Like Kafka, it accepts any value for a broker config that it does not know.
+    .on(IncrementalAlterConfigs, () => ({ responses: [{ errorCode: ErrorCode.NONE }] }));
+}
+
 /**
  * A fake broker that simulates a cluster with nodes 1 to `count`, some of them down, and one topic
  * `t`. Reassignments and elections complete immediately.
@@ -35,7 +53,7 @@ function fakeCluster(count: number, partitions: FakePartition[], down: readonly 
     replicaDirectoryId: DIRECTORY,
   });
   const broker = FakeBroker.listen();
-  broker
+  withSizesAndConfigs(broker, partitions)
     .on(DescribeCluster, () => ({
       clusterId: DIRECTORY,
       brokers: ids.map((brokerId) => ({
@@ -70,20 +88,6 @@ function fakeCluster(count: number, partitions: FakePartition[], down: readonly 
       }],
       nodes: [{ nodeId: 1, listeners: [{ name: "CTL", host: "127.0.0.1", port: 1 }] }],
     }))
-    .on(DescribeLogDirs, () => ({
-      results: [{
-        topics: [{
-          name: "t",
-          partitions: partitions.map((_, partitionIndex) => ({
-            partitionIndex,
-            partitionSize: 1024,
-          })),
-        }],
-      }],
-    }))
-    .on(DescribeConfigs, () => ({ results: [{ resourceName: "t", configs: [{ value: "2" }] }] }))
-    // Like Kafka, it accepts any value for a broker config that it does not know.
-    .on(IncrementalAlterConfigs, () => ({ responses: [{ errorCode: ErrorCode.NONE }] }))
     .on(ListPartitionReassignments, () => ({ topics: [] }))
     .on(AlterPartitionReassignments, ({ topics }) => {
       for (const { partitions: changed } of topics) {

@@ -42,7 +42,7 @@ function snapshot(assignment: number[][], options: Options = {}): ClusterSnapsho
   };
 }
 
-const warningsOf = (cluster: ClusterSnapshot, goal = DRAIN) =>
+const warningsOf = (cluster: ClusterSnapshot, goal: Goal = DRAIN) =>
   buildPlan(cluster, goal).warnings.map(({ code }) => code);
 
 Deno.test("buildPlan(): a drain reports replicas, leaders and bytes per broker", () => {
@@ -98,7 +98,7 @@ Deno.test("buildPlan(): warns about racks, disk space, offline partitions and ne
 });
 
 Deno.test("planId(): depends on the goal and the changes, but not on sizes", async () => {
-  const idOf = (cluster: ClusterSnapshot, goal = DRAIN) => planId(buildPlan(cluster, goal));
+  const idOf = (cluster: ClusterSnapshot, goal: Goal = DRAIN) => planId(buildPlan(cluster, goal));
   const id = await idOf(snapshot([[1, 2]]));
   assertEquals(await idOf(snapshot([[1, 2]], { size: 200 })), id);
   assertNotEquals(await idOf(snapshot([[1, 2], [1, 3]])), id);

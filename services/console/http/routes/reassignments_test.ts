@@ -1,16 +1,16 @@
 import { assertEquals } from "../../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../../lib/testing/wait.ts";
-import { ConsoleNode } from "../testing/console_node.ts";
+import { type ApiResponse, ConsoleNode } from "../testing/console_node.ts";
+
+async function failure(response: Promise<ApiResponse>): Promise<unknown[]> {
+  const { status, body: { error } } = await response;
+  return [status, error?.name, error?.field];
+}
 
 Deno.test("reassignment routes", async (t) => {
   await using api = await ConsoleNode.start();
   const post = (path: string, body: object) => api.request("POST", `/reassignments/${path}`, body);
-  const failure = async (response: ReturnType<typeof post>) => {
-    const { status, body: { error } } = await response;
-    return [status, error?.name, error?.field];
-  };
-  const configs = { "leader.replication.throttled.replicas": "0:1" };
-  await api.request("POST", "/topics", { name: "a", configs });
+  await api.request("POST", "/topics", { name: "a" });
 
   await t.step(
     "an impossible drain is explained by a dry run, and rejected otherwise",
@@ -61,21 +61,24 @@ Deno.test("reassignment routes", async (t) => {
       none,
     );
   });
+});
 
-  await t.step("leftover replication throttles are listed and removed", async () => {
-    await api.request("PATCH", "/configs/broker/1", {
-      configs: { "follower.replication.throttled.rate": "5000" },
-    });
-    const list = async () => (await api.request("GET", "/replication-throttles")).body;
-    await waitUntil(async () => (await list()).brokers.length > 0);
-    await api.request("DELETE", "/replication-throttles?dryRun=true");
-    assertEquals(await list(), {
-      brokers: [{ broker: 1, leaderBytesPerSecond: null, followerBytesPerSecond: 5000 }],
-      topics: [{ topic: "a", leaderReplicas: "0:1", followerReplicas: null }],
-      missingBrokers: [],
-      isLeftover: true,
-    });
-    await api.request("DELETE", "/replication-throttles");
-    await waitUntil(async () => !(await list()).isLeftover);
+Deno.test("replication throttles: leftovers are listed and removed", async () => {
+  await using api = await ConsoleNode.start();
+  const configs = { "leader.replication.throttled.replicas": "0:1" };
+  await api.request("POST", "/topics", { name: "a", configs });
+  await api.request("PATCH", "/configs/broker/1", {
+    configs: { "follower.replication.throttled.rate": "5000" },
   });
+  const list = async () => (await api.request("GET", "/replication-throttles")).body;
+  await waitUntil(async () => (await list()).brokers.length > 0);
+  await api.request("DELETE", "/replication-throttles?dryRun=true");
+  assertEquals(await list(), {
+    brokers: [{ broker: 1, leaderBytesPerSecond: null, followerBytesPerSecond: 5000 }],
+    topics: [{ topic: "a", leaderReplicas: "0:1", followerReplicas: null }],
+    missingBrokers: [],
+    isLeftover: true,
+  });
+  await api.request("DELETE", "/replication-throttles");
+  await waitUntil(async () => !(await list()).isLeftover);
 });
