@@ -191,6 +191,23 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
     load: async () => (await import("./commands/api_key.ts")).apiKeyRevoke,
   },
   {
+    name: "broker list",
+    summary: "List brokers with their addresses and racks",
+    isReadOnly: true,
+    load: async () => (await import("./commands/broker/inspect.ts")).brokerList,
+  },
+  {
+    name: "broker configs",
+    summary: "Show a broker's configs, or the cluster-wide defaults",
+    isReadOnly: true,
+    load: async () => (await import("./commands/broker/inspect.ts")).brokerShowConfigs,
+  },
+  {
+    name: "broker alter",
+    summary: "Change a broker's configs, or the cluster-wide defaults",
+    load: async () => (await import("./commands/broker/alter.ts")).brokerAlter,
+  },
+  {
     name: "cluster status",
     summary: "Show nodes, the controller, and offline or under-replicated partitions",
     isReadOnly: true,
@@ -353,6 +370,11 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
     name: "profile delete",
     summary: "Delete a profile",
     load: async () => (await import("./commands/profile.ts")).profileDelete,
+  },
+  {
+    name: "completion",
+    summary: "Print a completion script for bash, zsh or fish",
+    load: async () => (await import("./commands/completion.ts")).completion,
   },
   {
     name: "version",

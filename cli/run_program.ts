@@ -59,6 +59,9 @@ async function runCommand(
   commands: readonly CommandEntry[],
   args: readonly string[],
 ): Promise<number> {
+  if (args[0] === "__complete") {
+    return await (await import("./completion/respond.ts")).respond(commands, args.slice(1));
+  }
   const found = findCommand(commands, args);
   const wantsHelp = args.includes("--help") || args.includes("-h") || args[0] === "help";
   if (found === null) {

@@ -6,13 +6,11 @@ import { isSecurityKey } from "../config/security_keys.ts";
 import { checkSecuritySettings } from "../config/security_rules.ts";
 import { silentLog } from "../lib/logging/log_output.ts";
 import type { ListenerSpec } from "../broker/network/listeners.ts";
+import { READ_AT_START } from "../config/startup_keys.ts";
 import { NodeSecurity } from "./node_security.ts";
 import type { Environment } from "./environment.ts";
 import { type Endpoint, endpointsOf } from "../broker/configs/endpoints.ts";
 import { IgnoredSettings } from "../broker/configs/ignored_settings.ts";
-
-/** TLS listeners read these keys when they open, and not when they reload their certificates. */
-export const READ_AT_START = ["ssl.client.auth", "ssl.principal.mapping.rules"] as const;
 
 const REASONS_LOGGED_MAX = 10;
 

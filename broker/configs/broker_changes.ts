@@ -10,6 +10,7 @@ import {
   type BrokerNumberName,
 } from "../../config/broker/mod.ts";
 import { canonicalValue, ConfigError, listOf } from "../../config/parse.ts";
+import { STARTUP_ONLY_KEYS } from "../../config/startup_keys.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { ConfigOperation } from "../../cluster/controller/configs.ts";
 
@@ -56,12 +57,6 @@ const CLASS_KEYS: readonly BrokerConfigName[] = [
   "metric.reporters",
   "principal.builder.class",
   "ssl.engine.factory.class",
-];
-
-/** Keys that are dynamic in Kafka, but that Takhin reads only at startup. */
-export const STARTUP_ONLY_KEYS: readonly BrokerConfigName[] = [
-  "listeners",
-  "listener.security.protocol.map",
 ];
 
 function isPerBroker(name: string): boolean {

@@ -66,7 +66,8 @@ export const configShow: Command = {
     given: { summary: "Show only keys that are set explicitly" },
     json: JSON_OPTION,
   },
-  notes: "Secrets are hidden. Use kafka-configs to see dynamic changes on a running node.",
+  notes:
+    "Secrets are hidden. Use `takhin broker configs` to see dynamic changes on a running node.",
   run(args) {
     const values = effectiveValues(loadRawConfig(args))
       .filter(({ origin }) => origin !== null || !args.has("given"));

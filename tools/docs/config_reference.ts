@@ -1,5 +1,4 @@
 /** Generates the tables of `docs/reference/configuration.md`: all keys that have an effect. */
-import { STARTUP_ONLY_KEYS } from "../../broker/configs/broker_changes.ts";
 import { BROKER_CONFIGS, CLUSTER_DEFAULTS } from "../../config/broker/mod.ts";
 import { CLIENT_METRICS_CONFIGS } from "../../config/client_metrics_configs.ts";
 import { type ConfigKey, type ConfigKeys, REQUIRED } from "../../config/define.ts";
@@ -9,14 +8,11 @@ import {
   TOPIC_SYNONYMS,
   type TopicConfigName,
 } from "../../config/topic/topic_configs.ts";
-import { READ_AT_START } from "../../server/dynamic_security.ts";
+import { needsRestart } from "../../config/startup_keys.ts";
 import { CATEGORIES, findCategory } from "./config_categories.ts";
 import { code, escapeText, type Section, sectionsWithContents, table } from "./markdown.ts";
 
 type Entry = readonly [name: string, key: ConfigKey];
-
-/** Takhin reads these only at startup, even if their declaration has Kafka's dynamic update mode. */
-const NEEDS_RESTART: ReadonlySet<string> = new Set([...STARTUP_ONLY_KEYS, ...READ_AT_START]);
 
 /** Returns the keys that have an effect, sorted by name. */
 function implemented(keys: ConfigKeys): Entry[] {
@@ -36,7 +32,7 @@ function brokerRow([name, key]: Entry): string[] {
   const inCluster = CLUSTER_DEFAULTS.get(name) ?? key.default;
   const value = formatDefault(key) +
     (inCluster === key.default ? "" : ` (cluster: ${code(String(inCluster))})`);
-  const update = NEEDS_RESTART.has(name) ? "restart" : key.update ?? "restart";
+  const update = needsRestart(name) ? "restart" : key.update ?? "restart";
   return [code(name), key.type, value, update, escapeText(key.doc)];
 }
 

@@ -13,6 +13,8 @@ const NODE_COMMANDS =
 
 const NATIVE_PACKAGE = /^(?:@node-rs\/|@mongodb-js\/|lz4-napi$|snappy$)/;
 
+const COMPLETION = "cli/completion/respond.ts";
+
 const MODULES_FOR_HELP_MAX = 25;
 
 /** Maps each module and package that `entry` loads to the chain of imports that leads to it. */
@@ -43,14 +45,13 @@ function matching(chains: ReadonlyMap<string, string>, pattern: RegExp): string[
 
 Deno.test("startup: client commands never import the node's code", () => {
   const names = COMMAND_TABLE.map(({ name }) => name).filter((name) => !NODE_COMMANDS.test(name));
-  // Completion loads whichever command is being typed.
-  for (const path of new Set(names.filter((name) => name !== "completion").map(moduleOf))) {
+  for (const path of new Set([...names.map(moduleOf), COMPLETION])) {
     assertEquals(matching(loadedBy(path, { followsDynamic: true }), NODE_CODE).slice(0, 1), []);
   }
 });
 
-Deno.test("startup: the help and `version` load only a few modules", () => {
-  for (const path of ["cli/program.ts", moduleOf("version")]) {
+Deno.test("startup: the help, `version` and completion load only a few modules", () => {
+  for (const path of ["cli/program.ts", moduleOf("version"), moduleOf("completion"), COMPLETION]) {
     const modules = [...loadedBy(path).keys()].filter((target) => target.endsWith(".ts"));
     assert(modules.length <= MODULES_FOR_HELP_MAX, modules.join(", "));
   }
