@@ -128,9 +128,12 @@ function securityHint(error: ConnectionError, { security }: ClientConfig): strin
 export function explainConnectionError(error: ConnectionError, args: Arguments): ConnectionError {
   const target = targets.get(args);
   if (target === undefined) return error;
-  const origin = target.origin === null
-    ? `the default; change it with --bootstrap-server, ${BOOTSTRAP_VARIABLE} or a profile`
-    : `from ${target.origin}`;
-  const hint = securityHint(error, target.config);
-  return new ConnectionError(`${error.message}${hint} (${target.bootstrapServers} is ${origin})`);
+  const { bootstrapServers, origin, config } = target;
+  // The failure may concern another address, which the cluster advertised.
+  const isNamed = error.message.split(/:? /).includes(bootstrapServers);
+  const subject = isNamed ? "address" : `bootstrap address ${bootstrapServers}`;
+  const source = origin === null
+    ? `default ${subject}; change it with --bootstrap-server, ${BOOTSTRAP_VARIABLE} or a profile`
+    : `${subject} from ${origin}`;
+  return new ConnectionError(`${error.message}${securityHint(error, config)} (${source})`);
 }

@@ -64,7 +64,7 @@ Deno.test("connection target: precedence, credentials and messages", async (t) =
       [{ TAKHIN_PROFILE: "missing" }, ["-b", other], "--bootstrap-server"],
     ];
     for (const [environment, args, origin] of cases) {
-      assertFails(await list(environment, ...args), 1, `(${other} is from ${origin})`);
+      assertFails(await list(environment, ...args), 1, `(address from ${origin})`);
     }
   });
 
