@@ -53,3 +53,25 @@ export function duration(seconds: number): string {
   const rest = next === undefined ? 0 : Math.floor((whole % span) / next[1]);
   return rest === 0 ? head : `${head} ${rest} ${names[next![0]]}`;
 }
+
+/** Formats without rounding: `3 s 600 ms`, `7 d`. */
+export function exactDuration(ms: number): string {
+  const names = TIME_UNITS[currentSettings().language];
+  const parts: string[] = [];
+  let seconds = Math.floor(ms / 1000);
+  for (const [unit, span] of SPANS) {
+    if (seconds >= span) parts.push(`${Math.floor(seconds / span)} ${names[unit]}`);
+    seconds %= span;
+  }
+  if (ms % 1000 > 0 || ms === 0) parts.push(`${ms % 1000} ${names.ms}`);
+  return parts.join(" ");
+}
+
+/** Formats as `1.5 GB` or `512 MiB`. Returns null if no short form is exact. */
+export function exactBytes(value: number): string | null {
+  if (Number(value.toPrecision(3)) === value) return bytes(value);
+  const power = Math.floor(Math.log2(value) / 10);
+  const scaled = value / 1024 ** power;
+  if (power >= UNITS.length || !Number.isInteger(scaled * 4)) return null;
+  return `${scaled} ${UNITS[power].replace(/(.)B/, "$1iB")}`;
+}

@@ -28,7 +28,9 @@ const SET = "set";
 
 function BrokerConfigs({ name }: { readonly name: string }) {
   const resource = path("configs", "broker", name);
-  const { data, error, reload } = useResource<ConfigEntity>(resource);
+  const { data, error, reload } = useResource<ConfigEntity>(
+    name === DEFAULT ? `${resource}?unset=true` : resource,
+  );
   return (
     <div className="page-body">
       {error && <ErrorNotice error={error} onRetry={reload} />}

@@ -5,16 +5,19 @@ import { RequestError } from "../data/request.ts";
 import { texts } from "../text.ts";
 import { Button } from "./button.tsx";
 import { Dialog } from "./dialog.tsx";
+import { TextField } from "./field.tsx";
 import { ErrorNotice, ServerNotice } from "./notice.tsx";
 import type { Notice } from "../../api/common.ts";
 
 const useText = texts({
   cancel: "Cancel",
   preview: "Preview",
+  confirm: (phrase: string) => `Type “${phrase}” to confirm`,
   partialFailure: (done: number, all: number) => `${done} of ${all} succeeded. The rest failed:`,
 }, {
   cancel: "取消",
   preview: "预览",
+  confirm: (phrase: string) => `请输入“${phrase}”以确认`,
   partialFailure: (done: number, all: number) => `已完成 ${done}/${all}，其余失败：`,
 });
 
@@ -34,6 +37,8 @@ interface ChangeDialogProps<T extends Planned> {
   readonly isDangerous?: boolean;
   /** Returns false if the dry run shows that nothing would change. */
   readonly canApply?: (responses: readonly T[]) => boolean;
+  /** A phrase that the user must type before the change can be applied. */
+  readonly confirmation?: string;
   readonly form?: ReactNode;
   /** Renders the preview. */
   readonly children: (responses: readonly T[]) => ReactNode;
@@ -61,8 +66,11 @@ export function ChangeDialog<T extends Planned>(props: ChangeDialogProps<T>) {
   const text = useText();
   const [isSending, setSending] = useState(false);
   const [failed, setFailed] = useState<readonly Outcome<T>[]>([]);
+  const [typed, setTyped] = useState("");
+  const isConfirmed = props.confirmation === undefined || typed.trim() === props.confirmation;
   const responses = responsesOf(plan.outcomes ?? []);
   const isReady = changes !== null && plan.isCurrent && responses.length > 0 && !isSending &&
+    isConfirmed &&
     responses.length === plan.outcomes?.length && (canApply?.(responses) ?? true);
 
   const apply = async () => {
@@ -82,7 +90,9 @@ export function ChangeDialog<T extends Planned>(props: ChangeDialogProps<T>) {
       setSending(false);
     }
   };
-  const warnings = responses.flatMap((response) => response.warnings);
+  const warnings = new Map(
+    responses.flatMap((response) => response.warnings).map((each) => [each.message, each]),
+  );
   return (
     <Dialog
       title={title}
@@ -105,7 +115,15 @@ export function ChangeDialog<T extends Planned>(props: ChangeDialogProps<T>) {
         {responses.length > 0 && children(responses)}
         <Errors errors={[plan.error, ...(plan.outcomes ?? []).map(({ error }) => error)]} />
       </section>
-      {warnings.map((warning, i) => <ServerNotice key={i} notice={warning} />)}
+      {[...warnings].map(([key, warning]) => <ServerNotice key={key} notice={warning} />)}
+      {props.confirmation !== undefined && (
+        <TextField
+          label={text.confirm(props.confirmation)}
+          value={typed}
+          onChange={setTyped}
+          autoFocus
+        />
+      )}
       {failed.length > 1 && (
         <div>{text.partialFailure(responsesOf(failed).length, failed.length)}</div>
       )}

@@ -1,5 +1,6 @@
 /** A table of current and new values. */
 import { texts } from "../text.ts";
+import { ConfigValue } from "./config_value.tsx";
 
 const useText = texts({
   name: "Config",
@@ -37,8 +38,10 @@ export function ChangesTable({ changes }: ChangesTableProps) {
         {changes.map(({ name, before, after }) => (
           <tr key={name}>
             <td className="mono">{name}</td>
-            <td className="mono muted">{before ?? "–"}</td>
-            <td className="mono">{after ?? "–"}</td>
+            <td className="muted">
+              {before === null ? "–" : <ConfigValue name={name} value={before} />}
+            </td>
+            <td>{after === null ? "–" : <ConfigValue name={name} value={after} />}</td>
           </tr>
         ))}
       </tbody>

@@ -6,12 +6,12 @@ import { useResource } from "../../data/resource.ts";
 import { pluralize, texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
-import { SelectField, TextField } from "../../ui/field.tsx";
 import type { Column } from "../../ui/grid.tsx";
 import { EmptyState, Notice } from "../../ui/notice.tsx";
 import { showToast } from "../../ui/toast.tsx";
-import { plainChoices } from "../../ui/select.tsx";
 import { ListView } from "../list_view.tsx";
+import { AclForm, EMPTY_ACL_INPUT } from "./acl_form.tsx";
+import { aclKey, aclsOf } from "./acl_presets.ts";
 
 const useText = texts({
   label: "ACLs",
@@ -19,184 +19,105 @@ const useText = texts({
   count: (n: number) => pluralize(n, "ACL"),
   principal: "Principal",
   operationColumn: "Operation",
-  denied: "Deny",
+  allow: "Allow",
+  deny: "Deny",
   resource: "Resource",
-  host: "Host",
   add: "Create ACL",
   createTitle: "Create ACL",
   deleteTitle: "Delete this ACL?",
   delete: "Delete",
   create: "Create",
-  permission: "Permission",
-  allow: "Allow",
-  deny: "Deny",
-  operation: "Operation",
-  resourceType: "Resource type",
-  patternType: "Pattern type",
-  literal: "Literal",
-  prefixed: "Prefixed",
-  principalHint: "For example, User:app. User:* matches all users.",
-  nameHint: "* matches any name",
-  resourceName: "Resource name",
-  created: "ACL created.",
+  prefixed: "prefix",
+  created: (n: number) => `${pluralize(n, "ACL")} created.`,
+  existing: (n: number) => `${pluralize(n, "ACL")} already ${n === 1 ? "exists" : "exist"}.`,
+  creates: (n: number, principal: string) => `Creates ${pluralize(n, "ACL")} for ${principal}:`,
+  deletes: (principal: string) => `Deletes this ACL of ${principal}:`,
+  fromHost: (host: string) => `from ${host}`,
   deleted: "ACL deleted.",
   empty: "No ACLs yet",
   emptyHint: "ACLs allow or deny a principal's operations on topics, groups and other resources.",
   notEnforced:
     "ACLs are not enforced because no authorizer is configured. Set authorizer.class.name " +
     "on the brokers.",
-  creates: "Creates: ",
-  deletes: "Deletes: ",
 }, {
   label: "ACL",
   filter: "筛选 ACL",
   count: (n: number) => `${n} 条 ACL`,
   principal: "Principal",
   operationColumn: "操作",
-  denied: "拒绝",
+  allow: "允许",
+  deny: "拒绝",
   resource: "资源",
-  host: "主机",
   add: "新建 ACL",
   createTitle: "新建 ACL",
   deleteTitle: "删除这条 ACL？",
   delete: "删除",
   create: "创建",
-  permission: "权限类型",
-  allow: "允许",
-  deny: "拒绝",
-  operation: "操作",
-  resourceType: "资源类型",
-  patternType: "匹配方式",
-  literal: "完全匹配",
-  prefixed: "前缀匹配",
-  principalHint: "例如 User:app；User:* 匹配所有用户",
-  nameHint: "* 匹配所有名称",
-  resourceName: "资源名称",
-  created: "ACL 已创建。",
+  prefixed: "前缀",
+  created: (n: number) => `已创建 ${n} 条 ACL。`,
+  existing: (n: number) => `${n} 条 ACL 已存在。`,
+  creates: (n: number, principal: string) => `为 ${principal} 创建 ${n} 条 ACL：`,
+  deletes: (principal: string) => `删除 ${principal} 的这条 ACL：`,
+  fromHost: (host: string) => `来自 ${host}`,
   deleted: "ACL 已删除。",
   empty: "暂无 ACL",
   emptyHint: "ACL 用于允许或拒绝 Principal 对主题、消费组等资源的操作。",
   notEnforced: "未配置授权器，ACL 不会生效。请在 Broker 上设置 authorizer.class.name。",
-  creates: "创建：",
-  deletes: "删除：",
 });
 
-const OPERATIONS = [
-  "read",
-  "write",
-  "all",
-  "create",
-  "delete",
-  "alter",
-  "describe",
-  "describe-configs",
-  "alter-configs",
-  "idempotent-write",
-  "cluster-action",
-] as const satisfies readonly Acl["operation"][];
+/** Names the host only if the ACL is limited to one. */
+function Resource({ acl }: { readonly acl: Acl }) {
+  const text = useText();
+  const { resourceType, resourceName, patternType, host } = acl;
+  return (
+    <>
+      <span className="muted">{resourceType}</span>{" "}
+      {patternType === "prefixed" && <span className="tag" data-kind="accent">{text.prefixed}
+      </span>} {resourceName} {host !== "*" && <span className="muted">{text.fromHost(host)}</span>}
+    </>
+  );
+}
 
-const RESOURCE_TYPES = [
-  "topic",
-  "group",
-  "cluster",
-  "transactional-id",
-  "delegation-token",
-  "user",
-] as const satisfies readonly Acl["resourceType"][];
-
-function describeAcl(acl: Acl): string {
-  const { principal, permission, operation, resourceType, resourceName, patternType } = acl;
-  const name = patternType === "prefixed" ? `${resourceName}…` : resourceName;
-  return `${principal} ${permission} ${operation} ${resourceType} ${name}`;
+/** Shows one line for each resource. The ACLs have the same principal, host and permission. */
+function AclSummary({ title, acls }: { readonly title: string; readonly acls: readonly Acl[] }) {
+  const text = useText();
+  const byResource = Map.groupBy(acls, (acl) => aclKey({ ...acl, operation: "all" }));
+  return (
+    <>
+      <p>{title}</p>
+      <table className="changes">
+        <tbody>
+          {Array.from(byResource, ([key, same]) => (
+            <tr key={key}>
+              <td>
+                <Resource acl={same[0]} />
+              </td>
+              <td>
+                <span className="tag" data-kind={same[0].permission === "deny" ? "bad" : undefined}>
+                  {text[same[0].permission]}
+                </span>{" "}
+                {same.map(({ operation }) => operation).join(", ")}
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </>
+  );
 }
 
 interface AclDialogProps {
-  /** The ACL to delete, or null to create one. */
+  /** The ACL to delete, or null to create ACLs. */
   readonly aclToDelete: Acl | null;
   readonly onClose: () => void;
   readonly onDone: () => void;
 }
 
-const DEFAULT_ACL: Acl = {
-  resourceType: "topic",
-  resourceName: "",
-  patternType: "literal",
-  principal: "User:",
-  host: "*",
-  operation: "read",
-  permission: "allow",
-};
-
-function AclForm({ acl, onChange }: { readonly acl: Acl; readonly onChange: (acl: Acl) => void }) {
-  const text = useText();
-  const change = (change: Partial<Acl>) => onChange({ ...acl, ...change });
-  return (
-    <>
-      <TextField
-        label={text.principal}
-        hint={text.principalHint}
-        value={acl.principal}
-        onChange={(principal) => change({ principal })}
-        autoFocus
-      />
-      <div className="columns">
-        <SelectField
-          label={text.permission}
-          value={acl.permission}
-          choices={[
-            { value: "allow", label: text.allow },
-            { value: "deny", label: text.deny },
-          ]}
-          onChange={(permission) => change({ permission })}
-        />
-        <SelectField<Acl["operation"]>
-          label={text.operation}
-          value={acl.operation}
-          choices={plainChoices(OPERATIONS)}
-          onChange={(operation) => change({ operation })}
-        />
-        <SelectField<Acl["resourceType"]>
-          label={text.resourceType}
-          value={acl.resourceType}
-          choices={plainChoices(RESOURCE_TYPES)}
-          onChange={(resourceType) =>
-            change({
-              resourceType,
-              resourceName: resourceType === "cluster" ? "kafka-cluster" : "",
-            })}
-        />
-      </div>
-      <div className="columns">
-        <SelectField
-          label={text.patternType}
-          value={acl.patternType}
-          choices={[
-            { value: "literal", label: text.literal },
-            { value: "prefixed", label: text.prefixed },
-          ]}
-          onChange={(patternType) => change({ patternType })}
-        />
-        <TextField
-          label={text.resourceName}
-          hint={text.nameHint}
-          value={acl.resourceName}
-          onChange={(resourceName) => change({ resourceName })}
-        />
-        <TextField label={text.host} value={acl.host} onChange={(host) => change({ host })} />
-      </div>
-    </>
-  );
-}
-
 function AclDialog({ aclToDelete, onClose, onDone }: AclDialogProps) {
   const text = useText();
-  const [acl, setAcl] = useState(DEFAULT_ACL);
-  const isComplete = /^[^:]+:.+$/.test(acl.principal) && acl.resourceName !== "";
-  const body = aclToDelete !== null
-    ? { delete: [aclToDelete] }
-    : isComplete
-    ? { create: [acl] }
-    : null;
+  const [input, setInput] = useState(EMPTY_ACL_INPUT);
+  const create = aclsOf(input);
+  const body = aclToDelete === null ? create && { create } : { delete: [aclToDelete] };
   const changes: Change[] | null = body && [{ method: "POST", path: "acls", body }];
   const plan = usePlan<AclsChanged>(changes);
   return (
@@ -206,17 +127,25 @@ function AclDialog({ aclToDelete, onClose, onDone }: AclDialogProps) {
       plan={plan}
       action={aclToDelete === null ? text.create : text.delete}
       isDangerous={aclToDelete !== null}
+      canApply={([{ created }]) => aclToDelete !== null || created.length > 0}
       onClose={onClose}
-      onDone={() => {
-        showToast(aclToDelete === null ? text.created : text.deleted);
+      onDone={([{ created }]) => {
+        showToast(aclToDelete === null ? text.created(created.length) : text.deleted);
         onDone();
       }}
-      form={aclToDelete === null && <AclForm acl={acl} onChange={setAcl} />}
+      form={aclToDelete === null && <AclForm input={input} onChange={setInput} />}
     >
       {([{ created, deleted }]) => (
         <>
-          {created.map((acl, i) => <p key={i}>{text.creates}{describeAcl(acl)}</p>)}
-          {deleted.map((acl, i) => <p key={i}>{text.deletes}{describeAcl(acl)}</p>)}
+          {created.length > 0 && (
+            <AclSummary title={text.creates(created.length, created[0].principal)} acls={created} />
+          )}
+          {deleted.length > 0 && (
+            <AclSummary title={text.deletes(deleted[0].principal)} acls={deleted} />
+          )}
+          {plan.isCurrent && create !== null && create.length > created.length && (
+            <p className="muted">{text.existing(create.length - created.length)}</p>
+          )}
         </>
       )}
     </ChangeDialog>
@@ -228,17 +157,17 @@ function columnsOf(text: ReturnType<typeof useText>): Column<Acl>[] {
     {
       id: "principal",
       title: text.principal,
-      width: "minmax(120px, 1.4fr)",
+      width: "minmax(96px, 1.4fr)",
       sort: "principal",
       cell: ({ principal }) => principal,
     },
     {
       id: "operation",
       title: text.operationColumn,
-      width: "minmax(100px, 1fr)",
+      width: "minmax(84px, 1fr)",
       cell: ({ operation, permission }) => (
         <>
-          {permission === "deny" && <span className="tag" data-kind="bad">{text.denied}</span>}{" "}
+          {permission === "deny" && <span className="tag" data-kind="bad">{text.deny}</span>}{" "}
           {operation}
         </>
       ),
@@ -246,21 +175,9 @@ function columnsOf(text: ReturnType<typeof useText>): Column<Acl>[] {
     {
       id: "resourceName",
       title: text.resource,
-      width: "minmax(140px, 2fr)",
+      width: "minmax(110px, 2fr)",
       sort: "resourceName",
-      cell: ({ resourceType, resourceName, patternType }) => (
-        <>
-          <span className="muted">{resourceType}</span> {resourceName}
-          {patternType === "prefixed" && "…"}
-        </>
-      ),
-    },
-    {
-      id: "host",
-      title: text.host,
-      width: "minmax(80px, 0.7fr)",
-      minGridWidth: 620,
-      cell: ({ host }) => host,
+      cell: (acl) => <Resource acl={acl} />,
     },
   ];
 }
@@ -276,7 +193,7 @@ export function Acls() {
       ? [{
         id: "remove",
         title: "",
-        width: "100px",
+        width: "92px",
         cell: (acl: Acl) => (
           <Button small onClick={() => setAclToDelete(acl)}>{text.delete}</Button>
         ),
@@ -296,7 +213,7 @@ export function Acls() {
         filter={text.filter}
         count={text.count}
         columns={columns}
-        keyOf={describeAcl}
+        keyOf={aclKey}
         empty={<EmptyState icon="access" title={text.empty}>{text.emptyHint}</EmptyState>}
         actions={({ reload }) => (
           <>

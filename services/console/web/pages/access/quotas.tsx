@@ -1,12 +1,14 @@
 import { useState } from "react";
+import { convertConfigValue } from "../../../../../config/units.ts";
 import type { Quota, QuotaChanged, QuotaEntity } from "../../../api/access.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { useHasRole } from "../../data/me.ts";
-import { bytes, count } from "../../format.ts";
+import { formatConfigValue } from "../../format_config.ts";
 import { pluralize, texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { ChangesTable } from "../../ui/changes_table.tsx";
+import { initialInput, useInputNote } from "../../ui/config_value.tsx";
 import { TextField } from "../../ui/field.tsx";
 import type { Column } from "../../ui/grid.tsx";
 import { EmptyState } from "../../ui/notice.tsx";
@@ -32,17 +34,18 @@ const useText = texts({
     "Quotas limit the byte, request and connection rates of a user, client ID or IP address.",
   noLimit: "Unlimited",
   done: "Quota saved.",
-  producer_byte_rate: "Producer byte rate (bytes/s)",
-  consumer_byte_rate: "Consumer byte rate (bytes/s)",
+  producer_byte_rate: "Producer byte rate",
+  consumer_byte_rate: "Consumer byte rate",
   request_percentage: "Request percentage",
   controller_mutation_rate: "Controller mutation rate (partitions/s)",
   connection_creation_rate: "Connection creation rate (connections/s)",
+  notPositive: "Enter a number above 0.",
   save: "Save",
 }, {
   label: "配额",
   filter: "筛选配额",
   count: (n: number) => `${n} 个配额`,
-  entity: "对象",
+  entity: "配额实体",
   limits: "限制",
   defaultEntity: "（默认）",
   add: "新建配额",
@@ -56,11 +59,12 @@ const useText = texts({
   emptyHint: "配额用于限制用户、客户端 ID 或 IP 地址的流量、请求量和建连速率。",
   noLimit: "不限制",
   done: "配额已保存。",
-  producer_byte_rate: "生产速率（字节/秒）",
-  consumer_byte_rate: "消费速率（字节/秒）",
+  producer_byte_rate: "生产速率",
+  consumer_byte_rate: "消费速率",
   request_percentage: "请求处理时间占比（%）",
   controller_mutation_rate: "分区变更速率（个/秒）",
   connection_creation_rate: "建连速率（个/秒）",
+  notPositive: "请输入大于 0 的数。",
   save: "保存",
 });
 
@@ -74,7 +78,35 @@ const CLIENT_QUOTAS: readonly Name[] = [
 const IP_QUOTAS: readonly Name[] = ["connection_creation_rate"];
 
 function limitText(name: Name, value: number): string {
-  return name.endsWith("byte_rate") ? bytes(value) : count(Math.round(value));
+  return formatConfigValue(name, value) ?? String(value);
+}
+
+/** Returns null for an empty input, which removes the limit, and NaN for an invalid one. */
+function parseLimit(name: Name, input = ""): number | null {
+  if (input.trim() === "") return null;
+  const limit = Number(convertConfigValue(name, input).value ?? NaN);
+  return limit > 0 && limit < Infinity ? limit : NaN;
+}
+
+interface LimitFieldProps {
+  readonly name: Name;
+  readonly input: string;
+  readonly onChange: (input: string) => void;
+}
+
+function LimitField({ name, input, onChange }: LimitFieldProps) {
+  const text = useText();
+  const { hint, error } = useInputNote()(name, input);
+  return (
+    <TextField
+      label={text[name]}
+      hint={hint}
+      error={error ?? (Number.isNaN(parseLimit(name, input)) ? text.notPositive : undefined)}
+      placeholder={text.noLimit}
+      value={input}
+      onChange={onChange}
+    />
+  );
 }
 
 const ENTITY_TYPES = ["user", "clientId", "ip"] as const;
@@ -100,18 +132,19 @@ function QuotaDialog({ quota, onClose, onDone }: QuotaDialogProps) {
   const text = useText();
   const [entityInput, setEntityInput] = useState({ user: "", clientId: "", ip: "" });
   const [limits, setLimits] = useState<Partial<Record<Name, string>>>(
-    Object.fromEntries(Object.entries(quota?.values ?? {}).map(([name, n]) => [name, String(n)])),
+    Object.fromEntries(
+      Object.entries(quota?.values ?? {}).map(([name, n]) => [name, initialInput(name, String(n))]),
+    ),
   );
   const entity = quota?.entity ?? entityOf(entityInput);
   const names = entity?.ip !== undefined ? IP_QUOTAS : CLIENT_QUOTAS;
-  const isInvalid = (text = "") => text !== "" && !(Number(text) > 0);
   const values = Object.fromEntries(
     names
       .filter((name) => limits[name] !== undefined)
-      .map((name) => [name, limits[name] === "" ? null : Number(limits[name])]),
+      .map((name) => [name, parseLimit(name, limits[name])]),
   );
   const isComplete = entity !== null && Object.keys(values).length > 0 &&
-    !names.some((name) => isInvalid(limits[name]));
+    !Object.values(values).some(Number.isNaN);
   const changes: Change[] | null = isComplete
     ? [{ method: "PATCH", path: "quotas", body: { entity, values } }]
     : null;
@@ -146,14 +179,11 @@ function QuotaDialog({ quota, onClose, onDone }: QuotaDialogProps) {
             </>
           )}
           {names.map((name) => (
-            <TextField
+            <LimitField
               key={name}
-              label={text[name]}
-              inputMode="decimal"
-              placeholder={text.noLimit}
-              aria-invalid={isInvalid(limits[name]) || undefined}
-              value={limits[name] ?? ""}
-              onChange={(value) => setLimits({ ...limits, [name]: value.trim() })}
+              name={name}
+              input={limits[name] ?? ""}
+              onChange={(input) => setLimits({ ...limits, [name]: input })}
             />
           ))}
         </>
@@ -175,13 +205,13 @@ export function Quotas() {
     {
       id: "entity",
       title: text.entity,
-      width: "minmax(140px, 1fr)",
+      width: "minmax(110px, 1fr)",
       cell: ({ entity }) => entityText(entity),
     },
     {
       id: "values",
       title: text.limits,
-      width: "minmax(160px, 2fr)",
+      width: "minmax(140px, 2fr)",
       cell: ({ values }) =>
         Object.entries(values).map(([name, value]) =>
           `${text[name as Name]}: ${limitText(name as Name, value)}`

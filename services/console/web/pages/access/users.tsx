@@ -118,11 +118,12 @@ export function Users() {
   const canChange = useHasRole("admin");
   const [edited, setEdited] = useState<EditTarget | null>(null);
   const columns: Column<User>[] = [
-    { id: "name", title: text.name, width: "minmax(120px, 1fr)", cell: ({ name }) => name },
+    { id: "name", title: text.name, width: "minmax(110px, 1fr)", cell: ({ name }) => name },
     {
       id: "credentials",
       title: text.mechanism,
       width: "minmax(140px, 1.4fr)",
+      minGridWidth: 520,
       cell: ({ credentials }) => credentials.map(({ mechanism }) => mechanism).join(", "),
     },
     ...(canChange

@@ -1,25 +1,28 @@
 import { useState } from "react";
+import { convertConfigValue } from "../../../../../config/units.ts";
 import type { Config, ConfigKind, ConfigPlan } from "../../../api/configs.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { path } from "../../data/request.ts";
+import { formatConfigValue } from "../../format_config.ts";
 import { texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { ChangesTable } from "../../ui/changes_table.tsx";
-import { Checkbox, SelectField, TextField } from "../../ui/field.tsx";
+import { initialInput } from "../../ui/config_value.tsx";
+import { Checkbox } from "../../ui/field.tsx";
 import { showToast } from "../../ui/toast.tsx";
-import { plainChoices } from "../../ui/select.tsx";
-import { formatConfigValue } from "./format_value.ts";
+import { DataLossPreview, deletesData } from "./data_loss.tsx";
+import { ValueField } from "./value_field.tsx";
 
 const useText = texts({
   value: "Value",
   inherit: (value: string) => `Reset to default: ${value}`,
-  none: "none",
+  reset: "Reset to default",
   save: "Save",
   done: (name: string) => `${name} updated.`,
 }, {
   value: "值",
   inherit: (value: string) => `恢复默认值：${value}`,
-  none: "无",
+  reset: "恢复默认值",
   save: "保存",
   done: (name: string) => `${name} 已更新。`,
 });
@@ -34,15 +37,19 @@ interface EditConfigProps {
 
 export function EditConfig({ kind, entity, config, onClose, onDone }: EditConfigProps) {
   const text = useText();
-  const { name, inherited, documentation, isSet, isSensitive, type } = config;
-  const [value, setValue] = useState(config.value ?? "");
-  const [inherits, setInherits] = useState(false);
-  const isSame = !inherits && value === (config.value ?? "") && isSet;
-  const changes: Change[] | null = isSame ? null : [{
+  const { name, inherited, documentation, isSet, ignoredReason } = config;
+  const [input, setInput] = useState(initialInput(name, config.value ?? ""));
+  // An override that has no effect can only be removed.
+  const [inherits, setInherits] = useState(ignoredReason !== null);
+  const { value } = convertConfigValue(name, input);
+  const isSame = value === (config.value ?? "") && (isSet || value === "");
+  const changes: Change[] | null = !inherits && (value === null || isSame) ? null : [{
     method: "PATCH",
     path: path("configs", kind, entity),
     body: { configs: { [name]: inherits ? null : value } },
   }];
+  const fallback = inherited &&
+    (formatConfigValue(inherited.name, inherited.value) ?? inherited.value);
   const plan = usePlan<ConfigPlan>(changes);
   return (
     <ChangeDialog
@@ -52,48 +59,33 @@ export function EditConfig({ kind, entity, config, onClose, onDone }: EditConfig
       plan={plan}
       action={text.save}
       canApply={([{ changes }]) => changes.length > 0}
-      form={
+      isDangerous={deletesData(plan.outcomes?.map(({ response }) => response) ?? [])}
+      form={ignoredReason === null && (
         <>
-          {type === "BOOLEAN"
-            ? (
-              <SelectField
-                label={text.value}
-                value={value === "true" ? "true" : "false"}
-                choices={plainChoices(["true", "false"])}
-                onChange={(value) => {
-                  setValue(value);
-                  setInherits(false);
-                }}
-              />
-            )
-            : (
-              <TextField
-                label={text.value}
-                hint={formatConfigValue(name, value)}
-                className="input mono"
-                type={isSensitive ? "password" : "text"}
-                value={inherits ? "" : value}
-                disabled={inherits}
-                onChange={setValue}
-                autoFocus
-              />
-            )}
+          {!inherits && (
+            <ValueField label={text.value} config={config} input={input} onChange={setInput} />
+          )}
           {isSet && (
             <Checkbox
-              label={text.inherit(inherited?.value ?? text.none)}
+              label={fallback ? text.inherit(fallback) : text.reset}
               checked={inherits}
               onChange={setInherits}
             />
           )}
         </>
-      }
+      )}
       onClose={onClose}
       onDone={() => {
         showToast(text.done(name));
         onDone();
       }}
     >
-      {([{ changes }]) => <ChangesTable changes={changes} />}
+      {(plans) => (
+        <>
+          <ChangesTable changes={plans[0].changes} />
+          <DataLossPreview plans={plans} namesTopics={kind !== "topic"} />
+        </>
+      )}
     </ChangeDialog>
   );
 }

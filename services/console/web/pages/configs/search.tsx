@@ -1,10 +1,10 @@
 import type { FoundConfig } from "../../../api/configs.ts";
 import { linkTo } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
+import { ConfigValue } from "../../ui/config_value.tsx";
 import type { Column } from "../../ui/grid.tsx";
 import { EmptyState } from "../../ui/notice.tsx";
 import { ListView } from "../list_view.tsx";
-import { formatConfigValue } from "./format_value.ts";
 
 const useText = texts({
   filter: "Name, value or resource",
@@ -13,6 +13,7 @@ const useText = texts({
   name: "Config",
   value: "Value",
   sensitive: "(sensitive)",
+  ignored: "no effect",
   empty: "No overrides found",
   emptyHint: "Configs that use their default value are not listed.",
 }, {
@@ -22,6 +23,7 @@ const useText = texts({
   name: "配置项",
   value: "值",
   sensitive: "（敏感信息）",
+  ignored: "不生效",
   empty: "未找到覆盖默认值的配置",
   emptyHint: "使用默认值的配置不在此列出。",
 });
@@ -40,7 +42,7 @@ export function ConfigSearch() {
     {
       id: "entity",
       title: text.resource,
-      width: "minmax(130px, 1.4fr)",
+      width: "minmax(110px, 1.4fr)",
       cell: (config) => {
         const link = linkOf(config);
         const name = `${config.kind} ${config.entity}`;
@@ -50,17 +52,17 @@ export function ConfigSearch() {
     {
       id: "name",
       title: text.name,
-      width: "minmax(140px, 1.6fr)",
+      width: "minmax(130px, 1.6fr)",
       cell: ({ name }) => <code>{name}</code>,
     },
     {
       id: "value",
       title: text.value,
       width: "minmax(100px, 2fr)",
-      cell: ({ name, value, isSensitive }) => (
+      cell: ({ name, value, isSensitive, ignoredReason }) => (
         <>
-          <code>{isSensitive ? text.sensitive : value}</code>{" "}
-          <span className="muted">{formatConfigValue(name, value)}</span>
+          {isSensitive ? text.sensitive : <ConfigValue name={name} value={value ?? ""} />}{" "}
+          {ignoredReason !== null && <span className="tag" data-kind="warn">{text.ignored}</span>}
         </>
       ),
     },

@@ -1,17 +1,24 @@
-/** The configs of a topic, broker or group, with overrides first. */
+/** The configs of a topic, broker or group, with the common ones first. */
 import { useState } from "react";
 import type { Config, ConfigKind } from "../../../api/configs.ts";
 import { useHasRole } from "../../data/me.ts";
 import { texts } from "../../text.ts";
+import { useCommonConfigLabels } from "../../text/configs.ts";
 import { Button } from "../../ui/button.tsx";
+import { ConfigValue } from "../../ui/config_value.tsx";
 import { Checkbox, Filter } from "../../ui/field.tsx";
 import { EditConfig } from "./edit.tsx";
-import { formatConfigValue } from "./format_value.ts";
 
 const useText = texts({
   filter: "Filter configs",
   overridesOnly: "Overrides only",
   edit: "Edit",
+  remove: "Remove",
+  common: "Common",
+  other: "Other",
+  ignored: "Ignored by Takhin",
+  ignoredTag: "no effect",
+  readOnly: "read-only",
   sensitive: "(sensitive)",
   notSet: "not set",
   noMatch: "No matching configs.",
@@ -28,6 +35,12 @@ const useText = texts({
   filter: "筛选配置",
   overridesOnly: "仅显示已覆盖的配置",
   edit: "编辑",
+  remove: "移除",
+  common: "常用",
+  other: "其他",
+  ignored: "Takhin 忽略的配置",
+  ignoredTag: "不生效",
+  readOnly: "只读",
   sensitive: "（敏感信息）",
   notSet: "未设置",
   noMatch: "没有匹配的配置。",
@@ -49,67 +62,103 @@ interface ConfigTableProps {
   readonly onChanged: () => void;
 }
 
-function ConfigValue({ config }: { readonly config: Config }) {
+function CurrentValue({ config: { name, value, isSensitive } }: { readonly config: Config }) {
   const text = useText();
-  const { name, value, isSensitive } = config;
-  const meaning = formatConfigValue(name, value);
   if (isSensitive) return <span className="muted">{text.sensitive}</span>;
   if (value === null || value === "") return <span className="muted">{text.notSet}</span>;
+  return <ConfigValue name={name} value={value} />;
+}
+
+interface ConfigItemProps {
+  readonly config: Config;
+  readonly label?: string;
+  readonly onEdit: (config: Config) => void;
+}
+
+function ConfigItem({ config, label, onEdit }: ConfigItemProps) {
+  const text = useText();
+  const canChange = useHasRole("admin");
+  const { name, isSet, isReadOnly, ignoredReason } = config;
+  const isIgnored = ignoredReason !== null;
+  const action = isIgnored ? text.remove : text.edit;
+  const description = ignoredReason ?? config.documentation;
   return (
-    <>
-      <span className="mono">{value}</span>
-      {meaning !== null && <span className="muted aside">{meaning}</span>}
-    </>
+    <li>
+      <div className="config-name">
+        {label && <span className="config-label">{label}</span>}{" "}
+        <code className={label && "muted"}>{name}</code>
+        {description && <p className="muted">{description}</p>}
+      </div>
+      <div className="config-value">
+        <CurrentValue config={config} />
+        <div>
+          <span className="tag" data-kind={isSet ? "accent" : undefined}>
+            {isSet ? text.override : text[config.source]}
+          </span>{" "}
+          {isIgnored && <span className="tag" data-kind="warn">{text.ignoredTag}</span>}
+          {!isIgnored && isReadOnly && <span className="tag">{text.readOnly}</span>}
+        </div>
+      </div>
+      {canChange && !isReadOnly && (isSet || !isIgnored) && (
+        <Button
+          small
+          aria-label={`${action} ${name}`}
+          onClick={() => onEdit(config)}
+        >
+          {action}
+        </Button>
+      )}
+    </li>
   );
+}
+
+/** Within the other sections, overrides come first. Empty sections are omitted. */
+function sectionsOf(configs: readonly Config[], commonNames: readonly string[]) {
+  const sorted = configs
+    .toSorted((a, b) => Number(b.isSet) - Number(a.isSet) || (a.name < b.name ? -1 : 1));
+  const effective = sorted.filter(({ ignoredReason }) => ignoredReason === null);
+  return ([
+    ["common", commonNames.flatMap((name) => effective.filter((each) => each.name === name))],
+    ["other", effective.filter(({ name }) => !commonNames.includes(name))],
+    ["ignored", sorted.filter(({ ignoredReason }) => ignoredReason !== null)],
+  ] as const).filter(([, { length }]) => length > 0);
 }
 
 export function ConfigTable({ kind, entity, configs, onChanged }: ConfigTableProps) {
   const text = useText();
-  const canChange = useHasRole("admin");
+  const labels = new Map<string, string>(Object.entries(useCommonConfigLabels()));
   const [filter, setFilter] = useState("");
   const [isOnlySet, setOnlySet] = useState(false);
   const [edited, setEdited] = useState<Config | null>(null);
   const words = filter.toLowerCase().split(/\s+/);
   const visibleConfigs = configs
     .filter(({ name, documentation }) => {
-      const all = `${name} ${documentation ?? ""}`.toLowerCase();
+      const all = `${name} ${labels.get(name) ?? ""} ${documentation ?? ""}`.toLowerCase();
       return words.every((word) => all.includes(word));
     })
-    .filter(({ isSet }) => isSet || !isOnlySet)
-    .toSorted((a, b) => Number(b.isSet) - Number(a.isSet) || (a.name < b.name ? -1 : 1));
+    .filter(({ isSet }) => isSet || !isOnlySet);
+  const sections = sectionsOf(visibleConfigs, [...labels.keys()]);
   return (
     <section>
       <div className="bar config-bar">
         <Filter value={filter} onChange={setFilter} placeholder={text.filter} />
         <Checkbox label={text.overridesOnly} checked={isOnlySet} onChange={setOnlySet} />
       </div>
-      <ul className="configs">
-        {visibleConfigs.map((config) => (
-          <li key={config.name}>
-            <div className="config-name">
-              <code>{config.name}</code>
-              {config.documentation && <p className="muted">{config.documentation}</p>}
-            </div>
-            <div className="config-value">
-              <ConfigValue config={config} />
-              <div>
-                <span className="tag" data-kind={config.isSet ? "accent" : undefined}>
-                  {config.isSet ? text.override : text[config.source]}
-                </span>
-              </div>
-            </div>
-            {canChange && !config.isReadOnly && (
-              <Button
-                small
-                aria-label={`${text.edit} ${config.name}`}
-                onClick={() => setEdited(config)}
-              >
-                {text.edit}
-              </Button>
-            )}
-          </li>
-        ))}
-      </ul>
+      {sections.map(([id, items]) => (
+        <div key={id} className="config-section">
+          {(id !== "other" || sections.length > 1) && <h2>{text[id]}</h2>}
+          <ul className="configs">
+            {items.map((config) => (
+              <ConfigItem
+                key={config.name}
+                config={config}
+                label={labels.get(config.name)}
+                onEdit={setEdited}
+              />
+            ))}
+          </ul>
+        </div>
+      ))}
       {visibleConfigs.length === 0 && <p className="muted">{text.noMatch}</p>}
       {edited && (
         <EditConfig

@@ -1,7 +1,9 @@
 /** An editable list of config names and values. */
 import { useId } from "react";
+import { convertConfigValue } from "../../../../../config/units.ts";
 import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
+import { useInputNote } from "../../ui/config_value.tsx";
 
 export interface ConfigRow {
   readonly name: string;
@@ -36,11 +38,16 @@ const SUGGESTED = [
   "segment.ms",
 ];
 
-/** Converts the rows for the API. Returns undefined if there are none. */
-export function configValues(rows: readonly ConfigRow[]): Record<string, string> | undefined {
-  const named = rows.filter(({ name }) => name.trim() !== "");
-  if (named.length === 0) return undefined;
-  return Object.fromEntries(named.map(({ name, value }) => [name.trim(), value]));
+/** Converts the rows for the API. Returns null if a value is invalid. */
+export function configValues(rows: readonly ConfigRow[]): Record<string, string> | null {
+  const values = new Map<string, string>();
+  for (const row of rows) {
+    const name = row.name.trim();
+    const { value } = convertConfigValue(name, row.value);
+    if (value === null) return null;
+    if (name !== "") values.set(name, value);
+  }
+  return Object.fromEntries(values);
 }
 
 interface ConfigRowsProps {
@@ -51,6 +58,8 @@ interface ConfigRowsProps {
 export function ConfigRows({ rows, onChange }: ConfigRowsProps) {
   const text = useText();
   const id = useId();
+  const noteOf = useInputNote();
+  const notes = rows.map(({ name, value }) => noteOf(name.trim(), value));
   const change = (at: number, change: Partial<ConfigRow>) =>
     onChange(rows.map((row, i) => i === at ? { ...row, ...change } : row));
   return (
@@ -72,6 +81,8 @@ export function ConfigRows({ rows, onChange }: ConfigRowsProps) {
           <input
             className="input mono"
             aria-label={text.value}
+            aria-describedby={`${id}-${i}`}
+            aria-invalid={notes[i].error !== undefined || undefined}
             placeholder={text.value}
             spellCheck={false}
             value={value}
@@ -83,6 +94,13 @@ export function ConfigRows({ rows, onChange }: ConfigRowsProps) {
             aria-label={text.remove}
             onClick={() => onChange(rows.filter((_, at) => at !== i))}
           />
+          <div
+            id={`${id}-${i}`}
+            className={notes[i].error ? "field-error" : "field-hint"}
+            hidden={!notes[i].error && !notes[i].hint}
+          >
+            {notes[i].error ?? notes[i].hint}
+          </div>
         </div>
       ))}
       <div>

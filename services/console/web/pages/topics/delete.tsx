@@ -1,12 +1,10 @@
 import type { TopicDeleted } from "../../../api/topics.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { path } from "../../data/request.ts";
-import { bytes } from "../../format.ts";
 import { pluralize, texts } from "../../text.ts";
-import { useTotal } from "../../text/unavailable.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { showToast } from "../../ui/toast.tsx";
-import { UsedBy } from "./used_by.tsx";
+import { DeletionPreview, isInUse } from "./deletion_preview.tsx";
 
 const useText = texts({
   title: (names: readonly string[]) =>
@@ -17,7 +15,7 @@ const useText = texts({
     "This cannot be undone. If auto-creation is enabled, a producer can recreate an empty " +
     "topic with the same name.",
   delete: "Delete",
-  records: (records: string, size: string) => `${pluralize(records, "record")}, ${size}`,
+  confirmation: (n: number) => `delete ${n} topics`,
   done: (names: readonly string[]) =>
     names.length === 1 ? `Topic ${names[0]} deleted.` : `${names.length} topics deleted.`,
 }, {
@@ -25,7 +23,7 @@ const useText = texts({
     names.length === 1 ? `删除主题 ${names[0]}？` : `删除 ${names.length} 个主题？`,
   description: "此操作无法撤销。如果启用了自动创建主题，生产者可能会重新创建同名的空主题。",
   delete: "删除",
-  records: (records: string, size: string) => `${records} 条消息，${size}`,
+  confirmation: (n: number) => `删除 ${n} 个主题`,
   done: (names: readonly string[]) =>
     names.length === 1 ? `主题 ${names[0]} 已删除。` : `已删除 ${names.length} 个主题。`,
 });
@@ -38,9 +36,12 @@ export interface TopicsDialogProps {
 
 export function DeleteTopics({ names, onClose, onDone }: TopicsDialogProps) {
   const text = useText();
-  const total = useTotal();
   const changes = names.map((name): Change => ({ method: "DELETE", path: path("topics", name) }));
   const plan = usePlan<TopicDeleted>(changes);
+  const inUse = names.filter((_, i) => {
+    const usage = plan.outcomes?.[i].response?.usedBy;
+    return usage !== undefined && isInUse(usage);
+  });
   return (
     <ChangeDialog
       title={text.title(names)}
@@ -49,30 +50,14 @@ export function DeleteTopics({ names, onClose, onDone }: TopicsDialogProps) {
       plan={plan}
       action={text.delete}
       isDangerous
+      confirmation={inUse.length > 1 ? text.confirmation(names.length) : inUse.at(0)}
       onClose={onClose}
       onDone={() => {
         showToast(text.done(names));
         onDone();
       }}
     >
-      {(topics) => (
-        <ul className="rows scrollable">
-          {topics.map(({ name, records, unavailablePartitions, bytes: size, usedBy }) => (
-            <li key={name} className="row-stacked">
-              <div>
-                <strong>{name}</strong>{" "}
-                <span className="muted number">
-                  {text.records(
-                    total(records, unavailablePartitions),
-                    size === null ? "–" : bytes(size),
-                  )}
-                </span>
-              </div>
-              <UsedBy use={usedBy} />
-            </li>
-          ))}
-        </ul>
-      )}
+      {(topics) => <DeletionPreview topics={topics} />}
     </ChangeDialog>
   );
 }

@@ -7,6 +7,7 @@ import { pluralize, texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { ChangesTable } from "../../ui/changes_table.tsx";
 import { showToast } from "../../ui/toast.tsx";
+import { DataLossPreview, deletesData } from "../configs/data_loss.tsx";
 import { type ConfigRow, ConfigRows, configValues } from "./config_rows.tsx";
 import type { TopicsDialogProps } from "./delete.tsx";
 
@@ -24,11 +25,13 @@ export function EditTopicConfigs({ names, onClose, onDone }: TopicsDialogProps) 
   const text = useText();
   const [rows, setRows] = useState<readonly ConfigRow[]>([{ name: "", value: "" }]);
   const configs = configValues(rows);
-  const changes = configs === undefined ? null : names.map((name): Change => ({
-    method: "PATCH",
-    path: path("topics", name),
-    body: { configs },
-  }));
+  const changes = configs === null || Object.keys(configs).length === 0
+    ? null
+    : names.map((name): Change => ({
+      method: "PATCH",
+      path: path("topics", name),
+      body: { configs },
+    }));
   const plan = usePlan<TopicChanged>(changes);
   return (
     <ChangeDialog
@@ -38,6 +41,7 @@ export function EditTopicConfigs({ names, onClose, onDone }: TopicsDialogProps) 
       plan={plan}
       action={text.save}
       canApply={(topics) => topics.some(({ configs }) => configs.length > 0)}
+      isDangerous={deletesData(plan.outcomes?.map(({ response }) => response) ?? [])}
       form={<ConfigRows rows={rows} onChange={setRows} />}
       onClose={onClose}
       onDone={(topics) => {
@@ -46,14 +50,17 @@ export function EditTopicConfigs({ names, onClose, onDone }: TopicsDialogProps) 
       }}
     >
       {(topics) => (
-        <div className="scrollable stack-small">
-          {topics.map(({ name, configs }) => (
-            <div key={name}>
-              <strong>{name}</strong>
-              <ChangesTable changes={configs} />
-            </div>
-          ))}
-        </div>
+        <>
+          <DataLossPreview plans={topics} />
+          <div className="scrollable stack-small topic-plans" tabIndex={0}>
+            {topics.map(({ name, configs }) => (
+              <div key={name}>
+                <strong>{name}</strong>
+                <ChangesTable changes={configs} />
+              </div>
+            ))}
+          </div>
+        </>
       )}
     </ChangeDialog>
   );

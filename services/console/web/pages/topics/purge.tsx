@@ -1,12 +1,11 @@
 import type { TopicEmptied } from "../../../api/topics.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { path } from "../../data/request.ts";
-import { count } from "../../format.ts";
 import { pluralize, texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { showToast } from "../../ui/toast.tsx";
 import type { TopicsDialogProps } from "./delete.tsx";
-import { UsedBy } from "./used_by.tsx";
+import { DeletionPreview } from "./deletion_preview.tsx";
 
 const useText = texts({
   title: (names: readonly string[]) =>
@@ -15,7 +14,6 @@ const useText = texts({
     "This deletes all records and cannot be undone. The topic, its configuration and its " +
     "offsets are kept.",
   purge: "Purge",
-  records: (n: string) => `${pluralize(n, "record")} will be deleted`,
   done: (names: readonly string[]) =>
     names.length === 1 ? `Topic ${names[0]} purged.` : `${names.length} topics purged.`,
 }, {
@@ -23,7 +21,6 @@ const useText = texts({
     names.length === 1 ? `清空主题 ${names[0]}？` : `清空 ${names.length} 个主题？`,
   description: "将删除全部消息，且无法撤销。主题及其配置和位移会保留。",
   purge: "清空",
-  records: (n: string) => `将删除 ${n} 条消息`,
   done: (names: readonly string[]) =>
     names.length === 1 ? `主题 ${names[0]} 已清空。` : `已清空 ${names.length} 个主题。`,
 });
@@ -49,19 +46,7 @@ export function PurgeTopics({ names, onClose, onDone }: TopicsDialogProps) {
         onDone();
       }}
     >
-      {(topics) => (
-        <ul className="rows scrollable">
-          {topics.map(({ name, records, usedBy }) => (
-            <li key={name} className="row-stacked">
-              <div>
-                <strong>{name}</strong>{" "}
-                <span className="muted number">{text.records(count(records))}</span>
-              </div>
-              <UsedBy use={usedBy} />
-            </li>
-          ))}
-        </ul>
-      )}
+      {(topics) => <DeletionPreview topics={topics} />}
     </ChangeDialog>
   );
 }

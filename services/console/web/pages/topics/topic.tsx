@@ -6,6 +6,7 @@ import { useHasRole } from "../../data/me.ts";
 import { path } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
 import { bytes, rate } from "../../format.ts";
+import { formatConfigValue } from "../../format_config.ts";
 import { linkTo, navigate } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
 import { knownBytes, uploadLag, useTieringText } from "../../text/tiering.ts";
@@ -34,6 +35,7 @@ const useText = texts({
   partitionCount: (n: number) => pluralize(n, "partition"),
   records: (n: string) => pluralize(n, "record"),
   perSecond: (n: string) => `${n} records/s`,
+  retention: (limits: string) => `Retention: ${limits}`,
   more: "More",
   import: "Import records…",
   replay: "Replay dead letters…",
@@ -51,6 +53,7 @@ const useText = texts({
   partitionCount: (n: number) => `${n} 个分区`,
   records: (n: string) => `${n} 条消息`,
   perSecond: (n: string) => `${n} 条/秒`,
+  retention: (limits: string) => `保留：${limits}`,
   more: "更多",
   import: "导入消息…",
   replay: "死信重投…",
@@ -66,6 +69,21 @@ const TABS = ["messages", "partitions", "settings", "groups"] as const;
 const POLL_INTERVAL_MS = 3_000;
 
 type DialogName = "import" | "replay" | "add" | "purge" | "delete" | null;
+
+/** Links to the configs, because retention is what people most often look for. */
+function RetentionLink(
+  { topic: { name, configs, cleanupPolicy } }: { readonly topic: TopicDetails },
+) {
+  const text = useText();
+  const valueOf = (key: string) => configs.find((config) => config.name === key)?.value ?? null;
+  if (cleanupPolicy === null || valueOf("retention.ms") === null) return null;
+  const keys = cleanupPolicy.includes("delete") ? ["retention.ms", "retention.bytes"] : [];
+  const limits = keys.filter((key) => Number(valueOf(key)) >= 0)
+    .map((key) => formatConfigValue(key, valueOf(key)));
+  if (cleanupPolicy.includes("compact")) limits.push("compact");
+  const summary = limits.join(", ") || formatConfigValue("retention.ms", -1)!;
+  return <a href={linkTo(["topics", name, "settings"])}>{text.retention(summary)}</a>;
+}
 
 function TopicSummary({ topic }: { readonly topic?: TopicDetails }) {
   const text = useText();
@@ -94,6 +112,7 @@ function TopicSummary({ topic }: { readonly topic?: TopicDetails }) {
       {topic && topic.recordsPerSecond !== null && (
         <span className="number">{text.perSecond(rate(topic.recordsPerSecond))}</span>
       )}
+      {topic && <RetentionLink topic={topic} />}
     </>
   );
 }

@@ -3,6 +3,7 @@ import { path } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
 import { pluralize, texts } from "../../text.ts";
 import { useTime } from "../../time.ts";
+import { ConfigValue } from "../../ui/config_value.tsx";
 import { ConfigTable } from "../configs/table.tsx";
 
 const useText = texts({
@@ -29,7 +30,12 @@ function History({ name }: { readonly name: string }) {
   const describe = ({ what, name, value }: Entry) => {
     if (what === "created") return text.created;
     if (what === "partitions") return text.partitions(value ?? "?");
-    return value === null ? `${name}: ${text.unset}` : `${name} = ${value}`;
+    if (value === null) return `${name}: ${text.unset}`;
+    return (
+      <>
+        {name} = <ConfigValue name={name ?? ""} value={value} />
+      </>
+    );
   };
   return (
     <section className="stack-small history">

@@ -1,8 +1,9 @@
-/** A topic's consumers and producers, shown before it is purged or deleted. */
-import type { TopicUsage } from "../../../api/topics.ts";
+/** The preview of a purge or deletion: the data that is lost, and each topic's consumers and producers. */
+import type { TopicDeleted, TopicUsage } from "../../../api/topics.ts";
 import { linkTo } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
 import { useUnavailableText } from "../../text/unavailable.ts";
+import { DataLossPreview } from "../configs/data_loss.tsx";
 
 const useText = texts({
   unused: "No consumer groups or recent producers.",
@@ -17,13 +18,18 @@ const useText = texts({
 /** At most this many groups are listed. */
 const LISTED_MAX = 5;
 
-export function UsedBy({ use }: { readonly use: TopicUsage }) {
+/** A topic counts as in use unless it is known to have no consumer groups and no recent producers. */
+export function isInUse({ groupCount, activeProducers }: TopicUsage): boolean {
+  return groupCount !== 0 || activeProducers !== 0;
+}
+
+function UsedBy({ use }: { readonly use: TopicUsage }) {
   const text = useText();
   const outage = useUnavailableText();
   const { groups, unavailablePartitions, unavailableCoordinators } = use;
   const [groupCount, activeProducers] = [use.groupCount ?? 0, use.activeProducers ?? 0];
   const isComplete = unavailablePartitions.length === 0 && unavailableCoordinators.length === 0;
-  if (isComplete && groupCount === 0 && activeProducers === 0) return <span>{text.unused}</span>;
+  if (!isInUse(use)) return <span>{text.unused}</span>;
   return (
     <span>
       {groupCount > 0 && text.groups(groupCount)}
@@ -38,5 +44,28 @@ export function UsedBy({ use }: { readonly use: TopicUsage }) {
       {activeProducers > 0 && text.producers(activeProducers)}
       {!isComplete && ` ${outage.usage}`}
     </span>
+  );
+}
+
+interface DeletionPreviewProps {
+  readonly topics: readonly Pick<TopicDeleted, "name" | "usedBy" | "dataLoss">[];
+}
+
+export function DeletionPreview({ topics }: DeletionPreviewProps) {
+  const inUseFirst = topics.toSorted((a, b) =>
+    Number(isInUse(b.usedBy)) - Number(isInUse(a.usedBy))
+  );
+  return (
+    <>
+      <DataLossPreview plans={topics} />
+      <ul className="rows scrollable topic-plans" tabIndex={topics.length > 1 ? 0 : undefined}>
+        {inUseFirst.map(({ name, usedBy }) => (
+          <li key={name} className="row-stacked">
+            {topics.length > 1 && <strong>{name}</strong>}
+            <UsedBy use={usedBy} />
+          </li>
+        ))}
+      </ul>
+    </>
   );
 }
