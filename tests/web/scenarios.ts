@@ -1,5 +1,6 @@
 /** The browser test suites. Each suite gets its own node. */
 import { QUICK_GROUPS } from "../support/group_fixtures.ts";
+import { CONFIGS, WITH_AUTHORIZER } from "./configs.ts";
 import { GROUPS } from "./groups.ts";
 import { APPEARANCE } from "./appearance.ts";
 import { RECORDS } from "./records.ts";
@@ -18,7 +19,7 @@ export interface Suite {
 }
 
 export const SUITES = {
-  topics: { scenarios: { ...TOPICS, ...OUTAGE } },
+  topics: { settings: WITH_AUTHORIZER, scenarios: { ...TOPICS, ...CONFIGS, ...OUTAGE } },
   messages: { scenarios: { ...RECORDS, ...TRANSFERS } },
   produce: { settings: { "takhin.mask.fields": "masked:email" }, scenarios: PRODUCE },
   groups: { settings: QUICK_GROUPS, scenarios: { ...GROUPS, ...SHARE_GROUPS } },

@@ -36,7 +36,7 @@ export const TOPICS: Scenarios = {
     await button(page, "Edit retention.ms").click();
     await inDialog(page, async (dialog) => {
       await dialog.getByLabel("Value", { exact: true }).fill("3600000");
-      await expectText(dialog.getByRole("cell", { name: "3600000", exact: true }), "3600000");
+      await expectText(dialog.getByRole("cell", { name: "1 h 3600000" }), "3600000");
       await button(dialog, "Save").click();
     });
     await expectText(page, /^override$/);
@@ -72,7 +72,7 @@ export const TOPICS: Scenarios = {
     await expectText(page, "2 selected");
     await button(page, "Purge").click();
     await inDialog(page, async (dialog) => {
-      await expectText(dialog, "2 records will be deleted");
+      await expectText(dialog, "To be deleted: 4 records");
       await button(dialog, "Purge").click();
     });
     await expectText(page, "2 topics purged.");
