@@ -116,6 +116,42 @@ const HEALTHY: Scenarios<ClusterFixture> = {
     assertEquals(await row(page, "orders-0").count(), 0);
   },
 
+  async "cluster: a stall links to its group or transaction, and a viewer gets no actions"(
+    fixture,
+  ) {
+    const issue = { severity: "warning", nodeIds: [], remedy: null, since: null };
+    const issues = [
+      { ...issue, code: "groupStalled", message: "Stalled.", values: { groupId: "billing" } },
+      {
+        ...issue,
+        code: "transactionBlocking",
+        message: "Open.",
+        values: { transactionalId: "a&b" },
+      },
+    ];
+    const page = await fixture.page("api");
+    // A real stall takes minutes; `stalled_groups_test.ts` checks this response.
+    const json = { issues, omitted: 0, isComplete: true };
+    await page.route("**/api/v1/stalls", (route) => route.fulfill({ json }));
+    await page.route(
+      "**/api/v1/me",
+      (route) => route.fulfill({ json: { user: "", role: "view" } }),
+    );
+    await page.goto(`${fixture.url}/#/`);
+    await page.reload();
+    await expectText(page, "issues need attention");
+    const targets = ["View group", "View transaction"].map((name) =>
+      link(page, name).getAttribute("href")
+    );
+    assertEquals(await Promise.all(targets), [
+      "#/groups/billing",
+      "#/clients/transactions?q=a%26b",
+    ]);
+    await link(page, "Brokers").click();
+    await expectText(page, "Controller quorum");
+    assertEquals(await button(page, /Drain|Rebalance|Elect/).count(), 0);
+  },
+
   async "cluster: leader imbalance links to an election, which repairs it"(fixture) {
     const partitions = [{ topic: "audit", partition: 0, replicas: [2, 1] }];
     assertEquals((await api(fixture, "reassignments", { partitions })).status, 200);
@@ -153,6 +189,23 @@ const HEALTHY: Scenarios<ClusterFixture> = {
     await expectText(page, "No reassignments in progress");
     const { items } = (await api<ClusterPartitions>(fixture, "partitions?q=orders")).result;
     assertEquals(items[2].replicas.toSorted(), [1, 3]);
+  },
+
+  async "cluster: a throttle that another tool left behind can be removed"(fixture) {
+    const configs = { "leader.replication.throttled.replicas": "*" };
+    const response = await fetch(`${fixture.url}/api/v1/topics/audit`, {
+      method: "PATCH",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify({ configs }),
+    });
+    assertEquals(response.ok, true, await response.text());
+    const page = await fixture.page("brokers/reassignments");
+    await button(page, "Remove…").click();
+    await inDialog(page, async (dialog) => {
+      await expectText(dialog, "and 1 topic.");
+      await button(dialog, "Remove throttles").click();
+    });
+    await expectNoText(page, "Replication throttles are set");
   },
 
   async "cluster: a drain empties the broker, and the overview then offers a rebalance"(fixture) {
@@ -234,7 +287,9 @@ const OUTAGES: Scenarios<ClusterFixture> = {
     await expectText(page, "This list is incomplete");
     await page.goto(`${fixture.url}/#/schemas`);
     await page.reload();
-    await page.getByText("orders-value").or(page.getByRole("alert")).first().waitFor();
+    // The registry keeps serving the subjects that it has read.
+    await expectText(page, "orders-value");
+    await expectText(page, "The quorum may be lost.");
     await expectAccessible(page);
   },
 };

@@ -101,11 +101,16 @@ export interface BrokerSurvey extends Brokers, Pick<Observations, "sizes" | "tot
 export async function surveyBrokers(context: CallerContext): Promise<BrokerSurvey> {
   const { serviceHost, caller, cluster } = context;
   const state = getClusterState(serviceHost);
+  const [probing, describing] = [getLiveness(serviceHost), readQuorum(state.nodes)];
   const [reports, described, liveness, quorum, sizes] = await Promise.all([
     serviceHost.reports.problems(caller),
     cluster.request(DescribeCluster, { includeFencedBrokers: true }),
-    getLiveness(serviceHost),
-    readQuorum(state.nodes),
+    probing,
+    // Without a controller, the request would only time out.
+    Promise.race([
+      describing,
+      probing.then(({ hasController }) => hasController ? describing : null),
+    ]),
     state.sizes.get(),
   ]);
   requireNoError(described.errorCode, described.errorMessage);

@@ -57,6 +57,10 @@ export const CHINESE_PLANS: Readonly<Record<string, Translation>> = {
   electionsFailed: ({ count, partitions, error }) => ({
     message: `${count} 个分区的首选 Leader 选举失败：${partitions}（${error}）。`,
   }),
+  throttlesUnknown: ({ brokers }) => ({
+    message: `未响应的 Broker 上可能仍有限速：${brokers}。`,
+    remedy: "请在它们恢复后再次执行。",
+  }),
   cancelFailed: ({ count, partitions, error }) => ({
     message: `${count} 个分区的重分配取消失败：${partitions}（${error}）。`,
   }),

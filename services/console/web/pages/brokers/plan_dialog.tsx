@@ -4,7 +4,7 @@ import type { ReassignmentPlan } from "../../../api/reassignments.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { refresh } from "../../data/resource.ts";
 import { count } from "../../format.ts";
-import { changeQuery, useRoute } from "../../router.ts";
+import { changeQuery, linkTo, navigate, useRoute } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { ServerNotice } from "../../ui/notice.tsx";
@@ -99,7 +99,8 @@ function PlanDialog({ action, broker }: { readonly action: Action; readonly brok
       onDone={([{ partitionsChanged }]) => {
         showToast(text.done(partitionsChanged));
         refreshBrokers();
-        close();
+        // This tab shows both the progress and the result.
+        navigate(linkTo(["brokers"]), { replace: true });
       }}
     >
       {([response]) => {

@@ -10,6 +10,7 @@ import type { Column } from "../../ui/grid.tsx";
 import { EmptyState } from "../../ui/notice.tsx";
 import { ListView } from "../list_view.tsx";
 import { Cancel } from "./cancel.tsx";
+import { LeftoverThrottles } from "./leftover_throttles.tsx";
 import { PartitionLink, partitionName } from "./partitions.tsx";
 import { refreshBrokers } from "./plan_dialog.tsx";
 import { Transition } from "./plan_preview.tsx";
@@ -117,6 +118,7 @@ export function Reassignments() {
     <>
       <div className="reassignment-summary">
         <ReassignmentProgress />
+        <LeftoverThrottles />
       </div>
       <ListView
         path="reassignments"
