@@ -231,6 +231,8 @@ const OUTAGES: Scenarios<ClusterFixture> = {
   async "cluster: a hung broker is one issue, with the same count on every page"(fixture) {
     await createAssigned(fixture, "lost", [[3]]);
     await createAssigned(fixture, "everywhere", [[1, 2, 3]]);
+    const isListed = async () => await countPartitions(fixture, "q=everywhere") === 1;
+    await waitUntil(isListed, "the console to see the topics", POLL);
     const replicated = await replicasOf(fixture, 3) - 1;
     Deno.kill(fixture.nodes.get(3)!.pid, "SIGSTOP");
     const page = await fixture.page("brokers");
