@@ -52,8 +52,6 @@ const STATUSES: Partial<Record<ErrorName, number>> = {
 /** Advice that is appended to the error message. */
 const REMEDIES: Partial<Record<ErrorName, string>> = {
   UNKNOWN_TOPIC_OR_PARTITION: "Use GET /api/v1/topics to list topics.",
-  GROUP_ID_NOT_FOUND: "Use GET /api/v1/groups to list groups.",
-  TRANSACTIONAL_ID_NOT_FOUND: "Use GET /api/v1/transactions to list transactions.",
   TOPIC_ALREADY_EXISTS: "Choose another name, or delete the existing topic first.",
   TOPIC_AUTHORIZATION_FAILED: "Ask an administrator for an ACL that allows this operation.",
   GROUP_AUTHORIZATION_FAILED: "Ask an administrator for an ACL that allows this operation.",

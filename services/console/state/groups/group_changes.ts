@@ -35,7 +35,9 @@ function describe(context: CallerContext, groupId: string): Promise<GroupDescrip
  */
 function requireNoMembers({ groupId, members, state }: GroupDescription): void {
   if (members.length === 0) return;
-  const message = `Group "${groupId}" is ${state} with ${members.length} members`;
+  const message = `Group "${groupId}" is ${state} with ${members.length} ${
+    members.length === 1 ? "member" : "members"
+  }`;
   throw new KafkaError("NON_EMPTY_GROUP", message);
 }
 

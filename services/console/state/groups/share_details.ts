@@ -18,7 +18,8 @@ import { toShareTopics } from "./share_offsets.ts";
 export const NO_MEMBER: Notice = {
   code: "noMember",
   message: "This partition is not assigned to any member of the group.",
-  remedy: "Check that the members subscribe to this topic.",
+  remedy:
+    "Check that the members subscribe to this topic. If the group no longer needs it, delete its offsets.",
   values: {},
 };
 

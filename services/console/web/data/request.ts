@@ -51,7 +51,7 @@ export function withQuery(path: string, query: RequestOptions["query"] = {}): st
       parameters.append(name, String(each));
     }
   }
-  return parameters.size === 0 ? path : `${path}?${parameters}`;
+  return parameters.size === 0 ? path : `${path}${path.includes("?") ? "&" : "?"}${parameters}`;
 }
 
 /** The schema registry and the HTTP layer in front of the API use Confluent's error format. */

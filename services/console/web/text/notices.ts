@@ -105,12 +105,19 @@ const CHINESE: Readonly<Record<string, Translation>> = {
   }),
   openTransaction: ({ whose, seconds }) => ({
     message:
-      `“${whose}”的未结束事务阻塞了 read_committed 消费者，其生产者上次写入是在 ${seconds} 秒前。`,
-    remedy: "事务会随生产者结束或超时而结束；也可以在“客户端 → 事务”中立即中止。",
+      `${whose === undefined ? "" : `“${whose}”的`}未结束事务阻塞了 read_committed 消费者。` +
+      (seconds === undefined ? "" : `其生产者上次写入是在 ${seconds} 秒前。`),
+    remedy: "请等待生产者结束事务或事务超时，也可以中止该事务。",
+  }),
+  noProgress: ({ seconds }) => ({
+    message: `消费组有成员，也有待消费的消息，但已提交位移超过 ${
+      Number(seconds) / 60
+    } 分钟没有前进。`,
+    remedy: "请查看消费者日志。如果消费者卡住，请重启；如果总在某条消息上失败，可以跳过该消息。",
   }),
   noMember: () => ({
     message: "此分区未分配给任何成员。",
-    remedy: "请检查成员是否订阅了该主题。",
+    remedy: "请检查成员是否订阅了该主题。如果不再消费该主题，可以删除其位移。",
   }),
   noMembers: () => ({
     message: "消费组有积压，但没有活跃成员。",

@@ -1,9 +1,9 @@
-import { useState } from "react";
 import type { Transaction, TransactionAborted } from "../../../api/activity.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { useHasRole } from "../../data/me.ts";
 import { path } from "../../data/request.ts";
 import { duration } from "../../format.ts";
+import { changeQuery, useRoute } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
 import { useStateName } from "../../text/states.ts";
 import { useTime } from "../../time.ts";
@@ -146,7 +146,9 @@ function useColumns(onAbort: (id: string) => void): Column<Transaction>[] {
 
 export function Transactions() {
   const text = useText();
-  const [aborted, setAborted] = useState<string | null>(null);
+  // The URL holds the dialog, so that a stalled group's page can link to it.
+  const aborted = useRoute().query.get("abort");
+  const setAborted = (abort: string | null) => changeQuery({ abort });
   const columns = useColumns(setAborted);
   return (
     <ListView
@@ -160,6 +162,7 @@ export function Transactions() {
       actions={({ reload }) =>
         aborted !== null && (
           <Abort
+            key={aborted}
             id={aborted}
             onClose={() => setAborted(null)}
             onDone={() => {

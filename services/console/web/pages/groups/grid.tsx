@@ -74,10 +74,14 @@ function columnsOf(text: ReturnType<typeof useGroupsText>, total: FormatTotal): 
       isNumber: true,
       sort: "lagSeconds",
       minGridWidth: 386,
-      cell: ({ lagSeconds, trend, unavailablePartitions }) =>
-        unavailablePartitions.length > 0
-          ? total(lagSeconds, unavailablePartitions, duration)
-          : <TimeLag seconds={lagSeconds} trend={trend} />,
+      cell: ({ lagSeconds, trend, isStalled, unavailablePartitions }) => (
+        <TimeLag
+          seconds={lagSeconds}
+          trend={trend}
+          isStalled={isStalled}
+          format={(seconds) => total(seconds, unavailablePartitions, duration)}
+        />
+      ),
     },
   ];
 }

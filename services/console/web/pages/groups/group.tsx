@@ -1,6 +1,5 @@
 /** A group's page: its lag, likely causes, and offset resets. Share and streams groups have tabs. */
 import { useState } from "react";
-import type { Notice } from "../../../api/common.ts";
 import type { GroupDetails } from "../../../api/groups.ts";
 import { useHasRole } from "../../data/me.ts";
 import { path } from "../../data/request.ts";
@@ -11,17 +10,19 @@ import { pluralize, texts } from "../../text.ts";
 import { useGroupsText } from "../../text/groups.ts";
 import { useTotal, useUnavailableText } from "../../text/unavailable.ts";
 import { Button } from "../../ui/button.tsx";
-import { EmptyState, Notice as InlineNotice, PageError, ServerNotice } from "../../ui/notice.tsx";
+import { EmptyState, PageError } from "../../ui/notice.tsx";
 import { Page, Tabs } from "../../ui/page.tsx";
 import { ReplayGroup } from "./replay.tsx";
 import { GroupConfigs } from "./configs.tsx";
 import { DeleteGroup } from "./delete.tsx";
+import { DeleteOffsets } from "./delete_offsets.tsx";
 import { InFlight } from "./in_flight.tsx";
 import { LagChart } from "./lag_chart.tsx";
 import { Members } from "./members.tsx";
 import { GroupPartitions } from "./partitions.tsx";
+import { type Fix, GroupProblems } from "./problems.tsx";
 import { ResetOffsets } from "./reset_offsets.tsx";
-import { GroupState, GroupTypeTag } from "./state.tsx";
+import { GroupState, GroupTypeTag, StalledTag } from "./state.tsx";
 import { TopologyView } from "./topology.tsx";
 
 const useText = texts({
@@ -38,7 +39,6 @@ const useText = texts({
   members: "Members",
   topology: "Topology",
   settings: "Configuration",
-  affectedPartitions: (partitions: string) => `Partitions: ${partitions}`,
   notFound: (id: string) => `Consumer group ${id} not found`,
   notFoundHint: "An empty group is deleted automatically when its offsets expire.",
 }, {
@@ -55,7 +55,6 @@ const useText = texts({
   members: "成员",
   topology: "拓扑",
   settings: "配置",
-  affectedPartitions: (partitions: string) => `分区：${partitions}`,
   notFound: (id: string) => `消费组 ${id} 不存在`,
   notFoundHint: "没有成员的消费组会在位移过期后自动删除。",
 });
@@ -67,30 +66,7 @@ const TABS: Readonly<Record<string, readonly Tab[]>> = {
   Streams: ["partitions", "members", "topology", "settings"],
 };
 type Tab = "partitions" | "in-flight" | "members" | "topology" | "settings";
-type DialogName = "offsets" | "replay" | "delete";
-
-/** At most this many partitions are listed per problem. */
-const LISTED_MAX = 20;
-
-interface GroupProblem {
-  readonly notice: Notice;
-  readonly partitions: string[];
-}
-
-/** Returns each distinct problem with the partitions that it affects. */
-function problemsOf({ problems, partitions }: GroupDetails): GroupProblem[] {
-  const byMessage = new Map(
-    problems.map((notice): [string, GroupProblem] => [notice.message, { notice, partitions: [] }]),
-  );
-  for (const { topic, partition, problems } of partitions) {
-    for (const notice of problems) {
-      const problem = byMessage.get(notice.message) ?? { notice, partitions: [] };
-      byMessage.set(notice.message, problem);
-      problem.partitions.push(`${topic}-${partition}`);
-    }
-  }
-  return [...byMessage.values()];
-}
+type OpenDialog = Fix | { readonly dialog: "replay" | "delete" };
 
 function GroupSummary({ group }: { readonly group: GroupDetails }) {
   const text = useText();
@@ -106,6 +82,7 @@ function GroupSummary({ group }: { readonly group: GroupDetails }) {
     <>
       <GroupTypeTag type={group.type} />
       <GroupState state={group.state} />
+      {group.isStalled && <StalledTag />}
       <span>{text.memberCount(group.memberDetails.length)}</span>
       <span className="number">
         {group.lag === null ? outage.lagUnknown : text.totalLag(total(group.lag, missing))}
@@ -126,33 +103,9 @@ function GroupSummary({ group }: { readonly group: GroupDetails }) {
   );
 }
 
-function GroupProblems({ group }: { readonly group: GroupDetails }) {
-  const text = useText();
-  const outage = useUnavailableText();
-  const problems = problemsOf(group);
-  const unavailable = group.unavailablePartitions.flatMap(({ topic, partitions }) =>
-    partitions.map((partition) => `${topic}-${partition}`)
-  );
-  if (problems.length + unavailable.length === 0) return null;
-  return (
-    <div className="problems">
-      {unavailable.length > 0 && <InlineNotice>{outage.lag(unavailable)}</InlineNotice>}
-      {problems.map(({ notice, partitions }) => (
-        <ServerNotice key={notice.message} notice={notice}>
-          {partitions.length > 0 && (
-            <div className="muted">
-              {text.affectedPartitions(partitions.slice(0, LISTED_MAX).join(", "))}
-            </div>
-          )}
-        </ServerNotice>
-      ))}
-    </div>
-  );
-}
-
 interface GroupActionsProps {
   readonly group: GroupDetails;
-  readonly onOpen: (dialog: DialogName) => void;
+  readonly onOpen: (dialog: OpenDialog) => void;
 }
 
 function GroupActions({ group, onOpen }: GroupActionsProps) {
@@ -162,15 +115,17 @@ function GroupActions({ group, onOpen }: GroupActionsProps) {
   return (
     <>
       {canWrite && group.share?.deadLetterTopic && (
-        <Button onClick={() => onOpen("replay")}>{text.replay}</Button>
+        <Button onClick={() => onOpen({ dialog: "replay" })}>{text.replay}</Button>
       )}
-      {canWrite && <Button onClick={() => onOpen("offsets")}>{text.resetOffsets}</Button>}
+      {canWrite && (
+        <Button onClick={() => onOpen({ dialog: "offsets" })}>{text.resetOffsets}</Button>
+      )}
       {canDelete && (
         <Button
           icon="delete"
           aria-label={text.delete}
           title={text.delete}
-          onClick={() => onOpen("delete")}
+          onClick={() => onOpen({ dialog: "delete" })}
         />
       )}
     </>
@@ -191,7 +146,6 @@ function GroupContent({ group, tab, isStale }: GroupContentProps) {
   const members = new Map(group.memberDetails.map((member) => [member.memberId, member]));
   return (
     <>
-      <GroupProblems group={group} />
       {tabs.length > 0 && (
         <Tabs
           label={groupId}
@@ -211,7 +165,7 @@ function GroupContent({ group, tab, isStale }: GroupContentProps) {
 
 export function GroupPage({ id, tab }: { readonly id: string; readonly tab?: string }) {
   const text = useText();
-  const [openDialog, setOpenDialog] = useState<DialogName | null>(null);
+  const [open, setOpenDialog] = useState<OpenDialog | null>(null);
   const resource = path("groups", id);
   const { data: group, error, reload } = useResource<GroupDetails>(resource, {
     pollMs: POLL_INTERVAL_MS,
@@ -225,6 +179,11 @@ export function GroupPage({ id, tab }: { readonly id: string; readonly tab?: str
       </Page>
     );
   }
+  const onClose = () => setOpenDialog(null);
+  const onDone = () => {
+    onClose();
+    void refresh(resource);
+  };
   return (
     <Page
       title={id}
@@ -233,23 +192,20 @@ export function GroupPage({ id, tab }: { readonly id: string; readonly tab?: str
       actions={group && <GroupActions group={group} onOpen={setOpenDialog} />}
     >
       {error && <PageError error={error} onRetry={reload} />}
+      {group && <GroupProblems group={group} onFix={setOpenDialog} />}
       {group && <GroupContent group={group} tab={tab} isStale={error !== null} />}
-      {openDialog === "offsets" && group && (
-        <ResetOffsets
-          group={group}
-          onClose={() => setOpenDialog(null)}
-          onDone={() => {
-            setOpenDialog(null);
-            void refresh(resource);
-          }}
-        />
+      {open?.dialog === "offsets" && group && (
+        <ResetOffsets group={group} skipped={open.skipped} onClose={onClose} onDone={onDone} />
       )}
-      {openDialog === "replay" && <ReplayGroup id={id} onClose={() => setOpenDialog(null)} />}
-      {openDialog === "delete" && (
+      {open?.dialog === "deleteOffsets" && (
+        <DeleteOffsets id={id} topic={open.topic} onClose={onClose} onDone={onDone} />
+      )}
+      {open?.dialog === "replay" && <ReplayGroup id={id} onClose={onClose} />}
+      {open?.dialog === "delete" && (
         <DeleteGroup
           id={id}
           isShare={group?.type === "Share"}
-          onClose={() => setOpenDialog(null)}
+          onClose={onClose}
           onDone={() => {
             void refresh("groups");
             navigate("#/groups");

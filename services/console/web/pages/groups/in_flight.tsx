@@ -1,6 +1,5 @@
 /** The records of a share group that have been delivered but are not finished. */
 import type { GroupMember, InFlightRange, ShareDetails } from "../../../api/groups.ts";
-import { count } from "../../format.ts";
 import { linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { useTime } from "../../time.ts";
@@ -57,8 +56,8 @@ function useColumns(members: Members): Column<InFlightRange>[] {
     width: "minmax(90px, 1.5fr)",
     cell: ({ topic, partition, firstOffset, lastOffset }) => (
       <a href={linkTo(["topics", topic], { record: `${partition}-${firstOffset}` })}>
-        {count(firstOffset)}
-        {lastOffset !== firstOffset && `–${count(lastOffset)}`}
+        {firstOffset}
+        {lastOffset !== firstOffset && `–${lastOffset}`}
       </a>
     ),
   }, {

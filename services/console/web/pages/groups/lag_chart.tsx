@@ -3,7 +3,7 @@ import { useEffect, useMemo, useRef, useState } from "react";
 import type { GroupDetails, GroupHistory } from "../../../api/groups.ts";
 import { path } from "../../data/request.ts";
 import { useResource } from "../../data/resource.ts";
-import { rate } from "../../format.ts";
+import { count } from "../../format.ts";
 import { useGroupsText } from "../../text/groups.ts";
 import { Chart } from "../../ui/chart.tsx";
 
@@ -44,6 +44,11 @@ function useSamples(
   }, [data, localSamples]);
 }
 
+/** The axis of a small lag has ticks between the integers. */
+function formatLag(records: number): string {
+  return Number.isInteger(records) ? count(records) : "";
+}
+
 interface LagChartProps {
   readonly group: GroupDetails;
   /** Whether the latest request for the group failed. */
@@ -61,7 +66,7 @@ export function LagChart({ group, isStale }: LagChartProps) {
   if (samples.length < 2) return null;
   return (
     <div className="chart-row">
-      <Chart label={text.lag} data={plot} format={rate} isCompact />
+      <Chart label={text.lag} data={plot} format={formatLag} isCompact />
     </div>
   );
 }

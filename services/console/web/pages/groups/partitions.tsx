@@ -1,11 +1,14 @@
 /** A group's offset, lag and consumers in each partition. */
+import type { Notice } from "../../../api/common.ts";
 import type { GroupDetails, GroupMember, GroupPartition } from "../../../api/groups.ts";
+import { useHasRole } from "../../data/me.ts";
 import { count } from "../../format.ts";
-import { linkTo } from "../../router.ts";
+import { linkTo, navigate } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
 import { type Column, Grid } from "../../ui/grid.tsx";
 import { EmptyState } from "../../ui/notice.tsx";
 import { MemberName } from "./members.tsx";
+import { nextRecordLink } from "./record_link.ts";
 import { TimeLag } from "./state.tsx";
 
 const useText = texts({
@@ -54,9 +57,12 @@ function consumersOf(members: readonly GroupMember[]): Map<string, GroupMember[]
   return consumers;
 }
 
+const isStall = ({ code }: Notice) => code === "noProgress" || code === "openTransaction";
+
 function columnsOf(
   text: ReturnType<typeof useText>,
   group: GroupDetails,
+  canRead: boolean,
 ): Column<GroupPartition>[] {
   const consumers = consumersOf(group.memberDetails);
   return [
@@ -79,7 +85,10 @@ function columnsOf(
       width: "minmax(126px, 1fr)",
       isNumber: true,
       minGridWidth: 640,
-      cell: ({ committed }) => committed === null ? "–" : count(committed),
+      cell: (row) =>
+        row.nextRecord === null || !canRead
+          ? row.committed ?? "–"
+          : <a href={nextRecordLink(row)} tabIndex={-1}>{row.committed}</a>,
     },
     {
       id: "end",
@@ -87,7 +96,7 @@ function columnsOf(
       width: "minmax(90px, 1fr)",
       isNumber: true,
       minGridWidth: 720,
-      cell: ({ end }) => end === null ? "–" : count(end),
+      cell: ({ end }) => end ?? "–",
     },
     {
       id: "lag",
@@ -102,7 +111,9 @@ function columnsOf(
       width: "minmax(176px, 1.4fr)",
       isNumber: true,
       minGridWidth: 480,
-      cell: ({ lagSeconds, trend }) => <TimeLag seconds={lagSeconds} trend={trend} />,
+      cell: ({ lagSeconds, trend, problems }) => (
+        <TimeLag seconds={lagSeconds} trend={trend} isStalled={problems.some(isStall)} />
+      ),
     },
     {
       id: "member",
@@ -122,6 +133,7 @@ function columnsOf(
 
 export function GroupPartitions({ group }: { readonly group: GroupDetails }) {
   const text = useText();
+  const canRead = useHasRole("read");
   if (group.partitions.length === 0) {
     return group.share
       ? <EmptyState icon="groups" title={text.noPartitions}>{text.noPartitionsHint}</EmptyState>
@@ -130,9 +142,10 @@ export function GroupPartitions({ group }: { readonly group: GroupDetails }) {
   return (
     <Grid
       label={group.groupId}
-      columns={columnsOf(text, group)}
+      columns={columnsOf(text, group, canRead)}
       rows={group.partitions}
       keyOf={({ topic, partition }) => `${topic}-${partition}`}
+      onOpen={canRead ? (row) => navigate(nextRecordLink(row)) : undefined}
     />
   );
 }

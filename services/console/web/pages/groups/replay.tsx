@@ -121,7 +121,7 @@ function ReportView({ from, report }: { readonly from: string; readonly report: 
             {problems.map(({ partition, offset, message }) => (
               <li key={`${partition}-${offset}`} className="row-stacked">
                 <a href={linkTo(["topics", from], { record: `${partition}-${offset}` })}>
-                  {text.position(partition, count(offset))}
+                  {text.position(partition, String(offset))}
                 </a>
                 <span>{message}</span>
               </li>

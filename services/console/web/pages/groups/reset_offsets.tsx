@@ -34,7 +34,15 @@ const useText = texts({
   shiftLabel: "Records",
   shiftHint: "Use a negative number to rewind, such as -100",
   reset: "Reset",
-  active: "This group has active members. Stop its consumers before you reset offsets.",
+  skipTitle: (id: string) => `Skip a record for ${id}`,
+  skipDescription: (name: string, offset: string) =>
+    `The group will not process offset ${offset} of ${name}. The record stays in the topic.`,
+  skip: "Skip record",
+  moved: "The group's offset has changed, so there is nothing to skip here.",
+  active: "Stop the group's consumers first, or they would overwrite the new offsets. The " +
+    "preview appears once they have left the group.",
+  members: (names: string) => `Active members: ${names}`,
+  skipped: "Record skipped. Start the consumers again.",
   share: "A reset discards the acknowledgements and delivery counts of these partitions.",
   topicColumn: "Topic",
   partitionColumn: "Partition",
@@ -60,7 +68,14 @@ const useText = texts({
   shiftLabel: "消息数",
   shiftHint: "负数表示回退，例如 -100",
   reset: "重置",
-  active: "该消费组仍有活跃成员。请先停止消费者，再重置位移。",
+  skipTitle: (id: string) => `为 ${id} 跳过一条消息`,
+  skipDescription: (name: string, offset: string) =>
+    `该消费组将不再处理 ${name} 中位移为 ${offset} 的消息，消息仍保留在主题中。`,
+  skip: "跳过消息",
+  moved: "消费组的位移已变化，无需再跳过这条消息。",
+  active: "请先停止该组的消费者，否则它们会覆盖新的位移。消费者全部退出后，预览会自动显示。",
+  members: (names: string) => `活跃成员：${names}`,
+  skipped: "消息已跳过，请重新启动消费者。",
   share: "重置会清除这些分区的确认状态和投递次数。",
   topicColumn: "主题",
   partitionColumn: "分区",
@@ -140,8 +155,8 @@ function Preview({ partitions }: { readonly partitions: Planned }) {
             <tr key={`${topic}-${partition}`}>
               <td>{topic}</td>
               <td className="end">{partition}</td>
-              <td className="end muted">{before === null ? "–" : count(before)}</td>
-              <td className="end">{count(after)}</td>
+              <td className="end muted">{before ?? "–"}</td>
+              <td className="end">{after}</td>
               <td className="end">{count(lag)}</td>
             </tr>
           ))}
@@ -151,8 +166,45 @@ function Preview({ partitions }: { readonly partitions: Planned }) {
   );
 }
 
+export interface SkippedRecord {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: string;
+}
+
+function initialInput(skipped: SkippedRecord | undefined): ResetInput {
+  if (skipped === undefined) return { strategy: "earliest", value: "", topic: "", partitions: "" };
+  const { topic, partition, offset } = skipped;
+  return { strategy: "offset", value: `${BigInt(offset) + 1n}`, topic, partitions: `${partition}` };
+}
+
+/** Consumers may get past the record while they stop. Skipping it would then rewind the group. */
+function isNextRecord({ partitions }: GroupDetails, skipped: SkippedRecord): boolean {
+  return partitions.some(({ topic, partition, nextRecord }) =>
+    topic === skipped.topic && partition === skipped.partition && nextRecord === skipped.offset
+  );
+}
+
+/** At most this many members are named. */
+const MEMBERS_MAX = 5;
+
+function ActiveMembers({ group }: { readonly group: GroupDetails }) {
+  const text = useText();
+  const names = [...new Set(group.memberDetails.map((each) => `${each.clientId} (${each.host})`))];
+  if (names.length === 0) return null;
+  const listed = names.slice(0, MEMBERS_MAX).join(", ") + (names.length > MEMBERS_MAX ? ", …" : "");
+  return (
+    <Notice>
+      <div>{text.active}</div>
+      <div className="muted">{text.members(listed)}</div>
+    </Notice>
+  );
+}
+
 interface ResetOffsetsProps {
   readonly group: GroupDetails;
+  /** Prefills the form with the offset after this record. */
+  readonly skipped?: SkippedRecord;
   readonly onClose: () => void;
   readonly onDone: () => void;
 }
@@ -171,7 +223,7 @@ function ResetForm({ group, input, onChange }: ResetFormProps) {
   const topics = [...new Set(group.partitions.map(({ topic }) => topic))].sort();
   return (
     <>
-      {group.memberDetails.length > 0 && <Notice>{text.active}</Notice>}
+      <ActiveMembers group={group} />
       <div className="columns">
         <SelectField<Strategy>
           label={text.resetTo}
@@ -226,16 +278,15 @@ function ResetForm({ group, input, onChange }: ResetFormProps) {
   );
 }
 
-export function ResetOffsets({ group, onClose, onDone }: ResetOffsetsProps) {
+export function ResetOffsets({ group, skipped, onClose, onDone }: ResetOffsetsProps) {
   const text = useText();
   const { zone } = useSettings();
-  const [input, setInput] = useState<ResetInput>({
-    strategy: "earliest",
-    value: "",
-    topic: "",
-    partitions: "",
-  });
-  const target = targetOf(input, zone);
+  const [edited, setInput] = useState<ResetInput | null>(null);
+  const input = edited ?? initialInput(skipped);
+  // Once the user edits the form, it is an ordinary reset.
+  const skip = edited === null ? skipped : undefined;
+  const hasMoved = skip !== undefined && !isNextRecord(group, skip);
+  const target = group.memberDetails.length > 0 || hasMoved ? null : targetOf(input, zone);
   const url = path("groups", group.groupId, "offsets");
   const requested: Change[] | null = target && [{
     method: "POST",
@@ -252,19 +303,26 @@ export function ResetOffsets({ group, onClose, onDone }: ResetOffsetsProps) {
   );
   return (
     <ChangeDialog
-      title={text.title(group.groupId)}
-      description={group.share && text.share}
+      title={(skip ? text.skipTitle : text.title)(group.groupId)}
+      description={skip
+        ? text.skipDescription(`${skip.topic}-${skip.partition}`, skip.offset)
+        : group.share && text.share}
       isWide
       changes={changes ?? null}
       plan={plan}
-      action={text.reset}
+      action={skip ? text.skip : text.reset}
       canApply={([{ partitions }]) => partitions.length > 0}
       onClose={onClose}
       onDone={([{ partitions }]) => {
-        showToast(text.done(partitions.length));
+        showToast(skip ? text.skipped : text.done(partitions.length));
         onDone();
       }}
-      form={<ResetForm group={group} input={input} onChange={setInput} />}
+      form={
+        <>
+          {hasMoved && <Notice>{text.moved}</Notice>}
+          <ResetForm group={group} input={input} onChange={setInput} />
+        </>
+      }
     >
       {([{ partitions }]) => <Preview partitions={partitions} />}
     </ChangeDialog>

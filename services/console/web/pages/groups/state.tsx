@@ -26,21 +26,28 @@ export function GroupTypeTag({ type }: { readonly type: string }) {
   return <span className="tag" data-kind="accent">{text[type]}</span>;
 }
 
+export function StalledTag() {
+  return <span className="tag" data-kind="bad">{useGroupsText().stalled}</span>;
+}
+
 interface TimeLagProps {
   readonly seconds: number | null;
   readonly trend: Trend | null;
+  readonly isStalled: boolean | null;
+  readonly format?: (seconds: number) => string;
 }
 
 /** The age of the oldest unconsumed record, and the lag's trend. */
-export function TimeLag({ seconds, trend }: TimeLagProps) {
+export function TimeLag({ seconds, trend, isStalled, format = duration }: TimeLagProps) {
   const text = useGroupsText();
-  if (seconds === null) return <span className="muted">–</span>;
   return (
-    <>
-      {trend !== null && trend !== "steady" && (
-        <span className={trend === "growing" ? "warn" : "good"}>{`${text[trend]} `}</span>
-      )}
-      {duration(seconds)}
-    </>
+    <span className="time-lag">
+      {isStalled
+        ? <StalledTag />
+        : trend !== null && trend !== "steady" && (
+          <span className={trend === "growing" ? "warn" : "good"}>{text[trend]}</span>
+        )}
+      {seconds === null ? <span className="muted">–</span> : format(seconds)}
+    </span>
   );
 }
