@@ -8,7 +8,14 @@ import project from "../deno.json" with { type: "json" };
 import { install, ROOT } from "./staging.ts";
 
 /** The bundled packages. Their versions come from `deno.json`. */
-const PACKAGES = ["react", "react-dom", "@base-ui/react", "@tanstack/react-virtual", "uplot"];
+const PACKAGES = [
+  "react",
+  "react-dom",
+  "@base-ui/react",
+  "@tanstack/react-virtual",
+  "uplot",
+  "diff",
+];
 
 const SOURCES = `${ROOT}services/console/web/`;
 export const ASSETS = `${ROOT}services/console/assets/`;

@@ -1,6 +1,7 @@
 /** Reads the schema file of `schema register` and `schema check`. */
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
-import { decodeText, TextEncodingError } from "../../lib/text/text_encoding.ts";
+import { TextEncodingError } from "../../lib/text/text_encoding.ts";
+import { decodeSchemaFile, typeByExtension } from "../../services/registry/schema_file.ts";
 import { SCHEMA_TYPES, type SchemaType } from "../../services/registry/schemas/parsed_schema.ts";
 
 export const SCHEMA_FILE_OPTIONS = {
@@ -11,13 +12,6 @@ export const SCHEMA_FILE_OPTIONS = {
   },
 } as const;
 
-/** Notepad appends `.txt` to the name that the user typed. */
-const TYPE_BY_EXTENSION: readonly (readonly [RegExp, SchemaType])[] = [
-  [/\.(?:avsc|avsc\.json|avro\.json)(?:\.txt)?$/i, "AVRO"],
-  [/\.json(?:\.txt)?$/i, "JSON"],
-  [/\.proto(?:\.txt)?$/i, "PROTOBUF"],
-];
-
 export interface SchemaFile {
   readonly type: SchemaType;
   readonly text: string;
@@ -26,7 +20,7 @@ export interface SchemaFile {
 function detectSchemaType(args: Arguments, path: string): SchemaType {
   const named = args.text("type");
   const type = named === undefined
-    ? TYPE_BY_EXTENSION.find(([extension]) => extension.test(path))?.[1]
+    ? typeByExtension(path)
     : SCHEMA_TYPES.find((each) => each === named.toUpperCase());
   if (type !== undefined) return type;
   throw new ArgumentError(
@@ -40,9 +34,7 @@ function detectSchemaType(args: Arguments, path: string): SchemaType {
 export async function readSchemaFile(args: Arguments, path: string): Promise<SchemaFile> {
   const type = detectSchemaType(args, path);
   try {
-    const text = decodeText(await Deno.readFile(path), args.text("encoding"));
-    // In Protobuf only LF ends a comment, so with CR line endings the first comment would hide the rest of the file.
-    return { type, text: text.replace(/\r(?!\n)/g, "\n") };
+    return { type, text: decodeSchemaFile(await Deno.readFile(path), args.text("encoding")) };
   } catch (error) {
     const [likely] = error instanceof TextEncodingError ? error.candidates : [];
     const hint = likely === undefined

@@ -1,11 +1,15 @@
+import { commitOffsets } from "../../client/admin/group_offsets.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
+import { joinStreams } from "../support/group_fixtures.ts";
 import { kafkaJs } from "../support/kafkajs.ts";
+import { accessibilityProblems } from "./browser.ts";
 import type { ConsoleFixture } from "./console_fixture.ts";
 import {
   api,
   button,
   choose,
   createTopic,
+  expectNoText,
   expectText,
   inDialog,
   produceNumbered,
@@ -53,6 +57,51 @@ export const GROUPS: Scenarios = {
     });
     await expectText(page, "Lag: 50 records");
     assertEquals(await consume(fixture, "invoices", 50), 70);
+  },
+
+  "groups: a record can be skipped once the consumers have stopped": async (fixture) => {
+    await createTopic(fixture, "poison");
+    await produceNumbered(fixture, "poison", 1_005);
+    await fixture.node.withClient((client) =>
+      commitOffsets(client, "crashing", [{ topic: "poison", partition: 0, offset: 1_002 }])
+    );
+    const page = await fixture.page("groups/crashing");
+    await page.getByRole("link", { name: "View record" }).click();
+    await expectText(page.locator("pre"), "number 1002");
+    await page.goBack();
+    await button(page, "Skip record…").click();
+    await inDialog(page, async (dialog) => {
+      const consumer = kafkaJs(fixture.node.address, 10).consumer({ groupId: "crashing" });
+      await consumer.connect();
+      await consumer.subscribe({ topics: ["poison"] });
+      await consumer.run({ autoCommit: false, eachMessage: () => Promise.resolve() });
+      await expectText(dialog, "Stop the group's consumers first").finally(() =>
+        consumer.disconnect()
+      );
+      await dialog.getByRole("row", { name: "poison 0 1002 1003 2" }).waitFor();
+      await button(dialog, "Skip record").click();
+    });
+    await expectText(page, "poison-0, offset 1003");
+  },
+
+  "groups: a blocking transaction can be aborted from its diagnosis": async (fixture) => {
+    await createTopic(fixture, "ledger");
+    const producer = kafkaJs(fixture.node.address, 20)
+      .producer({ transactionalId: "pay/1 &", transactionTimeout: 600_000 });
+    await producer.connect();
+    const messages = [{ value: "paid", timestamp: String(Date.now() - 60_000) }];
+    await (await producer.transaction()).send({ topic: "ledger", messages });
+    await producer.disconnect();
+    await fixture.node.withClient((client) => joinStreams(client, "audit", ["ledger"]));
+
+    const page = await fixture.page("groups/audit");
+    await expectText(page, "Partitions: ledger-0");
+    assertEquals(await accessibilityProblems(page), []);
+    await page.getByRole("link", { name: "Abort transaction…" }).click();
+    await inDialog(page, (dialog) => button(dialog, "Abort").click());
+    await page.goBack();
+    await expectText(page, "Lag unknown");
+    await expectNoText(page, "An open transaction");
   },
 
   "groups: an empty group can be deleted": async (fixture) => {

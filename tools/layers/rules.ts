@@ -94,6 +94,7 @@ export const WRAPPERS: Readonly<Record<string, string>> = {
   "@node-rs/xxhash": "lib/crypto/xxh3.ts",
   aws4fetch: "lib/object_store/s3/signer.ts",
   "axe-core": "tests/web/browser.ts",
+  diff: "services/console/web/pages/schemas/diff_lines.ts",
   esbuild: "tools/web.ts",
   ajv: "services/registry/schemas/json/validation.ts",
   "ajv/dist/2020.js": "services/registry/schemas/json/validation.ts",

@@ -49,7 +49,8 @@ export const levelNotSet = (subject: string) =>
   );
 export const modeNotSet = (subject: string) =>
   new RegistryError(40409, `Subject '${subject}' does not have subject-level mode configured`);
-export const incompatible = error(40901);
+export const INCOMPATIBLE = 40901;
+export const incompatible = error(INCOMPATIBLE);
 export const INVALID_SCHEMA = 42201;
 export const invalidSchema = error(INVALID_SCHEMA);
 export const invalidVersion = (version: string) =>

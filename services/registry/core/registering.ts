@@ -5,7 +5,7 @@ import {
   type TaggedEntity,
 } from "../schemas/parsed_schema.ts";
 import { storedBytesMin } from "../schemas/stored_size.ts";
-import { incompatibilitiesWith } from "./compatibility.ts";
+import { type Conflicts, conflictsWith, incompatibilitiesWith } from "./compatibility.ts";
 import {
   incompatible,
   invalidSchema,
@@ -377,6 +377,18 @@ export class Registration {
     const isStored = config.validateNewSchemas === false;
     const schema = this.canonical(subject, request, { isStored, normalize });
     return incompatibilitiesWith(schema, previous, config, this.parser);
+  }
+
+  /** Explains why `register` rejects a schema as incompatible. Throws `RegistryError`. */
+  conflicts(subject: string, request: SchemaRequest, normalize: boolean): Conflicts {
+    const config = this.state.config(subject);
+    const versions = this.state.sortedVersions(subject);
+    const active = versions.filter(({ isDeleted }) => !isDeleted);
+    const next = (versions.at(-1)?.version ?? 0) + 1;
+    const withDefaults = this.withDefaults(request, active.at(-1) ?? null, config, next);
+    const isStored = config.validateNewSchemas === false;
+    const schema = this.canonical(subject, withDefaults, { isStored, normalize });
+    return conflictsWith(schema, active, config, this.parser);
   }
 
   /**

@@ -270,11 +270,14 @@ export class RegistryState {
 
   config(subject: string | null): Config {
     const stored = this.configs.get(subject);
-    if (stored === undefined) {
-      return { ...DEFAULT_CONFIG, ...this.inheritedSetting(this.configs, subject) };
-    }
+    if (stored === undefined) return this.inheritedConfig(subject);
     if (subject === null) return { ...DEFAULT_CONFIG, ...stored };
     return withInherited({ ...DEFAULT_CONFIG, ...stored }, this.explicitConfig(null)!);
+  }
+
+  /** Returns the config that applies if the subject has no stored config. */
+  inheritedConfig(subject: string | null): Config {
+    return { ...DEFAULT_CONFIG, ...this.inheritedSetting(this.configs, subject) };
   }
 
   explicitMode(subject: string | null): Mode | null {

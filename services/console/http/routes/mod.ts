@@ -10,6 +10,7 @@ import { OVERVIEW_OPERATIONS } from "./overview.ts";
 import { QUOTA_OPERATIONS } from "./quotas.ts";
 import { REASSIGNMENT_OPERATIONS } from "./reassignments.ts";
 import { RECORD_OPERATIONS } from "./records.ts";
+import { SCHEMA_OPERATIONS } from "./schemas.ts";
 import { SEARCH_OPERATIONS } from "./searches.ts";
 import { TOPIC_OPERATIONS } from "./topics.ts";
 import { TRANSACTION_OPERATIONS } from "./transactions.ts";
@@ -25,6 +26,7 @@ const SINGLE: readonly Operation[] = [
   ...SEARCH_OPERATIONS,
   ...TRANSFER_OPERATIONS,
   ...GROUP_OPERATIONS,
+  ...SCHEMA_OPERATIONS,
   ...CONFIG_OPERATIONS,
   ...TRANSACTION_OPERATIONS,
   ...REASSIGNMENT_OPERATIONS,

@@ -135,6 +135,10 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     message: `下一个消息批次的大小为 ${bytes} 字节。`,
     remedy: "请为消费者分配足够的内存。",
   }),
+  subjectConfigDropped: ({ settings }) => ({
+    message: `该 Subject 的其他配置也会被删除：${settings}。`,
+    remedy: "如需保留这些配置，请直接选择相同的兼容性级别。",
+  }),
   outsideLog: ({ partition, wanted, taken }) => ({
     message: `${partition} 中没有位移 ${wanted}，将使用 ${taken}。`,
   }),

@@ -69,6 +69,12 @@ function indentTokens(json: string): Token[] {
   });
 }
 
+/** Returns the text that `JsonText` shows. */
+export function indentJson(json: string): string {
+  if (json.length > FORMATTED_LENGTH_MAX) return json;
+  return indentTokens(json).map(({ text }) => text).join("");
+}
+
 export function JsonText({ json }: { readonly json: string }) {
   if (json.length > FORMATTED_LENGTH_MAX) return <LongText text={json} />;
   const tokens = indentTokens(json);

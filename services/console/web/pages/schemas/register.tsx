@@ -1,13 +1,13 @@
-/** Registers a schema after checking its compatibility with the latest version. */
+/** Registers a schema after checking its syntax and compatibility. */
 import { useEffect, useState } from "react";
-import { path, REGISTRY, request, RequestError } from "../../data/request.ts";
-import { refresh } from "../../data/resource.ts";
+import type { CheckSchema, SchemaChecked } from "../../../api/schemas.ts";
+import { path, request, RequestError } from "../../data/request.ts";
 import {
+  refreshSchemas,
   type Schema,
   SCHEMA_TYPES,
   type SchemaType,
   subjectPath,
-  SUBJECTS,
 } from "../../data/schemas.ts";
 import { linkTo, navigate } from "../../router.ts";
 import { texts } from "../../text.ts";
@@ -17,6 +17,9 @@ import { Field, SelectField, TextField } from "../../ui/field.tsx";
 import { ErrorNotice } from "../../ui/notice.tsx";
 import { showToast } from "../../ui/toast.tsx";
 import { plainChoices } from "../../ui/select.tsx";
+import { CheckResult } from "./check_result.tsx";
+import { SchemaFileField } from "./file_field.tsx";
+import { readableText } from "./parts.tsx";
 
 const useText = texts({
   title: "Register schema",
@@ -25,8 +28,6 @@ const useText = texts({
   subjectHint: "Usually the topic name followed by -value or -key",
   type: "Type",
   schema: "Schema",
-  compatible: "The schema is compatible.",
-  incompatible: "Incompatible with the previous version:",
   register: "Register",
   cancel: "Cancel",
   done: (name: string) => `Schema registered under ${name}.`,
@@ -37,39 +38,31 @@ const useText = texts({
   subjectHint: "通常是主题名加 -value 或 -key",
   type: "类型",
   schema: "Schema",
-  compatible: "Schema 兼容性检查通过。",
-  incompatible: "与上一个版本不兼容：",
   register: "注册",
   cancel: "取消",
   done: (name: string) => `Schema 已注册到 ${name}。`,
 });
 
-interface CompatibilityCheck {
-  readonly is_compatible: boolean;
-  readonly messages?: readonly string[];
-}
-
-type Checked = CompatibilityCheck | RequestError | null;
+type Checked = SchemaChecked | RequestError | null;
 
 /** The compatibility check is sent once the form has been unchanged for this long. */
 const DEBOUNCE_MS = 400;
 
 /** Checks the schema's compatibility whenever it changes. */
-function useCheck(subject: string, schema: string, schemaType: SchemaType): Checked {
+function useCheck(subject: string, { schema, type, references }: CheckSchema): Checked {
   const [checked, setChecked] = useState<Checked>(null);
   useEffect(() => {
     setChecked(null);
     if (subject === "" || schema.trim() === "") return;
     const abort = new AbortController();
     const timer = setTimeout(async () => {
-      const url = `${REGISTRY}compatibility/subjects/${path(subject)}/versions/latest?verbose=true`;
       try {
         const options = {
           method: "POST",
-          body: { schema, schemaType },
+          body: { schema, type, references },
           signal: abort.signal,
         } as const;
-        setChecked(await request<CompatibilityCheck>(url, options));
+        setChecked(await request<SchemaChecked>(path("subjects", subject, "check"), options));
       } catch (error) {
         if (abort.signal.aborted) return;
         if (!(error instanceof RequestError)) throw error;
@@ -80,7 +73,7 @@ function useCheck(subject: string, schema: string, schemaType: SchemaType): Chec
       clearTimeout(timer);
       abort.abort();
     };
-  }, [subject, schema, schemaType]);
+  }, [subject, schema, type]);
   return checked;
 }
 
@@ -88,23 +81,6 @@ interface RegisterSchemaProps {
   /** The version that prefills the form. */
   readonly latest?: Schema;
   readonly onClose: () => void;
-}
-
-function CheckResult({ checked }: { readonly checked: Checked }) {
-  const text = useText();
-  return (
-    <div className="plan" aria-live="polite">
-      {checked instanceof RequestError && <ErrorNotice error={checked} />}
-      {checked !== null && "is_compatible" in checked && (
-        checked.is_compatible ? <p className="good">{text.compatible}</p> : (
-          <>
-            <p className="bad">{text.incompatible}</p>
-            <ul>{checked.messages?.map((message, i) => <li key={i}>{message}</li>)}</ul>
-          </>
-        )
-      )}
-    </div>
-  );
 }
 
 function SchemaField(
@@ -116,7 +92,7 @@ function SchemaField(
       {(ids) => (
         <textarea
           className="input"
-          rows={14}
+          rows={12}
           spellCheck={false}
           value={schema}
           onChange={(event) => onChange(event.target.value)}
@@ -127,24 +103,56 @@ function SchemaField(
   );
 }
 
+interface TargetFieldsProps {
+  readonly subject: string;
+  /** Undefined if the subject is fixed. */
+  readonly onSubject?: (subject: string) => void;
+  readonly type: SchemaType;
+  readonly onType: (type: SchemaType) => void;
+}
+
+function TargetFields({ subject, onSubject, type, onType }: TargetFieldsProps) {
+  const text = useText();
+  return (
+    <div className="columns">
+      {onSubject && (
+        <TextField
+          label={text.subject}
+          hint={text.subjectHint}
+          value={subject}
+          onChange={onSubject}
+          autoFocus
+        />
+      )}
+      <SelectField
+        label={text.type}
+        value={type}
+        choices={plainChoices(SCHEMA_TYPES)}
+        onChange={onType}
+      />
+    </div>
+  );
+}
+
 export function RegisterSchema({ latest, onClose }: RegisterSchemaProps) {
   const text = useText();
-  const [subject, setSubject] = useState(latest?.subject ?? "");
-  const [schema, setSchema] = useState(latest?.schema ?? "");
+  const [name, setName] = useState("");
+  const subject = latest?.subject ?? name.trim();
+  const [schema, setSchema] = useState(() => latest === undefined ? "" : readableText(latest));
   const [type, setType] = useState<SchemaType>((latest?.schemaType ?? "AVRO") as SchemaType);
   const [error, setError] = useState<RequestError | null>(null);
-  const checked = useCheck(subject, schema, type);
-  const isCompatible = checked !== null && "is_compatible" in checked && checked.is_compatible;
+  const isSameType = type === (latest?.schemaType ?? "AVRO");
+  const references = isSameType ? latest?.references?.slice() : undefined;
+  const checked = useCheck(subject, { schema, type, references });
+  const isCompatible = checked !== null && "result" in checked && checked.result === "compatible";
 
   const register = async () => {
     if (!isCompatible) return;
     try {
-      await request(subjectPath(subject, "versions"), {
-        method: "POST",
-        body: { schema, schemaType: type, references: latest?.references },
-      });
+      const body = { schema, schemaType: type, references };
+      await request(subjectPath(subject, "versions"), { method: "POST", body });
       showToast(text.done(subject));
-      void refresh(SUBJECTS);
+      void refreshSchemas();
       onClose();
       navigate(linkTo(["schemas", subject]));
     } catch (error) {
@@ -165,25 +173,24 @@ export function RegisterSchema({ latest, onClose }: RegisterSchemaProps) {
         </>
       }
     >
-      {latest === undefined && (
-        <div className="columns">
-          <TextField
-            label={text.subject}
-            hint={text.subjectHint}
-            value={subject}
-            onChange={setSubject}
-            autoFocus
-          />
-          <SelectField<SchemaType>
-            label={text.type}
-            value={type}
-            choices={plainChoices(SCHEMA_TYPES)}
-            onChange={setType}
-          />
-        </div>
-      )}
+      <TargetFields
+        subject={name}
+        onSubject={latest ? undefined : setName}
+        type={type}
+        onType={setType}
+      />
+      <SchemaFileField
+        onRead={(file) => {
+          setSchema(file.schema);
+          if (file.type !== null) setType(file.type);
+        }}
+      />
       <SchemaField schema={schema} onChange={setSchema} />
-      <CheckResult checked={checked} />
+      <div className="plan schema-check" aria-live="polite">
+        {checked instanceof RequestError
+          ? <ErrorNotice error={checked} />
+          : checked && <CheckResult checked={checked} />}
+      </div>
       {error && <ErrorNotice error={error} />}
     </Dialog>
   );
