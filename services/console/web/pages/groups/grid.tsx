@@ -14,6 +14,13 @@ import { GroupState, TimeLag } from "./state.tsx";
 
 const POLL_INTERVAL_MS = 5_000;
 
+function GroupTimeLag({ group }: { readonly group: Group }) {
+  const total = useTotal();
+  const { lagSeconds, trend, isStalled, unavailablePartitions } = group;
+  const format = (seconds: number) => total(seconds, unavailablePartitions, duration);
+  return <TimeLag seconds={lagSeconds} trend={trend} isStalled={isStalled} format={format} />;
+}
+
 function columnsOf(text: ReturnType<typeof useGroupsText>, total: FormatTotal): Column<Group>[] {
   return [
     {
@@ -74,14 +81,7 @@ function columnsOf(text: ReturnType<typeof useGroupsText>, total: FormatTotal): 
       isNumber: true,
       sort: "lagSeconds",
       minGridWidth: 386,
-      cell: ({ lagSeconds, trend, isStalled, unavailablePartitions }) => (
-        <TimeLag
-          seconds={lagSeconds}
-          trend={trend}
-          isStalled={isStalled}
-          format={(seconds) => total(seconds, unavailablePartitions, duration)}
-        />
-      ),
+      cell: (group) => <GroupTimeLag group={group} />,
     },
   ];
 }

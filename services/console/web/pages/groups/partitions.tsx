@@ -1,5 +1,4 @@
 /** A group's offset, lag and consumers in each partition. */
-import type { Notice } from "../../../api/common.ts";
 import type { GroupDetails, GroupMember, GroupPartition } from "../../../api/groups.ts";
 import { useHasRole } from "../../data/me.ts";
 import { count } from "../../format.ts";
@@ -57,7 +56,12 @@ function consumersOf(members: readonly GroupMember[]): Map<string, GroupMember[]
   return consumers;
 }
 
-const isStall = ({ code }: Notice) => code === "noProgress" || code === "openTransaction";
+function PartitionTimeLag({ row }: { readonly row: GroupPartition }) {
+  const isStalled = row.problems.some(({ code }) =>
+    code === "noProgress" || code === "openTransaction"
+  );
+  return <TimeLag seconds={row.lagSeconds} trend={row.trend} isStalled={isStalled} />;
+}
 
 function columnsOf(
   text: ReturnType<typeof useText>,
@@ -111,9 +115,7 @@ function columnsOf(
       width: "minmax(176px, 1.4fr)",
       isNumber: true,
       minGridWidth: 480,
-      cell: ({ lagSeconds, trend, problems }) => (
-        <TimeLag seconds={lagSeconds} trend={trend} isStalled={problems.some(isStall)} />
-      ),
+      cell: (row) => <PartitionTimeLag row={row} />,
     },
     {
       id: "member",

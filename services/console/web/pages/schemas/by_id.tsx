@@ -2,7 +2,7 @@
 import { useEffect } from "react";
 import type { SchemaUses } from "../../../api/schemas.ts";
 import { path } from "../../data/request.ts";
-import { useResource } from "../../data/resource.ts";
+import { useUncached } from "../../data/uncached.ts";
 import { navigate } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
 import { EmptyState, PageError } from "../../ui/notice.tsx";
@@ -33,11 +33,11 @@ export function SchemaById({ id, preferred }: SchemaByIdProps) {
   const text = useText();
   const { schemas } = useSchemasText();
   const isValid = /^\d{1,10}$/.test(id) && Number(id) <= ID_MAX;
-  const { data, error, reload } = useResource<SchemaUses>(
+  // A cached response could redirect to a version that has been deleted since.
+  const { data: uses, error, reload } = useUncached<SchemaUses>(
     isValid ? path("schemas", id, "subjects") : null,
   );
   const isMissing = !isValid || error?.status === 404;
-  const uses = isMissing ? undefined : data;
   const only = uses?.total === 1
     ? uses.items[0]
     : uses?.items.find(({ subject }) => subject === preferred);
