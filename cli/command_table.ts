@@ -242,6 +242,7 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   {
     name: "cluster reassignments",
     summary: "Show the progress of partition reassignments",
+    isReadOnly: true,
     load: async () => (await import("./commands/cluster/reassignments.ts")).clusterReassignments,
   },
   {

@@ -131,7 +131,11 @@ export const apiKeyCreate: Command = {
   usage: "api-key create NAME --role ROLE [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
-    role: { value: "ROLE", summary: "Role of the key: view, read, write or admin (required)" },
+    role: {
+      value: "ROLE",
+      choices: ROLES,
+      summary: "Role of the key: view, read, write or admin (required)",
+    },
     principal: {
       value: "User:NAME",
       summary: "Principal whose ACLs apply to the key (default: ApiKey:NAME)",

@@ -120,6 +120,7 @@ export const consume: Command = {
     },
     offset: {
       value: "OFFSET",
+      choices: ["beginning", "end"],
       letter: "o",
       summary: "Start at beginning, end, N, or -N from end (default: beginning)",
     },

@@ -19,6 +19,7 @@ export const exportCommand: Command = {
     output: { value: "FILE", letter: "o", summary: "File to write (default: standard output)" },
     format: {
       value: "FORMAT",
+      choices: FORMATS,
       summary: "jsonl or csv (default: jsonl, or csv for FILE.csv)",
     },
     bom: { summary: "Start with a byte-order mark, which Excel needs" },
@@ -33,10 +34,12 @@ export const exportCommand: Command = {
     isolation: ISOLATION_OPTION,
     "key-as": {
       value: "ENCODING",
+      choices: ENCODING_CHOICES,
       summary: "Key encoding: text, json, hex or base64 (default: auto)",
     },
     "value-as": {
       value: "ENCODING",
+      choices: ENCODING_CHOICES,
       summary: "Value encoding: text, json, hex or base64 (default: auto)",
     },
     json: { summary: "With --output: print the result as one JSON object" },

@@ -85,8 +85,18 @@ export const groupList: Command = {
   usage: "group list [OPTION]...",
   options: {
     ...CONNECT_OPTIONS,
-    state: { value: "STATE,...", repeated: true, summary: "List only groups in these states" },
-    type: { value: "TYPE,...", repeated: true, summary: "List only groups of these types" },
+    state: {
+      value: "STATE,...",
+      choices: GROUP_STATES,
+      repeated: true,
+      summary: "List only groups in these states",
+    },
+    type: {
+      value: "TYPE,...",
+      choices: GROUP_TYPES,
+      repeated: true,
+      summary: "List only groups of these types",
+    },
     json: JSON_OPTION,
   },
   notes: [

@@ -5,6 +5,7 @@ import { type Command, ExitCode, JSON_OPTION, noArguments, onlyArgument } from "
 import { DEFAULT_BOOTSTRAP_SERVERS, implicitProfile } from "../connection/target.ts";
 import { BOOTSTRAP_VARIABLE, CLIENT_VARIABLES, variable } from "../connection/variables.ts";
 import { printError, printLine } from "../format/output.ts";
+import { printJson, printResult } from "../format/result.ts";
 import { table } from "../format/table.ts";
 import { EDIT_OPTIONS, saveProfile } from "../profiles/edit.ts";
 import { isSecret, parseProfile, readProfileFile } from "../profiles/profile.ts";
@@ -19,8 +20,8 @@ import {
 
 const JSON_RESULT = { summary: "Print the result as JSON" } as const;
 
-function printResult(args: Arguments, result: object, text: string): number {
-  printLine(args.has("json") ? JSON.stringify(result) : text);
+function succeed(args: Arguments, result: object, text: string): number {
+  printResult(args, result, text);
   return ExitCode.OK;
 }
 
@@ -57,7 +58,7 @@ export const profileCreate: Command = {
     const next = current
       ? "It is now the current profile."
       : `Select it with --profile ${name} or \`takhin profile use ${name}\`.`;
-    return printResult(args, { name, path, current }, `Created profile ${name}. ${next}`);
+    return succeed(args, { name, path, current }, `Created profile ${name}. ${next}`);
   },
 };
 
@@ -86,7 +87,7 @@ export const profileSet: Command = {
       }
     }
     await saveProfile(name, properties, args);
-    return printResult(args, { name, path }, `Changed profile ${name}.`);
+    return succeed(args, { name, path }, `Changed profile ${name}.`);
   },
 };
 
@@ -108,7 +109,7 @@ export const profileUse: Command = {
     setCurrentProfile(name);
     warnIfOverridden();
     const text = `Using ${name === null ? "no profile" : `profile ${name}`} (${bootstrapServers}).`;
-    return printResult(args, { name, bootstrapServers }, text);
+    return succeed(args, { name, bootstrapServers }, text);
   },
 };
 
@@ -145,7 +146,7 @@ export const profileList: Command = {
     const current = currentProfileName();
     const profiles = profileNames()
       .map((name) => ({ name, current: name === current, ...summarize(name) }));
-    if (args.has("json")) profiles.forEach((profile) => printLine(JSON.stringify(profile)));
+    if (args.has("json")) profiles.forEach(printJson);
     else if (profiles.length === 0) printError("No profiles; see `takhin profile create --help`.");
     else {
       const rows = profiles.map((
@@ -187,7 +188,7 @@ export const profileCurrent: Command = {
   run(args) {
     noArguments(args);
     const name = profileInEffect();
-    return name === undefined ? ExitCode.FAILED : printResult(args, { name }, name);
+    return name === undefined ? ExitCode.FAILED : succeed(args, { name }, name);
   },
 };
 
@@ -208,7 +209,7 @@ export const profileShow: Command = {
     );
     const rows = Array.from(properties, ([key, value]) => [key, value ?? "(hidden)"]);
     const text = [`Profile ${name} (${path})`, "", ...table(["KEY", "VALUE"], rows)].join("\n");
-    return printResult(args, { name, path, properties: Object.fromEntries(properties) }, text);
+    return succeed(args, { name, path, properties: Object.fromEntries(properties) }, text);
   },
 };
 
@@ -223,6 +224,6 @@ export const profileDelete: Command = {
     deleteProfile(name);
     if (wasCurrent) setCurrentProfile(null);
     const effect = wasCurrent ? " There is no current profile now." : "";
-    return printResult(args, { name, wasCurrent }, `Deleted profile ${name}.${effect}`);
+    return succeed(args, { name, wasCurrent }, `Deleted profile ${name}.${effect}`);
   },
 };

@@ -27,6 +27,8 @@ Deno.test("completion: the placeholder or the choices determine a value's candid
     ["topic list -b ", ["words"]],
     ["profile create p --sasl-mechanism P", ["words", "PLAIN"]],
     ["profile create p --sasl-mechanism=P", ["words", "--sasl-mechanism=PLAIN"]],
+    ["produce t -z s", ["words", "snappy"]],
+    ["group list --state Empty,St", ["words", "Empty,Stable"]],
     ["broker alter 1 -c log.retention.m", ["words", "log.retention.ms="]],
     ["topic list --command-config ", ["files"]],
     ["topic list --command-config=a", ["files"]],

@@ -5,7 +5,11 @@ import { decodeSchemaFile, typeByExtension } from "../../services/registry/schem
 import { SCHEMA_TYPES, type SchemaType } from "../../services/registry/schemas/parsed_schema.ts";
 
 export const SCHEMA_FILE_OPTIONS = {
-  type: { value: "TYPE", summary: "avro, json or protobuf (default: by file extension)" },
+  type: {
+    value: "TYPE",
+    choices: SCHEMA_TYPES.map((type) => type.toLowerCase()),
+    summary: "avro, json or protobuf (default: by file extension)",
+  },
   encoding: {
     value: "NAME",
     summary: "Text encoding, such as gbk (default: detect Unicode)",

@@ -29,6 +29,7 @@ const SLICE_MS_MAX = 10;
 export const WRITE_OPTIONS = {
   compression: {
     value: "CODEC",
+    choices: ["none", "gzip", "snappy", "lz4", "zstd"],
     letter: "z",
     summary: "Compression: gzip, snappy, lz4 or zstd (default: none)",
   },
@@ -47,6 +48,7 @@ export const WRITE_OPTIONS = {
   },
   "schema-id-in": {
     value: "WHERE",
+    choices: ["prefix", "header"],
     summary: "Where to put schema IDs: prefix or header (default: prefix)",
   },
   resume: { value: "TOKEN", summary: "Resume an earlier run, writing only the missing records" },

@@ -6,6 +6,7 @@ import type { ClientConfig } from "../connection/client_config.ts";
 
 export const ISOLATION_OPTION: Option = {
   value: "LEVEL",
+  choices: ["committed", "uncommitted"],
   summary: "Isolation level: committed or uncommitted (default: committed)",
 };
 

@@ -145,7 +145,12 @@ export class OpensslSocket implements SecuredSocket {
     const { library, ssl } = this;
     const reason = readErrorReason(library);
     const result = library.SSL_get_verify_result(ssl);
-    if (result === 0n) return `TLS handshake failed: ${reason}`;
+    if (result === 0n) {
+      // OpenSSL reports this if the server's first bytes are not a TLS record.
+      const isPlaintext = this.peerRole === "server" && reason.includes("wrong version number");
+      const hint = isPlaintext ? "; the port does not use TLS, and may be an HTTP port" : "";
+      return `TLS handshake failed: ${reason}${hint}`;
+    }
     const message = Deno.UnsafePointerView.getCString(
       library.X509_verify_cert_error_string(result)!,
     );

@@ -18,6 +18,7 @@ import { readConfigFile } from "../../config/file.ts";
 import { suggestion } from "../../config/keys.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
 import { printError, printLine } from "../../format/output.ts";
+import { printJson } from "../../format/result.ts";
 import { table } from "../../format/table.ts";
 import { nodeId } from "../cluster/node_id.ts";
 import { findBroker, KnownKeys } from "./known_keys.ts";
@@ -140,7 +141,7 @@ function printChanges(changes: BrokerConfigChanges, state: State, args: Argument
     };
   });
   const [id, dryRun] = [state.broker?.id ?? null, args.has("dry-run")];
-  if (args.has("json")) return printLine(JSON.stringify({ broker: id, dryRun, changes: results }));
+  if (args.has("json")) return printJson({ broker: id, dryRun, changes: results });
   const cell = (isSet: boolean, value: string | null): string =>
     isSet ? (value === "" ? '""' : value ?? "(hidden)") : "(not set)";
   const rows = results.map(({ name, operation, wasSet, from, to }) => [

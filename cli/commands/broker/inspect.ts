@@ -11,6 +11,7 @@ import { type Command, ExitCode, JSON_OPTION, noArguments, onlyArgument } from "
 import { suggestion } from "../../config/keys.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
 import { printError, printLine } from "../../format/output.ts";
+import { printJson } from "../../format/result.ts";
 import { table } from "../../format/table.ts";
 import { nodeId } from "../cluster/node_id.ts";
 import { findBroker, KnownKeys } from "./known_keys.ts";
@@ -26,7 +27,7 @@ export const brokerList: Command = {
     const brokers = (await withCluster(args, registeredBrokers))
       .map(({ isFenced, ...broker }) => ({ ...broker, state: isFenced ? "fenced" : "active" }));
     const rows = brokers.map(({ id, host, port, rack, state }) => [id, host, port, rack, state]);
-    if (args.has("json")) brokers.forEach((broker) => printLine(JSON.stringify(broker)));
+    if (args.has("json")) brokers.forEach(printJson);
     else table(["ID", "HOST", "PORT", "RACK", "STATE"], rows).forEach(printLine);
     return ExitCode.OK;
   },
@@ -67,7 +68,7 @@ function printConfigs(id: number | null, described: Described, args: Arguments):
     readOnly: described.keys.isReadOnly(name),
     ignored: described.keys.ignoredBecause(name),
   }));
-  if (args.has("json")) return configs.forEach((config) => printLine(JSON.stringify(config)));
+  if (args.has("json")) return configs.forEach(printJson);
   const rows = configs.map(({ name, value, source, sensitive, readOnly, ignored }) => [
     name,
     source,
