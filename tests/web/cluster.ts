@@ -160,6 +160,14 @@ const HEALTHY: Scenarios<ClusterFixture> = {
     const page = await fixture.page();
     await expectText(page, /Leader imbalance: broker 2 does not lead 1 of its \d+ preferred/);
     await link(page, "Elect leaders…").click();
+    await expectText(page.getByRole("dialog"), "Changes the leader of 1 partition.");
+    const warnings = [{ code: "electionsFailed", message: "Failed.", remedy: null, values: {} }];
+    const json = { warnings, partitionsChanged: 1 };
+    await page.route("**/elect-leaders", (route) => route.fulfill({ json }), { times: 1 });
+    await button(page.getByRole("dialog"), "Elect leaders").click();
+    await expectText(page, "Some partitions were not changed");
+    await inDialog(page, (dialog) => button(dialog, "OK").click());
+    await link(page, "Elect leaders…").click();
     await inDialog(page, async (dialog) => {
       await expectText(dialog, "No data is copied. Changes the leader of 1 partition.");
       assertEquals(await displaced(), 1);
@@ -227,6 +235,11 @@ const HEALTHY: Scenarios<ClusterFixture> = {
   },
 };
 
+async function expectUnknownSize(page: Page): Promise<void> {
+  await expectText(row(page, "lost"), "unavailable");
+  assertEquals(await row(page, "lost").getByText(/^0( B)?$/).count(), 0);
+}
+
 const OUTAGES: Scenarios<ClusterFixture> = {
   async "cluster: a hung broker is one issue, with the same count on every page"(fixture) {
     await createAssigned(fixture, "lost", [[3]]);
@@ -255,7 +268,7 @@ const OUTAGES: Scenarios<ClusterFixture> = {
     assertEquals(await button(page, "Start drain").isDisabled(), true);
 
     await page.goto(`${fixture.url}/#/topics`);
-    await expectText(row(page, "lost"), "–");
+    await expectUnknownSize(page);
     await page.goto(`${fixture.url}/#/groups`);
     await expectText(page, "billing");
     await page.goto(`${fixture.url}/#/schemas`);
@@ -284,7 +297,7 @@ const OUTAGES: Scenarios<ClusterFixture> = {
     await expectText(page, "Reassignments are unknown");
 
     await page.goto(`${fixture.url}/#/topics`);
-    await expectText(row(page, "lost"), "–");
+    await expectUnknownSize(page);
     await page.goto(`${fixture.url}/#/groups`);
     await expectText(page, "This list is incomplete");
     await page.goto(`${fixture.url}/#/schemas`);

@@ -1,9 +1,12 @@
+import { useState } from "react";
+import type { Notice } from "../../../api/common.ts";
 import type { CancelReassignments, ReassignmentsCanceled } from "../../../api/reassignments.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { count } from "../../format.ts";
 import { pluralize, texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { showToast } from "../../ui/toast.tsx";
+import { failureIn, PartialFailure } from "./partial_failure.tsx";
 import { partitionName } from "./partitions.tsx";
 
 const useText = texts({
@@ -37,6 +40,8 @@ export function Cancel({ only, onClose, onDone }: CancelProps) {
   const body = { partitions: only && [{ topic: only.topic, partition: only.partition }] };
   const changes: Change[] = [{ method: "POST", path: "reassignments/cancel", body }];
   const plan = usePlan<ReassignmentsCanceled>(changes);
+  const [failure, setFailure] = useState<Notice | null>(null);
+  if (failure !== null) return <PartialFailure failure={failure} onClose={onDone} />;
   return (
     <ChangeDialog
       title={only === undefined ? text.all : text.one(partitionName(only))}
@@ -47,7 +52,9 @@ export function Cancel({ only, onClose, onDone }: CancelProps) {
       isDangerous
       canApply={([{ canceled }]) => canceled > 0}
       onClose={onClose}
-      onDone={([{ canceled }]) => {
+      onDone={([{ canceled, warnings }]) => {
+        const failed = failureIn(warnings);
+        if (failed !== null) return setFailure(failed);
         showToast(text.done(canceled));
         onDone();
       }}

@@ -1,5 +1,6 @@
 /** The dialogs for a drain, a rebalance and a leader election. They open by URL, so issues can link to them. */
 import { useState } from "react";
+import type { Notice } from "../../../api/common.ts";
 import type { ReassignmentPlan } from "../../../api/reassignments.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { refresh } from "../../data/resource.ts";
@@ -9,6 +10,7 @@ import { pluralize, texts } from "../../text.ts";
 import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { ServerNotice } from "../../ui/notice.tsx";
 import { showToast } from "../../ui/toast.tsx";
+import { failureIn, PartialFailure } from "./partial_failure.tsx";
 import { PlanPreview } from "./plan_preview.tsx";
 import { parseThrottle, ThrottleField } from "./throttle.tsx";
 
@@ -75,7 +77,8 @@ function PlanDialog({ action, broker }: { readonly action: Action; readonly brok
   const { path, useText } = ACTIONS[action];
   const text = useText();
   const [input, setInput] = useState("");
-  const [failures, setFailures] = useState(0);
+  const [rejections, setRejections] = useState(0);
+  const [failure, setFailure] = useState<Notice | null>(null);
   const throttle = parseThrottle(input);
   const changesOf = (planId?: string): Change[] | null => {
     if (throttle === undefined) return null;
@@ -83,8 +86,9 @@ function PlanDialog({ action, broker }: { readonly action: Action; readonly brok
     const body = { ...target, throttleBytesPerSecond: throttle ?? undefined, planId };
     return [{ method: "POST", path, body }];
   };
-  // The server rejects a plan that is out of date, so a failure needs a new preview.
-  const plan = usePlan<ReassignmentPlan>(changesOf(), failures);
+  // The server rejects a plan that is out of date, so a rejection needs a new preview.
+  const plan = usePlan<ReassignmentPlan>(changesOf(), rejections);
+  if (failure !== null) return <PartialFailure failure={failure} onClose={close} />;
   return (
     <ChangeDialog
       title={text.title(broker)}
@@ -95,10 +99,12 @@ function PlanDialog({ action, broker }: { readonly action: Action; readonly brok
       canApply={([{ impossible, partitionsChanged }]) => !impossible && partitionsChanged > 0}
       form={action !== "elect" && <ThrottleField value={input} onChange={setInput} />}
       onClose={close}
-      onFailed={() => setFailures(failures + 1)}
-      onDone={([{ partitionsChanged }]) => {
-        showToast(text.done(partitionsChanged));
+      onFailed={() => setRejections(rejections + 1)}
+      onDone={([{ partitionsChanged, warnings }]) => {
         refreshBrokers();
+        const failed = failureIn(warnings);
+        if (failed !== null) return setFailure(failed);
+        showToast(text.done(partitionsChanged));
         // This tab shows both the progress and the result.
         navigate(linkTo(["brokers"]), { replace: true });
       }}

@@ -13,7 +13,7 @@ import { useTotal, useUnavailableText } from "../../text/unavailable.ts";
 const useText = texts({
   busiest: "Busiest topics",
   perSecond: (n: string) => `${n} records/s`,
-  measuring: "Measuring traffic…",
+  measuring: "measuring…",
   noTopics: "No topics yet.",
   mostLag: "Highest consumer lag",
   lag: (records: string) => pluralize(records, "record"),
@@ -22,7 +22,7 @@ const useText = texts({
 }, {
   busiest: "最繁忙的主题",
   perSecond: (n: string) => `${n} 条/秒`,
-  measuring: "正在测量流量…",
+  measuring: "测量中…",
   noTopics: "暂无主题。",
   mostLag: "积压最多的消费组",
   lag: (records: string) => `${records} 条消息`,
@@ -49,9 +49,10 @@ export function BusyTopics({ pollMs }: TopProps) {
   useEffect(() => {
     setLacksRates(data?.items.some(isPending) ?? false);
   }, [data]);
-  // Until there are rates, the server's order is alphabetical.
-  const isMeasuring = data !== undefined && data.items.some(isPending) &&
-    data.items.every(({ recordsPerSecond }) => recordsPerSecond === null);
+  const rateOf = (topic: Topic) => {
+    if (topic.recordsPerSecond !== null) return text.perSecond(rate(topic.recordsPerSecond));
+    return isPending(topic) ? text.measuring : "–";
+  };
   return (
     <section className="card">
       <div className="card-head">
@@ -59,13 +60,10 @@ export function BusyTopics({ pollMs }: TopProps) {
         <a href={linkTo(["topics"], { sort: "recordsPerSecond" })}>{text.viewAll}</a>
       </div>
       <ul className="rows rows-five">
-        {isMeasuring && <li className="muted">{text.measuring}</li>}
-        {!isMeasuring && data?.items.map(({ name, recordsPerSecond }) => (
-          <li key={name}>
-            <a className="clipped" href={linkTo(["topics", name])}>{name}</a>
-            <span className="number muted">
-              {recordsPerSecond === null ? "–" : text.perSecond(rate(recordsPerSecond))}
-            </span>
+        {data?.items.map((topic) => (
+          <li key={topic.name}>
+            <a className="clipped" href={linkTo(["topics", topic.name])}>{topic.name}</a>
+            <span className="number muted">{rateOf(topic)}</span>
           </li>
         ))}
         {data?.items.length === 0 && <li className="muted">{text.noTopics}</li>}
