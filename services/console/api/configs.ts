@@ -51,7 +51,10 @@ export const Config = z.object({
     name: z.string(),
     value: z.string().nullable(),
     source: ConfigSource,
-  }).nullable().meta({ description: "The value that applies if this override is removed" }),
+  }).nullable().meta({
+    description:
+      "The value that applies if this override is removed, or in place of an unset config",
+  }),
 }).meta({ id: "Config" });
 export type Config = z.infer<typeof Config>;
 

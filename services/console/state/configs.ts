@@ -13,7 +13,7 @@ import { groupConfigKey, storedGroupConfigText } from "../../../config/group_con
 import { GROUP_CONFIGS, type GroupConfigName } from "../../../config/group_configs.ts";
 import { CLEANUP_POLICY, findInternalTopic } from "../../../config/internal_topics.ts";
 import { defaultTopicValue, topicConfigKey } from "../../../config/topic/topic_config.ts";
-import type { TopicConfigName } from "../../../config/topic/topic_configs.ts";
+import { TOPIC_SYNONYMS, type TopicConfigName } from "../../../config/topic/topic_configs.ts";
 import { configUnit, isTimeUnit, TIME_UNIT_MS } from "../../../config/units.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
@@ -211,6 +211,18 @@ function unsetConfig(name: string, key: ConfigKey): Config {
   };
 }
 
+/** An unset broker config, such as `log.retention.ms`, inherits from the first synonym that is set. */
+function withFallback(config: Config, all: readonly Config[]): Config {
+  if (config.value !== null) return config;
+  const synonyms = Object.values(TOPIC_SYNONYMS).find(([first]) => first.name === config.name);
+  for (const synonym of synonyms ?? []) {
+    const { value = null, source = "default" } = all.find(({ name }) => name === synonym.name) ??
+      {};
+    if (value !== null) return { ...config, inherited: { name: synonym.name, value, source } };
+  }
+  return config;
+}
+
 /** Returns all configs of an entity, sorted by name. Throws `KafkaError`. */
 export async function describeConfigs(
   client: ClusterClient,
@@ -222,7 +234,8 @@ export async function describeConfigs(
   const unset = Object.entries(ALWAYS_LISTED[entity.kind] ?? {})
     .filter(([name]) => !configs.some((each) => each.name === name))
     .map(([name, key]) => unsetConfig(name, key));
-  return configs.map((each) => toConfig(each, entity, broker)).concat(unset)
+  const described = configs.map((each) => toConfig(each, entity, broker));
+  return described.map((config) => withFallback(config, described)).concat(unset)
     .sort((a, b) => a.name < b.name ? -1 : 1);
 }
 
@@ -342,7 +355,7 @@ function diffConfigs(
 ): ConfigChange[] {
   return Object.entries(values).flatMap(([name, value]): ConfigChange[] => {
     const config = configs.find((each) => each.name === name);
-    const before = config?.value ?? null;
+    const before = config === undefined ? null : config.value ?? inheritedValue(config);
     if (value === null) {
       if (config === undefined || !config.isSet) return [];
       const { inherited } = config;

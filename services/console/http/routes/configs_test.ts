@@ -49,6 +49,7 @@ Deno.test("configs: ignored configs are marked, and unset cluster defaults can b
     "-1",
     false,
   ]);
+  assertEquals(find("log.retention.ms").inherited.name, "log.retention.hours");
   assertEquals(find("log.dirs"), undefined);
   assertEquals(find("log.cleanup.policy").ignoredReason, null);
   assertEquals(find("background.threads").ignoredReason, "Takhin has no such thread pool to size.");

@@ -102,6 +102,14 @@ export function ChangeDialog<T extends Planned>(props: ChangeDialogProps<T>) {
       onSubmit={() => void apply()}
       footer={
         <>
+          {props.confirmation !== undefined && (
+            <TextField
+              label={text.confirm(props.confirmation)}
+              value={typed}
+              onChange={setTyped}
+              autoFocus
+            />
+          )}
           <Button onClick={onClose}>{text.cancel}</Button>
           <Button type="submit" kind={isDangerous ? "danger" : "primary"} disabled={!isReady}>
             {action}
@@ -116,14 +124,6 @@ export function ChangeDialog<T extends Planned>(props: ChangeDialogProps<T>) {
         <Errors errors={[plan.error, ...(plan.outcomes ?? []).map(({ error }) => error)]} />
       </section>
       {[...warnings].map(([key, warning]) => <ServerNotice key={key} notice={warning} />)}
-      {props.confirmation !== undefined && (
-        <TextField
-          label={text.confirm(props.confirmation)}
-          value={typed}
-          onChange={setTyped}
-          autoFocus
-        />
-      )}
       {failed.length > 1 && (
         <div>{text.partialFailure(responsesOf(failed).length, failed.length)}</div>
       )}

@@ -32,7 +32,7 @@ const useText = texts({
   literal: "Literal",
   prefixed: "Prefixed",
   literalHint: "* matches any name",
-  prefixedHint: "Matches names that start with this",
+  prefixedHint: "Start of the name",
   strayWildcard: "This * is not a wildcard. To match a prefix, remove it and choose Prefixed.",
   permission: "Permission",
   allow: "Allow",
@@ -59,7 +59,7 @@ const useText = texts({
   literal: "完全匹配",
   prefixed: "前缀匹配",
   literalHint: "* 匹配所有名称",
-  prefixedHint: "匹配以此开头的名称",
+  prefixedHint: "名称的开头",
   strayWildcard: "这里的 * 不是通配符。如需匹配前缀，请删除它并选择“前缀匹配”。",
   permission: "权限类型",
   allow: "允许",
@@ -94,7 +94,7 @@ function PatternFields(
     <div className="columns">
       <TextField
         label={text[role === "custom" ? "resourceName" : role]}
-        hint={text[`${pattern.patternType}Hint`]}
+        placeholder={text[`${pattern.patternType}Hint`]}
         error={hasStrayWildcard(pattern) ? text.strayWildcard : undefined}
         value={pattern.resourceName}
         onChange={(resourceName) => change({ resourceName })}

@@ -2,6 +2,7 @@
 import { useState } from "react";
 import type { Config, ConfigKind } from "../../../api/configs.ts";
 import { useHasRole } from "../../data/me.ts";
+import { formatConfigValue } from "../../format_config.ts";
 import { texts } from "../../text.ts";
 import { useCommonConfigLabels } from "../../text/configs.ts";
 import { Button } from "../../ui/button.tsx";
@@ -62,9 +63,19 @@ interface ConfigTableProps {
   readonly onChanged: () => void;
 }
 
-function CurrentValue({ config: { name, value, isSensitive } }: { readonly config: Config }) {
+function CurrentValue(
+  { config: { name, value, isSensitive, inherited } }: { readonly config: Config },
+) {
   const text = useText();
   if (isSensitive) return <span className="muted">{text.sensitive}</span>;
+  if (value === null && inherited?.value) {
+    return (
+      <>
+        {formatConfigValue(inherited.name, inherited.value)}{" "}
+        <span className="mono muted raw-value">{inherited.name}={inherited.value}</span>
+      </>
+    );
+  }
   if (value === null || value === "") return <span className="muted">{text.notSet}</span>;
   return <ConfigValue name={name} value={value} />;
 }

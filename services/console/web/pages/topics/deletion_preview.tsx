@@ -1,16 +1,19 @@
 /** The preview of a purge or deletion: the data that is lost, and each topic's consumers and producers. */
+import type { DataLoss } from "../../../api/data_loss.ts";
 import type { TopicDeleted, TopicUsage } from "../../../api/topics.ts";
 import { linkTo } from "../../router.ts";
 import { pluralize, texts } from "../../text.ts";
-import { useUnavailableText } from "../../text/unavailable.ts";
+import { useTotal, useUnavailableText } from "../../text/unavailable.ts";
 import { DataLossPreview } from "../configs/data_loss.tsx";
 
 const useText = texts({
   unused: "No consumer groups or recent producers.",
+  records: (n: number) => pluralize(n, "record"),
   groups: (n: number) => `Consumed by ${pluralize(n, "group")}: `,
   producers: (n: number) => `${pluralize(n, "producer")} recently active.`,
 }, {
   unused: "没有消费组，近期也没有生产者写入。",
+  records: (n: number) => `${n.toLocaleString("en")} 条消息`,
   groups: (n: number) => `有 ${n} 个消费组在消费：`,
   producers: (n: number) => `近期有 ${n} 个生产者写入。`,
 });
@@ -52,16 +55,25 @@ interface DeletionPreviewProps {
 }
 
 export function DeletionPreview({ topics }: DeletionPreviewProps) {
+  const text = useText();
+  const total = useTotal();
+  const records = (loss: DataLoss) =>
+    total(loss.records, loss.isComplete ? [] : [loss], text.records);
   const inUseFirst = topics.toSorted((a, b) =>
     Number(isInUse(b.usedBy)) - Number(isInUse(a.usedBy))
   );
   return (
     <>
-      <DataLossPreview plans={topics} />
+      <DataLossPreview plans={topics} namesTopics={false} />
       <ul className="rows scrollable topic-plans" tabIndex={topics.length > 1 ? 0 : undefined}>
-        {inUseFirst.map(({ name, usedBy }) => (
+        {inUseFirst.map(({ name, usedBy, dataLoss }) => (
           <li key={name} className="row-stacked">
-            {topics.length > 1 && <strong>{name}</strong>}
+            {topics.length > 1 && (
+              <div>
+                <strong>{name}</strong>{" "}
+                <span className="muted unbroken">{dataLoss && records(dataLoss[0])}</span>
+              </div>
+            )}
             <UsedBy use={usedBy} />
           </li>
         ))}
