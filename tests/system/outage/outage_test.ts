@@ -2,6 +2,7 @@
 import { committedOffsets } from "../../../client/admin/group_offsets.ts";
 import type { LiveRecords } from "../../../services/console/api/live.ts";
 import type { Records } from "../../../services/console/api/records.ts";
+import type { Topics } from "../../../services/console/api/topics.ts";
 import { LiveClient } from "../../../services/console/live/testing/live_client.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { COMMITTED, OutageCluster, produce, RECORDS_PER_PARTITION, until } from "./cluster.ts";
@@ -98,6 +99,17 @@ Deno.test("outage: no API or command reports an unavailable partition or coordin
   await third.stop();
   await until(async () => (await request(`${api}/topics/lost`)).withoutLeader === 1);
   await t.step("a broker is fenced", () => runProbes(cluster, [3]));
+  await t.step("offline topics can be listed, and their data loss is a lower bound", async () => {
+    const { items }: Topics = await request(`${api}/topics?health=offline`);
+    assertEquals(items.map(({ name }) => name).filter((name) => name[0] !== "_"), [
+      "lost",
+      "orders",
+    ]);
+    const { dataLoss: [loss] } = await request(`${api}/topics/orders?dryRun=true`, "PATCH", {
+      configs: { "retention.ms": "0" },
+    });
+    assertEquals([loss.records, loss.isComplete], [2 * RECORDS_PER_PARTITION, false]);
+  });
 
   await cluster.nodes.get(2)!.kill();
   await until(async () => !(await request(`${api}/availability`)).hasController);

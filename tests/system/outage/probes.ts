@@ -111,6 +111,7 @@ function topicProbes(cluster: OutageCluster, down: readonly number[]): Probe[] {
       ...lost,
       warnings: [{ code: "incompletePreview" }],
       usedBy: { groups: [{ lag: null }], activeProducers: null },
+      dataLoss: [{ records: null, bytes: null, isComplete: false, areGroupsComplete: false }],
     }),
     api("DELETE", "/topics/healthy?dryRun=true", {
       usedBy: { groupCount: null, unavailableCoordinators: down },
