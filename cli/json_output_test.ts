@@ -1,7 +1,20 @@
 import { assertEquals } from "../lib/testing/assert.ts";
 import { TemporaryDirectory } from "../tests/support/temporary_directory.ts";
 import { TestBroker } from "../tests/support/test_broker.ts";
+import { COMMANDS } from "./mod.ts";
 import { lines, run } from "./testing/run.ts";
+
+/** The commands that need no `--json`, with the reason. */
+const WITHOUT_JSON: Readonly<Record<string, string>> = {
+  "start": "It runs until it is stopped, and prints only its log.",
+  "dump-log": "It prints the format of Kafka's DumpLogSegments, which existing scripts parse.",
+  "completion": "It prints a shell script.",
+};
+
+Deno.test("--json: every command has the option, except those that are exempt", () => {
+  const lacking = COMMANDS.filter(({ options }) => !("json" in options)).map(({ name }) => name);
+  assertEquals(lacking.sort(), Object.keys(WITHOUT_JSON).sort());
+});
 
 /** A command line, some fields of the only object that it prints, and its exit code if that is not 0. */
 type Case = readonly [command: string, fields: object, code?: number];
@@ -16,6 +29,15 @@ async function check(cases: readonly Case[], ...shared: string[]): Promise<void>
   }
 }
 
+const ACL = {
+  principal: "User:u",
+  permission: "allow",
+  operation: "read",
+  resource: "Topic",
+  name: "t",
+  host: "*",
+};
+
 const LONG_MAX = "9223372036854775807";
 
 Deno.test("--json: commands that change something print only their result, as JSON", async () => {
@@ -29,14 +51,6 @@ Deno.test("--json: commands that change something print only their result, as JS
   await Deno.writeTextFile(`${path}/lines`, "a\nb\n");
   await Deno.writeTextFile(`${path}/int.avsc`, '"int"');
   await Deno.writeTextFile(`${path}/string.avsc`, '"string"');
-  const acl = {
-    principal: "User:u",
-    permission: "allow",
-    operation: "read",
-    resource: "Topic",
-    name: "t",
-    host: "*",
-  };
   await check(
     [
       ["topic create t -p 1 -c retention.ms=3d", {
@@ -62,8 +76,8 @@ Deno.test("--json: commands that change something print only their result, as JS
       ["schema delete s", { deletedVersions: [1], permanent: false }],
       [`user add u --password-file ${path}/lines`, { name: "u", passwordSet: true }],
       ["user remove u", { name: "u", removed: true }],
-      ["acl add u read --topic t", { added: [acl] }],
-      ["acl remove u read --topic t", { removed: [acl] }],
+      ["acl add u read --topic t", { added: [ACL] }],
+      ["acl remove u read --topic t", { removed: [ACL] }],
       ["api-key create k --role view --expires 12h", { name: "k", role: "view" }],
       ["api-key revoke k", { name: "k", revoked: true }],
       [`snapshot create --topics t --to ${path}/snapshot --log-dirs ${node.directory}`, {

@@ -19,6 +19,10 @@ const POLL_MS = 250;
 const COMMIT_INTERVAL_MS = 1_000;
 const RETRY_BACKOFF_MS = 1_000;
 
+/** After this many failed fetches, a reader that follows the topic warns, and any other fails. */
+const FETCH_FAILURES_MAX = 50;
+const WARNING_INTERVAL_MS = 60_000;
+
 /** Records are written in chunks of about this size. If a write fails, its whole chunk stays uncommitted. */
 const CHUNK_BYTES = 16 * 1024;
 
@@ -77,19 +81,25 @@ export class GroupReader {
   private pendingWrite: Promise<unknown> = Promise.resolve();
   private pendingCommit: Promise<unknown> = Promise.resolve();
   private committedMs = -Infinity;
+  private warnedMs = -Infinity;
 
   constructor(
     private readonly cluster: ClusterClient,
     private readonly topic: string,
     private readonly options: GroupReaderOptions,
   ) {
-    const { groupId, isolation, position, warn } = options;
+    const { groupId, isolation, position, follows, warn } = options;
     this.consumer = new Consumer({
       cluster,
       groupId,
       isolation,
       includeAborted: true,
       initial: () => position,
+      shouldRetry: (error, failures) => {
+        if (failures < FETCH_FAILURES_MAX) return true;
+        if (follows) this.reportOutage(error);
+        return follows;
+      },
       onRevoked: (retained) => this.revoke(retained),
       onOutOfRange: ({ partition, offset }) => {
         this.owned.delete(partition);
@@ -118,19 +128,17 @@ export class GroupReader {
   }
 
   private async read(partitions: readonly number[]): Promise<void> {
-    const { cluster, topic, options, options: { follows, warn } } = this;
+    const { cluster, topic, options, options: { follows } } = this;
     const ends = await PartitionEnds.resolve(cluster, topic, partitions, options, follows);
     if (this.isStopped) return;
     this.consumer.subscribe([topic]);
-    for (let isFailing = false; !this.isStopped && this.count < options.max;) {
+    while (!this.isStopped && this.count < options.max) {
       try {
         await this.poll(ends);
         if (await this.isFinished(ends, partitions)) break;
-        isFailing = false;
       } catch (error) {
         if (this.isStopped || !follows || !isRetriableError(error)) throw error;
-        if (!isFailing) warn(`${error.message}; retrying`);
-        isFailing = true;
+        this.reportOutage(error);
         await sleep(cluster.clock, RETRY_BACKOFF_MS);
       }
     }
@@ -138,6 +146,13 @@ export class GroupReader {
     for (const { partition, written } of this.owned.values()) {
       if (ends.isBlockedAt(partition, written)) this.blocked.push(partition);
     }
+  }
+
+  private reportOutage(error: Error): void {
+    const nowMs = this.cluster.clock.monotonic();
+    if (nowMs < this.warnedMs + WARNING_INTERVAL_MS) return;
+    this.warnedMs = nowMs;
+    this.options.warn(`${error.message}; retrying`);
   }
 
   private async poll(ends: PartitionEnds): Promise<void> {

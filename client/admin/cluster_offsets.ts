@@ -1,5 +1,6 @@
 /** Reads the offsets and sizes of many partitions with batched requests, and omits those that are unavailable. */
 import { sleep } from "../../lib/async/clock.ts";
+import { chunks } from "../../lib/collections/chunks.ts";
 import { ErrorCode, errorName, isRetriable, KafkaError } from "../../protocol/errors.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import { DescribeLogDirs } from "../../protocol/messages/35_describe_log_dirs.ts";
@@ -25,10 +26,6 @@ export interface PartitionValues {
   readonly values: Map<string, number>;
   /** The distinct reasons why values are missing. */
   readonly problems: Set<string>;
-}
-
-export function* inChunks<T>(items: readonly T[], size: number): Generator<T[]> {
-  for (let from = 0; from < items.length; from += size) yield items.slice(from, from + size);
 }
 
 /**
@@ -62,7 +59,7 @@ async function queryLeaders(
     const node = nodes.find(({ id }) => id === leader);
     if (node === undefined) return void result.problems.add("LEADER_NOT_AVAILABLE");
     await tryBroker(monitored, node, result.problems, async () => {
-      for (const chunk of inChunks(led, PARTITIONS_PER_REQUEST)) await query(node, chunk, result);
+      for (const chunk of chunks(led, PARTITIONS_PER_REQUEST)) await query(node, chunk, result);
     });
   }));
   return result;

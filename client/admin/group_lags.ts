@@ -1,11 +1,12 @@
 /** Computes the total lag of many groups, with batched requests to coordinators and leaders. */
+import { chunks } from "../../lib/collections/chunks.ts";
 import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";
 import { DescribeShareGroupOffsets } from "../../protocol/messages/90_describe_share_group_offsets.ts";
 import type { MonitoredCluster } from "../availability.ts";
 import type { ClusterClient, Node } from "../cluster.ts";
 import { LATEST } from "../consumer/reader.ts";
-import { inChunks, leaderOffsets, tryBroker } from "./cluster_offsets.ts";
+import { leaderOffsets, tryBroker } from "./cluster_offsets.ts";
 import { partitionName, TOPIC_NAMES_VERSION_MAX } from "./group_offsets.ts";
 import type { GroupListing } from "./groups.ts";
 import { toShareOffsets } from "./share_groups.ts";
@@ -85,7 +86,7 @@ export async function groupLags(
   await Promise.all(Array.from(byNode, async ([node, ofNode]) => {
     for (const [isShare, ofKind] of Map.groupBy(ofNode, ({ type }) => type === "Share")) {
       await tryBroker(monitored, node, problems, async () => {
-        for (const ids of inChunks(ofKind.map(({ groupId }) => groupId), GROUPS_PER_REQUEST)) {
+        for (const ids of chunks(ofKind.map(({ groupId }) => groupId), GROUPS_PER_REQUEST)) {
           await (isShare
             ? collector.fetchShareLags(node, ids)
             : collector.fetchCommitted(node, ids));

@@ -16,7 +16,7 @@ import {
 } from "../admin/group_offsets.ts";
 import { ClassicSession } from "./classic_session.ts";
 import type { FetchPosition, Isolation, TopicPartition } from "./fetch.ts";
-import { type FetchedPartition, Fetcher } from "./fetcher.ts";
+import { type FetchedPartition, Fetcher, type FetcherOptions } from "./fetcher.ts";
 import { type Assigned, ConsumerSession, NO_PARTITIONS, type Session } from "./group_session.ts";
 import { decodeRecords, resolvePosition, type StartPosition } from "./reader.ts";
 
@@ -44,7 +44,7 @@ const COMMIT_ATTEMPTS_MAX = 5;
  */
 const NEEDS_CLASSIC: readonly ErrorName[] = ["UNSUPPORTED_VERSION", "GROUP_ID_NOT_FOUND"];
 
-export interface ConsumerOptions {
+export interface ConsumerOptions extends Pick<FetcherOptions, "shouldRetry"> {
   readonly cluster: ClusterClient;
   readonly groupId: string;
   readonly clock?: Clock;
@@ -114,13 +114,14 @@ export class Consumer implements AsyncDisposable {
   private readonly clock: Clock;
 
   constructor(private readonly options: ConsumerOptions) {
-    const { cluster, clock = systemClock, isolation, includeAborted } = options;
+    const { cluster, clock = systemClock, isolation, includeAborted, shouldRetry } = options;
     this.clock = clock;
     this.fetcher = new Fetcher({
       cluster,
       clock,
       isolation,
       includeAborted,
+      shouldRetry,
       bytesMax: FETCH_BYTES_MAX,
       retryBackoffMs: FETCH_BACKOFF_MS,
     });
