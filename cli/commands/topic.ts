@@ -139,7 +139,7 @@ export function configOverridesOf(
   );
 }
 
-async function describeConfigs(cluster: ClusterClient, name: string) {
+export async function describeConfigs(cluster: ClusterClient, name: string) {
   const response = await cluster.request(DescribeConfigs, {
     resources: [{ resourceType: TOPIC_RESOURCE, resourceName: name, configurationKeys: null }],
   });

@@ -1,6 +1,7 @@
 /**
  * Checks the environment variables of the Apache, Confluent and Bitnami Docker images for Kafka.
- * Takhin does not read them (ADR 16), so a node must not start if they would have secured it.
+ * Outside its container image (ADR 31), Takhin does not read them, so a node must not start if they
+ * would have secured it (ADR 16).
  */
 import { BROKER_CONFIGS } from "../../config/broker/mod.ts";
 import { type BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
@@ -45,6 +46,10 @@ export function isKafkaVariable(name: string): boolean {
   return KAFKA_PREFIX.test(name);
 }
 
+export function toTakhinName(name: string): string {
+  return name.replace(KAFKA_PREFIX, ENVIRONMENT_PREFIX);
+}
+
 /**
  * Throws `ConfigError` for a broker's security setting that `config` does not have too, and warns about
  * other broker settings. Variables of clients and of Kubernetes are skipped.
@@ -56,7 +61,6 @@ export function checkKafkaVariables(
 ): void {
   const variables = Object.entries(environment)
     .filter(([name, value]) => isKafkaVariable(name) && value.trim() !== "");
-  const toTakhinName = (name: string): string => name.replace(KAFKA_PREFIX, ENVIRONMENT_PREFIX);
   const listenerValues = [
     ...LISTENER_KEYS.map((key) => config.staticConfigs.get(key) ?? ""),
     ...variables.filter(([name]) => LISTENER_KEYS.map(environmentName).includes(toTakhinName(name)))
@@ -101,7 +105,7 @@ export function checkKafkaVariables(
 }
 
 /** `KAFKA_LOG_LEVEL` does not map to `takhin.log.level`, although `TAKHIN_LOG_LEVEL` does. */
-function isKafkaKey(name: string): boolean {
+export function isKafkaKey(name: string): boolean {
   return !Object.hasOwn(BROKER_CONFIGS, `takhin.${decodeVariable(name.replace(KAFKA_PREFIX, ""))}`);
 }
 

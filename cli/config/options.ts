@@ -6,6 +6,8 @@ import { ConfigError } from "../../config/parse.ts";
 import type { Arguments, Options } from "../../lib/text/args.ts";
 import { type RootLog, silentLog } from "../../lib/logging/log_output.ts";
 import { keyValue, noArguments } from "../command.ts";
+import { collectContainerConfig } from "../container/config.ts";
+import { IMAGE_CONFIG_FILE, ImageFiles, isContainer } from "../container/image.ts";
 import { collectConfig, configValues, type RawConfig, withOrigin } from "./sources.ts";
 import { checkKafkaVariables } from "./kafka_variables.ts";
 import { printError } from "../format/output.ts";
@@ -26,16 +28,23 @@ export const CONFIG_OPTIONS = {
 
 /**
  * Collects the values from the arguments, environment and file, and prints warnings to standard
- * error. Throws `ConfigError` or `ArgumentError`.
+ * error. `defaultFile` applies without `--config`. Throws `ConfigError` or `ArgumentError`.
  */
-export function loadRawConfig(args: Arguments): RawConfig {
+export function loadRawConfig(args: Arguments, defaultFile = imageConfigFile()): RawConfig {
   noArguments(args, "; use --config to specify a configuration file");
-  return collectConfig({
-    file: args.text("config"),
+  const environment = Deno.env.toObject();
+  return (isContainer(environment) ? collectContainerConfig : collectConfig)({
+    file: args.text("config") ?? defaultFile ?? undefined,
     settings: args.texts("set").map((text) => keyValue(text, "set")),
-    environment: Deno.env.toObject(),
+    environment,
     warn: printError,
   });
+}
+
+/** In a container, commands that inspect the node read the file that its default command reads. */
+function imageConfigFile(): string | null {
+  const isPresent = isContainer(Deno.env.toObject()) && new ImageFiles().exists(IMAGE_CONFIG_FILE);
+  return isPresent ? IMAGE_CONFIG_FILE : null;
 }
 
 /** Like `loadRawConfig`, but returns the values without their origins. */
@@ -52,11 +61,11 @@ export function validateNodeConfig(
   addedListeners: readonly string[] = [],
 ): BrokerConfig {
   try {
-    checkKafkaVariables(
-      Deno.env.toObject(),
-      new BrokerConfig(new Map(Object.entries(configValues(rawConfig)))),
-      printError,
-    );
+    const environment = Deno.env.toObject();
+    if (!isContainer(environment)) {
+      const config = new BrokerConfig(new Map(Object.entries(configValues(rawConfig))));
+      checkKafkaVariables(environment, config, printError);
+    }
     return checkNodeConfig(configValues(rawConfig), addedListeners).config;
   } catch (error) {
     throw locateError(error, rawConfig);

@@ -7,11 +7,15 @@ import { canonicalValue, ConfigError } from "../../config/parse.ts";
 import { isUnknownSecurityKey } from "../../config/security_keys.ts";
 import { expandHome, NoHomeDirectoryError } from "../../lib/fs/home_directory.ts";
 import { CLIENT_VARIABLES } from "../connection/variables.ts";
+import { CONTAINER_VARIABLE } from "../container/image.ts";
 import { checkDuplicates } from "./duplicates.ts";
 import { isListenerVariable, keyOfVariable, LISTENER_KEYS } from "./environment.ts";
 import { readConfigFile } from "./file.ts";
 import { isProviderKey, referenceResolver } from "./providers.ts";
 import { ENVIRONMENT_PREFIX, suggestion } from "./keys.ts";
+
+/** The `TAKHIN_` variables that are not config keys. */
+const OTHER_VARIABLES: readonly string[] = [...CLIENT_VARIABLES, CONTAINER_VARIABLE];
 
 export interface ConfigSources {
   readonly file: string | undefined;
@@ -37,7 +41,7 @@ export interface RawConfigValue {
 /** The explicitly set values, by key. */
 export type RawConfig = ReadonlyMap<string, RawConfigValue>;
 
-interface RawConfigEntry extends RawConfigValue {
+export interface RawConfigEntry extends RawConfigValue {
   readonly key: string;
 }
 
@@ -50,18 +54,26 @@ export function originText({ name, line }: Origin): string {
  * Collects the values from all sources. Throws `ConfigError` with the origin of the invalid value.
  */
 export function collectConfig(sources: ConfigSources): RawConfig {
-  const raw = new Map<string, RawConfigEntry>();
-  const { environment, warn } = sources;
-  const file = fromFile(sources);
-  const flags = sources.settings.map(([key, value]): RawConfigEntry => {
-    return { key, value, origin: { source: "flag", name: "--set" } };
-  });
+  const { environment } = sources;
+  const file = fileEntries(sources.file, sources.warn);
+  const flags = flagEntries(sources.settings);
   // Per-listener environment variables can only be resolved once all listener names are known.
-  const variables = Object.entries(environment)
-    .filter(([name]) => name.startsWith(ENVIRONMENT_PREFIX) && !CLIENT_VARIABLES.includes(name));
-  const general = fromEnvironment(variables.filter(([name]) => !isListenerVariable(name)), []);
-  const listeners = listenerValues([...file, ...general, ...flags], environment);
-  const entries = [...file, ...fromEnvironment(variables, listeners), ...flags];
+  const general = Object.fromEntries(
+    Object.entries(environment).filter(([name]) => !isListenerVariable(name)),
+  );
+  const listeners = listenerValues(
+    [...file, ...variableEntries(general, []), ...flags],
+    environment,
+  );
+  return resolveEntries([...file, ...variableEntries(environment, listeners), ...flags], sources);
+}
+
+/** Validates entries and resolves their references. A later entry overrides an earlier one. */
+export function resolveEntries(
+  entries: readonly RawConfigEntry[],
+  { environment, warn }: ConfigSources,
+): RawConfig {
+  const raw = new Map<string, RawConfigEntry>();
   for (const entry of entries) {
     if (brokerConfigKey(entry.key) === undefined && !isProviderKey(entry.key)) {
       const hint = `${suggestion(entry.key)} (\`config list\` shows all keys)`;
@@ -87,7 +99,18 @@ export function withOrigin(origin: Origin, error: ConfigError): ConfigError {
   return new ConfigError(error.key, `${originText(origin)}: ${error.message}`);
 }
 
-function fromFile({ file, warn }: ConfigSources): RawConfigEntry[] {
+export function flagEntries(settings: ConfigSources["settings"]): RawConfigEntry[] {
+  return settings.map(([key, value]) => ({
+    key,
+    value,
+    origin: { source: "flag", name: "--set" },
+  }));
+}
+
+export function fileEntries(
+  file: string | undefined,
+  warn: ConfigSources["warn"],
+): RawConfigEntry[] {
   if (file === undefined) return [];
   const read = readConfigFile(file, "--config");
   checkDuplicates(read, warn);
@@ -119,7 +142,7 @@ function resolvedValue(
 }
 
 /** The values that name listeners, with references to config providers resolved. */
-function listenerValues(
+export function listenerValues(
   entries: readonly RawConfigEntry[],
   environment: ConfigSources["environment"],
 ): string[] {
@@ -130,12 +153,13 @@ function listenerValues(
 }
 
 /** Environment variables have no order, so two that set one key must agree. */
-function fromEnvironment(
-  variables: readonly (readonly [name: string, value: string])[],
+export function variableEntries(
+  environment: ConfigSources["environment"],
   listeners: readonly string[],
 ): RawConfigEntry[] {
   const entries = new Map<string, RawConfigEntry>();
-  for (const [name, value] of variables) {
+  for (const [name, value] of Object.entries(environment)) {
+    if (!name.startsWith(ENVIRONMENT_PREFIX) || OTHER_VARIABLES.includes(name)) continue;
     const key = keyOfVariable(name, listeners);
     const other = entries.get(key);
     if (other !== undefined && other.value !== value) {

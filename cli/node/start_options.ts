@@ -30,7 +30,7 @@ export function nodeCount(args: Arguments): number {
 
 /** Merges the file, environment and options. `--data` and `--port` override `--set`. */
 export function startConfig(args: Arguments): RawConfig {
-  const rawConfig = new Map(loadRawConfig(args));
+  const rawConfig = new Map(loadRawConfig(args, null));
   const set = (key: string, value: string, name: string) => {
     const entry: RawConfigValue = { value, origin: { source: "flag", name } };
     rawConfig.set(key, entry);

@@ -1,0 +1,76 @@
+/** Chooses `log.dirs`, so that the data is stored in the volume that was mounted for it. */
+import { type Draft, reject } from "./draft.ts";
+import { CONTAINER_VARIABLE } from "./image.ts";
+
+const KEY = "log.dirs";
+
+/** The image declares a volume here, so it is always a mount point. */
+const IMAGE_DATA_DIRECTORY = "/var/lib/takhin/data";
+
+/** The data directories of Kafka's images, each with the parents at which files mount volumes. */
+export const KAFKA_DATA_DIRECTORIES: Readonly<Record<string, readonly string[]>> = {
+  "/var/lib/kafka/data": ["/var/lib/kafka"],
+  "/bitnami/kafka/data": ["/bitnami/kafka", "/bitnami"],
+  "/tmp/kraft-combined-logs": [],
+  "/tmp/kafka-logs": [],
+};
+
+export function completeDataDirectory(draft: Draft): void {
+  if (draft.isOverridden(KEY)) return;
+  const { files } = draft;
+  const mounts = files.mountPoints();
+  const mounted = Object.keys(KAFKA_DATA_DIRECTORIES).filter((directory) =>
+    [directory, ...KAFKA_DATA_DIRECTORIES[directory]].some((path) => mounts.has(path))
+  );
+  const key = [KEY, "log.dir"].find((each) => draft.isFromKafka(each));
+  // Confluent's and Bitnami's images always set log.dirs, which overrides log.dir.
+  if (key === KEY || (key !== undefined && mounted.length === 0)) {
+    return useConfigured(draft, key, mounts, mounted);
+  }
+  const used = [IMAGE_DATA_DIRECTORY, ...mounted].filter((path) => hasData(draft, path));
+  if (used.length > 1) {
+    reject(KEY, `${used.join(" and ")} both contain data; set TAKHIN_LOG_DIRS to one of them`);
+  }
+  const chosen = files.resolve(used[0] ?? mounted[0] ?? IMAGE_DATA_DIRECTORY);
+  if (draft.entries.has(KEY) && draft.get(KEY) !== chosen) {
+    draft.warn(
+      `${draft.originOf(KEY)}: the container stores its data in ${chosen}; ` +
+        "set TAKHIN_LOG_DIRS to use another directory",
+    );
+  }
+  draft.set(KEY, chosen, CONTAINER_VARIABLE);
+}
+
+/** `start --nodes` creates a subdirectory for each node. */
+function hasData({ files }: Draft, directory: string): boolean {
+  return ["meta.properties", "node-1/meta.properties"]
+    .some((file) => files.exists(`${directory}/${file}`));
+}
+
+function useConfigured(
+  draft: Draft,
+  key: string,
+  mounts: ReadonlySet<string>,
+  mounted: readonly string[],
+): void {
+  const origin = draft.originOf(key);
+  const directories = draft.list(key);
+  const isInside = (parent: string): boolean =>
+    directories.some((directory) => `${directory}/`.startsWith(`${parent}/`));
+  const isNew = !directories.some((directory) => hasData(draft, directory));
+  if (isNew && hasData(draft, IMAGE_DATA_DIRECTORY)) {
+    reject(
+      origin,
+      `the node would start empty, although ${IMAGE_DATA_DIRECTORY} contains data; ` +
+        "set TAKHIN_LOG_DIRS to the directory to use",
+    );
+  }
+  if (![...mounts].some((path) => path !== "/" && isInside(path))) {
+    const fix = mounted.length > 0 ? `set it to ${mounted[0]}` : "mount a volume there";
+    draft.warn(
+      `${origin}: ${draft.get(key)} is not in a volume, so the data is lost if the container is ` +
+        `removed; to keep it, ${fix}`,
+    );
+  }
+  if (key !== KEY) draft.set(KEY, draft.get(key), origin);
+}

@@ -1,0 +1,67 @@
+/** The container image's switch, paths and files (ADR 31). */
+import { ConfigError } from "../../config/parse.ts";
+
+export type Environment = Readonly<Record<string, string>>;
+
+/** The image sets this to `true`. It is not a config key. */
+export const CONTAINER_VARIABLE = "TAKHIN_CONTAINER";
+
+/** The file that the image's default command passes to `--config`. */
+export const IMAGE_CONFIG_FILE = "/etc/takhin/container.properties";
+
+/** Whether the variables of Kafka's images apply. Throws `ConfigError` for an invalid value. */
+export function isContainer(environment: Environment): boolean {
+  const value = environment[CONTAINER_VARIABLE] ?? "";
+  if (["", "true", "false"].includes(value)) return value === "true";
+  const problem = `${CONTAINER_VARIABLE}: invalid value "${value}"; expected true or false`;
+  throw new ConfigError("environment", problem);
+}
+
+/** Certificates and credentials are far smaller than this. */
+const FILE_BYTES_MAX = 1024 * 1024;
+
+/** The index of the mount point in a line of `/proc/self/mountinfo`; see proc(5). */
+const MOUNT_POINT_FIELD = 4;
+
+/** The container's file system. `root` is the directory that represents `/`, for tests. */
+export class ImageFiles {
+  constructor(private readonly root = "") {}
+
+  /** Returns the path under which the node opens a path of the image. */
+  resolve(path: string): string {
+    return this.root + path;
+  }
+
+  /** A path that this user may not inspect counts as present, so that using it reports the cause. */
+  exists(path: string): boolean {
+    try {
+      Deno.statSync(this.resolve(path));
+      return true;
+    } catch (error) {
+      return !(error instanceof Deno.errors.NotFound || error instanceof Deno.errors.NotADirectory);
+    }
+  }
+
+  /** Omits trailing newlines, as a shell does. Throws `ConfigError` that names `source`. */
+  read(path: string, source: string): string {
+    let reason = `it is not a file of at most ${FILE_BYTES_MAX} bytes`;
+    try {
+      const { isFile, size } = Deno.statSync(this.resolve(path));
+      if (isFile && size <= FILE_BYTES_MAX) {
+        return Deno.readTextFileSync(this.resolve(path)).replace(/\n+$/, "");
+      }
+    } catch (error) {
+      if (error instanceof Deno.errors.NotFound) reason = "no such file; mount it there";
+      else if (error instanceof Deno.errors.PermissionDenied) {
+        reason = "permission denied; run the container as the user that owns the file";
+      } else reason = error instanceof Error ? error.message : String(error);
+    }
+    throw new ConfigError("environment", `${source}: cannot read ${path}: ${reason}`);
+  }
+
+  mountPoints(): ReadonlySet<string> {
+    const path = "/proc/self/mountinfo";
+    const lines = this.exists(path) ? this.read(path, CONTAINER_VARIABLE).split("\n") : [];
+    return new Set(lines.map((line) => line.split(" ")[MOUNT_POINT_FIELD]));
+  }
+}

@@ -1,0 +1,95 @@
+/** The tools that health checks call to find out whether a broker is ready. */
+import {
+  type ClusterClient,
+  isRetriableError,
+  type Node,
+  requireNoError,
+} from "../../../client/cluster.ts";
+import { ArgumentError, Arguments } from "../../../lib/text/args.ts";
+import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
+import { apiByKey } from "../../../protocol/messages/mod.ts";
+import { type Command, ExitCode, noArguments } from "../../command.ts";
+import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
+import { printLine } from "../../format/output.ts";
+import { waitForBrokers } from "./wait.ts";
+
+export const brokerApiVersions: Command = {
+  name: "kafka-broker-api-versions",
+  summary: "List the API versions of each broker",
+  usage: "--kafka-tool kafka-broker-api-versions --bootstrap-server HOST:PORT",
+  options: CONNECT_OPTIONS,
+  run(args) {
+    noArguments(args);
+    return withCluster(args, async (cluster) => {
+      const { brokers } = await waitForBrokers(cluster);
+      for (const { nodeId, host, port, rack } of brokers) {
+        const versions = await describeVersions(cluster, { id: nodeId, host, port });
+        printLine(`${host}:${port} (id: ${nodeId} rack: ${rack}) -> ${versions}`);
+      }
+      return ExitCode.OK;
+    });
+  },
+};
+
+/**
+ * As in Kafka, an unreachable broker is reported, but is no failure. Inside a container, the address
+ * that a broker advertises to the host is often unreachable.
+ */
+async function describeVersions(cluster: ClusterClient, node: Node): Promise<string> {
+  try {
+    const { errorCode, apiKeys } = await cluster.sendToNode(node, ApiVersions, {
+      clientSoftwareName: "takhin-cli",
+      clientSoftwareVersion: "1",
+    });
+    requireNoError(errorCode);
+    const lines = apiKeys.map(({ apiKey, minVersion, maxVersion }) =>
+      `\t${apiByKey(apiKey)?.name ?? "UNKNOWN"}(${apiKey}): ${minVersion} to ${maxVersion}`
+    );
+    return `(\n${lines.join(",\n")}\n)`;
+  } catch (error) {
+    if (!isRetriableError(error)) throw error;
+    return `ERROR: ${error.message}`;
+  }
+}
+
+export const clusterId: Command = {
+  name: "kafka-cluster cluster-id",
+  summary: "Print the cluster ID",
+  usage: "--kafka-tool kafka-cluster cluster-id --bootstrap-server HOST:PORT",
+  options: { ...CONNECT_OPTIONS, config: { ...CONNECT_OPTIONS["command-config"], letter: "c" } },
+  run(args) {
+    noArguments(args);
+    return withCluster(withConfigAlias(args), async (cluster) => {
+      printLine(`Cluster ID: ${(await waitForBrokers(cluster)).clusterId}`);
+      return ExitCode.OK;
+    });
+  },
+};
+
+export const kafkaReady: Command = {
+  name: "cub kafka-ready",
+  summary: "Wait until a number of brokers are available",
+  usage: "--kafka-tool cub kafka-ready -b HOST:PORT [-c FILE] BROKERS SECONDS",
+  options: clusterId.options,
+  run(args) {
+    const [count, seconds] = args.positional.map(Number);
+    if (args.positional.length !== 2 || !args.positional.every((each) => /^\d+$/.test(each))) {
+      throw new ArgumentError("expected the number of brokers and the timeout in seconds");
+    }
+    return withCluster(withConfigAlias(args), async (cluster) => {
+      await waitForBrokers(cluster, count, seconds);
+      return ExitCode.OK;
+    });
+  },
+};
+
+/** These tools call the client properties file `--config`. */
+function withConfigAlias(args: Arguments): Arguments {
+  const values = Object.fromEntries(
+    Object.keys(CONNECT_OPTIONS).map((name) => [name, args.text(name)]),
+  );
+  return new Arguments([], {
+    ...values,
+    "command-config": args.text("config") ?? args.text("command-config"),
+  });
+}

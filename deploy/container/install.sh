@@ -1,0 +1,39 @@
+#!/bin/sh
+# Creates the image's user, directories and commands. The Containerfile runs it as root.
+set -eu
+
+launcher=/usr/local/libexec/takhin/launcher.sh
+
+link() {
+  mkdir -p "$(dirname "$1")"
+  ln -s "$launcher" "$1"
+}
+
+useradd --uid 10001 --shell /usr/sbin/nologin --home-dir /var/lib/takhin --create-home takhin
+chmod 755 /var/lib/takhin
+
+# A new volume inherits the owner and mode of its mount point. Group 0 covers arbitrary user IDs.
+install -d -o takhin -g 0 -m 775 /var/lib/takhin/data /var/lib/kafka /var/lib/kafka/data \
+  /bitnami /bitnami/kafka /bitnami/kafka/data /tmp/kraft-combined-logs /tmp/kafka-logs \
+  /opt/bitnami/kafka/config
+
+# The default listener is in a file, so that variables override it. With --set they would not.
+mkdir /etc/takhin
+echo 'listeners=PLAINTEXT://0.0.0.0:9092' >/etc/takhin/container.properties
+
+link /usr/local/bin/takhin
+link /usr/local/libexec/takhin/entrypoint
+
+# Compose files call these scripts and tools of the Apache, Confluent and Bitnami images by path.
+for script in /etc/kafka/docker/run /etc/confluent/docker/run /run.sh /entrypoint.sh \
+  /opt/bitnami/scripts/kafka/run.sh /opt/bitnami/scripts/kafka/entrypoint.sh; do
+  link "$script"
+done
+link /usr/bin/cub
+for tool in topics broker-api-versions cluster acls configs console-consumer console-producer \
+  consumer-groups metadata-quorum server-start storage; do
+  link "/usr/bin/kafka-$tool"
+  for directory in /usr/bin /opt/kafka/bin /opt/bitnami/kafka/bin; do
+    link "$directory/kafka-$tool.sh"
+  done
+done
