@@ -110,13 +110,17 @@ function configureListener(draft: Draft, listener: string, clients: readonly Use
   const requirePassword = (variable: string): never =>
     reject(variable, `must be set, because listener ${listener} uses SASL; there is no default`);
   const listenerMechanisms = draft.list(prefix + MECHANISMS);
-  for (const mechanism of listenerMechanisms.length > 0 ? listenerMechanisms : draft.list(MECHANISMS)) {
+  for (
+    const mechanism of listenerMechanisms.length > 0 ? listenerMechanisms : draft.list(MECHANISMS)
+  ) {
     const key = prefix + mechanism.toLowerCase() + JAAS_SUFFIX;
     if (!/^(?:PLAIN$|SCRAM-)/.test(mechanism) || draft.entries.has(key)) continue;
     if (mechanism === peerMechanism && peer === undefined && hasPeers(draft)) {
       requirePassword(peerVariable!);
     }
-    if (users.length === 0 && role !== "controller") requirePassword(CLIENT_PASSWORDS);
+    if (users.length === 0) {
+      requirePassword(role === "controller" ? peerVariable! : CLIENT_PASSWORDS);
+    }
     draft.set(key, jaasEntry(mechanism, peer, users), peer ? peerVariable : CLIENT_PASSWORDS);
   }
 }

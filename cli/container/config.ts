@@ -69,7 +69,9 @@ export function collectContainerConfig(
   applyBitnamiVariables(draft);
   replaceZookeeperAuthorizer(draft);
   applyLogLevel(draft);
-  if (files.exists(INIT_SCRIPTS)) warn(`${INIT_SCRIPTS}: ignored; run these scripts in another service`);
+  if (files.exists(INIT_SCRIPTS)) {
+    warn(`${INIT_SCRIPTS}: ignored; run these scripts in another service`);
+  }
   return resolveEntries([...draft.entries.values()], sources);
 }
 

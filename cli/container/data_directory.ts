@@ -1,4 +1,5 @@
 /** Chooses `log.dirs`, so that the data is stored in the volume that was mounted for it. */
+import { accessSync, constants, existsSync } from "node:fs";
 import { type Draft, reject } from "./draft.ts";
 import { CONTAINER_VARIABLE } from "./image.ts";
 
@@ -16,7 +17,30 @@ export const KAFKA_DATA_DIRECTORIES: Readonly<Record<string, readonly string[]>>
 };
 
 export function completeDataDirectory(draft: Draft): void {
-  if (draft.isOverridden(KEY)) return;
+  if (!draft.isOverridden(KEY)) chooseDirectory(draft);
+  for (const directory of draft.list(KEY)) {
+    const owner = ownerIfDenied(directory);
+    if (owner === null) continue;
+    draft.warn(
+      `${directory} is not writable by user ${Deno.uid()}; change its owner, or run the container ` +
+        `as its owner with user: "${owner}"`,
+    );
+  }
+}
+
+/** Kafka's images run as other users, so their volumes are not writable by default. */
+function ownerIfDenied(directory: string): number | null {
+  try {
+    accessSync(directory, constants.W_OK);
+    return null;
+  } catch (error) {
+    // The node creates a missing directory, and reports any other failure.
+    if ((error as { code?: string }).code !== "EACCES") return null;
+    return existsSync(directory) ? Deno.statSync(directory).uid : null;
+  }
+}
+
+function chooseDirectory(draft: Draft): void {
   const { files } = draft;
   const mounts = files.mountPoints();
   const mounted = Object.keys(KAFKA_DATA_DIRECTORIES).filter((directory) =>

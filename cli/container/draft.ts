@@ -1,5 +1,5 @@
 /** A node's configuration while the rules of Kafka's images complete it. */
-import { ConfigError, listOf } from "../../config/parse.ts";
+import { ConfigError } from "../../config/parse.ts";
 import { originText, type RawConfigEntry } from "../config/sources.ts";
 import { CONTAINER_VARIABLE, type Environment, type ImageFiles } from "./image.ts";
 
@@ -39,7 +39,7 @@ export class Draft {
   }
 
   list(key: string): string[] {
-    return listOf(this.get(key));
+    return splitList(this.get(key));
   }
 
   /** Returns the trimmed value, or an empty string if the variable is unset. */
@@ -113,6 +113,11 @@ export class Draft {
   get usesTls(): boolean {
     return [...this.protocols.values()].some((each) => each === "SSL" || each === "SASL_SSL");
   }
+}
+
+/** Splits a comma-separated value that may have spaces around its elements. */
+export function splitList(text: string): string[] {
+  return text.split(",").map((each) => each.trim()).filter((each) => each !== "");
 }
 
 /** Throws `ConfigError` for a variable, or for another source of a setting. */

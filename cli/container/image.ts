@@ -1,5 +1,6 @@
 /** The container image's switch, paths and files (ADR 31). */
 import { ConfigError } from "../../config/parse.ts";
+import { readProcFile } from "../../lib/os/proc_file.ts";
 
 export type Environment = Readonly<Record<string, string>>;
 
@@ -60,8 +61,7 @@ export class ImageFiles {
   }
 
   mountPoints(): ReadonlySet<string> {
-    const path = "/proc/self/mountinfo";
-    const lines = this.exists(path) ? this.read(path, CONTAINER_VARIABLE).split("\n") : [];
+    const lines = readProcFile(this.resolve("/proc/self/mountinfo"))?.split("\n") ?? [];
     return new Set(lines.map((line) => line.split(" ")[MOUNT_POINT_FIELD]));
   }
 }

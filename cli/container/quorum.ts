@@ -1,6 +1,5 @@
 /** Derives the metadata quorum from settings for ZooKeeper or for Kafka's storage formatter. */
-import { listOf } from "../../config/parse.ts";
-import { type Draft, reject } from "./draft.ts";
+import { type Draft, type Listener, reject, splitList } from "./draft.ts";
 
 const VOTERS = "controller.quorum.voters";
 const BOOTSTRAP = "controller.quorum.bootstrap.servers";
@@ -56,7 +55,7 @@ export function replaceZookeeperAuthorizer(draft: Draft): void {
 
 /** Entries have the form `ID@HOST:PORT:DIRECTORY_ID`. Takhin discovers directory IDs (ADR 8). */
 function applyInitialControllers(draft: Draft): void {
-  const voters = listOf(draft.variable(INITIAL_CONTROLLERS))
+  const voters = splitList(draft.variable(INITIAL_CONTROLLERS))
     .map((entry) => entry.replace(/(:\d+):[\w-]{22}$/, "$1"));
   const isListed = voters.some((voter) => voter.startsWith(`${draft.get("node.id")}@`));
   // Any other node finds the quorum through its bootstrap servers.
@@ -69,14 +68,17 @@ function applyInitialControllers(draft: Draft): void {
 function applyStandalone(draft: Draft): void {
   const servers = draft.list(BOOTSTRAP);
   if (!draft.isFromKafka(BOOTSTRAP) || servers.length !== 1 || !draft.hasRole("controller")) return;
+  const isController = ({ name }: Listener): boolean => draft.controllerListeners.includes(name);
+  const advertised = draft.listeners("advertised.listeners");
   const hosts = [
     "localhost",
     "127.0.0.1",
     draft.variable("HOSTNAME"),
-    ...draft.listeners("advertised.listeners").map(({ host }) => host),
+    // An advertised controller listener is authoritative, because nodes may share a host.
+    ...advertised.some(isController) ? [] : advertised.map(({ host }) => host),
   ];
   const isLocal = draft.listeners()
-    .filter(({ name }) => draft.controllerListeners.includes(name))
+    .filter(isController)
     .some(({ port }) => hosts.some((host) => servers[0] === `${host}:${port}`));
   if (!isLocal || draft.get("node.id") === "") return;
   draft.setDefault(VOTERS, `${draft.get("node.id")}@${servers[0]}`, draft.originOf(BOOTSTRAP));

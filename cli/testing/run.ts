@@ -10,6 +10,8 @@ export interface Run {
 }
 
 export interface RunOptions {
+  /** The entry point (default: that of the commands). */
+  readonly main?: (args: readonly string[]) => Promise<number>;
   /** Variables that `Deno.env.get` returns instead of the real ones. */
   readonly environment?: Readonly<Record<string, string>>;
   /** Whether standard output and standard error act as a terminal. */
@@ -66,7 +68,7 @@ export async function runWith(options: RunOptions, ...args: string[]): Promise<R
   const out = capture(Deno.stdout, options, options.onOutput ?? (() => {}));
   const err = capture(Deno.stderr, options, () => {});
   try {
-    const code = await main(args);
+    const code = await (options.main ?? main)(args);
     return { code, out: out.text(), err: err.text() };
   } finally {
     out.restore();

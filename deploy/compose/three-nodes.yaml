@@ -29,7 +29,7 @@ x-environment: &environment
   TAKHIN_HTTP_ADDRESS: 0.0.0.0:8080
   TAKHIN_HTTP_AUTH: required
   # The HOST listener advertises addresses that commands inside a container cannot reach.
-  TAKHIN_BOOTSTRAP_SERVERS: localhost:19092
+  TAKHIN_BOOTSTRAP_SERVERS: 127.0.0.1:19092
 
 # The Kafka listeners have no authentication, so their ports are published only to this machine.
 services:
