@@ -4,7 +4,7 @@ import { ArgumentError, type Arguments } from "../../../lib/text/args.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { type Command, ExitCode, InputError, keyValue, noArguments } from "../../command.ts";
-import { describeOverrides } from "../../commands/topic.ts";
+import { configOverridesOf, describeConfigs } from "../../commands/topic.ts";
 import { CONNECT_OPTIONS, withCluster } from "../../connection/connect.ts";
 import { printLine } from "../../format/output.ts";
 import { waitForBrokers } from "./wait.ts";
@@ -85,7 +85,9 @@ async function describe(cluster: ClusterClient, args: Arguments): Promise<void> 
     throw new InputError(`Topic '${args.text("topic")}' does not exist as expected`);
   }
   for (const { name, topicId, partitions } of topics) {
-    const configs = Object.entries(await describeOverrides(cluster, name!))
+    const result = await describeConfigs(cluster, name!);
+    requireNoError(result.errorCode, result.errorMessage);
+    const configs = Object.entries(configOverridesOf(result.configs))
       .map(([key, value]) => `${key}=${value}`);
     const sorted = partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex);
     printLine(
