@@ -3,7 +3,7 @@ import { chunks } from "../../../lib/collections/chunks.ts";
 import { ErrorCode, errorMessage, errorName, KafkaError } from "../../../protocol/errors.ts";
 import { ElectLeaders } from "../../../protocol/messages/43_elect_leaders.ts";
 import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
-import { type ClusterClient, requireNoError } from "../../cluster.ts";
+import { type ClusterClient, isRetriableError, requireNoError } from "../../cluster.ts";
 import { sumIfKnown } from "./disks.ts";
 import {
   listReassignments,
@@ -131,7 +131,12 @@ export async function startPlan(
   await writeOperationConfigs(cluster, configs);
   await submit(cluster, plan);
   // If the previous step was slow, the controller has already deleted the configs as leftovers.
-  await cluster.withRetries(() => writeOperationConfigs(cluster, configs));
+  await cluster.withRetries(() => writeOperationConfigs(cluster, configs)).catch((error) => {
+    if (!isRetriableError(error)) throw error;
+    const message =
+      `The reassignments have started, but their throttle is unconfirmed: ${error.message}`;
+    throw new KafkaError("REQUEST_TIMED_OUT", message);
+  });
   return true;
 }
 

@@ -21,6 +21,9 @@ import {
 const RATE_WINDOW_MS = 30_000;
 const SAMPLE_INTERVAL_MS = 1_000;
 
+/** A throttled broker can pause for a whole quota period, so a shorter pause is not a stall. */
+const STALL_MS_MIN = 12_000;
+
 interface Bytes {
   readonly bytesCopied: number | null;
   readonly bytesTotal: number | null;
@@ -106,7 +109,9 @@ interface Sample {
 }
 
 function speedOf(before: number | null, now: number | null, elapsedMs: number): Speed {
-  if (before === null || now === null) return { bytesPerSecond: null, etaMs: null };
+  if (before === null || now === null || (before <= now && elapsedMs < STALL_MS_MIN)) {
+    return { bytesPerSecond: null, etaMs: null };
+  }
   const bytesPerMs = Math.max(0, before - now) / elapsedMs;
   return {
     bytesPerSecond: Math.round(bytesPerMs * 1000),
@@ -117,6 +122,8 @@ function speedOf(before: number | null, now: number | null, elapsedMs: number): 
 /** Derives rates from successive reports. It retains one sample per second of the rate window. */
 export class ProgressMeter {
   private samples: Sample[] = [];
+  /** The highest total of an operation. It includes the growth of partitions that have completed. */
+  private peak = { key: "", bytes: 0 };
 
   async read(cluster: ClusterClient): Promise<ReassignmentReport> {
     const ongoing = await listReassignments(cluster);
@@ -142,6 +149,18 @@ export class ProgressMeter {
     return earlier.find(isKnown) ?? earlier[0];
   }
 
+  private totalBytes(
+    partitions: readonly PartitionProgress[],
+    operation: RecordedOperation | null,
+  ): number | null {
+    const ongoing = sumIfKnown(partitions.map(({ bytesTotal }) => bytesTotal));
+    if (operation === null || (ongoing === null && operation.bytes === null)) return ongoing;
+    const key = JSON.stringify(operation);
+    const earlier = this.peak.key === key ? this.peak.bytes : 0;
+    this.peak = { key, bytes: Math.max(earlier, ongoing ?? 0, operation.bytes ?? 0) };
+    return this.peak.bytes;
+  }
+
   measure(
     partitions: readonly PartitionProgress[],
     { operation, throttleBytesPerSecond }: OperationConfigs,
@@ -151,11 +170,7 @@ export class ProgressMeter {
     const earlier = this.addSample({ atMs, key: JSON.stringify(operation), left });
     const elapsedMs = atMs - (earlier?.atMs ?? atMs);
     const totalLeft = sumIfKnown([...left.values()]);
-    const ongoingBytes = sumIfKnown(partitions.map(({ bytesTotal }) => bytesTotal));
-    const plannedBytes = operation?.bytes ?? null;
-    const bytesTotal = ongoingBytes === null
-      ? plannedBytes
-      : Math.max(ongoingBytes, plannedBytes ?? 0);
+    const bytesTotal = this.totalBytes(partitions, operation);
     const waitingFor = ascending(partitions.flatMap((each) => each.waitingFor));
     const speed = speedOf(
       earlier === undefined ? null : sumIfKnown([...earlier.left.values()]),

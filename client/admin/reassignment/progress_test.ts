@@ -43,3 +43,15 @@ Deno.test("ProgressMeter: a stalled copy has no ETA, and an unknown size has no 
   assertEquals(summarize(meter, [moving(0, 300)], NO_OPERATION, 40_000), [300, 1000, 0, null]);
   assertEquals(summarize(meter, [moving(0, null)], NO_OPERATION, 42_000), [null, 1000, null, null]);
 });
+
+Deno.test("ProgressMeter: a short pause between throttled bursts is not reported as a rate of 0", () => {
+  const meter = new ProgressMeter();
+  meter.measure([moving(0, 300)], NO_OPERATION, 0);
+  assertEquals(summarize(meter, [moving(0, 300)], NO_OPERATION, 2000), [300, 1000, null, null]);
+});
+
+Deno.test("ProgressMeter: the total does not shrink when a partition that has grown completes", () => {
+  const meter = new ProgressMeter();
+  meter.measure([{ ...moving(0, 1400), bytesTotal: 1500 }, moving(1, 0)], recorded(2), 0);
+  assertEquals(summarize(meter, [moving(1, 0)], recorded(2), 1000), [1500, 2500, 100, 10_000]);
+});

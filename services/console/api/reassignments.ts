@@ -105,7 +105,8 @@ const progressFields = {
   bytesCopied: Count.nullable().meta({ description: "Null if a broker did not report a size" }),
   bytesTotal: Count.nullable().meta({ description: "Grows while producers write" }),
   bytesPerSecond: Count.nullable().meta({
-    description: "The recent copy rate; null until this node has been polled for a second",
+    description:
+      "The recent copy rate, net of new writes; null until repeated requests to this node have measured it",
   }),
   etaMs: Count.nullable().meta({ description: "Null if unknown, or if there is no progress" }),
 };

@@ -131,3 +131,19 @@ Deno.test("drain: canceling restores the replicas and removes the throttle", () 
     assertEquals([replicas.toSorted(), leader], [[1, 2], 1]);
     assertEquals(cluster.valuesOn(1, "t"), VALUES);
   }));
+
+Deno.test("rebalance: the throttle limits the total that a leader sends to two new replicas", () =>
+  ScriptedCluster.run(CONFIG, async (cluster) => {
+    await cluster.createTopic("t", [1]);
+    await cluster.produce("t", VALUES);
+    using client = cluster.client();
+    await startPlan(
+      client,
+      await readPlan(client, { kind: "rebalance", replicationFactor: 3 }),
+      THROTTLE,
+    );
+    const seconds = 8;
+    await cluster.sim.sleep(seconds * 1000);
+    const copied = (await new ProgressMeter().read(client)).summary!.bytesCopied!;
+    assert(copied > THROTTLE * seconds / 2 && copied < THROTTLE * seconds * 1.4, `${copied}`);
+  }));
