@@ -62,6 +62,7 @@ export function pollDelay(): Promise<void> {
 }
 
 export interface WaitOptions {
+  readonly meter?: ProgressMeter;
   /** Whether the wait is over (default: if no reassignment is left). */
   readonly isDone?: (report: ReassignmentReport) => boolean;
   /** Replaces the progress on standard error. */
@@ -81,7 +82,7 @@ export async function waitForReassignments(
   const interrupted = Promise.withResolvers<never>();
   using _ = onInterrupt(() => interrupted.reject(stopped("interrupted")));
   const { clock } = cluster;
-  const meter = new ProgressMeter();
+  const { meter = new ProgressMeter() } = options;
   let status = "";
   const progress = new Progress(() => status);
   let respondedMs = clock.monotonic();

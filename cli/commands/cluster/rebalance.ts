@@ -8,6 +8,7 @@ import {
   canRecord,
   clearFinishedOperation,
   electLeaders,
+  operationOf,
   startPlan,
 } from "../../../client/admin/reassignment/execute.ts";
 import {
@@ -22,6 +23,7 @@ import {
   type Goal,
   type Plan,
 } from "../../../client/admin/reassignment/plan.ts";
+import { ProgressMeter } from "../../../client/admin/reassignment/progress.ts";
 import { readPlan } from "../../../client/admin/reassignment/read_plan.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { Arguments } from "../../../lib/text/args.ts";
@@ -119,6 +121,7 @@ async function executePlan(
     ? " Then run this command again to raise min.insync.replicas."
     : "";
   await waitForReassignments(cluster, {
+    meter: new ProgressMeter(operationOf(plan, cluster.clock.now())),
     isDone: ({ partitions }) => !partitions.some((each) => labels.has(partitionLabel(each))),
     note: `When they are complete, ${afterward}.${minIsr}`,
   });

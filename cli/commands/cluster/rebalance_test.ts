@@ -33,6 +33,12 @@ Deno.test("cluster commands on a node without reassignments", async (t) => {
     assertStringIncludes((await takhin("cluster throttle")).out, "replication throttles: none");
   });
 
+  await t.step("cluster rebalance skips a cordoned broker", async () => {
+    assertEquals((await takhin("broker alter 1 --config cordoned.log.dirs=*")).code, 0);
+    const { err } = await takhin("cluster rebalance");
+    assertStringIncludes(err, "skipping brokers whose log directories are all cordoned: 1");
+  });
+
   await t.step("cluster drain fails if ACLs hide a topic on the broker", async () => {
     const [TOPIC, LITERAL, READ, ALLOW] = [2, 3, 3, 3];
     await (await node.connect()).request(CreateAcls, 3, {

@@ -14,9 +14,9 @@ import {
 import { NOTICES, type PartitionFailure, type PlanNotice } from "./notices.ts";
 import {
   NO_OPERATION,
-  type OperationConfigs,
   operationConfigsProblem,
   readOperationConfigs,
+  type RecordedOperation,
   writeOperationConfigs,
 } from "./operation_configs.ts";
 import { changesLeader, changesReplicas, type Plan } from "./plan.ts";
@@ -108,6 +108,13 @@ export async function canRecord(
   return problem === null;
 }
 
+export function operationOf(plan: Plan, startedAt: number): RecordedOperation | null {
+  const { goal, partitionsMoved: partitions, bytesToCopy: bytes } = plan;
+  if (goal.kind === "election") return null;
+  const broker = goal.kind === "drain" ? goal.broker : null;
+  return { kind: goal.kind, broker, startedAt, partitions, bytes };
+}
+
 /**
  * Starts the reassignments of a plan, and does not wait for them. Returns whether the operation was
  * recorded, in which case the controller elects the leaders and removes the throttle.
@@ -117,17 +124,12 @@ export async function startPlan(
   plan: Plan,
   throttleBytesPerSecond: number | null,
 ): Promise<boolean> {
-  const { goal, partitionsMoved: partitions, bytesToCopy: bytes } = plan;
-  if (goal.kind === "election") return false;
+  if (plan.goal.kind === "election") return false;
   if (!await canRecord(cluster, plan, throttleBytesPerSecond)) {
     await submit(cluster, plan);
     return false;
   }
-  const broker = goal.kind === "drain" ? goal.broker : null;
-  const configs: OperationConfigs = {
-    operation: { kind: goal.kind, broker, startedAt: cluster.clock.now(), partitions, bytes },
-    throttleBytesPerSecond,
-  };
+  const configs = { operation: operationOf(plan, cluster.clock.now()), throttleBytesPerSecond };
   await writeOperationConfigs(cluster, configs);
   await submit(cluster, plan);
   // If the previous step was slow, the controller has already deleted the configs as leftovers.

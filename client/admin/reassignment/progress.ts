@@ -125,6 +125,9 @@ export class ProgressMeter {
   /** The highest total of an operation. It includes the growth of partitions that have completed. */
   private peak = { key: "", bytes: 0 };
 
+  /** `planned` supplies the totals if the cluster has not recorded the operation. */
+  constructor(private readonly planned: RecordedOperation | null = null) {}
+
   async read(cluster: ClusterClient): Promise<ReassignmentReport> {
     const ongoing = await listReassignments(cluster);
     if (ongoing.length === 0) {
@@ -133,7 +136,8 @@ export class ProgressMeter {
     }
     const configs = await readOperationConfigs(cluster) ?? NO_OPERATION;
     const partitions = await readPartitionProgress(cluster, ongoing);
-    return this.measure(partitions, configs, cluster.clock.monotonic());
+    const operation = configs.operation ?? this.planned;
+    return this.measure(partitions, { ...configs, operation }, cluster.clock.monotonic());
   }
 
   /** Adds a sample. Returns the oldest one that it can be compared with. */
