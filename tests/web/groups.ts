@@ -71,7 +71,10 @@ export const GROUPS: Scenarios = {
     await page.goBack();
     await button(page, "Skip record…").click();
     await inDialog(page, async (dialog) => {
-      const consumer = kafkaJs(fixture.node.address, 10).consumer({ groupId: "crashing" });
+      const consumer = kafkaJs(fixture.node.address, 10).consumer({
+        groupId: "crashing",
+        maxWaitTimeInMs: 100,
+      });
       await consumer.connect();
       await consumer.subscribe({ topics: ["poison"] });
       await consumer.run({ autoCommit: false, eachMessage: () => Promise.resolve() });

@@ -45,7 +45,7 @@ export const SCHEMAS: Scenarios = {
       await expectText(dialog, "already registered as version 1");
       const schema = dialog.getByRole("textbox", { name: "Schema", exact: true });
       await schema.fill(withField(state));
-      await expectText(dialog, "The new field “state” has no default value");
+      await expectText(dialog, 'The new field "state" has no default value');
       assertEquals(await button(dialog, "Register").isDisabled(), true);
       await schema.fill(withField({ ...state, default: "open" }));
       await expectText(dialog, "The schema is compatible.");

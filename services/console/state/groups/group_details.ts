@@ -75,7 +75,8 @@ function groupProblems(
   return [{
     code: "noMembers",
     message: "The group has lag but no active members.",
-    remedy: "Start its consumers, or delete the group if it is no longer needed.",
+    remedy: "Start its consumers, or delete the group if it is no longer needed. If a " +
+      "consumer crashes on a record, skip that record.",
     values: { state },
   }];
 }

@@ -121,7 +121,8 @@ const CHINESE: Readonly<Record<string, Translation>> = {
   }),
   noMembers: () => ({
     message: "消费组有积压，但没有活跃成员。",
-    remedy: "请启动消费者；如不再需要，可删除该消费组。",
+    remedy:
+      "请启动消费者；如不再需要，可删除该消费组。如果消费者总在某条消息上崩溃，可以跳过该消息。",
   }),
   topologyNotReady: () => ({
     message: "拓扑中有主题不存在或分区数不正确，因此未分配任何任务。",

@@ -66,12 +66,19 @@ const useText = texts({
 
 type Text = ReturnType<typeof useText>;
 
+/** Shortens `#/properties/a/required/b` to `"a.b"`, and a Protobuf field `#/Order/2` to `"Order #2"`. */
+function nameOf(location: string): string {
+  if (!location.startsWith("#/")) return `"${location}"`;
+  const name = location.replaceAll(/\/(?:properties|required)\/([^/]+)/g, "/$1").slice(2);
+  return `"${name.replace(/\/(\d+)$/, " #$1").replaceAll("/", ".")}"`;
+}
+
 /** Returns null for the rarer kinds, which the registry's own description explains. */
 function explanationOf({ kind, reader, location }: Incompatibility, text: Text): string | null {
   if (kind === "SCHEMA_TYPE_CHANGED") return text.schemaType;
   if (kind === "NAME_MISMATCH") return reader === "new" ? text.renamed : null;
   if (/^#?\/?$/.test(location)) return null;
-  const name = `“${location.replace(/^#\/(properties\/)?/, "").replaceAll("/properties/", ".")}”`;
+  const name = nameOf(location);
   const isBackward = reader === "new";
   switch (kind) {
     case "READER_FIELD_MISSING_DEFAULT_VALUE":
