@@ -1,4 +1,5 @@
 /** Converts the text of a key, a value or a header to its bytes. All functions throw `RecordProblem`. */
+import { encodeNumber, isNumberType } from "../../../lib/text/binary_numbers.ts";
 import { JsonSource, JsonSyntaxError } from "../../../lib/text/json_source.ts";
 import { OriginalError, parseOriginal, type ReadableContent } from "../original.ts";
 import { excerpt, RecordProblem } from "./context.ts";
@@ -145,6 +146,13 @@ export function decodeContent(content: EncodedContent, subject: string): Decoded
       return schemaId === undefined ? bytes : { bytes, source: schemaContent(content, schemaId) };
     }
   }
+  if (isNumberType(encoding)) {
+    const bytes = encodeNumber(data, encoding);
+    if (bytes !== null) return bytes;
+    throw new RecordProblem(
+      `${subject} ${excerpt(data)} is not a valid ${encoding}. Use a decimal number in its range.`,
+    );
+  }
   switch (encoding) {
     case "text":
       return textBytes(data, subject);
@@ -168,7 +176,7 @@ export function decodeContent(content: EncodedContent, subject: string): Decoded
     default:
       throw new RecordProblem(
         `${subject} has the unknown encoding ${excerpt(content.encoding)}. ` +
-          "Use text, json, hex, base64 or schema.",
+          "Use text, json, hex, base64, schema or a number type such as int64.",
       );
   }
 }

@@ -25,7 +25,8 @@ export const Encoding = z.enum(ENCODINGS).meta({
   id: "Encoding",
   description:
     "`json`: text that is valid JSON. `schema`: JSON decoded with the schema that the record " +
-    "references",
+    "references. `int16` to `float64`: a big-endian number; data of another size is returned " +
+    "in its detected encoding",
 });
 export type Encoding = z.infer<typeof Encoding>;
 
@@ -103,11 +104,14 @@ export const Record = z.object({
 }).meta({ id: "Record" });
 export type Record = z.infer<typeof Record>;
 
+export const INVALID_TIME =
+  "Use Unix time in milliseconds, or ISO 8601 with a time zone, such as 2026-01-01T00:00:00Z";
+
 /** A timestamp in a query parameter. */
 const QueryTime = z.union([
   z.string().regex(/^\d{1,15}$/, { error: "Expected Unix time in milliseconds" }).transform(Number),
   z.iso.datetime({ offset: true }).transform((text) => Date.parse(text)),
-]).meta({ example: "2026-01-01T00:00:00Z" });
+], { error: INVALID_TIME }).meta({ example: "2026-01-01T00:00:00Z" });
 
 const formats = {
   keyAs: Encoding.optional().meta({ description: "Encoding of keys (default: detected)" }),
@@ -138,8 +142,8 @@ export const RecordsQuery = z.strictObject({
   ...formats,
   isolation: z.enum(["committed", "uncommitted"]).optional().meta({
     description:
-      "`committed` omits open and aborted transactions and transaction markers (default: " +
-      "`uncommitted`)",
+      "`committed` ends at the last stable offset, and omits aborted records and transaction " +
+      "markers (default: `uncommitted`)",
   }),
 });
 
@@ -293,3 +297,10 @@ export const SchemaMessages = z.object({
   messages: z.array(z.string()).meta({ description: "Full names; empty unless it is Protobuf" }),
 }).meta({ id: "SchemaMessages" });
 export type SchemaMessages = z.infer<typeof SchemaMessages>;
+
+export const SchemaExample = z.object({
+  data: z.string().meta({
+    description: "JSON for `data` of a new record. It may violate constraints such as patterns",
+  }),
+}).meta({ id: "SchemaExample" });
+export type SchemaExample = z.infer<typeof SchemaExample>;

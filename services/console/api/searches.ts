@@ -1,16 +1,21 @@
 /** Schemas for topic searches and exports: `/topics/{topic}/searches`, `/searches/{id}`. */
 import { z } from "zod";
-import { Count, PartitionIndex, QueryFlag, queryInteger, Timestamp } from "./common.ts";
-import { Encoding, Record, Unreadable } from "./records.ts";
+import { Count, Offset, PartitionIndex, QueryFlag, queryInteger, Timestamp } from "./common.ts";
+import { Encoding, INVALID_TIME, Record, Unreadable } from "./records.ts";
 
 /** The default number of matches after which a search pauses. */
 export const MATCHES_LIMIT = 500;
 export const MATCHES_LIMIT_MAX = 10_000;
 
+/** The maximum number of individually selected records. */
+export const SELECTED_RECORDS_MAX = 1_000;
+
 export const Time = z.union([
   Timestamp,
   z.iso.datetime({ offset: true }).transform((text) => Date.parse(text)),
-]).meta({ description: "ISO 8601 with a time zone, or Unix time in milliseconds" });
+], { error: INVALID_TIME }).meta({
+  description: "ISO 8601 with a time zone, or Unix time in milliseconds",
+});
 
 /** A record matches if it meets all conditions. Masked data never matches. */
 export const RecordFilter = z.strictObject({
@@ -18,23 +23,31 @@ export const RecordFilter = z.strictObject({
     description: "Match records whose key, value or headers contain this string",
     example: "c-17",
   }),
+  terms: z.array(z.string().min(1).max(1_000)).max(20).optional().meta({
+    description: "Like `text`, for several strings that must all occur",
+  }),
   ignoreCase: z.boolean().optional().meta({
-    description: "Match case-insensitively",
+    description: "Match `text` and `terms` case-insensitively",
+  }),
+  patterns: z.array(z.string().min(1).max(1_000)).max(5).optional().meta({
+    description: "RE2 regular expressions. Each must match within the key, the value or a header",
+    example: ["c-1[0-9]+"],
   }),
   key: z.string().max(10_000).optional().meta({
     description: "Match records with exactly this key, as displayed",
   }),
   fields: z.array(z.string().min(1).max(1_000)).max(20).optional().meta({
     description:
-      "Conditions on fields of JSON values, with ==, !=, <, <=, >, >=, contains or exists. " +
-      "Numbers are compared exactly",
+      "Conditions on fields of JSON values, with ==, !=, <, <=, >, >=, contains, matches or " +
+      "exists. Numbers are compared exactly",
     example: ["$.customer.id == 9007199254740993", '$.state contains "paid"'],
   }),
   headers: z.array(z.strictObject({
     name: z.string().max(1_000),
     value: z.string().max(10_000).optional(),
   })).max(20).optional().meta({
-    description: "Match records that have these headers, and these values if specified",
+    description: "Match records that have these headers, and these values if specified. A " +
+      "binary value is specified in hex, or as an integer if it has 2, 4 or 8 bytes",
   }),
   tombstones: z.boolean().optional().meta({
     description: "true: match only tombstones; false: exclude tombstones",
@@ -46,12 +59,25 @@ export const RecordFilter = z.strictObject({
 }).meta({ id: "RecordFilter" });
 export type RecordFilter = z.infer<typeof RecordFilter>;
 
-export const SearchRequest = RecordFilter.extend({
+/** The part of a topic to read. A record must be within all bounds. */
+export const RecordRange = z.strictObject({
   partitions: z.array(PartitionIndex).min(1).max(10_000).optional().meta({
     description: "Partitions to search (default: all)",
   }),
   from: Time.optional().meta({ description: "Match records at or after this time" }),
   to: Time.optional().meta({ description: "Match records before this time" }),
+  offset: Offset.optional().meta({
+    description: "Match records at or after this offset, in each partition",
+  }),
+  records: z.array(z.strictObject({ partition: PartitionIndex, offset: Offset })).min(1)
+    .max(SELECTED_RECORDS_MAX).optional().meta({
+      description: "Match only these records. Records that no longer exist are omitted",
+    }),
+}).meta({ id: "RecordRange" });
+export type RecordRange = z.infer<typeof RecordRange>;
+
+export const SearchRequest = RecordFilter.extend({
+  ...RecordRange.shape,
   order: z.enum(["newest", "oldest", "offset"]).optional().meta({
     description: "Result order; `offset` scans one partition at a time (default: `newest`)",
   }),

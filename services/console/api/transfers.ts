@@ -12,7 +12,8 @@ import {
   queryList,
   TopicName,
 } from "./common.ts";
-import { RecordFilter } from "./searches.ts";
+import { Encoding } from "./records.ts";
+import { RecordFilter, RecordRange } from "./searches.ts";
 
 /** The client chooses it, so that it can poll the import while the upload is in progress. */
 export const ImportId = z.string().regex(/^[\w-]{1,64}$/, {
@@ -194,6 +195,11 @@ export const ResendRequest = z.strictObject({
   filter: RecordFilter.optional().meta({
     description: "Replay only records that match this filter",
   }),
+  range: RecordRange.optional().meta({
+    description: "Replay only records in these partitions, times or offsets",
+  }),
+  keyAs: Encoding.optional().meta({ description: "Encoding in which `filter` reads keys" }),
+  valueAs: Encoding.optional().meta({ description: "Encoding in which `filter` reads values" }),
   from: Offsets.optional().meta({
     description: "To resume: `next.from` of the previous response",
   }),

@@ -34,11 +34,9 @@ export class RecordsChannel implements Channel {
   ) {
     const { serviceHost, caller } = context;
     const { filter = {}, keyAs, valueAs } = request;
-    this.matcher = new Matcher(filter, topicMasks(serviceHost, caller, topic));
-    this.view = createRecordView(serviceHost, caller, topic, {
-      keyFormat: keyAs,
-      valueFormat: valueAs,
-    });
+    const formats = { keyFormat: keyAs, valueFormat: valueAs };
+    this.matcher = new Matcher(filter, topicMasks(serviceHost, caller, topic), formats);
+    this.view = createRecordView(serviceHost, caller, topic, formats);
     this.yielder = new EventLoopYielder(serviceHost);
     this.client = createMaskingClient(serviceHost, caller);
   }

@@ -1,6 +1,13 @@
 /** Renders record bytes as text, in a detected or requested encoding. */
 import { formatOriginal } from "../../../client/record_files/original.ts";
 import { utf8Text } from "../../../client/record_files/write_compact.ts";
+import { bytesEqual } from "../../../lib/bytes.ts";
+import {
+  decodeNumber,
+  encodeNumber,
+  isNumberType,
+  type NumberType,
+} from "../../../lib/text/binary_numbers.ts";
 import type { JsonShape } from "../../registry/schemas/json_shape.ts";
 import type { MaskedText } from "./json_masker.ts";
 import { isJsonContainer, isValidJson } from "./json_text.ts";
@@ -99,11 +106,37 @@ function toSchemaJson(decoded: Decoded | null): SchemaJson | null {
   return message === undefined ? { id, type, subject } : { id, type, subject, message };
 }
 
+/** Returns null if the bytes do not have the size of the type. */
+function numberContent(
+  bytes: Uint8Array,
+  encoding: NumberType,
+  { withOriginal }: ContentOptions,
+): ContentJson | null {
+  const data = decodeNumber(bytes, encoding);
+  if (data === null) return null;
+  const content = {
+    encoding,
+    data,
+    truncated: false,
+    size: bytes.length,
+    masked: false,
+    schema: null,
+  };
+  // Many bit patterns are NaN.
+  const needsOriginal = withOriginal && !bytesEqual(encodeNumber(data, encoding)!, bytes);
+  return needsOriginal ? addOriginal(content, bytes) : content;
+}
+
 function plainContent(
   bytes: Uint8Array,
   decoded: Decoded | null,
-  { format, bytesMax, masks, withOriginal }: ContentOptions,
+  options: ContentOptions,
 ): ContentJson {
+  const { format, bytesMax, masks, withOriginal } = options;
+  if (isNumberType(format)) {
+    return numberContent(bytes, format, options) ??
+      plainContent(bytes, decoded, { ...options, format: "auto" });
+  }
   const size = bytes.length;
   const isAuto = format === "auto" || format === "schema";
   if (decoded !== null && isAuto) {

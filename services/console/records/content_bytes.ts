@@ -1,4 +1,5 @@
 /** Converts the text of a produce request to bytes, for the encodings that need no schema. */
+import { encodeNumber } from "../../../lib/text/binary_numbers.ts";
 import type { Encoding } from "../api/records.ts";
 
 /** The text is not valid in its encoding. */
@@ -34,6 +35,11 @@ export function contentBytes(data: string, encoding: Exclude<Encoding, "schema">
       return Uint8Array.fromHex(data);
     case "base64":
       return fromBase64(data);
+    default: {
+      const bytes = encodeNumber(data, encoding);
+      if (bytes !== null) return bytes;
+      throw new ContentError(`Invalid ${encoding}: expected a decimal number in its range`);
+    }
   }
 }
 

@@ -48,6 +48,8 @@ export interface ReplayOptions {
   readonly masks: Masks;
   /** Selects the dead letters to replay. */
   readonly matches: (record: StoredRecord) => boolean | Promise<boolean>;
+  /** Returns the first offset at or after `offset` that may be replayed (default: `offset`). */
+  readonly skipTo?: (partition: number, offset: number) => number;
   /**
    * Stops a partition at a record that a later attempt may be able to replay, so that `position`
    * does not pass it (default: skip the record).
@@ -147,6 +149,7 @@ export class DeadLetterReplay {
   /** Replays one partition until its end offset or the request's limits are reached. */
   private async resend(partition: number, from: Offsets, until: Offsets): Promise<void> {
     const { client, topic, matches, stopsIfBlocked, yielder } = this.options;
+    const { skipTo = (_, offset) => offset } = this.options;
     const end = until.get(partition) ?? 0;
     const block = (offset: number) => {
       this.blockedPartitions.push(partition);
@@ -178,13 +181,14 @@ export class DeadLetterReplay {
         for (const record of batch.records) {
           if (record.offset >= end) break;
           if (this.isFull) return void from.set(partition, record.offset);
-          const isSent = record.transaction !== "aborted" && await matches(record);
+          const isSent = record.transaction !== "aborted" &&
+            skipTo(partition, record.offset) === record.offset && await matches(record);
           if (isSent && await this.send(partition, record) === "blocked" && stopsIfBlocked) {
             return block(record.offset);
           }
           await yielder.yieldIfDue();
         }
-        offset = Math.min(end, batch.nextOffset);
+        offset = Math.min(end, skipTo(partition, batch.nextOffset));
         from.set(partition, offset);
         if (offset >= end || this.isFull) break;
       }

@@ -19,6 +19,7 @@ import {
   type RequiredSchema,
   schemaReader,
 } from "./portable_schemas.ts";
+import { nextSelected, type Selection } from "./selection.ts";
 
 /** What to search for and how to render the matches. */
 export interface SearchSpec {
@@ -27,6 +28,7 @@ export interface SearchSpec {
   /** Unix time in milliseconds; `toTime` is exclusive. */
   readonly fromTime: number;
   readonly toTime: number;
+  readonly selection?: Selection;
   readonly masks: readonly Mask[];
   readonly keyFormat: Format;
   readonly valueFormat: Format;
@@ -118,8 +120,13 @@ function batchFilterOf({ fromTime, toTime }: SearchSpec, matcher: Matcher): Batc
   };
 }
 
-function isInTimeRange({ timestamp }: StoredRecord, { fromTime, toTime }: SearchSpec): boolean {
-  return timestamp >= fromTime && timestamp < toTime;
+function isInRange(
+  partition: number,
+  { timestamp, offset }: StoredRecord,
+  { fromTime, toTime, selection }: SearchSpec,
+): boolean {
+  return timestamp >= fromTime && timestamp < toTime &&
+    nextSelected(selection, partition, offset) === offset;
 }
 
 export async function searchChunk(chunk: Chunk): Promise<ChunkResult> {
@@ -127,7 +134,7 @@ export async function searchChunk(chunk: Chunk): Promise<ChunkResult> {
   const { spec, partition, fetched, from, to, keep } = chunk;
   const { topic, filter } = spec;
   const masks = new Masks(spec.masks, topic);
-  const matcher = new Matcher(filter, masks);
+  const matcher = new Matcher(filter, masks, spec);
   const isExport = spec.export !== undefined;
   const writer = EXPORT_WRITERS[spec.export?.format ?? "jsonl"];
   const view = new RecordView({
@@ -172,7 +179,7 @@ export async function searchChunk(chunk: Chunk): Promise<ChunkResult> {
     }
     for (const record of batch.records) {
       if (record.offset >= to) break;
-      if (!isInTimeRange(record, spec)) continue;
+      if (!isInRange(partition, record, spec)) continue;
       const isCommitted = record.transaction === null || record.transaction === "committed";
       if (filter.isolation === "committed" && !isCommitted) continue;
       const decoded = view.decode(record);

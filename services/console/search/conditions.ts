@@ -8,8 +8,12 @@ import {
   readPath,
   visitPath,
 } from "../../../lib/text/json_path.ts";
+import { compilePattern, type Pattern, PatternError } from "../../../lib/text/re2.ts";
 
-const OPERATORS = ["==", "!=", "<=", ">=", "<", ">", "contains", "exists"] as const;
+/** Matching time grows with the size of a pattern, and a filter runs on every record. */
+const PATTERN_INSTRUCTIONS_MAX = 500;
+
+const OPERATORS = ["==", "!=", "<=", ">=", "<", ">", "contains", "matches", "exists"] as const;
 type Operator = typeof OPERATORS[number];
 
 export interface Condition {
@@ -17,11 +21,23 @@ export interface Condition {
   readonly operator: Operator;
   /** The value as returned by `parseExactJson`. */
   readonly operand: unknown;
+  /** Set for the operator `matches`. */
+  readonly pattern?: Pattern;
 }
 
 /** The text is not a valid condition. */
 export class ConditionError extends Error {
   override name = "ConditionError";
+}
+
+/** Throws `ConditionError`. */
+export function parsePattern(source: string): Pattern {
+  try {
+    return compilePattern(source, PATTERN_INSTRUCTIONS_MAX);
+  } catch (error) {
+    if (!(error instanceof PatternError)) throw error;
+    throw new ConditionError(`Invalid regular expression ${source} (RE2 syntax): ${error.message}`);
+  }
 }
 
 function parseOperand(text: string): unknown {
@@ -30,8 +46,10 @@ function parseOperand(text: string): unknown {
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     // A single word needs no quotes.
-    if (/^[\w.:+-]+$/.test(text)) return text;
-    throw new ConditionError(`Invalid value ${text}: put string values in double quotes`);
+    if (/^[^\s"'=<>][^\s"]*$/.test(text) && !/&&|\|\|/.test(text)) return text;
+    const quoted = /^'((?:[^'\\]|\\.)*)'$/.exec(text);
+    if (quoted !== null) return quoted[1].replaceAll("\\'", "'");
+    throw new ConditionError(`Invalid value ${text}: put string values in quotes`);
   }
 }
 
@@ -61,7 +79,10 @@ export function parseCondition(text: string): Condition {
     return { path, operator, operand: null };
   }
   if (operand === "") throw new ConditionError(`Missing value to compare with in "${text}"`);
-  return { path, operator, operand: parseOperand(operand) };
+  const value = parseOperand(operand);
+  if (operator !== "matches") return { path, operator, operand: value };
+  const pattern = parsePattern(typeof value === "string" ? value : operand);
+  return { path, operator, operand: value, pattern };
 }
 
 /** Returns the text of a JSON number, or null for any other value. */
@@ -84,9 +105,15 @@ function contains(value: unknown, operand: unknown): boolean {
   return typeof text === "string" && text.includes(numberText(operand) ?? String(operand));
 }
 
-function matchesValue(value: unknown, { operator, operand }: Condition): boolean {
+function matchesValue(value: unknown, { operator, operand, pattern }: Condition): boolean {
   if (operator === "exists") return true;
   if (operator === "contains") return contains(value, operand);
+  if (operator === "matches") {
+    return [value].flat().some((each) => {
+      const text = numberText(each) ?? each;
+      return typeof text === "string" && pattern!.test(text);
+    });
+  }
   const order = compare(value, operand);
   switch (operator) {
     case "==":

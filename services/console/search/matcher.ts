@@ -1,12 +1,14 @@
 /** Matches records against a filter. Only data that the caller may see can match. */
+import { decodeNumber, isNumberType, readInteger } from "../../../lib/text/binary_numbers.ts";
+import type { Pattern } from "../../../lib/text/re2.ts";
 import type { RecordFilter } from "../api/searches.ts";
-import { type Decoded, decodeText } from "../records/content.ts";
+import { type Decoded, decodeText, type Format } from "../records/content.ts";
 import { tryParseJson } from "../records/json_text.ts";
 import type { Masks } from "../records/masks.ts";
 import type { ContentJson } from "../records/record_json.ts";
 import { type DecodedRecord, headerJson, partJson } from "../records/record_view.ts";
 import { ByteSearch } from "./byte_search.ts";
-import { type Condition, matchesCondition, parseCondition } from "./conditions.ts";
+import { type Condition, matchesCondition, parseCondition, parsePattern } from "./conditions.ts";
 
 /** Control records never match a filter. */
 export type Filter = Omit<RecordFilter, "isolation">;
@@ -24,21 +26,65 @@ function keyCandidates(text: string): readonly Uint8Array[] {
   return [encoder.encode(text), ...(isHex ? [Uint8Array.fromHex(text)] : [])];
 }
 
+/** The formats in which keys and values are displayed. A number is matched by its decimal text. */
+export interface Formats {
+  readonly keyFormat?: Format;
+  readonly valueFormat?: Format;
+}
+
+/** A key, a value, or a header's name or value. */
+interface Part {
+  readonly bytes: Uint8Array;
+  /** The displayed text, if it was decoded with a schema or as a number. */
+  readonly text: string | null;
+}
+
+function partOf(bytes: Uint8Array | null, decoded: Decoded | null, format?: Format): Part | null {
+  if (bytes === null) return null;
+  const number = isNumberType(format) ? decodeNumber(bytes, format) : null;
+  return { bytes, text: number ?? decoded?.json ?? null };
+}
+
+function textOf({ bytes, text }: Part): string {
+  return text ?? lenientDecoder.decode(bytes);
+}
+
+function isHeaderValue(value: Uint8Array, expected: string): boolean {
+  if (bomPreservingDecoder.decode(value) === expected) return true;
+  const isHex = value.length * 2 === expected.length && value.toHex() === expected.toLowerCase();
+  return (isHex || readInteger(value)?.text === expected) && decodeText(value) === null;
+}
+
+interface Term {
+  /** In lowercase if the filter ignores case. */
+  readonly text: string;
+  readonly bytes: ByteSearch;
+}
+
 export class Matcher {
-  private readonly text: ByteSearch | null;
+  private readonly terms: readonly Term[];
+  private readonly patterns: readonly Pattern[];
   private readonly keys: readonly ByteSearch[] | null;
   private readonly conditions: readonly Condition[];
   /** Whether the filter ignores keys, values and headers. */
   private readonly matchesAll: boolean;
 
   /** Throws `ConditionError`. */
-  constructor(private readonly filter: Filter, private readonly masks: Masks) {
-    const { text, key, fields = [] } = filter;
-    this.text = text === undefined ? null : new ByteSearch(encoder.encode(text));
+  constructor(
+    private readonly filter: Filter,
+    private readonly masks: Masks,
+    private readonly formats: Formats = {},
+  ) {
+    const { text, terms = [], patterns = [], key, fields = [], headers = [], ignoreCase } = filter;
+    this.terms = (text === undefined ? terms : [text, ...terms]).map((each) => ({
+      text: ignoreCase ? each.toLowerCase() : each,
+      bytes: new ByteSearch(encoder.encode(each)),
+    }));
+    this.patterns = patterns.map(parsePattern);
     this.keys = key === undefined ? null : keyCandidates(key).map((each) => new ByteSearch(each));
     this.conditions = fields.map(parseCondition);
-    this.matchesAll = text === undefined && key === undefined && fields.length === 0 &&
-      (filter.headers ?? []).length === 0;
+    this.matchesAll = key === undefined &&
+      [this.terms, patterns, fields, headers].every(({ length }) => length === 0);
   }
 
   /**
@@ -47,7 +93,10 @@ export class Matcher {
    */
   mayMatch(data: Uint8Array): boolean {
     if (!this.masks.isEmpty || data.length === 0) return true;
-    if (this.text !== null && !this.filter.ignoreCase && !this.text.occursIn(data)) return false;
+    if (isNumberType(this.formats.keyFormat) || isNumberType(this.formats.valueFormat)) return true;
+    if (!this.filter.ignoreCase && !this.terms.every(({ bytes }) => bytes.occursIn(data))) {
+      return false;
+    }
     return this.keys === null || this.keys.some((key) => key.occursIn(data));
   }
 
@@ -58,15 +107,21 @@ export class Matcher {
     if (tombstones !== undefined && tombstones !== (record.value === null)) return false;
     if (this.matchesAll) return true;
     const visible = visiblePart(decoded, this.masks.forRecord(record));
-    return this.hasKey(visible.record.key, visible.key) &&
-      this.hasHeaders(visible.record.headers) &&
-      this.hasFields(visible.record.value, visible.value) && this.hasText(visible);
+    const { headers } = visible.record;
+    const key = partOf(visible.record.key, visible.key, this.formats.keyFormat);
+    const value = partOf(visible.record.value, visible.value, this.formats.valueFormat);
+    if (!this.hasKey(key) || !this.hasHeaders(headers) || !this.hasFields(value)) return false;
+    const occurs = (test: (part: Part) => boolean) =>
+      (key !== null && test(key)) || (value !== null && test(value)) ||
+      headers.some((header) => header.some((bytes) => bytes && test({ bytes, text: null })));
+    return this.terms.every((term) => occurs((part) => this.containsTerm(part, term))) &&
+      this.patterns.every((pattern) => occurs((part) => pattern.test(textOf(part))));
   }
 
-  private hasKey(bytes: Uint8Array | null, decoded: Decoded | null): boolean {
+  private hasKey(part: Part | null): boolean {
     if (this.keys === null) return true;
-    if (bytes === null) return false;
-    return decoded?.json === this.filter.key || this.keys.some((key) => key.equals(bytes));
+    if (part === null) return false;
+    return part.text === this.filter.key || this.keys.some((key) => key.equals(part.bytes));
   }
 
   private hasHeaders(headers: DecodedRecord["record"]["headers"]): boolean {
@@ -74,38 +129,23 @@ export class Matcher {
       headers.some(([name, value]) => {
         if (bomPreservingDecoder.decode(name) !== expected.name) return false;
         if (expected.value === undefined) return true;
-        return value !== null && bomPreservingDecoder.decode(value) === expected.value;
+        return value !== null && isHeaderValue(value, expected.value);
       })
     );
   }
 
-  private hasFields(bytes: Uint8Array | null, decoded: Decoded | null): boolean {
+  private hasFields(value: Part | null): boolean {
     if (this.conditions.length === 0) return true;
-    if (bytes === null) return false;
-    const text = decoded?.json ?? decodeText(bytes);
+    if (value === null) return false;
+    const text = value.text ?? decodeText(value.bytes);
     const json = text === null ? undefined : tryParseJson(text);
     return json !== undefined &&
       this.conditions.every((condition) => matchesCondition(condition, json));
   }
 
-  private hasText({ record, key, value }: DecodedRecord): boolean {
-    if (this.text === null) return true;
-    return this.containsText(record.key, key) || this.containsText(record.value, value) ||
-      record.headers.some(([name, value]) =>
-        this.containsText(name, null) || this.containsText(value, null)
-      );
-  }
-
-  private containsText(bytes: Uint8Array | null, decoded: Decoded | null): boolean {
-    if (bytes === null) return false;
-    const { text = "", ignoreCase = false } = this.filter;
-    const decodedJson = decoded?.json;
-    if (ignoreCase) {
-      return (decodedJson ?? lenientDecoder.decode(bytes)).toLowerCase().includes(
-        text.toLowerCase(),
-      );
-    }
-    return decodedJson === undefined ? this.text!.occursIn(bytes) : decodedJson.includes(text);
+  private containsTerm(part: Part, { text, bytes }: Term): boolean {
+    if (this.filter.ignoreCase) return textOf(part).toLowerCase().includes(text);
+    return part.text === null ? bytes.occursIn(part.bytes) : part.text.includes(text);
   }
 }
 

@@ -5,7 +5,7 @@ import { buildBatch } from "../../../protocol/records/builder.ts";
 import { Masks } from "../records/masks.ts";
 import type { StoredRecord } from "../records/stored_records.ts";
 import { ConditionError, parseCondition } from "./conditions.ts";
-import { type Filter, Matcher } from "./matcher.ts";
+import { type Filter, type Formats, Matcher } from "./matcher.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 const batch = new BatchView(buildBatch([{ timestamp: 1 }]));
@@ -44,6 +44,11 @@ Deno.test("Matcher: field conditions compare numbers exactly and strings by char
     ["$.tags", true],
     ["$.gone != 1", true],
     ["$.state != paid", false],
+    ["$.state == 'paid'", true],
+    ["$.state != 张三", true],
+    ["$.state matches ^p.*d$", true],
+    ["$.state matches '^ai'", false],
+    ["$.tags matches ^7$", true],
   ];
   for (const [condition, expected] of cases) {
     assertEquals([condition, matches({ fields: [condition] }, order)], [condition, expected]);
@@ -52,7 +57,18 @@ Deno.test("Matcher: field conditions compare numbers exactly and strings by char
 });
 
 Deno.test("parseCondition: rejects invalid conditions", () => {
-  for (const text of ["id == 3", "$.a ~ 3", "$.a ==", "$.a == two words", "$.a exists 3"]) {
+  for (
+    const text of [
+      "id == 3",
+      "$.a ~ 3",
+      "$.a ==",
+      "$.a == two words",
+      "$.a exists 3",
+      "$.a === 3",
+      "$.a matches (",
+      "$.a matches a{999}",
+    ]
+  ) {
     assertThrows(() => parseCondition(text), ConditionError);
   }
 });
@@ -100,4 +116,35 @@ Deno.test("Matcher: masked data never matches", () => {
   assertEquals(matches({ fields: ['$.email == "a@b.c"'] }, masked, "email"), false);
   assertEquals(matches({ headers: [{ name: "email", value: "a@b.c" }] }, masked, "email"), false);
   assertEquals(matches({ fields: ["$.id == 1"] }, masked, "email"), true);
+});
+
+Deno.test("Matcher: terms, patterns and header readings cannot test a masked value", () => {
+  const pin = Uint8Array.of(0, 0, 0, 7);
+  const secret = record('{"id":1,"email":"a@b.c"}', { headers: [[encode("email"), pin]] });
+  const filters: Filter[] = [
+    { terms: ["id", "a@"] },
+    { patterns: ['"email":"a'] },
+    { patterns: ['"email":".{5}"'] },
+    { fields: ["$.email matches ^a"] },
+    { headers: [{ name: "email", value: "7" }] },
+    { headers: [{ name: "email", value: "00000007" }] },
+  ];
+  for (const filter of filters) {
+    const results = [matches(filter, secret), matches(filter, secret, "email")];
+    assertEquals([filter, results], [filter, [true, false]]);
+  }
+});
+
+Deno.test("Matcher: a number format matches the displayed number, unless it is masked", () => {
+  const numbered = record("x", { key: Uint8Array.of(0, 0, 1, 0) });
+  const test = (filter: Filter, formats: Formats, ...masks: string[]) => {
+    const matcher = new Matcher(filter, new Masks(masks.map(parseMask), "orders"), formats);
+    return matcher.mayMatch(numbered.key!) &&
+      matcher.matches({ record: numbered, key: null, value: null });
+  };
+  for (const filter of [{ key: "256" }, { text: "25" }, { patterns: ["^256$"] }]) {
+    assertEquals(test(filter, { keyFormat: "int32" }), true);
+    assertEquals(test(filter, { keyFormat: "int64" }), false);
+    assertEquals(test(filter, { keyFormat: "int32" }, "email"), false);
+  }
 });

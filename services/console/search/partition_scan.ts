@@ -8,6 +8,7 @@ import type { Unreadable } from "../api/records.ts";
 import { fetchExisting, unreadableError } from "../records/complete_read.ts";
 import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../../../client/consumer/remote_fetch.ts";
 import type { Chunk, ChunkResult, Match, SearchSpec } from "./chunk.ts";
+import { nextSelected, previousSelected } from "./selection.ts";
 
 /** The approximate chunk size. It is small because fetching a chunk delays other requests. */
 const CHUNK_BYTES = 512 * 1024;
@@ -99,8 +100,16 @@ export class PartitionScan {
     const step = this.isBackward ? await this.backward(matchesMax) : await this.forward(matchesMax);
     this.searchedBytes += step.bytes;
     this.searchedOffsets += before - (this.to - this.from);
+    this.skipUnselected();
     if (this.isDone && this.hasGaps) await this.extendPastCompaction();
     return step;
+  }
+
+  private skipUnselected(): void {
+    if (this.isDone) return;
+    const [{ selection }, { partition }] = [this.context.spec, this.range];
+    this.from = Math.min(this.to, nextSelected(selection, partition, this.from));
+    this.to = Math.max(this.from, previousSelected(selection, partition, this.to - 1) + 1);
   }
 
   /**

@@ -4,9 +4,10 @@ import type { SearchRequest } from "../api/searches.ts";
 import { callerMaskRules } from "../records/view_of.ts";
 import { sizeOf } from "../state/topics/log_sizes.ts";
 import { getClusterState } from "../state/cluster_state.ts";
-import { parseCondition } from "./conditions.ts";
+import { parseCondition, parsePattern } from "./conditions.ts";
 import type { SearchSpec } from "./chunk.ts";
 import type { PartitionSize } from "./ranges.ts";
+import { selectionOf } from "./selection.ts";
 
 export type PlannedSearch = Omit<SearchRequest, "limit">;
 
@@ -15,15 +16,17 @@ export function buildSearchSpec(
   serviceHost: Pick<ServiceHost, "config">,
   caller: Caller,
   topic: string,
-  { partitions: _, from = -Infinity, to = Infinity, order: __, keyAs, valueAs, ...filter }:
-    PlannedSearch,
+  { partitions: _partitions, offset: _offset, order: _order, ...request }: PlannedSearch,
 ): SearchSpec {
+  const { from = -Infinity, to = Infinity, records, keyAs, valueAs, ...filter } = request;
+  filter.patterns?.forEach(parsePattern);
   filter.fields?.forEach(parseCondition);
   return {
     topic,
     filter,
     fromTime: from,
     toTime: to,
+    selection: selectionOf(records),
     masks: callerMaskRules(serviceHost, caller),
     keyFormat: keyAs ?? "auto",
     valueFormat: valueAs ?? "auto",

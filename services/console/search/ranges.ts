@@ -1,9 +1,10 @@
 /** The offsets of each partition that a search or an export has to read. */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
-import type { SearchRequest } from "../api/searches.ts";
+import type { RecordRange, SearchRequest } from "../api/searches.ts";
 import { offsetsAt, partitionsOf } from "../records/start_offsets.ts";
 import type { PartitionRange } from "./partition_scan.ts";
+import { nextSelected, previousSelected, selectionOf } from "./selection.ts";
 
 /**
  * Producers set timestamps, so a record can follow newer ones by an unbounded delay. A search finds records that are
@@ -12,7 +13,7 @@ import type { PartitionRange } from "./partition_scan.ts";
 const LATENESS_MS = 5 * 60 * 1000;
 const REST_BYTES = 64 * 1024 * 1024;
 
-export type RangeRequest = Pick<SearchRequest, "partitions" | "from" | "to" | "isolation">;
+export type RangeRequest = RecordRange & Pick<SearchRequest, "isolation">;
 
 /** The size of a partition in bytes, or null if it is unknown. */
 export type PartitionSize = (partition: number) => number | null;
@@ -21,10 +22,13 @@ export type PartitionSize = (partition: number) => number | null;
 export async function resolveRanges(
   client: ClusterClient,
   topic: string,
-  { partitions: requested, from, to, isolation }: RangeRequest,
+  { partitions: requested, from, to, offset, records, isolation }: RangeRequest,
   sizeOf: PartitionSize | null,
 ): Promise<PartitionRange[]> {
-  const partitions = await partitionsOf(client, topic, requested);
+  const selection = selectionOf(records);
+  const partitions = (await partitionsOf(client, topic, requested))
+    .filter((partition) => selection?.has(partition) ?? true);
+  if (partitions.length === 0) return [];
   const [logStarts, ends] = await Promise.all([
     listOffsets(client, topic, partitions, EARLIEST),
     listOffsets(client, topic, partitions, LATEST, isolation),
@@ -40,11 +44,13 @@ export async function resolveRanges(
     const restBytes = (end - stops.get(partition)!) * (bytesPerOffset ?? Infinity);
     const readsRest = sizeOf === null || restBytes <= REST_BYTES;
     const stop = readsRest ? end : Math.min(end, lateStops.get(partition)!);
+    const start = Math.max(starts.get(partition)!, Number(offset ?? 0));
+    const first = Math.min(stop, nextSelected(selection, partition, start));
     return {
       partition,
-      from: starts.get(partition)!,
-      to: stop,
-      reachesEnd: stop === end,
+      from: first,
+      to: Math.max(first, previousSelected(selection, partition, stop - 1) + 1),
+      reachesEnd: stop === end && selection === undefined,
       bytesPerOffset,
     };
   });

@@ -144,3 +144,25 @@ Deno.test("search: records with a schema are matched by their decoded content", 
   assertEquals((await search(api, { text: "a@b.c" })).found, 0);
   assertEquals(textsOf(await search(api, { text: "plain" })), ["plain"]);
 });
+
+Deno.test("search: a start offset or a selection limits the matches and the bytes read", async () => {
+  await using api = await start(2);
+  const fill = "x".repeat(1_000);
+  await produce(
+    api,
+    Array.from({ length: 8_000 }, (_, i) => ({ text: fill, partition: i % 2, timestamp: i })),
+  );
+  const positionsOf = ({ items }: Search) =>
+    items.map((each) => `${each.partition}-${each.offset}`);
+  const late = await search(api, { text: "x", partitions: [0], offset: "3998", order: "oldest" });
+  assertEquals(positionsOf(late), ["0-3998", "0-3999"]);
+  assertEquals(positionsOf(await search(api, { offset: "9000" })), []);
+
+  const records = ["3999", "0", "2", "9000"].map((offset) => ({ partition: 1, offset }));
+  for (const order of ["oldest", "newest"] as const) {
+    const found = await search(api, { records, order });
+    const expected = ["1-0", "1-2", "1-3999"];
+    assertEquals(positionsOf(found), order === "oldest" ? expected : expected.reverse());
+    assert(found.searchedRecords < 3_000, `${found.searchedRecords} records were read`);
+  }
+});

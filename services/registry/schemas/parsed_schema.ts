@@ -109,6 +109,11 @@ export interface ParsedSchema {
   jsonShape?(payload: Uint8Array): JsonShape | null;
   /** Encodes JSON as a payload. Throws `SchemaDataError` with the location of the invalid value. */
   fromJson(json: string, options?: EncodeOptions): Uint8Array;
+  /**
+   * Returns example JSON for `fromJson` with logical types, in which dates are `nowMs`. `message` is the full name
+   * of a Protobuf message (default: the first). Throws `SchemaDataError`.
+   */
+  example(nowMs: number, message?: string): string;
   /** The full names of a Protobuf schema's messages, including nested ones but not map entries. */
   messageNames?(): readonly string[];
   /**

@@ -10,6 +10,7 @@ import {
 } from "../../../lib/testing/assert.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { encode, EVENTS, PAYMENT, withPrefix } from "./samples.ts";
+import { Records } from "../../../services/console/api/records.ts";
 import { RecordFilesFixture } from "./fixture.ts";
 
 const values = (...texts: string[]) => texts.map((text) => ({ value: encode(text), timestamp: 1 }));
@@ -32,6 +33,20 @@ Deno.test("exports and consume read committed records by default, and report an 
   const all = await fixture.api.request("POST", "/topics/t/export", { isolation: "uncommitted" });
   assertEquals(states(all.body), ["a committed", "b aborted", "c null", "d pending", "e null"]);
   assertEquals(all.headers.get("takhin-blocked-partitions"), null);
+
+  // A page also stops at the open transaction, so that its cursor does not skip those records.
+  const page = async (query: string) =>
+    Records.parse(
+      (await fixture.api.request("GET", `/topics/t/records?isolation=committed&${query}`)).body,
+    );
+  const [oldest, newest, later] = [
+    await page("from=oldest"),
+    await page(""),
+    await page("offset=6"),
+  ];
+  assertEquals(oldest.items.map(({ value }) => value?.data), ["a", "c"]);
+  assertEquals(newest.items.map(({ value }) => value?.data), ["c", "a"]);
+  assertEquals([oldest.next, later.next, later.items], ["oldest~0.5", "oldest~0.6", []]);
 
   const { id } =
     (await fixture.api.request("POST", "/topics/t/searches", { order: "newest" })).body;

@@ -11,9 +11,10 @@ import {
   RecordQuery,
   Records,
   RecordsQuery,
+  SchemaExample,
   SchemaMessages,
 } from "../../api/records.ts";
-import { messageNames } from "../../state/records/record_schemas.ts";
+import { exampleData, messageNames } from "../../state/records/record_schemas.ts";
 import { downloadPart } from "../../state/records/record_download.ts";
 import { previewRecords } from "../../state/records/record_preview.ts";
 import { produceRecords } from "../../state/records/record_writing.ts";
@@ -101,22 +102,43 @@ const produce = operation({
     dryRun ? previewRecords(context, topic, body) : produceRecords(context, topic, body),
 });
 
+const schemaParams = z.strictObject({ id: queryInteger(1, 0x7fffffff) });
+const schemaQuery = z.strictObject({
+  subject: z.string().max(1_000).optional().meta({
+    description: "The subject in whose context the ID is looked up",
+  }),
+});
+
 const messages = operation({
   method: "get",
   path: "/schemas/{id}/messages",
   tag,
   summary: "List the messages of a Protobuf schema",
   role: "view",
-  params: z.strictObject({ id: queryInteger(1, 0x7fffffff) }),
-  query: z.strictObject({
-    subject: z.string().max(1_000).optional().meta({
-      description: "The subject in whose context the ID is looked up",
-    }),
-  }),
+  params: schemaParams,
+  query: schemaQuery,
   response: SchemaMessages,
   run: async ({ params: { id }, query: { subject } }, { serviceHost, caller }) => ({
     messages: [...await messageNames(serviceHost, caller, id, subject)],
   }),
 });
 
-export const RECORD_OPERATIONS = [list, read, download, produce, messages];
+const example = operation({
+  method: "get",
+  path: "/schemas/{id}/example",
+  tag,
+  summary: "Generate example data for a schema",
+  role: "view",
+  params: schemaParams,
+  query: schemaQuery.extend({
+    message: z.string().max(1_000).optional().meta({
+      description: "Full name of the Protobuf message (default: the first)",
+    }),
+  }),
+  response: SchemaExample,
+  run: async ({ params: { id }, query }, { serviceHost, caller }) => ({
+    data: await exampleData(serviceHost, caller, id, query),
+  }),
+});
+
+export const RECORD_OPERATIONS = [list, read, download, produce, messages, example];

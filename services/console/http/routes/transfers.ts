@@ -19,11 +19,10 @@ import { createImport } from "../../records/import_records.ts";
 import { getImports } from "../../records/imports.ts";
 import { DeadLetterReplay } from "../../records/dead_letter_replay.ts";
 import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
-import { createMaskingClient, createRecordView, topicMasks } from "../../records/view_of.ts";
+import { createMaskingClient, topicMasks } from "../../records/view_of.ts";
 import { replayGroup } from "../../records/group_replay.ts";
-import type { StoredRecord } from "../../records/stored_records.ts";
 import { getClusterState } from "../../state/cluster_state.ts";
-import { Matcher } from "../../search/matcher.ts";
+import { replayFilter } from "../../search/replay_filter.ts";
 import { GroupParams } from "./groups.ts";
 import { operation } from "../operation.ts";
 import { Problem } from "../problem.ts";
@@ -132,18 +131,9 @@ const resend = operation({
   ) {
     using cluster = createMaskingClient(serviceHost, caller);
     const masks = topicMasks(serviceHost, caller, topic);
-    const matcher = new Matcher(body.filter ?? {}, masks);
-    const view = createRecordView(serviceHost, caller, topic);
+    const filter = await replayFilter({ serviceHost, caller }, cluster, topic, body);
     const yielder = new EventLoopYielder(serviceHost);
-    const options = {
-      client: cluster,
-      topic,
-      request: body,
-      dryRun,
-      masks,
-      matches: async (record: StoredRecord) => matcher.matches(await view.decode(record)),
-      yielder,
-    };
+    const options = { ...filter, client: cluster, topic, dryRun, masks, yielder };
     return await new DeadLetterReplay(options).run();
   },
 });

@@ -6,6 +6,7 @@ import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
 import { patchMethod } from "../../../../lib/testing/patches.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import type { RecordInput } from "../../../../protocol/records/builder.ts";
+import { Records } from "../../api/records.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
@@ -147,4 +148,52 @@ Deno.test("resend: a failure reports the records that were already written", asy
   const { status, body } = await api.request("POST", "/topics/dead/resend", {});
   assertEquals(status, 409);
   assertMatch(body.error.message, /by this request: 2 to orders,/);
+});
+
+Deno.test("replay: a range and a filter select the same records as a search", async () => {
+  await using api = await start(["dead", "target"]);
+  const keyOf = (i: number) => Uint8Array.of(0, 0, 0, i);
+  await produce(api, "dead", [0, 1, 2, 3].map((i) => ({ key: keyOf(i), timestamp: i })));
+  const at = (offset: string) => ({ partition: 0, offset });
+  const cases: [object, number[]][] = [
+    [{ range: { offset: "2" } }, [2, 3]],
+    [{ range: { from: 1, to: 3 } }, [1, 2]],
+    [{ range: { records: [at("3"), at("0")] } }, [0, 3]],
+    [{ range: { records: [at("0"), at("3")] }, from: { 0: "1" }, until: { 0: "4" } }, [3]],
+    [{ range: { records: [{ partition: 5, offset: "0" }] } }, []],
+    [{ filter: { key: "1" }, keyAs: "int32" }, [1]],
+  ];
+  let written = 0;
+  for (const [request, expected] of cases) {
+    const { body } = await api.request("POST", "/topics/dead/resend", { ...request, to: "target" });
+    const keys = (await read(api, "target")).slice(written).map(({ key }) => key![3]);
+    assertEquals([request, keys, body.next], [request, expected, null]);
+    written += keys.length;
+  }
+});
+
+Deno.test("export: number formats are imported as the same bytes", async () => {
+  await using api = await start(["numbers", "jsonl", "csv"]);
+  const records = [["fffffffffffffffe", "7fc00001"], ["01", "bdcccccd"]].map((pair) => {
+    const [key, value] = pair.map((hex) => Uint8Array.fromHex(hex));
+    return { key, value, headers: [], timestamp: 1 };
+  });
+  await produce(api, "numbers", records);
+  const { body } = await api.request("GET", "/topics/numbers/records?keyAs=int64&valueAs=float32");
+  assertEquals(
+    Records.parse(body).items.map(({ key, value }) => [key?.encoding, key?.data, value?.data]),
+    [["hex", "01", "-0.1"], ["int64", "-2", "NaN"]],
+  );
+  for (const format of ["jsonl", "csv"]) {
+    const post = async (path: string, type: string, body: string) =>
+      await (await fetch(`${api.node.broker.httpUrl}/api/v1${path}`, {
+        method: "POST",
+        headers: { "content-type": type },
+        body,
+      })).text();
+    const request = JSON.stringify({ keyAs: "int64", valueAs: "float32" });
+    const file = await post(`/topics/numbers/export?format=${format}`, "application/json", request);
+    await post(`/topics/${format}/import`, "application/octet-stream", file);
+    assertEquals(await read(api, format), records);
+  }
 });

@@ -62,16 +62,20 @@ async function resolve(
   monitored: MonitoredCluster,
   { nodes }: ClusterState,
   topic: TopicImage,
-  { positions }: Cursor,
+  { positions, isForward }: Cursor,
+  isCommitted: boolean,
 ): Promise<Pick<PageRequest, "positions" | "beginnings" | "ends">> {
-  const logOffsets = (await topicOffsets(nodes, [topic])).get(topic.name)!;
+  // A cursor that passed an open transaction would never return its records.
+  const logOffsets = (await topicOffsets(nodes, [topic], Number(isCommitted))).get(topic.name)!;
   const available = [...positions].filter(([partition]) => logOffsets.ends[partition] !== null);
   const resolved = new Map<number, number>();
   const beginnings = new Map<number, number>();
   const ends = new Map<number, number>();
   const add = (partition: number, offset: number) => {
     const [start, end] = [logOffsets.beginnings[partition]!, logOffsets.ends[partition]!];
-    resolved.set(partition, Math.min(end, Math.max(start, offset)));
+    // An offset after the last stable offset can be valid, so the cursor must not move back.
+    const last = isCommitted && isForward && offset !== LOG_END ? LOG_END : end;
+    resolved.set(partition, Math.min(last, Math.max(start, offset)));
     beginnings.set(partition, start);
     ends.set(partition, end);
   };
@@ -106,7 +110,13 @@ export async function recordsPage(
     : parseCursor(query.after, topic);
   const { isForward } = cursor;
   const monitored = { cluster, monitor: state.nodes.monitor };
-  const { positions: resolved, beginnings, ends } = await resolve(monitored, state, topic, cursor);
+  const { positions: resolved, beginnings, ends } = await resolve(
+    monitored,
+    state,
+    topic,
+    cursor,
+    isolation === "committed",
+  );
   const isCommitted = ({ control, transaction }: StoredRecord) =>
     control === null && (transaction === null || transaction === "committed");
   const displayBytes = (bytes: Uint8Array | null) =>

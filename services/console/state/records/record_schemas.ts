@@ -32,17 +32,43 @@ export async function withRegistry<T>(run: () => T | Promise<T>): Promise<T> {
 }
 
 /** Throws `Problem`. */
+async function readableSchema(
+  serviceHost: ServiceHost,
+  caller: Caller,
+  id: number,
+  subject?: string,
+): Promise<RegisteredSchema> {
+  const { requirePermission } = await import("../../../registry/http/authorization.ts");
+  await withRegistry(() => requirePermission(serviceHost, caller, "Read"));
+  const schema = await findSchema(serviceHost, id, subject);
+  if (schema === null) throw new Problem(404, "RESOURCE_NOT_FOUND", `Schema ${id} not found.`);
+  return schema;
+}
+
+/** Throws `Problem`. */
 export async function messageNames(
   serviceHost: ServiceHost,
   caller: Caller,
   id: number,
   subject?: string,
 ): Promise<readonly string[]> {
-  const { requirePermission } = await import("../../../registry/http/authorization.ts");
-  await withRegistry(() => requirePermission(serviceHost, caller, "Read"));
-  const schema = await findSchema(serviceHost, id, subject);
-  if (schema === null) throw new Problem(404, "RESOURCE_NOT_FOUND", `Schema ${id} not found.`);
-  return schema.parsed.messageNames?.() ?? [];
+  return (await readableSchema(serviceHost, caller, id, subject)).parsed.messageNames?.() ?? [];
+}
+
+/** Throws `Problem`. */
+export async function exampleData(
+  serviceHost: ServiceHost,
+  caller: Caller,
+  id: number,
+  { subject, message }: Pick<NewContent, "subject" | "message">,
+): Promise<string> {
+  const { parsed } = await readableSchema(serviceHost, caller, id, subject);
+  try {
+    return parsed.example(serviceHost.clock.now(), message);
+  } catch (error) {
+    if (!(error instanceof SchemaDataError)) throw error;
+    throw new Problem(409, "INVALID_REQUEST", `Cannot generate an example: ${error.message}.`);
+  }
 }
 
 function findSchema(

@@ -103,9 +103,10 @@ export async function offsetsAt(
 export async function topicOffsets(
   nodes: Nodes,
   topics: readonly TopicImage[],
+  isolationLevel = 0,
 ): Promise<Map<string, TopicOffsets>> {
   const [beginnings, ends] = await Promise.all(
-    [EARLIEST, LATEST].map((timestamp) => offsetsAt(nodes, topics, timestamp)),
+    [EARLIEST, LATEST].map((timestamp) => offsetsAt(nodes, topics, timestamp, isolationLevel)),
   );
   return new Map(
     topics.map(({ name }) => [

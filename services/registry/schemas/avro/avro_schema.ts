@@ -12,6 +12,7 @@ import {
 import { avroIncompatibilities } from "./compatibility.ts";
 import { readData } from "./data_reader.ts";
 import { writeData } from "./data_writer.ts";
+import { avroExample } from "./example.ts";
 import { type AvroTree, parseAvro } from "./parse.ts";
 import { avroShape } from "./shape.ts";
 import { changeTags, taggedEntities } from "./tags.ts";
@@ -70,6 +71,10 @@ class AvroSchema implements ParsedSchema {
 
   fromJson(json: string, options?: EncodeOptions): Uint8Array {
     return writeData(this.root, json, options);
+  }
+
+  example(nowMs: number): string {
+    return avroExample(this.root, nowMs);
   }
 
   recordName(): string | null {

@@ -15,6 +15,7 @@ import { compareNodes, type Finding, TooComplexError } from "./compare/compariso
 import { summaryOf } from "./compare/summaries.ts";
 import { draftOf, isModern } from "./dialect.ts";
 import { SchemaDocuments } from "./documents.ts";
+import { jsonExample } from "./example.ts";
 import { isArray, isObject, type JsonValue, parseJson, writeJson } from "./json_text.ts";
 import { type LoadedSchema, loadSchema } from "./load.ts";
 import { Patterns, PatternStepsError } from "./patterns.ts";
@@ -75,6 +76,10 @@ class JsonSchema implements ParsedSchema {
       const message = `the schemas cannot be compared: ${error.message}`;
       return [{ kind: "TOO_COMPLEX", path: "#/", message }];
     }
+  }
+
+  example(): string {
+    return jsonExample(this.#schema.root);
   }
 
   recordName(): string | null {

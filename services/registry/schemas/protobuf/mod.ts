@@ -111,6 +111,10 @@ class ProtobufSchema implements ParsedSchema {
     return this.#reader().fromJson(json, options?.message);
   }
 
+  example(nowMs: number, message?: string): string {
+    return this.#reader().example(nowMs, message);
+  }
+
   messageNames(): readonly string[] {
     return [...messageIndexes(definingFile(this.#file, this.#references)).keys()];
   }

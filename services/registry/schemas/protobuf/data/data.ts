@@ -2,6 +2,7 @@
 import type { JsonShape } from "../../json_shape.ts";
 import { SchemaDataError } from "../../parsed_schema.ts";
 import { createDataRegistry } from "./data_registry.ts";
+import { protobufExample } from "./example.ts";
 import type { FileElement, MessageElement, TypeElement } from "../syntax/elements.ts";
 import { readJsonMessage } from "./json_input.ts";
 import { builtInFile } from "../known_types.ts";
@@ -140,6 +141,11 @@ export class ProtobufData {
     throw new SchemaDataError(
       `message "${name}" not found in the schema; its messages are: ${listed || "none"}${more}`,
     );
+  }
+
+  example(nowMs: number, name?: string): string {
+    const indexes = name === undefined ? [0] : this.#indexesOf(name);
+    return protobufExample(this.#message(indexes), nowMs);
   }
 
   /** Encodes the message with this full name (default: the first message). */

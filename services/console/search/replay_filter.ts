@@ -1,0 +1,42 @@
+/** Selects the dead letters of a replay in the same way as a search selects its matches. */
+import type { Caller, ServiceHost } from "../../host.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import type { ResendRequest } from "../api/transfers.ts";
+import { offsetsJson, type ReplayOptions } from "../records/dead_letter_replay.ts";
+import { createRecordView, topicMasks } from "../records/view_of.ts";
+import { Matcher } from "./matcher.ts";
+import { resolveRanges } from "./ranges.ts";
+import { nextSelected, selectionOf } from "./selection.ts";
+
+/** Throws `KafkaError` and `ConditionError`. */
+export async function replayFilter(
+  { serviceHost, caller }: { readonly serviceHost: ServiceHost; readonly caller: Caller },
+  client: ClusterClient,
+  topic: string,
+  request: ResendRequest,
+): Promise<Pick<ReplayOptions, "request" | "matches" | "skipTo">> {
+  const { filter = {}, range, keyAs, valueAs } = request;
+  const formats = { keyFormat: keyAs, valueFormat: valueAs };
+  const matcher = new Matcher(filter, topicMasks(serviceHost, caller, topic), formats);
+  const view = createRecordView(serviceHost, caller, topic);
+  const { from: fromTime = -Infinity, to: toTime = Infinity } = range ?? {};
+  const matches: ReplayOptions["matches"] = async (record) =>
+    record.timestamp >= fromTime && record.timestamp < toTime &&
+    matcher.matches(await view.decode(record));
+  if (range === undefined) return { request, matches };
+
+  // The offsets of a resumed replay can only narrow the range.
+  const [from, until] = [new Map<number, number>(), new Map<number, number>()];
+  for (const { partition, ...offsets } of await resolveRanges(client, topic, range, null)) {
+    if (request.from !== undefined && request.from[partition] === undefined) continue;
+    const end = request.until === undefined ? Infinity : Number(request.until[partition] ?? 0);
+    from.set(partition, Math.max(offsets.from, Number(request.from?.[partition] ?? 0)));
+    until.set(partition, Math.min(offsets.to, end));
+  }
+  const selection = selectionOf(range.records);
+  return {
+    request: { ...request, from: offsetsJson(from), until: offsetsJson(until) },
+    matches,
+    skipTo: (partition, offset) => nextSelected(selection, partition, offset),
+  };
+}
