@@ -1,6 +1,14 @@
 /** Exports a topic's records as a download. */
-import type { Search } from "../../api/searches.ts";
-import { API_URL, errorOf, path, request, withQuery } from "./request.ts";
+import type { Search, SearchRequest } from "../../api/searches.ts";
+import {
+  API_URL,
+  errorOf,
+  path,
+  request,
+  RequestError,
+  UNREACHABLE,
+  withQuery,
+} from "./request.ts";
 
 export interface ExportChoice {
   readonly format: "jsonl" | "csv";
@@ -25,11 +33,41 @@ export async function exportSearch(id: string, choice: ExportChoice): Promise<nu
   return Number(response.headers.get("takhin-blocked-partitions") ?? 0);
 }
 
-/** Like `exportSearch`, for a whole topic. */
-export async function exportTopic(topic: string, choice: ExportChoice): Promise<number> {
+/** Like `exportSearch`, for a whole topic or the part of it that `scope` describes. */
+export async function exportTopic(
+  topic: string,
+  choice: ExportChoice,
+  scope: SearchRequest = {},
+): Promise<number> {
   const { id } = await request<Search>(path("topics", topic, "searches"), {
     method: "POST",
-    body: { limit: 1 },
+    body: { ...scope, limit: 1 },
   });
   return await exportSearch(id, choice);
+}
+
+/** Returns an export as JSON Lines, or null if it is longer than `lengthMax`. Throws `RequestError`. */
+export async function exportText(
+  topic: string,
+  scope: SearchRequest,
+  lengthMax: number,
+): Promise<string | null> {
+  try {
+    const response = await fetch(new URL(path("topics", topic, "export"), API_URL), {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify(scope),
+    });
+    if (!response.ok) throw await errorOf(response);
+    const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+    for (let text = ""; text.length <= lengthMax;) {
+      const { done, value } = await reader.read();
+      if (done) return text;
+      text += value;
+    }
+    await reader.cancel();
+    return null;
+  } catch (error) {
+    throw error instanceof TypeError ? new RequestError("", UNREACHABLE, 0) : error;
+  }
 }

@@ -1,13 +1,16 @@
 /** Loads a topic's records page by page as the user scrolls. */
 import { useCallback, useEffect, useRef, useState } from "react";
-import type { Record, Records } from "../../api/records.ts";
+import type { Encoding, Record, Records } from "../../api/records.ts";
 import { path, request, RequestError } from "./request.ts";
 
 export interface RecordsFilter {
   readonly partitions: readonly number[];
   readonly from: "newest" | "oldest";
   readonly offset?: string;
-  readonly time?: string;
+  readonly time?: number;
+  readonly isolation?: "committed" | "uncommitted";
+  readonly keyAs?: Encoding;
+  readonly valueAs?: Encoding;
 }
 
 /** Bounds the browser's memory. To see more, the user starts from another offset or time. */
@@ -25,6 +28,8 @@ export interface RecordPages {
   readonly unavailablePartitions: readonly number[];
   /** Whether the first page has loaded. */
   readonly isLoaded: boolean;
+  /** Whether the rows belong to the current filter. The previous ones stay while it loads. */
+  readonly isCurrent: boolean;
   readonly isFull: boolean;
   readonly error: RequestError | null;
   /**
@@ -53,13 +58,14 @@ async function readNextPage(
   loaded: State | null,
   signal: AbortSignal,
 ): Promise<State> {
-  const { partitions, from, offset, time } = filter;
+  const { partitions, from, offset, time, ...options } = filter;
   const start = offset !== undefined ? { offset } : time !== undefined ? { time } : { from };
   const response = await request<Records>(path("topics", topic, "records"), {
     query: {
       partition: partitions,
       limit: loaded === null ? FIRST_PAGE_SIZE : PAGE_SIZE,
       ...start,
+      ...options,
       after: loaded?.next ?? undefined,
     },
     signal,
@@ -87,7 +93,10 @@ export function useRecords(topic: string, filter: RecordsFilter | null): RecordP
   const loadsAll = useRef(false);
 
   const load = useCallback(async (before: State | null) => {
-    if (filter === null) return;
+    if (filter === null) {
+      setError(null);
+      return setState(null);
+    }
     const controller = new AbortController();
     abort.current = controller;
     let loaded = before;
@@ -108,6 +117,8 @@ export function useRecords(topic: string, filter: RecordsFilter | null): RecordP
       if (controller.signal.aborted) return;
       if (!(error instanceof RequestError)) throw error;
       setError(error);
+      // The rows of another filter must not stay below the error.
+      setState((state) => state?.key === key ? state : null);
     } finally {
       if (abort.current === controller) abort.current = null;
     }
@@ -129,6 +140,7 @@ export function useRecords(topic: string, filter: RecordsFilter | null): RecordP
     unreadable: state?.unreadable ?? [],
     unavailablePartitions: state?.unavailablePartitions ?? [],
     isLoaded: state !== null,
+    isCurrent: state?.key === key,
     isFull: (state?.items.length ?? 0) >= RECORDS_MAX,
     error,
     loadMore,

@@ -6,6 +6,8 @@ import { path, request, RequestError } from "./request.ts";
 
 const POLL_INTERVAL_MS = 250;
 
+const NO_RECORDS: readonly Record[] = [];
+
 export interface SearchResults {
   readonly items: readonly Record[];
   /** Null until the server has started the search. */
@@ -52,7 +54,9 @@ export function useSearch(topic: string, params: SearchRequest | null): SearchRe
       const before = latest.current?.key === key ? latest.current.items : [];
       latest.current = { key, search, items: [...before, ...search.items] };
       setState(latest.current);
-      if (search.state === "running" || search.state === "waiting") {
+      // A response holds a limited number of matches, so more can remain after the scan has ended.
+      if (search.next < search.found) timer = setTimeout(poll);
+      else if (search.state === "running" || search.state === "waiting") {
         timer = setTimeout(poll, POLL_INTERVAL_MS);
       }
     };
@@ -86,10 +90,11 @@ export function useSearch(topic: string, params: SearchRequest | null): SearchRe
 
   useSearchCleanup(state?.search.id);
 
-  const search = state?.search ?? null;
+  const current = state?.key === key ? state : null;
+  const search = current?.search ?? null;
   const isStopped = toggles % 2 === 1;
   return {
-    items: state?.items ?? [],
+    items: current?.items ?? NO_RECORDS,
     search: search !== null && isStopped ? { ...search, state: "paused", pausedBy: null } : search,
     error,
     stop: () => setStep({ key, toggles: toggles + 1 }),

@@ -1,5 +1,6 @@
 /** Streams a topic's new records as they are produced. */
 import { useEffect, useState } from "react";
+import type { Subscribe } from "../../api/live.ts";
 import type { Record } from "../../api/records.ts";
 import { listen } from "./live.ts";
 
@@ -33,6 +34,7 @@ export interface TailStart {
   readonly topic: string;
   /** Empty for all partitions. */
   readonly partitions: readonly number[];
+  readonly options: Pick<Subscribe, "filter" | "keyAs" | "valueAs">;
   /** Returns the start offset for each partition. Called once, when the tail starts. */
   readonly offsets: () => Readonly<{ [partition: string]: string }>;
 }
@@ -40,7 +42,7 @@ export interface TailStart {
 /** `start` is read when the tail starts. Null stops the tail. */
 export function useTail(start: TailStart | null): Tail {
   const [tail, setTail] = useState(EMPTY);
-  const key = start && JSON.stringify([start.topic, start.partitions]);
+  const key = start && JSON.stringify([start.topic, start.partitions, start.options]);
   useEffect(() => {
     setTail(EMPTY);
     if (start === null) return;
@@ -64,6 +66,7 @@ export function useTail(start: TailStart | null): Tail {
     const stop = listen({
       channel: `records:${start.topic}`,
       request: () => ({
+        ...start.options,
         from: { offsets: { ...offsets } },
         ...(start.partitions.length === 0 ? {} : { partitions: [...start.partitions] }),
       }),

@@ -2,8 +2,22 @@
  * Highlights and indents JSON by tokenizing it. Parsing would round numbers to JavaScript's 53
  * bits.
  */
-import type { ReactNode } from "react";
+import { type ReactNode, useMemo, useState } from "react";
+import { pluralize, texts } from "../text.ts";
+import { Icon } from "./icon.tsx";
 import { LongText } from "./long_text.tsx";
+
+const useText = texts({
+  fold: (name: string) => `Contents of ${name}`,
+  root: "the document",
+  item: "an array item",
+  members: (n: number) => pluralize(n, "item"),
+}, {
+  fold: (name: string) => `${name} 的内容`,
+  root: "文档",
+  item: "数组元素",
+  members: (n: number) => `${n} 项`,
+});
 
 /** Matches all but whitespace, so that truncated or invalid JSON loses no characters. */
 const TOKEN_PATTERN = /"(?:[^"\\]+|\\[^]?)*"?|[{}[\],:]|[^ \t\r\n"{}[\],:]+/g;
@@ -75,11 +89,77 @@ export function indentJson(json: string): string {
   return indentTokens(json).map(({ text }) => text).join("");
 }
 
+interface Block {
+  /** The index of the closing token. */
+  readonly end: number;
+  readonly members: number;
+}
+
+/** The objects and arrays that are complete and not empty, by the index of their opening token. */
+function blocksOf(tokens: readonly Token[]): Map<number, Block> {
+  const blocks = new Map<number, Block>();
+  const open: { readonly start: number; members: number }[] = [];
+  for (const [i, { text, kind }] of tokens.entries()) {
+    if (kind !== null) continue;
+    if (/^[{[]/.test(text)) open.push({ start: i, members: 1 });
+    else if (text[0] === "," && open.length > 0) open.at(-1)!.members++;
+    else if (/[}\]]$/.test(text) && open.length > 0) {
+      const { start, members } = open.pop()!;
+      if (i > start + 1) blocks.set(start, { end: i, members });
+    }
+  }
+  return blocks;
+}
+
+function FoldableJson({ tokens }: { readonly tokens: readonly Token[] }) {
+  const text = useText();
+  const blocks = useMemo(() => blocksOf(tokens), [tokens]);
+  const [folded, setFolded] = useState<ReadonlySet<number>>(new Set());
+  const toggle = (start: number) => {
+    const next = new Set(folded);
+    if (!next.delete(start)) next.add(start);
+    setFolded(next);
+  };
+  const nodes: ReactNode[] = [];
+  for (let i = 0; i < tokens.length; i++) {
+    const [start, block] = [i, blocks.get(i)];
+    if (block !== undefined) {
+      const name = i === 0
+        ? text.root
+        : tokens[i - 1].text === ": "
+        ? tokens[i - 2]?.text
+        : text.item;
+      nodes.push(
+        <button
+          key={`fold ${i}`}
+          type="button"
+          className="fold"
+          aria-label={text.fold(name)}
+          aria-expanded={!folded.has(i)}
+          onClick={() => toggle(start)}
+        >
+          <Icon name="down" />
+        </button>,
+      );
+    }
+    if (block === undefined || !folded.has(i)) {
+      nodes.push(highlight(tokens[i], i));
+      continue;
+    }
+    const summary = <span key={i} className="tag">{text.members(block.members)}</span>;
+    nodes.push(tokens[i].text[0], summary, tokens[block.end].text.at(-1));
+    i = block.end;
+  }
+  return nodes;
+}
+
 export function JsonText({ json }: { readonly json: string }) {
-  if (json.length > FORMATTED_LENGTH_MAX) return <LongText text={json} />;
-  const tokens = indentTokens(json);
+  const tokens = useMemo(() => json.length > FORMATTED_LENGTH_MAX ? null : indentTokens(json), [
+    json,
+  ]);
+  if (tokens === null) return <LongText text={json} />;
   if (tokens.length > HIGHLIGHTED_TOKENS_MAX || json.length > HIGHLIGHTED_LENGTH_MAX) {
     return <LongText text={tokens.map(({ text }) => text).join("")} />;
   }
-  return tokens.map((token, i) => highlight(token, i));
+  return <FoldableJson key={json} tokens={tokens} />;
 }

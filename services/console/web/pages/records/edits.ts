@@ -1,7 +1,16 @@
 /** The state of the produce dialog's fields, and its conversion to a request. */
+import { isNumberType, NUMBER_TYPES } from "../../../../../lib/text/binary_numbers.ts";
 import type { Content, Header, NewContent, NewHeader, RecordPart } from "../../../api/records.ts";
 
-export const FORMATS = ["text", "json", "hex", "base64", "schema", "null"] as const;
+export const FORMATS = [
+  "text",
+  "json",
+  "hex",
+  "base64",
+  "schema",
+  ...NUMBER_TYPES,
+  "null",
+] as const;
 export type Format = typeof FORMATS[number];
 
 export interface SchemaChoice {
@@ -48,7 +57,7 @@ export function losesLineEndings({ encoding, data }: Content): boolean {
 export function originalText(original: Content, format: Format | null): string | null {
   const { encoding, data, masked } = original;
   if (format === encoding) return withLf(data);
-  if (masked || encoding === "schema") return null;
+  if (masked || encoding === "schema" || isNumberType(encoding)) return null;
   if (format === "text" || format === "json") return encoding === "hex" ? null : withLf(data);
   if (format !== "hex" && format !== "base64") return null;
   const bytes = encoding === "hex"

@@ -11,7 +11,7 @@ const useText = texts({
   uncommitted: (format: string) => `Export as ${format}, including uncommitted`,
   blocked: (n: number) =>
     `The export stops at an open transaction in ${pluralize(n, "partition")}. ` +
-    "To include later records, export with uncommitted records or wait until it ends.",
+    "To include later records, export with read_uncommitted or wait until it ends.",
 }, {
   committed: (format: string) => `全部导出为 ${format}`,
   uncommitted: (format: string) => `导出并包含未提交消息（${format}）`,
@@ -28,8 +28,11 @@ export interface ExportMenu {
   readonly notice: ReactNode;
 }
 
-/** `start` is `exportSearch` or `exportTopic`. */
-export function useExportMenu(start: (choice: ExportChoice) => Promise<number>): ExportMenu {
+/** Without a `fixedIsolation`, the menu offers both isolation levels. */
+export function useExportMenu(
+  start: (choice: ExportChoice) => Promise<number>,
+  fixedIsolation?: ExportChoice["isolation"],
+): ExportMenu {
   const text = useText();
   const [outcome, setOutcome] = useState<RequestError | number>(0);
   const run = async (choice: ExportChoice) => {
@@ -41,10 +44,10 @@ export function useExportMenu(start: (choice: ExportChoice) => Promise<number>):
       setOutcome(error);
     }
   };
-  const items = ISOLATIONS.flatMap((isolation) =>
+  const items = (fixedIsolation ? [fixedIsolation] : ISOLATIONS).flatMap((isolation) =>
     FORMATS.map(([format, name]): MenuItem => ({
       icon: "download",
-      label: text[isolation](name),
+      label: fixedIsolation ? name : text[isolation](name),
       onClick: () => void run({ format, isolation }),
     }))
   );

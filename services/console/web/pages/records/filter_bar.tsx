@@ -1,22 +1,34 @@
-import { type ReactNode, useEffect, useState } from "react";
-import { changeQuery } from "../../router.ts";
+/** The controls above the record list. */
+import { type ReactNode, useEffect, useId, useState } from "react";
 import { useSettings } from "../../settings.ts";
 import { useRecordsText } from "../../text/records.ts";
+import { formatTime } from "../../time.ts";
+import { Button } from "../../ui/button.tsx";
 import { Select } from "../../ui/select.tsx";
-import { type FilterInput, filterOf, parsePartitions, type Start, STARTS } from "./filter.ts";
+import {
+  absoluteTime,
+  changeFilter,
+  type FilterInput,
+  type FilterProblem,
+  parseInstant,
+  type Start,
+  STARTS,
+} from "./filter.ts";
+import { FormatSelect } from "./format_select.tsx";
+import { SearchField } from "./search_bar.tsx";
 
 interface DeferredInputProps {
   readonly label: string;
   readonly placeholder: string;
   readonly value: string;
-  readonly error: string | null;
+  readonly isInvalid: boolean;
   readonly className: string;
   readonly onChange: (value: string) => void;
 }
 
 /** An input that reports its value only on Enter or blur. */
 function DeferredInput(
-  { label, placeholder, value, error, className, onChange }: DeferredInputProps,
+  { label, placeholder, value, isInvalid, className, onChange }: DeferredInputProps,
 ) {
   const [input, setInput] = useState(value);
   useEffect(() => setInput(value), [value]);
@@ -24,55 +36,152 @@ function DeferredInput(
     <input
       className={`input ${className}`}
       aria-label={label}
-      aria-invalid={error !== null && input === value && value !== "" || undefined}
-      title={error ?? undefined}
+      aria-invalid={isInvalid && input === value || undefined}
+      title={label}
       placeholder={placeholder}
       autoComplete="off"
       spellCheck={false}
       value={input}
       onChange={(event) => setInput(event.target.value)}
       onBlur={() => input !== value && onChange(input)}
-      onKeyDown={(event) => event.key === "Enter" && onChange(input)}
+      onKeyDown={(event) =>
+        event.key === "Enter" && !event.nativeEvent.isComposing && input !== value &&
+        onChange(input)}
     />
   );
 }
 
-export function FilterBar(
-  { input, children }: { readonly input: FilterInput; readonly children: ReactNode },
-) {
-  const text = useRecordsText();
+/** Shows a time in the selected zone, and reports it as an absolute time. */
+function TimeInput({ value, onChange, ...props }: Omit<DeferredInputProps, "className">) {
   const { zone } = useSettings();
-  const { start, at, partitions } = input;
-  const needsPosition = start === "time" || start === "offset";
-  const isInvalid = filterOf({ ...input, partitions: "" }, zone) === null;
-  const example = start === "time" ? text.timeHint : text.offsetHint;
+  const time = parseInstant(value, zone);
   return (
-    <div className="bar">
+    <DeferredInput
+      {...props}
+      className="input-time"
+      value={time === null ? value : formatTime(time, zone, time % 1_000 !== 0)}
+      onChange={(input) => onChange(absoluteTime(input, zone))}
+    />
+  );
+}
+
+interface FieldsProps {
+  readonly input: FilterInput;
+  readonly problem: FilterProblem | null;
+}
+
+function StartFields({ input: { start, at }, problem }: FieldsProps) {
+  const text = useRecordsText();
+  const onChange = (at: string) => changeFilter({ at });
+  return (
+    <>
       <Select<Start>
         label={text.from}
         value={start}
         choices={STARTS.map((value) => ({ value, label: text[value] }))}
-        onChange={(from) => changeQuery({ from: from === "newest" ? null : from, at: null })}
+        onChange={(from) =>
+          changeFilter(
+            from === "newest" ? { from: null, at: null } : { from, at: null, live: null },
+          )}
       />
-      {needsPosition && (
-        <DeferredInput
-          label={text[start]}
-          className="input-time"
-          placeholder={example}
+      {start === "time" && (
+        <TimeInput
+          label={text.time}
+          placeholder={text.timeHint}
           value={at}
-          error={isInvalid ? example : null}
-          onChange={(at) => changeQuery({ at })}
+          isInvalid={problem === "start"}
+          onChange={onChange}
         />
       )}
-      <DeferredInput
-        label={text.partitions}
-        className="input-partitions"
-        placeholder={text.allPartitions}
-        value={partitions}
-        error={parsePartitions(partitions) === null ? text.invalidPartitions : null}
-        onChange={(partition) => changeQuery({ partition })}
+      {start === "offset" && (
+        <DeferredInput
+          label={text.offset}
+          className="input-partitions"
+          placeholder={text.offsetHint}
+          value={at}
+          isInvalid={problem === "offset"}
+          onChange={onChange}
+        />
+      )}
+    </>
+  );
+}
+
+function OptionFields({ input, problem }: FieldsProps) {
+  const text = useRecordsText();
+  return (
+    <>
+      <TimeInput
+        label={text.endTime}
+        placeholder={text.endTime}
+        value={input.until}
+        isInvalid={problem === "end" || problem === "endTooEarly"}
+        onChange={(until) => changeFilter({ until, live: null })}
       />
-      {children}
-    </div>
+      <DeferredInput
+        label={text.header}
+        className="input-time"
+        placeholder={text.headerHint}
+        value={input.header}
+        isInvalid={false}
+        onChange={(header) => changeFilter({ header })}
+      />
+      <Select<FilterInput["isolation"]>
+        label={text.isolation}
+        value={input.isolation}
+        choices={[
+          { value: "uncommitted", label: "read_uncommitted" },
+          { value: "committed", label: "read_committed" },
+        ]}
+        onChange={(level) => changeFilter({ isolation: level === "committed" ? level : null })}
+      />
+      <FormatSelect part="key" formats={input.formats} />
+      <FormatSelect part="value" formats={input.formats} />
+    </>
+  );
+}
+
+interface FilterBarProps extends FieldsProps {
+  readonly actions: ReactNode;
+  readonly summary: ReactNode;
+}
+
+/** On a phone, the second row is hidden behind a button that counts its active options. */
+export function FilterBar({ input, problem, actions, summary }: FilterBarProps) {
+  const text = useRecordsText();
+  const optionsId = useId();
+  const [isOpen, setOpen] = useState(false);
+  const { until, header, isolation, formats } = input;
+  const active = [until, header, isolation === "committed", formats.keyAs, formats.valueAs];
+  return (
+    <>
+      <div className="bar record-filters">
+        <StartFields input={input} problem={problem} />
+        <DeferredInput
+          label={text.partitions}
+          className="input-partitions"
+          placeholder={text.allPartitions}
+          value={input.partitions}
+          isInvalid={problem === "partitions"}
+          onChange={(partition) => changeFilter({ partition })}
+        />
+        <SearchField value={input.find} />
+        <span className="options-toggle">
+          <Button
+            icon="filter"
+            aria-expanded={isOpen}
+            aria-controls={optionsId}
+            onClick={() => setOpen(!isOpen)}
+          >
+            {text.options(active.filter(Boolean).length)}
+          </Button>
+        </span>
+        <span className="bar-count">{summary}</span>
+        {actions}
+      </div>
+      <div id={optionsId} className="bar record-options" data-open={isOpen || undefined}>
+        <OptionFields input={input} problem={problem} />
+      </div>
+    </>
   );
 }

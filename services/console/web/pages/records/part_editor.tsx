@@ -1,11 +1,15 @@
 /** The produce dialog's fields for a key or a value. */
-import { useId, useState } from "react";
-import type { ContentPreview } from "../../../api/records.ts";
+import { useEffect, useId, useRef, useState } from "react";
+import { isNumberType } from "../../../../../lib/text/binary_numbers.ts";
+import type { ContentPreview, SchemaExample } from "../../../api/records.ts";
+import { request, RequestError } from "../../data/request.ts";
 import { bytes } from "../../format.ts";
 import { Button } from "../../ui/button.tsx";
+import { indentJson } from "../../ui/json.tsx";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { Select } from "../../ui/select.tsx";
 import { type Format, FORMATS, losesLineEndings, MASK, type SchemaChoice } from "./edits.ts";
+import { NUMBER_LABELS } from "./format_select.tsx";
 import type { PartState } from "./use_part.ts";
 import { useProduceText } from "./produce_text.ts";
 
@@ -88,6 +92,36 @@ function SchemaPicker({ state, subjects }: Pick<PartEditorProps, "state" | "subj
   );
 }
 
+/** Fills the empty field with data that is generated from the schema. */
+function Example({ state, fieldId }: { readonly state: PartState; readonly fieldId: string }) {
+  const text = useProduceText();
+  const [error, setError] = useState<RequestError | null>(null);
+  // The user may type or choose another schema before the response arrives.
+  const abort = useRef<AbortController | null>(null);
+  useEffect(() => () => abort.current?.abort(), []);
+  const { part, examplePath } = state;
+  if (examplePath === null) return null;
+  const insert = async () => {
+    abort.current?.abort();
+    const { signal } = abort.current = new AbortController();
+    try {
+      const { data } = await request<SchemaExample>(examplePath, { signal });
+      state.change({ text: part === "key" ? data : indentJson(data) });
+      document.getElementById(fieldId)?.focus();
+    } catch (error) {
+      if (signal.aborted) return;
+      if (!(error instanceof RequestError)) throw error;
+      setError(error);
+    }
+  };
+  if (error !== null) return <ErrorNotice error={error} onRetry={() => void insert()} />;
+  return (
+    <div>
+      <Button small icon="add" onClick={() => void insert()}>{text.insertExample}</Button>
+    </div>
+  );
+}
+
 function Warnings({ state, preview }: Pick<PartEditorProps, "state" | "preview">) {
   const text = useProduceText();
   const { part, edit: { format }, original, isUnchanged, topicSubject, content } = state;
@@ -110,7 +144,13 @@ function FormatSelect({ state }: Pick<PartEditorProps, "state">) {
   const { part, edit: { format } } = state;
   const isKey = part === "key";
   const labelOf = (format: Format) =>
-    format !== "null" ? text[format] : isKey ? text.nullKey : text.nullValue;
+    isNumberType(format)
+      ? NUMBER_LABELS[format]
+      : format !== "null"
+      ? text[format]
+      : isKey
+      ? text.nullKey
+      : text.nullValue;
   return (
     <Select<Format | "">
       label={isKey ? text.keyFormat : text.valueFormat}
@@ -148,6 +188,7 @@ export function PartEditor({ state, subjects, preview, error, onSubmit }: PartEd
         </div>
       </div>
       {format === "schema" && <SchemaPicker state={state} subjects={subjects} />}
+      {data === "" && <Example key={state.examplePath} state={state} fieldId={id} />}
       {isCollapsed && (
         <div className="editor-head code">
           {text.large(bytes(original!.size))}
@@ -158,7 +199,7 @@ export function PartEditor({ state, subjects, preview, error, onSubmit }: PartEd
         <textarea
           id={id}
           className={isKey ? "input input-line" : "input"}
-          rows={isKey ? 1 : 6}
+          rows={isKey ? 1 : 8}
           autoFocus={!isKey || isExpanded}
           spellCheck={false}
           placeholder={isKey && original?.size !== 0 && format !== "hex" && format !== "base64"

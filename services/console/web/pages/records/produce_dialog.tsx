@@ -32,8 +32,6 @@ export interface Draft {
   readonly source?: NewRecord["source"];
 }
 
-export const EMPTY_DRAFT: Draft = {};
-
 interface ProduceDialogProps {
   readonly topic: string;
   readonly partitions?: number;

@@ -1,8 +1,7 @@
 /** The pane with one record's details. */
-import { type ReactNode, useState } from "react";
-import type { Header, Record, Records } from "../../../api/records.ts";
+import { type ReactNode } from "react";
+import type { Record, Records } from "../../../api/records.ts";
 import { path, withQuery } from "../../data/request.ts";
-import { useUncached } from "../../data/uncached.ts";
 import { useResource } from "../../data/resource.ts";
 import { bytes, count } from "../../format.ts";
 import { linkTo } from "../../router.ts";
@@ -10,30 +9,21 @@ import { pluralize, texts } from "../../text.ts";
 import { useTime } from "../../time.ts";
 import { Button } from "../../ui/button.tsx";
 import { copyText } from "../../ui/copy.ts";
-import { LongText } from "../../ui/long_text.tsx";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { showToast } from "../../ui/toast.tsx";
-import { Select } from "../../ui/select.tsx";
+import type { Formats } from "./filter.ts";
+import { Headers } from "./record_headers.tsx";
 import { Part } from "./record_part.tsx";
 import type { Draft } from "./produce_dialog.tsx";
 
 const useText = texts({
   title: (partition: string, offset: string) => `Partition ${partition}, offset ${offset}`,
-  headers: "Headers",
   metadata: "Metadata",
   produceAgain: "Produce again…",
   copyLink: "Copy link",
   linkCopied: "Link copied.",
   linkNotCopied: "Not copied: the browser denied access to the clipboard.",
-  showAll: "Show all",
-  truncated: (size: string) => `Only the start is shown. The full size is ${size}.`,
   close: "Close",
-  format: "Format",
-  auto: "Auto",
-  text: "Text",
-  json: "JSON",
-  hex: "Hex",
-  base64: "Base64",
   deleted: "This record no longer exists. It was deleted or compacted away.",
   time: "Timestamp",
   create: "set by the producer",
@@ -53,21 +43,12 @@ const useText = texts({
   pending: "open: read_committed consumers do not see it yet",
 }, {
   title: (partition: string, offset: string) => `分区 ${partition}，位移 ${offset}`,
-  headers: "消息头",
   metadata: "元数据",
   produceAgain: "再次生产…",
   copyLink: "复制链接",
   linkCopied: "链接已复制。",
   linkNotCopied: "未复制：浏览器拒绝访问剪贴板。",
-  showAll: "显示全部",
-  truncated: (size: string) => `仅显示开头部分，共 ${size}。`,
   close: "关闭",
-  format: "格式",
-  auto: "自动",
-  text: "文本",
-  json: "JSON",
-  hex: "十六进制",
-  base64: "Base64",
   deleted: "这条消息已不存在：已被删除或被 compact 清理。",
   time: "时间戳",
   create: "由生产者设置",
@@ -85,87 +66,34 @@ const useText = texts({
   pending: "未结束：read_committed 消费者暂时看不到它",
 });
 
-/** Longer header values may scroll, so the keyboard must be able to reach them. */
-const SHORT_HEADER_BYTES = 100;
-
-const FORMATS = ["auto", "text", "json", "hex", "base64"] as const;
-type Format = typeof FORMATS[number];
-
 interface RecordPaneProps {
   readonly topic: string;
   /** The partition and offset, in the format of `recordKey`. */
   readonly id: string;
   /** The record, if the list has loaded it. */
   readonly loaded?: Record;
+  readonly formats: Formats;
   readonly onClose: () => void;
   readonly onProduce?: (draft: Draft) => void;
 }
 
-/** Returns the record from the list, or fetches it if it is not loaded or needs another format. */
-function useRecord({ topic, id, loaded }: RecordPaneProps, format: Format) {
+/** Returns the record from the list, or fetches it if it is not loaded. */
+function useRecord({ topic, id, loaded, formats }: RecordPaneProps) {
   const [partition, offset] = id.split("-");
   const query = withQuery(path("topics", topic, "records"), {
     partition,
     offset,
     limit: 1,
-    ...(format === "auto" ? {} : { keyAs: format, valueAs: format }),
+    ...formats,
   });
-  const { data, error } = useResource<Records>(loaded && format === "auto" ? null : query, {
+  const { data, error } = useResource<Records>(loaded ? null : query, {
     keepPrevious: true,
   });
   const found = data?.items.find((record) =>
     record.offset === offset && String(record.partition) === partition
   );
-  const record = found ?? loaded;
+  const record = loaded ?? found;
   return { record, error, isDeleted: data !== undefined && record === undefined };
-}
-
-function Headers({ record }: { readonly record: Record }) {
-  const text = useText();
-  const [showsAll, setShowsAll] = useState(false);
-  const { topic, partition, offset } = record;
-  const full = useUncached<Record>(
-    showsAll ? path("topics", topic, "records", partition, offset) : null,
-  );
-  const headers: readonly Header[] = (full.data ?? record).headers;
-  return (
-    <section className="stack-small">
-      <h3>{text.headers}</h3>
-      {full.error && <ErrorNotice error={full.error} onRetry={full.reload} />}
-      <dl className="properties header-list">
-        {headers.map(({ name, value }, i) => (
-          <div key={i} className="property">
-            <dt className="mono">{name}</dt>
-            <dd>
-              {value?.truncated && (
-                <Notice
-                  action={
-                    <Button
-                      small
-                      onClick={() => setShowsAll(true)}
-                    >
-                      {text.showAll}
-                    </Button>
-                  }
-                >
-                  {text.truncated(bytes(value.size))}
-                </Notice>
-              )}
-              <div
-                className="mono header-value"
-                tabIndex={value && value.size > SHORT_HEADER_BYTES ? 0 : undefined}
-              >
-                {value?.encoding === "hex" && <span className="tag">hex</span>}
-                {value === null
-                  ? <span className="muted">null</span>
-                  : <LongText text={value.data} />}
-              </div>
-            </dd>
-          </div>
-        ))}
-      </dl>
-    </section>
-  );
 }
 
 function Property({ name, children }: { readonly name: string; readonly children: ReactNode }) {
@@ -209,12 +137,10 @@ function Metadata({ record }: { readonly record: Record }) {
 }
 
 export function RecordPane(props: RecordPaneProps) {
-  const { topic, id, onClose, onProduce } = props;
+  const { topic, id, formats, onClose, onProduce } = props;
   const text = useText();
-  const [format, setFormat] = useState<Format>("auto");
-  const { record, error, isDeleted } = useRecord(props, format);
+  const { record, error, isDeleted } = useRecord(props);
   const [partition, offset] = id.split("-");
-  const encoding = format === "auto" ? undefined : format;
   const copyLink = async () =>
     showToast(await copyText(link()) ? text.linkCopied : text.linkNotCopied);
   const link = () => {
@@ -224,6 +150,7 @@ export function RecordPane(props: RecordPaneProps) {
       from: "offset",
       at: offset,
       record: id,
+      ...formats,
     });
     return url.href;
   };
@@ -243,12 +170,6 @@ export function RecordPane(props: RecordPaneProps) {
         {record && (
           <>
             <div className="page-actions">
-              <Select<Format>
-                label={text.format}
-                value={format}
-                choices={FORMATS.map((value) => ({ value, label: text[value] }))}
-                onChange={setFormat}
-              />
               {onProduce && record.control === null && (
                 <Button
                   icon="write"
@@ -262,9 +183,14 @@ export function RecordPane(props: RecordPaneProps) {
               </Button>
             </div>
             <Metadata record={record} />
-            <Part key={`key ${id} ${format}`} record={record} part="key" encoding={encoding} />
+            <Part key={`key ${id} ${formats.keyAs}`} record={record} part="key" formats={formats} />
             {record.headers.length > 0 && <Headers key={id} record={record} />}
-            <Part key={`value ${id} ${format}`} record={record} part="value" encoding={encoding} />
+            <Part
+              key={`value ${id} ${formats.valueAs}`}
+              record={record}
+              part="value"
+              formats={formats}
+            />
           </>
         )}
       </div>

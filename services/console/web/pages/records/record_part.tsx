@@ -1,5 +1,6 @@
 /** The key or the value in the record pane: view, copy and download it in full. */
 import { useState } from "react";
+import { isNumberType, numberSize } from "../../../../../lib/text/binary_numbers.ts";
 import type { Content, Record, RecordPart } from "../../../api/records.ts";
 import { download } from "../../data/download.ts";
 import { path, request, RequestError, withQuery } from "../../data/request.ts";
@@ -12,6 +13,8 @@ import { Menu } from "../../ui/menu.tsx";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { showToast } from "../../ui/toast.tsx";
 import { ContentText } from "./content.tsx";
+import type { Formats } from "./filter.ts";
+import { FormatSelect } from "./format_select.tsx";
 
 const useText = texts({
   key: "Key",
@@ -30,6 +33,8 @@ const useText = texts({
   showAll: "Show all",
   masked: "Some fields are masked (takhin.mask.fields).",
   lossy: "This is not valid UTF-8. Invalid bytes are shown as \ufffd.",
+  wrongSize: (type: string, needed: number, size: string) =>
+    `Cannot show ${size} as ${type}, which has ${needed} bytes.`,
   schema: (type: string, id: number) => `${type} schema ${id}`,
 }, {
   key: "键",
@@ -48,18 +53,19 @@ const useText = texts({
   showAll: "显示全部",
   masked: "部分字段已脱敏（takhin.mask.fields）。",
   lossy: "内容不是有效的 UTF-8，无效字节显示为 \ufffd。",
+  wrongSize: (type: string, needed: number, size: string) =>
+    `${type} 占 ${needed} 字节，无法用它显示 ${size} 的内容。`,
   schema: (type: string, id: number) => `${type} Schema ${id}`,
 });
 
 interface PartProps {
   readonly record: Record;
   readonly part: RecordPart;
-  /** The view format; undefined for Auto. */
-  readonly encoding?: Content["encoding"];
+  readonly formats: Formats;
 }
 
 /** Loads the full content on demand, for the actions that need more than the truncated start. */
-function usePartActions({ record, part, encoding }: PartProps) {
+function usePartActions({ record, part, formats }: PartProps) {
   const text = useText();
   const [full, setFull] = useState<Content | null>(null);
   const [showsAll, setShowsAll] = useState(false);
@@ -76,7 +82,7 @@ function usePartActions({ record, part, encoding }: PartProps) {
   };
   const load = async (content: Content) => {
     if (!content.truncated) return content;
-    const query = { [`${part}As`]: encoding };
+    const query = { ...formats };
     const loaded = full ?? (await request<Record>(recordPath, { query }))[part]!;
     setFull(loaded);
     return loaded;
@@ -104,12 +110,12 @@ function PartTitle({ name, content }: { readonly name: string; readonly content:
     <div>
       <h3>{name}</h3>
       {schema && (
-        <span className="muted">
+        <a href={linkTo(["schemas"], { id: schema.id })}>
           {text.schema(schema.type, schema.id)}
           {schema.message && `, ${schema.message}`}
-        </span>
+        </a>
       )}
-      {schema?.subject && <a href={linkTo(["schemas", schema.subject])}>{schema.subject}</a>}
+      {schema?.subject && <span className="muted">{schema.subject}</span>}
       {content.encoding === "hex" && <span className="muted">hex</span>}
     </div>
   );
@@ -118,7 +124,8 @@ function PartTitle({ name, content }: { readonly name: string; readonly content:
 /** Give it a new React key for another record or format, so that it drops the loaded content. */
 export function Part(props: PartProps) {
   const text = useText();
-  const { record, part } = props;
+  const { record, part, formats } = props;
+  const format = formats[`${part}As`];
   const { content, error, attempt, copy, showAll, save } = usePartActions(props);
   const name = text[part];
   if (content === null) {
@@ -146,6 +153,7 @@ export function Part(props: PartProps) {
     <section className="stack-small part" data-part={part}>
       <div className="part-head">
         <PartTitle name={name} content={content} />
+        <FormatSelect part={part} formats={formats} hidesLabel />
         {iconButton("copy", attempt(() => copy(content)))}
         <Menu
           trigger={iconButton("download")}
@@ -171,6 +179,9 @@ export function Part(props: PartProps) {
         </Notice>
       )}
       {content.masked && <p className="muted">{text.masked}</p>}
+      {isNumberType(format) && !content.masked && content.size !== numberSize(format) && (
+        <p className="muted">{text.wrongSize(format, numberSize(format), bytes(content.size))}</p>
+      )}
       {content.lossy && <p className="muted">{text.lossy}</p>}
       <ContentText content={content} />
     </section>

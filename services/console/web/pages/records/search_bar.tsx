@@ -3,13 +3,13 @@ import { useEffect, useState } from "react";
 import { exportSearch } from "../../data/export.ts";
 import type { SearchResults } from "../../data/search.ts";
 import { bytes, count } from "../../format.ts";
-import { changeQuery } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
 import { Icon } from "../../ui/icon.tsx";
 import { Menu } from "../../ui/menu.tsx";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
 import { useExportMenu } from "./export_menu.tsx";
+import { changeFilter, type FilterInput } from "./filter.ts";
 
 const useText = texts({
   search: "Search all records",
@@ -18,6 +18,9 @@ const useText = texts({
   text: "Text in the key, value or headers",
   key: "Exact key",
   field: "JSON field (numbers match exactly)",
+  header: "Header, with or without a value",
+  regex: "Regular expression (RE2)",
+  combined: "All parts must match",
   tombstones: "Records with a null value",
   progress: (share: string, total: string, found: string) =>
     `Scanned ${share} of ${total}, ${found} found.`,
@@ -29,7 +32,7 @@ const useText = texts({
   stop: "Stop",
   continue: "Continue",
   clear: "Clear search",
-  export: "Export all",
+  export: "Export matches",
 }, {
   search: "搜索全部消息",
   syntax: "搜索语法",
@@ -37,6 +40,9 @@ const useText = texts({
   text: "键、值或消息头中的任意文本",
   key: "键完全匹配",
   field: "JSON 字段，数字精确比较",
+  header: "消息头，可不指定值",
+  regex: "正则表达式（RE2）",
+  combined: "须同时满足所有条件",
   tombstones: "值为 null 的消息",
   progress: (share: string, total: string, found: string) =>
     `已扫描 ${total} 中的 ${share}，找到 ${found} 条。`,
@@ -48,19 +54,22 @@ const useText = texts({
   stop: "停止",
   continue: "继续",
   clear: "清除搜索",
-  export: "全部导出",
+  export: "导出匹配的消息",
 });
 
 export function SearchField({ value }: { readonly value: string }) {
   const text = useText();
   const [input, setInput] = useState(value);
   useEffect(() => setInput(value), [value]);
-  const find = (find: string) => changeQuery({ find, live: null, record: null });
+  const find = (find: string) => changeFilter({ find, record: null });
   const examples = [
     [text.textExample, text.text],
     ["key:c-17", text.key],
     ["$.customer.id == 17", text.field],
+    ["header:trace=7", text.header],
+    ["regex:c-1[0-9]+", text.regex],
     ["tombstones", text.tombstones],
+    ["key:c-17 state == paid", text.combined],
   ];
   return (
     <div className="filter find">
@@ -102,10 +111,15 @@ export function SearchField({ value }: { readonly value: string }) {
   );
 }
 
-export function Progress({ found }: { readonly found: SearchResults }) {
+interface ProgressProps {
+  readonly found: SearchResults;
+  readonly isolation: FilterInput["isolation"];
+}
+
+export function Progress({ found, isolation }: ProgressProps) {
   const text = useText();
   const { search, error, stop, resume } = found;
-  const exports = useExportMenu((choice) => exportSearch(search!.id, choice));
+  const exports = useExportMenu((choice) => exportSearch(search!.id, choice), isolation);
   if (error !== null) {
     return (
       <div className="bar">
@@ -139,7 +153,11 @@ export function Progress({ found }: { readonly found: SearchResults }) {
       />
       {state === "failed" && <Notice kind="bad">{search.error}</Notice>}
       {exports.notice}
-      <Button small kind="quiet" onClick={() => changeQuery({ find: null, record: null })}>
+      <Button
+        small
+        kind="quiet"
+        onClick={() => changeFilter({ find: null, header: null, until: null, record: null })}
+      >
         {text.clear}
       </Button>
     </div>

@@ -32,6 +32,8 @@ export interface PartState {
   readonly versions: readonly number[];
   readonly messages: readonly string[];
   readonly schemaError: RequestError | null;
+  /** The path that returns example data. Null until the schema is known. */
+  readonly examplePath: string | null;
   /** Whether `content` is complete. */
   readonly isReady: boolean;
   /** Undefined if the original is kept. */
@@ -88,6 +90,7 @@ export function usePart(
     [entered],
   );
 
+  const message = schema.isProtobuf ? choice.message ?? schema.messages[0] : undefined;
   const contentOf = (): NewContent | null | undefined => {
     if (format === "null") return null;
     const isBinary = format === "hex" || format === "base64";
@@ -101,7 +104,7 @@ export function usePart(
       data: text,
       schemaId: schema.id,
       subject: choice.subject,
-      message: schema.isProtobuf ? choice.message ?? schema.messages[0] : undefined,
+      message,
       schemaIdIn: choice.idIn,
     };
   };
@@ -119,6 +122,9 @@ export function usePart(
     versions: schema.versions,
     messages: schema.messages,
     schemaError: schema.error,
+    examplePath: format === "schema" && schema.id !== undefined
+      ? withQuery(path("schemas", schema.id, "example"), { subject: choice.subject, message })
+      : null,
     isReady: isUnchanged || content !== undefined,
     setFormat: (format) =>
       change({
