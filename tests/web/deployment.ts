@@ -1,4 +1,5 @@
 /** The console behind a proxy, with authentication, and across a broker restart. */
+import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { runProgram } from "../support/program.ts";
 import type { ConsoleFixture } from "./console_fixture.ts";
@@ -81,5 +82,14 @@ export const KEYS: Scenarios = {
       authorization: `Bearer ${key.trim()}`,
     });
     assertEquals(status, 403);
+
+    await fixture.node.withClient((client) =>
+      client.request(CreateTopics, {
+        topics: [{ name: "seen", numPartitions: 1, replicationFactor: 1 }],
+      })
+    );
+    await page.goto(`${fixture.url}/#/topics/seen`);
+    await page.getByRole("grid", { name: "Partitions" }).waitFor();
+    assertEquals(await page.getByRole("link", { name: "Records", exact: true }).count(), 0);
   },
 };

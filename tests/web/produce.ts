@@ -141,13 +141,27 @@ async function keepUneditedBytes(fixture: ConsoleFixture, page: Page): Promise<v
   const headers = [{ name: "h", value: hex("80ff") }, { name: "", value: null }];
   await produce(fixture, "binary", [{ key: hex("ff00fe"), value: { data: "a\r\nb" }, headers }]);
   await openTopic(fixture, page, "binary", FIRST_RECORD);
-  await choose(page, "Format", "Text");
+  await choose(page, "Show key as", "Text");
   await expectText(page, "This is not valid UTF-8");
   await produceAgain(page, (dialog) => expectText(dialog, "4 B, original bytes"));
   await produceAgain(page, (dialog) => field(dialog, "Value").fill("a\nc"));
   const [original, copy, edited] = await consume(fixture, "binary");
   assertEquals(copy, original);
   assertEquals(edited, { ...original, value: hexOf("a\r\nc") });
+}
+
+/** The generated example is a valid record, and the pane links to its schema. */
+async function produceExample(fixture: ConsoleFixture, page: Page): Promise<void> {
+  const id = parseInt(await createWithSchema(fixture, "example", "AVRO", PAYMENT), 16);
+  await openTopic(fixture, page, "example");
+  await button(page, "Produce").first().click();
+  await inDialog(page, async (dialog) => {
+    await button(dialog, "Insert example").click();
+    await button(dialog, "Produce").click();
+  });
+  await page.getByRole("row").filter({ hasText: '"amount":0.00' }).click();
+  const link = page.getByRole("link", { name: `AVRO schema ${id}` });
+  assertEquals(await link.getAttribute("href"), `#/schemas?id=${id}`);
 }
 
 /** A mask is never produced. */
@@ -204,6 +218,7 @@ export const PRODUCE: Scenarios = {
   "produce: the dialog encodes records with the topic's schema": onOnePage(
     editLogicalTypes,
     editProtobuf,
+    produceExample,
     withoutRegistry,
   ),
   "produce: binary, masked and large records are produced again unchanged": onOnePage(

@@ -131,5 +131,8 @@ export const RECORDS: Scenarios = {
     await expectText(row(page, "sharp"), "2026-03-01 18:00:00.000");
     await expectText(page, "2 records loaded");
     await expectText(page, "late");
+    const shared = await fixture.page(page.url().split("#/")[1], { zone: "Europe/Berlin" });
+    await expectText(row(shared, "sharp"), "2026-03-01 11:00:00.000");
+    await expectText(shared, "2 records loaded");
   },
 };

@@ -3,6 +3,7 @@ import { QUICK_GROUPS } from "../support/group_fixtures.ts";
 import { CONFIGS, WITH_AUTHORIZER } from "./configs.ts";
 import { GROUPS } from "./groups.ts";
 import { APPEARANCE } from "./appearance.ts";
+import { RECORD_FILTERS } from "./record_filters.ts";
 import { RECORDS } from "./records.ts";
 import { OUTAGE } from "./outage.ts";
 import { KEYS, PROXIED, RESTART } from "./deployment.ts";
@@ -21,6 +22,7 @@ export interface Suite {
 export const SUITES = {
   topics: { settings: WITH_AUTHORIZER, scenarios: { ...TOPICS, ...CONFIGS, ...OUTAGE } },
   messages: { scenarios: { ...RECORDS, ...TRANSFERS } },
+  filters: { settings: { "transaction.state.log.num.partitions": "1" }, scenarios: RECORD_FILTERS },
   produce: { settings: { "takhin.mask.fields": "masked:email" }, scenarios: PRODUCE },
   groups: { settings: QUICK_GROUPS, scenarios: { ...GROUPS, ...SHARE_GROUPS } },
   schemas: { scenarios: SCHEMAS },

@@ -64,6 +64,7 @@ export const TRANSFERS: Scenarios = {
       await expectText(dialog, "1 record will be written.");
       await button(dialog, "Import").click();
     });
+    await expectText(page, "3 records loaded");
     const values = ['{"id":9007199254740993}', undefined, "fixed"];
     assertEquals(await valuesIn(fixture, "target"), values);
   },

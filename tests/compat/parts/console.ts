@@ -7,6 +7,7 @@ import { CheckError, type Report } from "../report.ts";
 const SUITES: readonly SuiteName[] = [
   "topics",
   "messages",
+  "filters",
   "produce",
   "groups",
   "schemas",

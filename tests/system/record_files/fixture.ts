@@ -1,15 +1,12 @@
 /** A node with the API and the command line, for tests of exports and imports. */
 import { produceBatch } from "../../support/wire_records.ts";
 import { type Configs, createTopic } from "../../support/test_broker.ts";
+import { transact } from "../../support/transact.ts";
 import type { WireClient } from "../../support/wire_client.ts";
 import { type Run, run } from "../../../cli/testing/run.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import { fetchRecords, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import { ConsoleNode } from "../../../services/console/http/testing/console_node.ts";
-import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
-import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
-import { EndTxn } from "../../../protocol/messages/26_end_txn.ts";
-import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records/builder.ts";
 import type { Record } from "../../../protocol/records/read.ts";
 import { type RegisteredSchema, sharedSerdes } from "../../../services/registry/serdes.ts";
@@ -64,31 +61,7 @@ export class RecordFilesFixture implements AsyncDisposable {
     outcome: "commit" | "abort" | "open",
   ): Promise<void> {
     using client = this.api.client();
-    const transactionalId = `tx-${this.count++}`;
-    const { producerId, producerEpoch } = await client.withRetries(async () => {
-      await client.request(FindCoordinator, { keyType: 1, coordinatorKeys: [transactionalId] });
-      const init = { transactionalId, transactionTimeoutMs: 600_000 };
-      const response = await this.wire.request(InitProducerId, 5, init);
-      requireNoError(response.errorCode);
-      return response;
-    });
-    const producer = { producerId, producerEpoch };
-    const batch = buildBatch(records, { ...producer, transactional: true, baseSequence: 0 });
-    const { responses } = await this.wire.request(Produce, 12, {
-      transactionalId,
-      acks: -1,
-      timeoutMs: 10_000,
-      topicData: [{ name: topic, partitionData: [{ index: 0, records: batch }] }],
-    });
-    const [{ errorCode, baseOffset }] = responses[0].partitionResponses;
-    requireNoError(errorCode);
-    if (outcome === "open") return;
-    const end = { ...producer, transactionalId, committed: outcome === "commit" };
-    requireNoError((await this.wire.request(EndTxn, 5, end)).errorCode);
-    await until(
-      "the transaction has ended",
-      async () => (await listOffsets(client, topic, [0], LATEST, "committed")).get(0)! > baseOffset,
-    );
+    await transact({ client, wire: this.wire }, `tx-${this.count++}`, topic, records, outcome);
   }
 
   /** All data records of a partition, including aborted ones. */

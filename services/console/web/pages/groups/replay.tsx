@@ -10,6 +10,7 @@ import { Button } from "../../ui/button.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
 import { TextField } from "../../ui/field.tsx";
 import { ErrorNotice, Notice } from "../../ui/notice.tsx";
+import { useReplayScope } from "../records/replay_scope.tsx";
 
 const useText = texts({
   title: (topic: string) => `Replay ${topic}`,
@@ -121,7 +122,7 @@ function ReportView({ from, report }: { readonly from: string; readonly report: 
             {problems.map(({ partition, offset, message }) => (
               <li key={`${partition}-${offset}`} className="row-stacked">
                 <a href={linkTo(["topics", from], { record: `${partition}-${offset}` })}>
-                  {text.position(partition, String(offset))}
+                  {text.position(partition, offset)}
                 </a>
                 <span>{message}</span>
               </li>
@@ -135,7 +136,7 @@ function ReportView({ from, report }: { readonly from: string; readonly report: 
 }
 
 /** Sends one request after another until the replay ends. After an error, `start` continues from there. */
-function useReplay(url: string, body: ResendRequest) {
+function useReplay(url: string, body: ResendRequest | null) {
   const [sent, setSent] = useState<ReplayReport | null>(null);
   const [isSending, setSending] = useState(false);
   const [error, setError] = useState<RequestError | null>(null);
@@ -210,7 +211,8 @@ interface ReplayDialogProps {
   readonly title: string;
   readonly description: string;
   readonly url: string;
-  readonly body: ResendRequest;
+  /** Null while the form is invalid. */
+  readonly body: ResendRequest | null;
   /** The dead-letter topic, unless the response names it. */
   readonly topic?: string;
   readonly form?: ReactNode;
@@ -220,7 +222,7 @@ interface ReplayDialogProps {
 function ReplayDialog({ title, description, url, body, topic, form, onClose }: ReplayDialogProps) {
   const text = useText();
   const { sent, isSending, error, start } = useReplay(url, body);
-  const changes: Change[] = [{ method: "POST", path: url, body }];
+  const changes: Change[] | null = body && [{ method: "POST", path: url, body }];
   const plan = usePlan<ReplayReport>(changes);
   const [outcome] = plan.outcomes ?? [];
   const planned = outcome?.response ?? null;
@@ -272,29 +274,34 @@ export function ReplayDeadLetters({ topic, onClose }: ReplayDeadLettersProps) {
   const text = useText();
   const [to, setTo] = useState("");
   const [header, setHeader] = useState("");
+  const scope = useReplayScope();
   return (
     <ReplayDialog
       title={text.title(topic)}
       description={text.description}
       url={path("topics", topic, "resend")}
-      body={{ to: to.trim() || undefined, header: header.trim() || undefined }}
+      body={scope.request &&
+        { ...scope.request, to: to.trim() || undefined, header: header.trim() || undefined }}
       topic={topic}
       onClose={onClose}
       form={
-        <div className="columns">
-          <TextField
-            label={text.target}
-            placeholder={text.targetDefault}
-            value={to}
-            onChange={setTo}
-          />
-          <TextField
-            label={text.header}
-            placeholder={text.headerDefault}
-            value={header}
-            onChange={setHeader}
-          />
-        </div>
+        <>
+          {scope.field}
+          <div className="columns">
+            <TextField
+              label={text.target}
+              placeholder={text.targetDefault}
+              value={to}
+              onChange={setTo}
+            />
+            <TextField
+              label={text.header}
+              placeholder={text.headerDefault}
+              value={header}
+              onChange={setHeader}
+            />
+          </div>
+        </>
       }
     />
   );

@@ -2,7 +2,7 @@
 import { useState } from "react";
 import type { TopicDetails } from "../../../api/topics.ts";
 import { exportTopic } from "../../data/export.ts";
-import { useHasRole } from "../../data/me.ts";
+import { useHasRole, useMe } from "../../data/me.ts";
 import { path } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
 import { bytes, rate } from "../../format.ts";
@@ -148,9 +148,12 @@ interface TopicDialogsProps {
   readonly topic?: TopicDetails;
   readonly openDialog: DialogName;
   readonly onClose: () => void;
+  readonly onRecordsChanged: () => void;
 }
 
-function TopicDialogs({ name, topic, openDialog, onClose: close }: TopicDialogsProps) {
+function TopicDialogs(
+  { name, topic, openDialog, onClose: close, onRecordsChanged }: TopicDialogsProps,
+) {
   const resource = path("topics", name);
   const changed = () => {
     close();
@@ -162,7 +165,10 @@ function TopicDialogs({ name, topic, openDialog, onClose: close }: TopicDialogsP
         <ImportRecords
           topic={name}
           onClose={close}
-          onDone={() => void refresh(resource)}
+          onDone={() => {
+            onRecordsChanged();
+            void refresh(resource);
+          }}
         />
       )}
       {openDialog === "replay" && <ReplayDeadLetters topic={name} onClose={close} />}
@@ -173,7 +179,16 @@ function TopicDialogs({ name, topic, openDialog, onClose: close }: TopicDialogsP
           onDone={changed}
         />
       )}
-      {openDialog === "purge" && <PurgeTopics names={[name]} onClose={close} onDone={changed} />}
+      {openDialog === "purge" && (
+        <PurgeTopics
+          names={[name]}
+          onClose={close}
+          onDone={() => {
+            onRecordsChanged();
+            changed();
+          }}
+        />
+      )}
       {openDialog === "delete" && (
         <DeleteTopics
           names={[name]}
@@ -194,12 +209,15 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab?:
   const canRead = useHasRole("read");
   const exports = useExportMenu((choice) => exportTopic(name, choice));
   const [openDialog, setOpenDialog] = useState<DialogName>(null);
+  const [recordsVersion, setRecordsVersion] = useState(0);
   const resource = path("topics", name);
   const { data: topic, error, reload } = useResource<TopicDetails>(resource, {
     pollMs: POLL_INTERVAL_MS,
     channel: `topic:${name}`,
   });
-  const current = TABS.find((each) => each === tab) ?? "messages";
+  const role = useMe()?.role;
+  const tabs = TABS.filter((each) => each !== "messages" || role !== "view");
+  const current = tabs.find((each) => each === tab) ?? tabs[0];
   const breadcrumb = <a href="#/topics">{text.topics}</a>;
 
   if (error?.status === 404) {
@@ -218,12 +236,14 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab?:
     >
       <Tabs
         label={name}
-        tabs={TABS.map((id) => ({ id, title: text[id], link: linkTo(["topics", name, id]) }))}
+        tabs={tabs.map((id) => ({ id, title: text[id], link: linkTo(["topics", name, id]) }))}
         current={current}
       />
       {error && <PageError error={error} onRetry={reload} />}
       {exports.notice && <div className="bar">{exports.notice}</div>}
-      {current === "messages" && <TopicRecords topic={name} details={topic} />}
+      {current === "messages" && canRead && (
+        <TopicRecords key={recordsVersion} topic={name} details={topic} />
+      )}
       {topic && current === "partitions" && <Partitions topic={topic} />}
       {topic && current === "settings" && <TopicConfigs topic={topic} />}
       {current === "groups" && <TopicGroups topic={name} />}
@@ -232,6 +252,7 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab?:
         topic={topic}
         openDialog={openDialog}
         onClose={() => setOpenDialog(null)}
+        onRecordsChanged={() => setRecordsVersion((version) => version + 1)}
       />
     </Page>
   );
