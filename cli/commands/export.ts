@@ -35,12 +35,14 @@ export const exportCommand: Command = {
     "key-as": {
       value: "ENCODING",
       choices: ENCODING_CHOICES,
-      summary: "Key encoding: text, json, hex or base64 (default: auto)",
+      summary:
+        "Key encoding: text, json, hex, base64 or a number type such as int64 (default: auto)",
     },
     "value-as": {
       value: "ENCODING",
       choices: ENCODING_CHOICES,
-      summary: "Value encoding: text, json, hex or base64 (default: auto)",
+      summary:
+        "Value encoding: text, json, hex, base64 or a number type such as int64 (default: auto)",
     },
     json: { summary: "With --output: print the result as one JSON object" },
   },

@@ -89,7 +89,7 @@ export const KEYS: Scenarios = {
       })
     );
     await page.goto(`${fixture.url}/#/topics/seen`);
-    await page.getByRole("grid", { name: "Partitions" }).waitFor();
+    await page.getByRole("grid", { name: "Partition" }).waitFor();
     assertEquals(await page.getByRole("link", { name: "Records", exact: true }).count(), 0);
   },
 };

@@ -112,7 +112,7 @@ export const RECORD_FILTERS: Scenarios = {
 
     await enter(page, "Search all records", "paid");
     await expectText(page, /, 3 found/);
-    await button(page, "More").click();
+    await button(page.getByRole("main"), "More").click();
     await page.getByRole("menuitem", { name: "Replay dead letters…" }).click();
     await replay(page, 3);
     const { result } = await api<Records>(fixture, "topics/chosen-origin/records?from=oldest");
