@@ -1,7 +1,7 @@
 /** The filters, formats and selection of the record list, and the record pane. */
 import type { Records } from "../../services/console/api/records.ts";
 import { assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
-import { transact } from "../support/transact.ts";
+import { transact } from "../support/wire_records.ts";
 import { WireClient } from "../support/wire_client.ts";
 import { accessibilityProblems, type Page } from "./browser.ts";
 import type { ConsoleFixture } from "./console_fixture.ts";
@@ -108,6 +108,9 @@ export const RECORD_FILTERS: Scenarios = {
     await expectText(page, "2 records copied as JSON Lines.");
     await button(page, "Dismiss").click();
     await button(page, "Replay…").click();
+    // A link in the preview can change the URL, which must not widen the replay.
+    await expectText(page, "Selected records (2)");
+    await page.evaluate('location.hash = "#/topics/chosen/messages?from=oldest"');
     await replay(page, 2);
 
     await enter(page, "Search all records", "paid");

@@ -64,7 +64,7 @@ export const LAYERS: readonly Layer[] = [
     path: "services/console/web",
     imports: [],
     typeImports: ["services/console/api"],
-    fileImports: ["config/units.ts", "lib/text/units.ts"],
+    fileImports: ["config/units.ts", "lib/text/binary_numbers.ts", "lib/text/units.ts"],
   },
   { path: "server", imports: [...CORE, "broker", "client", "services/host", ...SERVICES] },
   { path: "cli", imports: [...CORE, "broker", "client", "services/http", ...SERVICES, "server"] },

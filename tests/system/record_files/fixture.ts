@@ -1,7 +1,6 @@
 /** A node with the API and the command line, for tests of exports and imports. */
-import { produceBatch } from "../../support/wire_records.ts";
+import { produceBatch, transact } from "../../support/wire_records.ts";
 import { type Configs, createTopic } from "../../support/test_broker.ts";
-import { transact } from "../../support/transact.ts";
 import type { WireClient } from "../../support/wire_client.ts";
 import { type Run, run } from "../../../cli/testing/run.ts";
 import { requireNoError } from "../../../client/cluster.ts";

@@ -1,5 +1,5 @@
 /** The columns of the record list. */
-import { useSyncExternalStore } from "react";
+import { type ReactNode, useCallback, useSyncExternalStore } from "react";
 import type { Record } from "../../../api/records.ts";
 import { useSettings } from "../../settings.ts";
 import { useRecordsText } from "../../text/records.ts";
@@ -14,11 +14,15 @@ const KEY_CHARACTERS_MAX = 38;
 const CHARACTER_PX = 7.6;
 const PADDING_PX = 18;
 
-const narrow = matchMedia("(max-width: 1100px)");
+const NARROW = matchMedia("(max-width: 1100px)");
+const PHONE = matchMedia("(max-width: 520px)");
 
-function subscribeToWidth(notify: () => void): () => void {
-  narrow.addEventListener("change", notify);
-  return () => narrow.removeEventListener("change", notify);
+function useMatches(media: MediaQueryList): boolean {
+  const subscribe = useCallback((notify: () => void) => {
+    media.addEventListener("change", notify);
+    return () => media.removeEventListener("change", notify);
+  }, [media]);
+  return useSyncExternalStore(subscribe, () => media.matches);
 }
 
 function widthOf(rows: readonly Record[], lengthOf: (record: Record) => number): number {
@@ -30,6 +34,19 @@ function widthOf(rows: readonly Record[], lengthOf: (record: Record) => number):
 function keyLength({ key }: Record): number {
   const length = (key?.data.length ?? 0) * (key?.encoding === "hex" ? 1.5 : 1);
   return Math.min(KEY_CHARACTERS_MAX, length);
+}
+
+function Key({ record: { key } }: { readonly record: Record }) {
+  return key === null ? <span className="muted">–</span> : <ContentLine content={key} />;
+}
+
+function twoLines(first: ReactNode, second: ReactNode): ReactNode {
+  return (
+    <span className="two-lines">
+      <span>{first}</span>
+      <span>{second}</span>
+    </span>
+  );
 }
 
 function Value({ record: { value, control, transaction } }: { readonly record: Record }) {
@@ -51,30 +68,30 @@ function Value({ record: { value, control, transaction } }: { readonly record: R
   );
 }
 
-/** If space is short, the time, partition and offset share one column of two lines. */
+/** If space is short, the time, partition and offset share one column. On a phone, so do the key and value. */
 export function useRecordColumns(rows: readonly Record[], isPaneOpen: boolean): Column<Record>[] {
   const text = useRecordsText();
   const { zone } = useSettings();
-  const isCompact = useSyncExternalStore(subscribeToWidth, () => narrow.matches) || isPaneOpen;
+  const isCompact = useMatches(NARROW) || isPaneOpen;
+  const isPhone = useMatches(PHONE);
   const zoneName = zoneLabel(zone).split(", ").at(-1)!;
   const timeOf = ({ timestamp }: Record) =>
     timestamp === null ? "–" : formatTime(Number(timestamp), zone, !isCompact);
   const position: Column<Record> = {
     id: "position",
-    title: (
-      <span className="record-position">
-        <span>{zoneName}</span>
-        <span>{text.position}</span>
-      </span>
-    ),
+    title: twoLines(zoneName, text.position),
     width: "128px",
-    cell: (record) => (
-      <span className="record-position">
-        <span>{timeOf(record)}</span>
-        <span className="muted">{record.partition} · {record.offset}</span>
-      </span>
-    ),
+    cell: (record) =>
+      twoLines(timeOf(record), <span className="muted">{record.partition} · {record.offset}</span>),
   };
+  if (isPhone) {
+    return [position, {
+      id: "content",
+      title: twoLines(text.key, text.value),
+      width: "minmax(0, 1fr)",
+      cell: (record) => twoLines(<Key record={record} />, <Value record={record} />),
+    }];
+  }
   const separate: Column<Record>[] = [
     { id: "time", title: text.timeColumn(zoneName), width: "186px", cell: timeOf },
     {
@@ -96,8 +113,7 @@ export function useRecordColumns(rows: readonly Record[], isPaneOpen: boolean): 
     id: "key",
     title: text.key,
     width: `minmax(48px, ${Math.max(48, widthOf(rows, keyLength))}px)`,
-    cell: ({ key }) =>
-      key === null ? <span className="muted">–</span> : <ContentLine content={key} />,
+    cell: (record) => <Key record={record} />,
   }, {
     id: "value",
     title: text.value,

@@ -2,7 +2,7 @@
 import { type ReactNode, useState } from "react";
 import type { ResendRequest } from "../../../api/transfers.ts";
 import { count } from "../../format.ts";
-import { useRoute } from "../../router.ts";
+import { currentRoute } from "../../router.ts";
 import { useSettings } from "../../settings.ts";
 import { texts } from "../../text.ts";
 import { SelectField } from "../../ui/field.tsx";
@@ -38,7 +38,8 @@ export function useReplayScope(): ReplayScope {
   const text = useText();
   const problems = useProblemText();
   const { zone } = useSettings();
-  const { query } = useRoute();
+  // The dialog has links that change the URL, which must not widen the replay.
+  const [{ query }] = useState(currentRoute);
   const [chosen, setChosen] = useState<Scope | null>(null);
   const input = filterInputOf(query);
   const [filter, selected] = [parseFilter(input, zone), selectionOf(query)];

@@ -112,7 +112,14 @@ export function SelectionBar({ topic, selected, input, onReplay }: SelectionBarP
       <Button small icon="copy" onClick={() => void copy()}>{text.copy}</Button>
       <Menu trigger={<Button small icon="download">{text.export}</Button>} items={exports.items} />
       {onReplay && <Button small icon="back" onClick={onReplay}>{text.replay}</Button>}
-      <Button small kind="quiet" onClick={() => changeSelection([])}>{text.clear}</Button>
+      <Button
+        small
+        kind="quiet"
+        icon="close"
+        aria-label={text.clear}
+        title={text.clear}
+        onClick={() => changeSelection([])}
+      />
       {error && <ErrorNotice error={error} />}
       {exports.notice}
     </div>
