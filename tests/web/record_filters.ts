@@ -14,6 +14,7 @@ import {
   expectText,
   inDialog,
   produce,
+  produceNumbered,
   row,
   type Scenarios,
 } from "./steps.ts";
@@ -89,6 +90,14 @@ export const RECORD_FILTERS: Scenarios = {
     await button(pane, 'Contents of "items"').click();
     await expectNoText(pane, '"pen"');
     assertEquals(await accessibilityProblems(page), []);
+
+    await createTopic(fixture, "scrolled");
+    await produceNumbered(fixture, "scrolled", 700);
+    await page.goto(`${fixture.url}/#/topics/scrolled/messages?find=number`);
+    await expectText(page, "500 found. Result limit reached.");
+    await page.getByRole("grid").press("End");
+    await expectText(page, /, 700 found/);
+    await expectText(page, /^number 0$/);
   },
 
   "records: export, copy and replay use the selection or the search, also on a phone": async (
