@@ -16,6 +16,7 @@ import { completeClusterId } from "./cluster_id.ts";
 import { completeDataDirectory } from "./data_directory.ts";
 import { Draft } from "./draft.ts";
 import { ImageFiles } from "./image.ts";
+import { applyJvmOptions, checkTlsOptions } from "./jvm_options.ts";
 import { completeListeners } from "./listeners.ts";
 import { completeQuorum, replaceZookeeperAuthorizer } from "./quorum.ts";
 import { applySecretFiles } from "./secret_files.ts";
@@ -66,9 +67,10 @@ export function collectContainerConfig(
   completeDataDirectory(draft);
   completeClusterId(draft);
   applySecretFiles(draft);
+  applyJvmOptions(draft);
   applyBitnamiVariables(draft);
+  checkTlsOptions(draft);
   replaceZookeeperAuthorizer(draft);
-  applyLogLevel(draft);
   if (files.exists(INIT_SCRIPTS)) {
     warn(`${INIT_SCRIPTS}: ignored; run these scripts in another service`);
   }
@@ -78,13 +80,4 @@ export function collectContainerConfig(
 function usesZookeeper(file: string | undefined): boolean {
   return file !== undefined &&
     readConfigFile(file, "--config").entries.some(({ key }) => key === "zookeeper.connect");
-}
-
-function applyLogLevel(draft: Draft): void {
-  const name = "KAFKA_LOG4J_ROOT_LOGLEVEL";
-  const level = draft.variable(name).toLowerCase();
-  if (level === "") return;
-  if (/^(?:trace|debug|info|warn|error|fatal)$/.test(level)) {
-    draft.set("takhin.log.level", level, name);
-  } else draft.warn(`${name}: ignored; ${draft.variable(name)} is not a log level of Takhin`);
 }

@@ -1,8 +1,7 @@
-/** The keystore, credential and JAAS files of Apache's and Confluent's images. */
+/** The keystore and credential files of Apache's and Confluent's images. */
 import type { Draft } from "./draft.ts";
 
 const SECRETS = "/etc/kafka/secrets";
-export const JAAS_FILE = "java.security.auth.login.config";
 
 /** Each variable names a file in `SECRETS`. The key gets the file's path or its contents. */
 const SECRET_VARIABLES: readonly (readonly [variable: string, key: string])[] = [
@@ -13,15 +12,7 @@ const SECRET_VARIABLES: readonly (readonly [variable: string, key: string])[] = 
   ["KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password"],
 ];
 
-/** The variables whose options Kafka's start scripts pass to the JVM. The last one has priority. */
-const JVM_VARIABLES = ["JAVA_TOOL_OPTIONS", "KAFKA_OPTS", "EXTRA_ARGS"];
-
 export function applySecretFiles(draft: Draft): void {
-  for (const name of JVM_VARIABLES) {
-    const options = draft.variable(name);
-    const path = /-Djava\.security\.auth\.login\.config==?["']?([^\s"']+)/.exec(options)?.[1];
-    if (path !== undefined) draft.set(JAAS_FILE, draft.files.resolve(path), name);
-  }
   for (const [name, key] of SECRET_VARIABLES) {
     if (draft.variable(name) === "") continue;
     if (!draft.usesTls) {

@@ -49,8 +49,13 @@ testCases("container secret files", [
   },
   {
     name: "the JAAS file is taken from the JVM's options",
-    environment: { KAFKA_OPTS: "-Xss1m -Djava.security.auth.login.config=/etc/jaas.conf -Da=b" },
+    environment: { KAFKA_OPTS: "-Djava.security.auth.login.config=/etc/jaas.conf" },
     values: { "java.security.auth.login.config": "/etc/jaas.conf" },
+  },
+  {
+    name: "the JVM's truststore is rejected if a TLS listener relies on it",
+    environment: { KAFKA_LISTENERS: "SSL://:1", KAFKA_OPTS: "-Djavax.net.ssl.trustStore=/ca.jks" },
+    error: /^KAFKA_OPTS: javax\.net\.ssl\.trustStore is a TLS setting of the JVM/,
   },
 ]);
 

@@ -9,22 +9,23 @@ import { isProviderKey } from "../config/providers.ts";
 import type { RawConfigEntry } from "../config/sources.ts";
 import { reject } from "./draft.ts";
 import type { Environment, ImageFiles } from "./image.ts";
+import { JVM_VARIABLE } from "./jvm_options.ts";
 
 /** Variables that other files of this directory interpret. They are not config keys. */
 const SCRIPT_INPUT = new RegExp(
   "^KAFKA_(?:" + [
-    "OPTS|LOG4J_ROOT_LOGLEVEL|(?:KRAFT_)?CLUSTER_ID|INITIAL_CONTROLLERS|(?:CFG_)?ZOOKEEPER_\\w+",
+    "(?:KRAFT_)?CLUSTER_ID|INITIAL_CONTROLLERS|(?:CFG_)?ZOOKEEPER_\\w+",
     "(?:CFG_)?ADVERTISED_(?:HOST_NAME|PORT)|SSL_(?:KEY|KEYSTORE|TRUSTSTORE)_(?:FILENAME|CREDENTIALS)",
     "(?:CLIENT|BROKER|INTER_BROKER|CONTROLLER)_(?:USER|PASSWORD)S?|CERTIFICATE_PASSWORD",
     "TLS_(?:TYPE|TRUSTSTORE_FILE|(?:\\w+_)?CLIENT_AUTH)",
   ].join("|") + ")$",
 );
 
-/** Settings of the JVM, of the images' scripts and of their command-line clients. */
+/** Settings of the images' scripts and of their command-line clients. */
 const IRRELEVANT = new RegExp(
   "^KAFKA_(?:" + [
-    "\\w+_OPTS|JMX_\\w+|(?:TOOLS_)?LOG4J_\\w+|VERSION|HOME|DATA_DIRS|ENABLE_KRAFT",
-    "SKIP_KRAFT_STORAGE_INIT|CLIENT_(?:LISTENER(?:_NAME)?|SASL_MECHANISMS?)",
+    "VERSION|HOME|DATA_DIRS|ENABLE_KRAFT|SKIP_KRAFT_STORAGE_INIT",
+    "CLIENT_(?:LISTENER(?:_NAME)?|SASL_MECHANISMS?)",
   ].join("|") + ")$",
 );
 
@@ -122,7 +123,10 @@ export function kafkaVariableEntries(
   // Every image that reads both KAFKA_X and KAFKA_CFG_X prefers KAFKA_X, so it comes last.
   const rank = (name: string): number => name.startsWith("KAFKA_CFG_") ? 0 : 1;
   const names = Object.keys(environment)
-    .filter((name) => isKafkaVariable(name) && !SCRIPT_INPUT.test(name) && !IRRELEVANT.test(name))
+    .filter((name) =>
+      isKafkaVariable(name) &&
+      ![SCRIPT_INPUT, JVM_VARIABLE, IRRELEVANT].some((each) => each.test(name))
+    )
     .sort((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1));
   for (const name of names) {
     const key = keyOfVariable(toTakhinName(name), listeners);

@@ -77,7 +77,7 @@ testCases("container variables", [
     },
   },
   {
-    name: "settings of the JVM and variables of Kubernetes services are skipped silently",
+    name: "settings of the JVM cause one warning, and variables of Kubernetes services none",
     environment: {
       KAFKA_HEAP_OPTS: "-Xmx1g",
       KAFKA_OPTS: "-Dzookeeper.sasl.client=false",
@@ -91,6 +91,7 @@ testCases("container variables", [
       TAKHIN_SERVICE_PORT_KAFKA: "9092",
     },
     values: { "takhin.log.level": "warn" },
+    warnings: [/^KAFKA_HEAP_OPTS, KAFKA_JMX_PORT, KAFKA_LOG4J_LOGGERS, KAFKA_OPTS: JVM/],
   },
   {
     name: "unknown settings, and Takhin's own, are listed in one warning",
