@@ -99,6 +99,7 @@ Deno.test("profile: invalid input is rejected and changes nothing", async () => 
     [["create", "q"], "bootstrap.servers is missing"],
     [["set", "p"], "nothing to change"],
     [["set", "q", "--tls"], "profile q not found"],
+    [["set", "p", "-b", '"a:1"'], "the quotes are part of the value"],
     [["set", "p", "-b", "a"], "host:port"],
     [["set", "p", "--tls-ca-file", "/does/not/exist"], "/does/not/exist"],
     [["set", "p", "--ca-file", typo], "use --tls-ca-file"],

@@ -74,7 +74,8 @@ function __takhin_complete
     set -l lines ($program __complete words $words "$current" 2>/dev/null </dev/null)
     switch "$lines[1]"
         case files
-            __fish_complete_path "$token"
+            set -l option (string match -r -- '^--[^=]+=' "$token")
+            string join -- \n "$option"(__fish_complete_path (string replace -r -- '^--[^=]+=' '' "$token"))
         case directories
             __fish_complete_directories "$token" ''
         case words

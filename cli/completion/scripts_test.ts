@@ -37,6 +37,7 @@ function cases(address: string): [typed: string, args: string[]][] {
       "alter",
       "--config=log.retention.ms=3d",
     ]],
+    ["start --config=my\t", ["start", "--config=my file.log"]],
     ["dump-log my\t", ["dump-log", "my file.log"]],
   ];
 }

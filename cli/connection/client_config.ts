@@ -121,7 +121,10 @@ export function parseClientConfig(file: ConfigFile, warn: (message: string) => v
       try {
         config = { ...config, ...SUPPORTED_KEYS[key](value.trim()) };
       } catch (error) {
-        fail((error as Error).message);
+        const hint = /^\s*["']/.test(value)
+          ? "; the quotes are part of the value, so remove them"
+          : "";
+        fail((error as Error).message + hint);
       }
       continue;
     }

@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { testdataPath } from "../../lib/testing/testdata.ts";
+import { libssl } from "../../lib/tls/libssl.ts";
 import { SECURED } from "../../tests/support/secured_broker.ts";
 import { TemporaryDirectory } from "../../tests/support/temporary_directory.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
@@ -125,6 +126,11 @@ Deno.test("connection errors: an HTTP port and a TLS listener are recognized", a
   assertMatch(await list(tls), /as a TLS listener does to a plaintext client/);
   assertMatch(await list(`127.0.0.1:${alerting.addr.port}`), /expects TLS; set security.protocol/);
   (await alerted).close();
+
+  const ssl = directory.join("ssl.properties");
+  await Deno.writeTextFile(ssl, "security.protocol=SSL\n");
+  // Without OpenSSL, the runtime's own TLS client reports the failure in its words.
+  if (libssl() !== null) assertMatch(await list(http, "--command-config", ssl), /does not use TLS/);
 
   const sasl = directory.join("sasl.properties");
   await Deno.writeTextFile(

@@ -192,5 +192,5 @@ Deno.test("--help prints the usage and exits with 0", async () => {
   const unknown = await runProgram(["strat"]);
   assertEquals(unknown.code, 2);
   assertIncludesAll(unknown.stderr, ["unknown command strat", "--help"]);
-  assert(!unknown.stderr.includes("at "), "no stack trace");
+  assert(!/^\s+at /m.test(unknown.stderr), "no stack trace");
 });
