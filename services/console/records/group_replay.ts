@@ -4,6 +4,7 @@
  * topic: unlike a committed offset it never expires, and it is deleted with the topic.
  */
 import { DEAD_LETTER_TOPIC_CONFIG, deadLetterTopic } from "../../../client/admin/group_configs.ts";
+import { pluralize } from "../../../lib/text/pluralize.ts";
 import { groupOffsets } from "../../../client/admin/any_group.ts";
 import { partitionName } from "../../../client/admin/group_offsets.ts";
 import { alterShareOffsets, shareOffsets } from "../../../client/admin/share_groups.ts";
@@ -144,7 +145,9 @@ export async function replayGroup(options: GroupReplayOptions): Promise<GroupRep
   const result = await replay.run();
   if (isStored) {
     const written = result.topics.reduce((sum, { records }) => sum + records, 0);
-    const outcome = `This request wrote ${written} records, and the next one writes them again`;
+    const outcome = `This request wrote ${
+      pluralize(written, "record")
+    }, which the next one writes again`;
     await storePosition(options, topic, replay.position, outcome);
   }
   return { ...result, topic, blockedPartitions: replay.blockedPartitions };

@@ -16,12 +16,12 @@ export function texts<T extends Texts>(en: T, zh: SameTexts<T>): () => SameTexts
   return () => all[useSettings().language];
 }
 
-/** Formats `1 topic` or `2 topics`. A count that is a string must already be formatted. */
+/** Formats `1 topic` or `2 topics`. A count that is a string must already be formatted, as in `at least 1`. */
 export function pluralize(
   count: number | string,
   singular: string,
   plural = `${singular}s`,
 ): string {
   const formatted = typeof count === "number" ? count.toLocaleString("en") : count;
-  return `${formatted} ${formatted === "1" ? singular : plural}`;
+  return `${formatted} ${/(^| )1$/.test(formatted) ? singular : plural}`;
 }

@@ -60,6 +60,14 @@ function Errors({ errors }: { readonly errors: readonly (RequestError | null)[] 
   return [...distinct.values()].map((error) => <ErrorNotice key={error.message} error={error} />);
 }
 
+/** Shows each distinct warning once. */
+function Warnings({ responses }: { readonly responses: readonly Planned[] }) {
+  const distinct = new Map(
+    responses.flatMap(({ warnings }) => warnings).map((warning) => [warning.message, warning]),
+  );
+  return [...distinct].map(([key, warning]) => <ServerNotice key={key} notice={warning} />);
+}
+
 export function ChangeDialog<T extends Planned>(props: ChangeDialogProps<T>) {
   const { title, description, isWide, changes, plan, action, isDangerous, canApply, form } = props;
   const { children, onDone, onClose } = props;
@@ -90,9 +98,6 @@ export function ChangeDialog<T extends Planned>(props: ChangeDialogProps<T>) {
       setSending(false);
     }
   };
-  const warnings = new Map(
-    responses.flatMap((response) => response.warnings).map((each) => [each.message, each]),
-  );
   return (
     <Dialog
       title={title}
@@ -123,7 +128,7 @@ export function ChangeDialog<T extends Planned>(props: ChangeDialogProps<T>) {
         {responses.length > 0 && children(responses)}
         <Errors errors={[plan.error, ...(plan.outcomes ?? []).map(({ error }) => error)]} />
       </section>
-      {[...warnings].map(([key, warning]) => <ServerNotice key={key} notice={warning} />)}
+      <Warnings responses={responses} />
       {failed.length > 1 && (
         <div>{text.partialFailure(responsesOf(failed).length, failed.length)}</div>
       )}

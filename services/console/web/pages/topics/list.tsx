@@ -61,7 +61,7 @@ function MaxLagCell({ topic }: { readonly topic: Topic }) {
   );
 }
 
-function columnsOf(text: Text, total: FormatTotal): Column<Topic>[] {
+function definitionColumns(text: Text): Column<Topic>[] {
   return [
     {
       id: "name",
@@ -95,6 +95,11 @@ function columnsOf(text: Text, total: FormatTotal): Column<Topic>[] {
       minGridWidth: 820,
       cell: ({ cleanupPolicy }) => cleanupPolicy === "" ? text.noPolicy : cleanupPolicy ?? "–",
     },
+  ];
+}
+
+function activityColumns(text: Text, total: FormatTotal): Column<Topic>[] {
+  return [
     {
       id: "records",
       title: text.records,
@@ -143,7 +148,8 @@ function columnsOf(text: Text, total: FormatTotal): Column<Topic>[] {
 
 /** Adds the remote size after the local one, if any listed topic is tiered. */
 function useColumns(topics: readonly Topic[]): Column<Topic>[] {
-  const columns = columnsOf(useTopicsText(), useTotal());
+  const text = useTopicsText();
+  const columns = [...definitionColumns(text), ...activityColumns(text, useTotal())];
   const { localSize, remoteSize } = useTieringText();
   if (!topics.some(({ tiering }) => tiering)) return columns;
   const remote: Column<Topic> = {
