@@ -236,7 +236,7 @@ const HEALTHY: Scenarios<ClusterFixture> = {
 };
 
 async function expectUnknownSize(page: Page): Promise<void> {
-  await expectText(row(page, "lost"), "unavailable");
+  await expectText(row(page, "lost"), "offline");
   assertEquals(await row(page, "lost").getByText(/^0( B)?$/).count(), 0);
 }
 

@@ -1,5 +1,5 @@
 /** Which brokers and partitions are unavailable now. Every open page polls this for its banner. */
-import type { Caller, IsolatedLeaders, ServiceHost, TopicImage } from "../../host.ts";
+import type { Caller, IsolatedLeaders, Problem, ServiceHost, TopicImage } from "../../host.ts";
 import { ascending } from "../../../client/availability.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
@@ -37,13 +37,19 @@ export interface Liveness {
   readonly isolated: IsolatedLeaders;
 }
 
-/** Probes all brokers. It is never cached, and does not wait for a dead or hung broker. */
-export async function getLiveness(serviceHost: ServiceHost): Promise<Liveness> {
+/**
+ * Probes all brokers. It is never cached, and does not wait for a dead or hung broker. A caller that
+ * already collects the problems passes them, because a report visits every partition.
+ */
+export async function getLiveness(
+  serviceHost: ServiceHost,
+  report: Promise<readonly Problem[]> = serviceHost.reports.localReport("problems"),
+): Promise<Liveness> {
   const { nodes } = getClusterState(serviceHost);
   const [unfenced, fenced, problems, isolated, responded] = await Promise.all([
     nodes.client.nodes(),
     fencedBrokers(serviceHost),
-    serviceHost.reports.localReport("problems"),
+    report,
     serviceHost.isolatedLeaders(),
     nodes.queryAll(async (node) => {
       await nodes.client.sendToNode(node, Metadata, { topics: [] });

@@ -101,9 +101,11 @@ export interface BrokerSurvey extends Brokers, Pick<Observations, "sizes" | "tot
 export async function surveyBrokers(context: CallerContext): Promise<BrokerSurvey> {
   const { serviceHost, caller, cluster } = context;
   const state = getClusterState(serviceHost);
-  const [probing, describing] = [getLiveness(serviceHost), readQuorum(state.nodes)];
+  const reporting = serviceHost.reports.problems(caller);
+  const probing = getLiveness(serviceHost, reporting);
+  const describing = readQuorum(state.nodes);
   const [reports, described, liveness, quorum, sizes] = await Promise.all([
-    serviceHost.reports.problems(caller),
+    reporting,
     cluster.request(DescribeCluster, { includeFencedBrokers: true }),
     probing,
     // Without a controller, the request would only time out.
