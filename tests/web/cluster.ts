@@ -237,7 +237,9 @@ const HEALTHY: Scenarios<ClusterFixture> = {
 
 async function expectUnknownSize(page: Page): Promise<void> {
   await expectText(row(page, "lost"), "offline");
-  assertEquals(await row(page, "lost").getByText(/^0( B)?$/).count(), 0);
+  const titles = await page.getByRole("columnheader").allTextContents();
+  const cells = await row(page, "lost").getByRole("gridcell").allTextContents();
+  assertEquals(["Records", "Size"].map((title) => cells[titles.indexOf(title)]), ["–", "–"]);
 }
 
 const OUTAGES: Scenarios<ClusterFixture> = {
