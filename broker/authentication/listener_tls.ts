@@ -19,6 +19,7 @@ import { subjectOf } from "../../security/tls/subject.ts";
 import { advertisedHost } from "../network/advertised_address.ts";
 import type { Client } from "../network/client.ts";
 import type { Transport } from "../network/connection.ts";
+import { GRPC_LISTENER, HTTP_LISTENER } from "../network/https_listeners.ts";
 import { hasSasl, type ListenerSpec } from "../network/listeners.ts";
 import { TlsTransport } from "../network/tls_transport.ts";
 import type { AuthenticationLog } from "./authentication_log.ts";
@@ -122,13 +123,10 @@ export class ListenerTls {
     if (nowMs - this.warnedMs < DAY_MS) return;
     this.warnedMs = nowMs;
     const listener = this.spec.name;
-    for (
-      const reason of certificateWarnings(
-        this.settings.certificates,
-        advertisedHost(this.spec),
-        nowMs,
-      )
-    ) {
+    // An HTTP listener on all interfaces advertises nothing, so the names that clients use are unknown.
+    const isHttp = listener === HTTP_LISTENER || listener === GRPC_LISTENER;
+    const host = isHttp ? this.spec.advertisedHost : advertisedHost(this.spec);
+    for (const reason of certificateWarnings(this.settings.certificates, host, nowMs)) {
       logger.warn("clients will reject the TLS certificate, now or soon", { listener, reason });
     }
   }

@@ -55,7 +55,8 @@ export const SECURITY_SSL_CONFIGS = {
     update: "per-broker",
   }),
   "ssl.keystore.location": string(null, {
-    doc: "Path of the keystore file, which contains the node's private key and certificate chain.",
+    doc: "Path of the keystore file, which contains the node's private key and certificate " +
+      "chain, or of a directory with the PEM files tls.key and tls.crt.",
     isPath: true,
     update: "per-broker",
   }),

@@ -73,6 +73,7 @@ export interface DirectoryEntry {
 }
 
 export interface FileStatus {
+  readonly isDirectory: boolean;
   readonly size: number;
   /** The modification time, as Unix time in milliseconds. */
   readonly modifiedMs: number;
@@ -406,9 +407,15 @@ export const systemFiles: FileSystem = {
   status(path) {
     const info = statOrNull(path);
     if (info === null) return null;
-    const { size, mtime, ino, blocks } = info;
+    const { isDirectory, size, mtime, ino, blocks } = info;
     const allocatedBytes = blocks === null ? size : blocks * STAT_BLOCK_BYTES;
-    return { size, modifiedMs: mtime?.getTime() ?? 0, inode: ino ?? 0, allocatedBytes };
+    return {
+      isDirectory,
+      size,
+      modifiedMs: mtime?.getTime() ?? 0,
+      inode: ino ?? 0,
+      allocatedBytes,
+    };
   },
   absolutePath: (path) => resolve(path),
   space(path) {

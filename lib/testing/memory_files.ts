@@ -257,10 +257,10 @@ export class MemoryFiles implements FileSystem {
     const file = this.files.get(path);
     if (file !== undefined) {
       const { size, modifiedMs, inode, allocatedBytes } = file;
-      return { size, modifiedMs, inode, allocatedBytes };
+      return { isDirectory: false, size, modifiedMs, inode, allocatedBytes };
     }
     return this.directories.has(path)
-      ? { size: 0, modifiedMs: 0, inode: 0, allocatedBytes: 0 }
+      ? { isDirectory: true, size: 0, modifiedMs: 0, inode: 0, allocatedBytes: 0 }
       : null;
   }
 

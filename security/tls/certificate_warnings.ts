@@ -3,7 +3,8 @@
  * time.
  */
 import { X509Certificate } from "node:crypto";
-import { isIP } from "node:net";
+import { parseCertificate } from "../../lib/tls/tls_certificate.ts";
+import { hostProblem } from "../../lib/tls/tls_host_names.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
@@ -22,9 +23,7 @@ export function certificateWarnings(certificate: string, host: string, nowMs: nu
   const expiryMs = Date.parse(validTo);
   if (expiryMs <= nowMs) warnings.push(`it expired on ${validTo}`);
   else if (expiryMs - nowMs < EXPIRY_WARNING_MS) warnings.push(`it expires on ${validTo}`);
-  const matchesHost = host === "" ||
-    (isIP(host) === 0 ? x509.checkHost(host) : x509.checkIP(host)) !== undefined;
-  if (!matchesHost) {
+  if (host !== "" && hostProblem(parseCertificate(x509.raw), host) !== null) {
     warnings.push(
       `it does not match the advertised host ${host}; it is valid for ${subjectAltName}`,
     );

@@ -1,4 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
+import { altNames, certificate as issue } from "../../lib/testing/certificates.ts";
 import { readTestText } from "../../lib/testing/testdata.ts";
 import { certificateWarnings } from "./certificate_warnings.ts";
 
@@ -23,4 +24,10 @@ Deno.test("certificateWarnings() reports imminent expiry and a host mismatch", (
     `it expires on ${expiry}`,
   ]);
   assertEquals(certificateWarnings(certificate, "", EXPIRY_MS), [`it expired on ${expiry}`]);
+});
+
+Deno.test("certificateWarnings() accepts a wildcard for one label", () => {
+  const { pem } = issue({ name: "kafka", extensions: [altNames("*.kafka.example.org")] });
+  assertEquals(certificateWarnings(pem, "node-0.kafka.example.org", 0), []);
+  assertEquals(certificateWarnings(pem, "a.b.kafka.example.org", 0).length, 1);
 });

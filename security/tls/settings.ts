@@ -1,7 +1,7 @@
 /** Builds TLS settings from the `ssl.*` keys and the files that they refer to. */
 import type { BrokerConfigName, BrokerTextName } from "../../config/broker/mod.ts";
 import type { ListenerConfig } from "../../config/listener_config.ts";
-import type { FileSystem } from "../../lib/fs/files.ts";
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { CIPHER_SUITES } from "../../lib/tls/tls_ciphers.ts";
 import type { TlsClientSettings, TlsPolicy, TlsSettings } from "../../lib/tls/tls_settings.ts";
 import {
@@ -15,6 +15,7 @@ import {
 
 const STORE_TYPES: readonly StoreType[] = ["PEM", "PKCS12", "JKS"];
 const VERSIONS = ["TLSv1.2", "TLSv1.3"] as const;
+const NEWLINE = 0x0a;
 
 /** Whether a client certificate is required, optional, or not requested (`ssl.client.auth`). */
 export type ClientAuth = "required" | "requested" | "none";
@@ -23,6 +24,13 @@ export interface TlsSource {
   readonly config: ListenerConfig;
   readonly files: FileSystem;
   readonly clientAuth: ClientAuth;
+}
+
+/** Reads a file, or a directory with `tls.key` and `tls.crt`, which is how Kubernetes mounts a TLS Secret. */
+function readKeystore(files: FileSystem, path: string): Uint8Array {
+  if (!files.status(path)?.isDirectory) return files.readFile(path);
+  const [key, chain] = ["tls.key", "tls.crt"].map((name) => files.readFile(joinPath(path, name)));
+  return Uint8Array.from([...key, NEWLINE, ...chain]);
 }
 
 /**
@@ -41,7 +49,8 @@ function loadStore(
     config.reject(`ssl.${kind}.type`, `it must be one of ${STORE_TYPES.join(", ")}`);
   }
   try {
-    return { type, content: files.readFile(path), password: config.text(`ssl.${kind}.password`) };
+    const content = kind === "keystore" ? readKeystore(files, path) : files.readFile(path);
+    return { type, content, password: config.text(`ssl.${kind}.password`) };
   } catch (error) {
     return config.reject(location, `cannot read ${path}: ${(error as Error).message}`);
   }

@@ -3,9 +3,11 @@ import { ListenerConfig } from "../../config/listener_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
+import { certificate } from "../../lib/testing/certificates.ts";
 import { testdataPath } from "../../lib/testing/testdata.ts";
 import { ENGINES, exchange, sendingPassword } from "../../lib/testing/tls_exchange.ts";
 import { secureAsClient } from "../../lib/tls/tls_client.ts";
+import { TemporaryDirectory } from "../../tests/support/temporary_directory.ts";
 import { readClientTls, readTlsSettings } from "./settings.ts";
 
 type Configs = Record<string, string>;
@@ -73,5 +75,16 @@ Deno.test("ssl.*: settings that cannot be honored are rejected for listeners and
   for (const [configs, message] of invalid) {
     await assertRejects(() => readTlsSettings(sourceOf(configs)), ConfigError, message);
     await assertRejects(() => readClientTls(sourceOf(configs)), ConfigError, message);
+  }
+});
+
+Deno.test("ssl.keystore.location: a directory with tls.key and tls.crt is read at each load", async () => {
+  await using directory = await TemporaryDirectory.create();
+  const source = sourceOf({ "ssl.keystore.location": directory.path });
+  await assertRejects(() => readTlsSettings(source), ConfigError, "cannot read");
+  for (const { key, pem } of [certificate({ name: "old" }), certificate({ name: "renewed" })]) {
+    await Deno.writeTextFile(directory.join("tls.key"), key.trim());
+    await Deno.writeTextFile(directory.join("tls.crt"), pem);
+    assertEquals((await readTlsSettings(source)).certificates.trim(), pem.trim());
   }
 });
