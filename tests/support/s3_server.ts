@@ -2,19 +2,13 @@
  * Runs MinIO on loopback as a real S3 server. The first use installs it from conda-forge into
  * `.cache/`; `deno run --allow-all tests/support/s3_server.ts` only installs it.
  */
-import { existsSync } from "node:fs";
-import { delimiter, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { connectTo } from "../../lib/net/http_client.ts";
 import { Signer } from "../../lib/object_store/s3/signer.ts";
 import { waitFor } from "../../lib/testing/wait.ts";
+import { CondaPackage } from "./conda_package.ts";
 import { TemporaryDirectory } from "./temporary_directory.ts";
 
-const MINIO_VERSION = "2025.01.20.14.49.07";
-const CACHE = fileURLToPath(new URL("../../.cache/", import.meta.url));
-const INSTALLATION = `${CACHE}minio-${MINIO_VERSION}`;
-/** Written last, so that an interrupted installation is repeated. */
-const INSTALLED_MARKER = `${INSTALLATION}/installed`;
+const MINIO = new CondaPackage("minio-server", "2025.01.20.14.49.07");
 
 const REGION = "us-east-1";
 const BUCKET = "takhin";
@@ -34,36 +28,12 @@ export const S3_ENV: Readonly<Record<string, string>> = {
   AWS_EC2_METADATA_DISABLED: "true",
 };
 
-const hasMicromamba = () =>
-  (Deno.env.get("PATH") ?? "").split(delimiter).some((path) =>
-    existsSync(join(path, "micromamba"))
-  );
-
-const NO_MICROMAMBA = "MinIO is not installed, and installing it needs micromamba on PATH";
-
-/** Why tests that need MinIO are skipped, or null if they run. In CI they always run. */
-export const S3_SKIP_REASON: string | null =
-  Deno.env.get("CI") || existsSync(INSTALLED_MARKER) || hasMicromamba() ? null : NO_MICROMAMBA;
+/** Why tests that need MinIO are skipped, or null if they run. */
+export const S3_SKIP_REASON: string | null = MINIO.skipReason;
 
 /** Registers a test that needs MinIO. */
 export function s3Test(name: string, fn: (context: Deno.TestContext) => Promise<void>): void {
-  const ignore = S3_SKIP_REASON !== null;
-  Deno.test({ name: ignore ? `${name} (skipped: ${S3_SKIP_REASON})` : name, ignore, fn });
-}
-
-async function install(): Promise<void> {
-  if (existsSync(INSTALLED_MARKER)) return;
-  if (!hasMicromamba()) throw new Error(NO_MICROMAMBA);
-  await Deno.mkdir(CACHE, { recursive: true });
-  using lock = await Deno.open(`${CACHE}minio.lock`, { write: true, create: true });
-  await lock.lock(true);
-  if (existsSync(INSTALLED_MARKER)) return;
-  if (existsSync(INSTALLATION)) await Deno.remove(INSTALLATION, { recursive: true });
-  const source = ["--override-channels", "--channel=conda-forge", `minio-server=${MINIO_VERSION}`];
-  const args = ["create", "--yes", "--quiet", `--prefix=${INSTALLATION}`, ...source];
-  const { success, stderr } = await new Deno.Command("micromamba", { args }).output();
-  if (!success) throw new Error(`failed to install MinIO: ${new TextDecoder().decode(stderr)}`);
-  await Deno.writeTextFile(INSTALLED_MARKER, "");
+  MINIO.test(name, fn);
 }
 
 export interface S3ServerOptions {
@@ -111,7 +81,7 @@ async function createBucket(endpoint: string, authorities: string | null): Promi
 function spawn(directory: TemporaryDirectory, port: number): Deno.ChildProcess {
   const address = `--address=127.0.0.1:${port}`;
   const certificates = `--certs-dir=${directory.join("certs")}`;
-  return new Deno.Command(`${INSTALLATION}/bin/minio`, {
+  return new Deno.Command(MINIO.program("minio"), {
     args: ["server", "--quiet", address, certificates, directory.join("data")],
     clearEnv: true,
     env: {
@@ -164,7 +134,7 @@ async function launch(
 }
 
 export async function startS3Server({ tls, parent }: S3ServerOptions = {}): Promise<S3Server> {
-  await install();
+  await MINIO.install();
   const directory = await TemporaryDirectory.create(parent);
   try {
     await Deno.mkdir(directory.join("certs"));
@@ -185,4 +155,4 @@ export async function startS3Server({ tls, parent }: S3ServerOptions = {}): Prom
   }
 }
 
-if (import.meta.main) await install();
+if (import.meta.main) await MINIO.install();

@@ -1,0 +1,68 @@
+#!/bin/sh
+# Completes the chart's configuration with the values of this pod, and starts the node.
+set -eu
+umask 077
+export LC_ALL=C
+
+chart=/etc/takhin/chart
+users=/etc/takhin/users
+run=/run/takhin
+# The CLI profile of `kubectl exec` and of the preStop hook.
+profile=$run/profiles/pod.properties
+
+fail() {
+  echo "takhin: $1" >&2
+  exit 2
+}
+
+# Passwords become part of JAAS entries, a list and config values, in which these characters are syntax.
+check_password() {
+  [ -s "$users/$1" ] || fail "the Secret in auth.existingSecret needs a password for $1"
+  invalid=$(tr -d '!-~' <"$users/$1" | wc -c)
+  reserved=$(tr -dc '";{\134' <"$users/$1" | wc -c)
+  [ $((invalid + reserved)) -eq 0 ] ||
+    fail "the password of $1 must be ASCII without spaces, line breaks, double quotes, semicolons, backslashes or {"
+}
+
+id=${POD_NAME##*-}
+host=$POD_NAME.$POD_DOMAIN
+roles=broker
+listeners=CLIENT://0.0.0.0:9092,INTERNAL://0.0.0.0:9094
+advertised=CLIENT://$host:9092,INTERNAL://$host:9094
+if [ "$id" -lt "$CONTROLLERS" ]; then
+  roles=broker,controller
+  listeners=$listeners,CONTROLLER://0.0.0.0:9093
+  advertised=$advertised,CONTROLLER://$host:9093
+fi
+
+cat "$chart/server.yaml" - >"$run/server.yaml" <<EOF
+node.id: $id
+process.roles: $roles
+listeners: $listeners
+advertised.listeners: $advertised
+EOF
+mkdir -p "${profile%/*}"
+cat "$chart/client.properties" - >"$profile" <<EOF
+bootstrap.servers=$host:9094
+EOF
+
+if [ -f "$run/rack" ]; then
+  echo "broker.rack: \"$(cat "$run/rack")\"" >>"$run/server.yaml"
+fi
+
+if [ -d "$users" ]; then
+  check_password node
+  check_password admin
+  initial_users=
+  for file in "$users"/*; do
+    name=${file##*/}
+    [ "$name" != node ] || continue
+    check_password "$name"
+    initial_users="$initial_users$name:\${dir:$users:$name};"
+  done
+  echo "initial.users: \"$initial_users\"" >>"$run/server.yaml"
+  printf 'sasl.jaas.config=%s required username="node" password="%s";\n' \
+    org.apache.kafka.common.security.plain.PlainLoginModule "$(cat "$users/node")" >>"$profile"
+fi
+
+exec takhin start --config "$run/server.yaml"

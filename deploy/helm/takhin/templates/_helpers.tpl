@@ -1,0 +1,52 @@
+{{/* The limit leaves room for the suffixes of pod names and revision labels. */}}
+{{- define "takhin.name" -}}
+{{- $name := ternary .Release.Name (printf "%s-takhin" .Release.Name) (contains "takhin" .Release.Name) -}}
+{{- if gt (len $name) 52 }}{{ fail (printf "the name %s is longer than 52 characters; use a shorter release name" $name) }}{{ end -}}
+{{- $name -}}
+{{- end }}
+
+{{- define "takhin.selector" -}}
+app.kubernetes.io/name: takhin
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "takhin.labels" -}}
+{{ include "takhin.selector" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
+{{- end }}
+
+{{/* A pod's DNS name is its name followed by this domain. */}}
+{{- define "takhin.podDomain" -}}
+{{ include "takhin.name" . }}-pods.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{/* The final "A" makes it the canonical base64 encoding of 16 bytes. */}}
+{{- define "takhin.clusterId" -}}
+{{- $derived := printf "%s/%s" .Release.Namespace .Release.Name | sha256sum | trunc 21 | printf "%sA" -}}
+{{- .Values.clusterId | default $derived -}}
+{{- end }}
+
+{{- define "takhin.protocol" -}}
+{{- if .Values.auth.existingSecret }}SASL_{{ end }}{{ if .Values.tls.existingSecret }}SSL{{ else }}PLAINTEXT{{ end -}}
+{{- end }}
+
+{{/* Rejects values that would break a running cluster. `helm template` cannot see the installed values. */}}
+{{- define "takhin.validate" -}}
+{{- if lt (int .Values.replicas) (int .Values.controllers) -}}
+{{- fail (printf "replicas (%d) is less than controllers (%d); for a single node, set both to 1" (int .Values.replicas) (int .Values.controllers)) -}}
+{{- end -}}
+{{- $installed := (lookup "v1" "ConfigMap" .Release.Namespace (include "takhin.name" .)).data | default dict -}}
+{{- range $name, $value := include "takhin.fixedValues" . | fromYaml -}}
+{{- if and (hasKey $installed $name) (ne (get $installed $name) $value) -}}
+{{- fail (printf "a rolling update cannot change %s from %s to %s; see \"Change a cluster\" in docs/operate/kubernetes.md" $name (get $installed $name) $value) -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
+{{- define "takhin.fixedValues" -}}
+controllers: {{ int .Values.controllers | quote }}
+clusterId: {{ include "takhin.clusterId" . | quote }}
+securityProtocol: {{ include "takhin.protocol" . | quote }}
+{{- end }}

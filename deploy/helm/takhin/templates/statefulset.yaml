@@ -1,0 +1,176 @@
+{{- $name := include "takhin.name" . -}}
+{{- $update := .Values.rollingUpdate -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "takhin.labels" . | nindent 4 }}
+spec:
+  serviceName: {{ $name }}-pods
+  replicas: {{ int .Values.replicas }}
+  # No pod can become ready before the quorum has formed. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  updateStrategy:
+    type: RollingUpdate
+  selector:
+    matchLabels:
+      {{- include "takhin.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- merge (include "takhin.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
+      annotations:
+        checksum/config: {{ print (include "takhin.config" .) (.Files.Glob "files/*.sh").AsConfig | sha256sum | quote }}
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+    spec:
+      serviceAccountName: {{ $name }}
+      # Service links would add variables such as TAKHIN_PORT, which the node reads as configs.
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: {{ add (int $update.preStopTimeoutSeconds) (int $update.shutdownTimeoutSeconds) }}
+      {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
+      {{- with get $.Values $key }}
+      {{- dict $key . | toYaml | nindent 6 }}
+      {{- end }}
+      {{- end }}
+      securityContext:
+        {{- toYaml .Values.podSecurityContext | nindent 8 }}
+      affinity:
+        {{- with .Values.affinity }}
+        {{- toYaml . | nindent 8 }}
+        {{- else }}
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    {{- include "takhin.selector" . | nindent 20 }}
+        {{- end }}
+      {{- with .Values.rack.nodeLabel }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: {{ quote . }}
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchLabels:
+              {{- include "takhin.selector" $ | nindent 14 }}
+      initContainers:
+        - name: rack
+          image: {{ $.Values.rack.image | quote }}
+          command: [sh, /etc/takhin/chart/rack.sh]
+          env:
+            - { name: RACK_LABEL, value: {{ quote . }} }
+            - { name: NODE_NAME, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+          securityContext:
+            {{- toYaml $.Values.securityContext | nindent 12 }}
+          resources:
+            {{- toYaml $.Values.resources | nindent 12 }}
+          volumeMounts:
+            - { name: chart, mountPath: /etc/takhin/chart, readOnly: true }
+            - { name: kubernetes, mountPath: /etc/takhin/kubernetes, readOnly: true }
+            - { name: run, mountPath: /run/takhin }
+      {{- end }}
+      containers:
+        - name: takhin
+          image: {{ printf "%s:%s" (required "image.repository is required: build deploy/Containerfile and push it to your registry" .Values.image.repository) (.Values.image.tag | default .Chart.AppVersion) | quote }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command: [sh, /etc/takhin/chart/start.sh]
+          env:
+            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: POD_DOMAIN, value: {{ include "takhin.podDomain" . | quote }} }
+            - { name: CONTROLLERS, value: {{ int .Values.controllers | quote }} }
+            - { name: XDG_CONFIG_HOME, value: /run }
+            - { name: TAKHIN_PROFILE, value: pod }
+            # The defaults and KAFKA_* variables of Kafka's images do not apply.
+            - { name: TAKHIN_CONTAINER, value: "false" }
+            # The root of a volume can contain lost+found.
+            - { name: TAKHIN_LOG_DIRS, value: /var/lib/takhin/data/log }
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          ports:
+            - { name: kafka, containerPort: 9092 }
+            - { name: controller, containerPort: 9093 }
+            - { name: internal, containerPort: 9094 }
+            - { name: http, containerPort: 8080 }
+            - { name: health, containerPort: 8081 }
+            - { name: metrics, containerPort: 9404 }
+          # A pod is not ready before this passes, so updates and evictions wait for the ISR. As a
+          # readiness probe, it would take every pod out of the Service when one partition is offline.
+          startupProbe:
+            httpGet: { path: /health/in-sync, port: health }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: {{ div (int $update.inSyncTimeoutSeconds) 2 }}
+          readinessProbe:
+            httpGet: { path: /health/ready, port: health }
+            periodSeconds: 5
+            timeoutSeconds: 5
+          livenessProbe:
+            httpGet: { path: /health/live, port: health }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          {{- if gt (int $update.preStopTimeoutSeconds) 0 }}
+          # A StatefulSet waits for the pods that it has updated, but not for one that fails meanwhile.
+          lifecycle:
+            preStop:
+              exec:
+                command: [takhin, cluster, wait, --timeout, {{ int $update.preStopTimeoutSeconds | quote }}]
+          {{- end }}
+          securityContext:
+            {{- toYaml .Values.securityContext | nindent 12 }}
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/takhin/data }
+            - { name: chart, mountPath: /etc/takhin/chart, readOnly: true }
+            - { name: run, mountPath: /run/takhin }
+            - { name: tmp, mountPath: /tmp }
+            {{- if .Values.tls.existingSecret }}
+            - { name: tls, mountPath: /etc/takhin/tls, readOnly: true }
+            {{- end }}
+            {{- if .Values.auth.existingSecret }}
+            - { name: users, mountPath: /etc/takhin/users, readOnly: true }
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      volumes:
+        - { name: chart, configMap: { name: {{ $name }} } }
+        # It is in memory because the generated client configuration contains a password.
+        - { name: run, emptyDir: { medium: Memory, sizeLimit: 4Mi } }
+        - { name: tmp, emptyDir: {} }
+        {{- with .Values.tls.existingSecret }}
+        - { name: tls, secret: { secretName: {{ quote . }}, defaultMode: 288 } } # 0440
+        {{- end }}
+        {{- with .Values.auth.existingSecret }}
+        - { name: users, secret: { secretName: {{ quote . }}, defaultMode: 288 } } # 0440
+        {{- end }}
+        {{- if .Values.rack.nodeLabel }}
+        # Only the init container gets credentials for the Kubernetes API.
+        - name: kubernetes
+          projected:
+            sources:
+              - serviceAccountToken: { path: token }
+              - configMap: { name: kube-root-ca.crt }
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.storage.size | quote }}

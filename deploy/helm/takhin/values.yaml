@@ -1,0 +1,88 @@
+# The guide to this chart is docs/operate/kubernetes.md.
+
+image:
+  # Required: the image that you built from deploy/Containerfile.
+  repository: ""
+  # Default: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# The number of nodes. A node's ID is its pod's ordinal. Drain a broker before you scale it away.
+replicas: 3
+# The first nodes are also controllers. This number cannot change after the installation.
+controllers: 3
+# Default: derived from the namespace and the release name, so that a reinstallation finds its data.
+clusterId: ""
+clusterDomain: cluster.local
+
+# Broker configs for all nodes, with flat keys such as `num.partitions: 6`. A value can refer to
+# `extraEnv` as ${env:NAME}, and to a file in `extraVolumes` as ${dir:DIRECTORY:FILE}.
+config: {}
+
+storage:
+  size: 20Gi
+  # Default: the cluster's default storage class.
+  className: ""
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt. It enables TLS for clients, nodes and the console.
+  existingSecret: ""
+
+auth:
+  # A Secret whose keys are user names and whose values are passwords. It enables SASL and ACLs.
+  # It needs the keys `admin`, and `node`, which the nodes use for each other.
+  existingSecret: ""
+  superUsers: [admin]
+
+rack:
+  # A label of the Kubernetes nodes, such as topology.kubernetes.io/zone. Pods are spread over its
+  # values, and each broker uses its node's value as broker.rack.
+  nodeLabel: ""
+  # The init container that reads the label. It needs sh, curl and awk.
+  image: curlimages/curl:8.12.1
+
+rollingUpdate:
+  # A pod that is not in the ISR of all its partitions after this time is restarted.
+  inSyncTimeoutSeconds: 21600
+  # Before a node stops, it waits up to this long for the other nodes to be in sync. 0 disables it.
+  preStopTimeoutSeconds: 120
+  # The time for a node to hand over its partitions and fsync its logs.
+  shutdownTimeoutSeconds: 120
+
+podDisruptionBudget:
+  enabled: true
+
+resources:
+  requests:
+    cpu: 500m
+    memory: 1Gi
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+
+serviceAccount:
+  # For workload identity, such as access to the object store of tiered storage.
+  annotations: {}
+
+podAnnotations: {}
+podLabels: {}
+nodeSelector: {}
+tolerations: []
+# Default: prefer a different Kubernetes node for each pod.
+affinity: {}
+priorityClassName: ""
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
