@@ -26,7 +26,10 @@ const SCRAPES = 7;
 const LOAD_MS = 8_000;
 /** How long CPU usage is measured, with and without an open page. */
 const IDLE_MS = 10_000;
-const OPEN_MS = 30_000;
+/** It includes one refresh of the lists that the overview polls least often. */
+const OPEN_MS = 120_000;
+/** The first view of the overview also samples all offsets twice, and computes the lag of all groups. */
+const FIRST_VIEW_MS = 10_000;
 
 const UNDER_ONE_SECOND = below(1000, "under 1 s");
 
@@ -37,6 +40,7 @@ const VIEWS: Readonly<Record<string, RegExp>> = {
   "topics/topic-0": /^\d{4}-\d\d-\d\d /,
   "groups/group-0": /^topic-0$/,
   "overview": /^topic-\d+$/,
+  "brokers": /127\.0\.0\.1:\d+/,
 };
 
 /** Creates topics and consumer groups. Each group has lag on one topic. */
@@ -115,7 +119,7 @@ export const consolePart: Part = async (context) => {
     `One node with ${topics} topics of ${PARTITIONS} partitions and ${groups} consumer ` +
       "groups with lag (one round). Each view is opened in a new Chromium window on the same " +
       "machine. The first view is also the first use of the console after startup. The open " +
-      `page's cost is measured for ${openMs / 1000} s.`,
+      `page's cost is measured for ${openMs / 1000} s, after its first seconds.`,
   );
   const path = findBrowser();
   if (path === null) {
@@ -131,6 +135,12 @@ export const consolePart: Part = async (context) => {
     await recordViews(results, node, name, browser);
     await using page = await browser.newPage();
     await open(page, node, "overview");
+    const first = { name: "CPU in the overview's first 10 s, share of one core", unit: "%" };
+    results.record(
+      first,
+      name,
+      await cpuPercent(node, scaled(context, FIRST_VIEW_MS)) - idlePercent,
+    );
     const target = below(2, "under 2 %");
     const cost = { name: "CPU with the overview page open, share of one core", unit: "%", target };
     results.record(cost, name, await cpuPercent(node, openMs) - idlePercent);
