@@ -18,6 +18,7 @@ import {
   storedGroupConfigText,
 } from "../../config/group_config.ts";
 import { canonicalValue } from "../../config/parse.ts";
+import { REASSIGNMENT_RATE } from "../../config/reassignment_keys.ts";
 import {
   defaultTopicValue,
   TOPIC_CONFIG_NAMES,
@@ -54,7 +55,7 @@ const UNKNOWN_TYPE = 0;
 export interface DescribeOptions {
   readonly withSynonyms: boolean;
   readonly withDocumentation: boolean;
-  /** Whether the request names the keys of the resource. Only then are unset internal group configs included. */
+  /** Whether the request names the keys of the resource. Only then are some unset internal configs included. */
   readonly hasKeys?: boolean;
   /** Entries shared by the resources of this request. */
   readonly shared: SharedEntries;
@@ -146,7 +147,9 @@ function brokerEntries(name: string, services: Services, options: DescribeOption
     "broker",
     () => brokerKeys(config).map((key) => describe(key, config.value(key), config.synonyms(key))),
   );
-  return [...all.values()];
+  // Clients name this key to detect whether the broker supports it (ADR 32).
+  const isUnset = options.hasKeys && !all.has(REASSIGNMENT_RATE);
+  return [...all.values(), ...isUnset ? [describe(REASSIGNMENT_RATE, null, [])] : []];
 }
 
 function brokerKeys(config: BrokerConfig): string[] {

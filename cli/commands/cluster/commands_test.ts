@@ -250,7 +250,7 @@ Deno.test("cluster drain: --throttle changes nothing if it is invalid or a broke
   const { code, err } = await fixture.cluster("drain", "3", "--throttle", "50MB/s");
   assertEquals([code, fixture.broker.requestsOf(AlterPartitionReassignments)], [1, []]);
   assertStringIncludes(err, "does not support takhin.reassignment.throttled.rate");
-  assert(fixture.broker.requestsOf(IncrementalAlterConfigs).every((each) => each.validateOnly));
+  assertEquals(fixture.broker.requestsOf(IncrementalAlterConfigs), []);
 });
 
 Deno.test("cluster elect-leaders: elects preferred leaders that are in the ISR, and reports the others", async () => {

@@ -6,8 +6,8 @@ import { ifAvailable } from "../../availability.ts";
 import { type ClusterClient, type Node, requireNoError } from "../../cluster.ts";
 import type { PartitionId } from "./layout.ts";
 
-/** A broker that does not respond within this time has unknown sizes. */
-const BROKER_MS_MAX = 5_000;
+/** A broker that does not respond within this time is skipped, and has unknown sizes. */
+export const BROKER_MS_MAX = 5_000;
 
 export interface BrokerDisks {
   /** Local bytes by topic and partition. Segments that are only in tiered storage do not count. */

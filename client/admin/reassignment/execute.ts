@@ -3,6 +3,7 @@ import { chunks } from "../../../lib/collections/chunks.ts";
 import { ErrorCode, errorMessage, errorName, KafkaError } from "../../../protocol/errors.ts";
 import { ElectLeaders } from "../../../protocol/messages/43_elect_leaders.ts";
 import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
+import { ifAvailable } from "../../availability.ts";
 import { type ClusterClient, isRetriableError, requireNoError } from "../../cluster.ts";
 import { sumIfKnown } from "./disks.ts";
 import {
@@ -131,7 +132,11 @@ export async function startPlan(
   }
   const configs = { operation: operationOf(plan, cluster.clock.now()), throttleBytesPerSecond };
   await writeOperationConfigs(cluster, configs);
-  await submit(cluster, plan);
+  await submit(cluster, plan).catch(async (error) => {
+    // Otherwise the controller would elect leaders for an operation that never started.
+    if (!isRetriableError(error)) await ifAvailable(clearFinishedOperation(cluster));
+    throw error;
+  });
   // If the previous step was slow, the controller has already deleted the configs as leftovers.
   await cluster.withRetries(() => writeOperationConfigs(cluster, configs)).catch((error) => {
     if (!isRetriableError(error)) throw error;

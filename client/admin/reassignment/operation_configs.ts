@@ -4,13 +4,16 @@
  * reassignment is left.
  */
 import { REASSIGNMENT_OPERATION, REASSIGNMENT_RATE } from "../../../config/reassignment_keys.ts";
+import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
 import { ifAvailable } from "../../availability.ts";
 import { type ClusterClient, type Node, requireNoError } from "../../cluster.ts";
+import { BROKER_MS_MAX } from "./disks.ts";
 
-const CLUSTER_DEFAULT = { resourceType: 4, resourceName: "" } as const;
+const BROKER_RESOURCE = 4;
+const CLUSTER_DEFAULT = { resourceType: BROKER_RESOURCE, resourceName: "" } as const;
 const ConfigOperation = { SET: 0, DELETE: 1 } as const;
 
 /** The lowest throttle, in bytes per second. A lower value is almost certainly a missing unit. */
@@ -92,41 +95,60 @@ export async function writeOperationConfigs(
   for (const { errorCode, errorMessage } of responses) requireNoError(errorCode, errorMessage);
 }
 
-/** Kafka stores unknown broker configs and ignores them. Only a broker that knows the key rejects 0. */
-async function probe(cluster: ClusterClient, node: Node): Promise<KafkaError | null> {
-  const configs = [{ name: REASSIGNMENT_RATE, value: "0", configOperation: ConfigOperation.SET }];
-  const { responses: [{ errorCode, errorMessage }] } = await cluster.sendToNode(
-    node,
-    IncrementalAlterConfigs,
-    {
-      resources: [{ ...CLUSTER_DEFAULT, configs }],
-      validateOnly: true,
-    },
+const notAuthorized = () =>
+  new KafkaError(
+    "CLUSTER_AUTHORIZATION_FAILED",
+    "A throttle requires the AlterConfigs permission for the cluster",
   );
-  if (errorCode === ErrorCode.INVALID_CONFIG || errorCode === ErrorCode.INVALID_REQUEST) {
+
+/** Kafka stores unknown broker configs and ignores them, but describes them as sensitive. */
+async function supportProblem(cluster: ClusterClient, node: Node): Promise<KafkaError | null> {
+  const resource = { resourceType: BROKER_RESOURCE, resourceName: `${node.id}` };
+  const { results: [{ errorCode, errorMessage, configs }] } = await cluster.sendToNode(
+    node,
+    DescribeConfigs,
+    { resources: [{ ...resource, configurationKeys: [REASSIGNMENT_RATE] }] },
+  );
+  // AlterConfigs implies DescribeConfigs.
+  if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return notAuthorized();
+  requireNoError(errorCode, errorMessage);
+  if (configs.some(({ name, isSensitive }) => name === REASSIGNMENT_RATE && !isSensitive)) {
     return null;
   }
-  if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) {
-    return new KafkaError(
-      "CLUSTER_AUTHORIZATION_FAILED",
-      "A throttle requires the AlterConfigs permission for the cluster",
-    );
-  }
-  requireNoError(errorCode, errorMessage);
   return new KafkaError(
     "UNSUPPORTED_VERSION",
     `Broker ${node.id} does not support ${REASSIGNMENT_RATE}. Omit the throttle, or use kafka-reassign-partitions --throttle`,
   );
 }
 
-/** Returns the reason why the configs cannot be used in this cluster or by this caller, or null. */
+async function permissionProblem(cluster: ClusterClient): Promise<KafkaError | null> {
+  const configs = [{
+    name: REASSIGNMENT_RATE,
+    value: null,
+    configOperation: ConfigOperation.DELETE,
+  }];
+  const { responses: [{ errorCode, errorMessage }] } = await cluster.request(
+    IncrementalAlterConfigs,
+    { resources: [{ ...CLUSTER_DEFAULT, configs }], validateOnly: true },
+  );
+  if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return notAuthorized();
+  requireNoError(errorCode, errorMessage);
+  return null;
+}
+
+/**
+ * Returns the reason why the configs cannot be used in this cluster or by this caller, or null.
+ * Brokers that are down or hung are skipped.
+ */
 export async function operationConfigsProblem(cluster: ClusterClient): Promise<KafkaError | null> {
   const results = await Promise.all(
-    (await cluster.nodes()).map((node) =>
-      ifAvailable(probe(cluster, node).then((problem) => ({ problem })))
-    ),
+    (await cluster.nodes()).map((node) => {
+      const read = ifAvailable(supportProblem(cluster, node).then((problem) => ({ problem })));
+      return awaitWithTimeout(cluster.clock, BROKER_MS_MAX, read);
+    }),
   );
   const responses = results.filter((each) => each !== null);
   if (responses.length === 0) throw new KafkaError("REQUEST_TIMED_OUT", "No broker responded");
-  return responses.find(({ problem }) => problem !== null)?.problem ?? null;
+  return responses.find(({ problem }) => problem !== null)?.problem ??
+    await permissionProblem(cluster);
 }

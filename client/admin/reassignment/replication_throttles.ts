@@ -6,6 +6,7 @@ import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
 import { ifAvailable } from "../../availability.ts";
 import { type ClusterClient, type Node, requireNoError } from "../../cluster.ts";
+import { BROKER_MS_MAX } from "./disks.ts";
 import { readNodes } from "./layout.ts";
 
 const RATES = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
@@ -16,9 +17,6 @@ const Source = { TOPIC: 1, BROKER: 2, CLUSTER: 3 } as const;
 const DELETE_OPERATION = 1;
 
 const TOPICS_PER_REQUEST = 500;
-
-/** A broker that does not respond within this time is reported as missing. */
-const BROKER_MS_MAX = 5_000;
 
 export interface BrokerThrottle {
   /** Null for the cluster-wide default. */

@@ -17,7 +17,8 @@ import {
 import { readPlan } from "../../../client/admin/reassignment/read_plan.ts";
 import { readReplicationThrottles } from "../../../client/admin/reassignment/replication_throttles.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { CLEANUP_CHECK_MS } from "../../../cluster/controller/reassignment_cleanup.ts";
+import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
 
 const VALUES = Array.from({ length: 60 }, (_, i) => `${i}`.padEnd(930, "x"));
@@ -146,4 +147,22 @@ Deno.test("rebalance: the throttle limits the total that a leader sends to two n
     await cluster.sim.sleep(seconds * 1000);
     const copied = (await new ProgressMeter().read(client)).summary!.bytesCopied!;
     assert(copied > THROTTLE * seconds / 2 && copied < THROTTLE * seconds * 1.4, `${copied}`);
+  }));
+
+Deno.test("drain: if it is rejected, the controller elects no leaders", () =>
+  ScriptedCluster.run(CONFIG, async (cluster) => {
+    await cluster.createTopic("t", [1, 2]);
+    await cluster.stop(1);
+    await cluster.start(1);
+    await cluster.inSync("t", [1, 2]);
+    using client = cluster.client();
+    const plan = await readPlan(client, DRAIN);
+    const changes = plan.changes.map((each) => ({ ...each, after: [99, 2] }));
+    await assertRejects(
+      () => startPlan(client, { ...plan, changes }, THROTTLE),
+      Error,
+      "Failed to reassign",
+    );
+    await cluster.sim.sleep(3 * CLEANUP_CHECK_MS);
+    assertEquals(cluster.leaderOf("t"), 2);
   }));

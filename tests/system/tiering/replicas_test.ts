@@ -1,4 +1,6 @@
 /** Restarts, elections and lost replicas of tiered partitions. */
+import { startPlan } from "../../../client/admin/reassignment/execute.ts";
+import { readPlan } from "../../../client/admin/reassignment/read_plan.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { OffsetForLeaderEpoch } from "../../../protocol/messages/23_offset_for_leader_epoch.ts";
@@ -255,5 +257,25 @@ TieredCluster.test(
     await cluster.start(1);
     await topic.assertStoreIsClean();
     await topic.assertReadable(3);
+  },
+);
+
+TieredCluster.test(
+  "a throttled drain copies only local segments, and the new leader serves remote records",
+  { nodes: 3 },
+  async (cluster) => {
+    const topic = await cluster.topic("t", {}, [1]);
+    await topic.writeAndEvict(23);
+    using client = cluster.client();
+    const plan = await readPlan(client, { kind: "drain", broker: 1 });
+    const { bytesToCopy, leaderAfter } = plan.changes.find((each) => each.topic === "t")!;
+    assertEquals(bytesToCopy, topic.log(1).size);
+    assert(await startPlan(client, plan, 1_000));
+    await cluster.until("broker 1 is drained", () => cluster.replicaOn(1, "t") === undefined);
+    assertEquals([await topic.leader(), topic.log(leaderAfter).localStartOffset], [
+      leaderAfter,
+      20,
+    ]);
+    await topic.assertReadable();
   },
 );

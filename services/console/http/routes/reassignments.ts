@@ -1,7 +1,11 @@
 /** Routes for partition reassignments. */
 import { cancelReassignments } from "../../../../client/admin/reassignment/execute.ts";
-import { listReassignments, partitionLabel } from "../../../../client/admin/reassignment/layout.ts";
-import { partitionList } from "../../../../client/admin/reassignment/notices.ts";
+import {
+  listReassignments,
+  type PartitionId,
+  partitionLabel,
+} from "../../../../client/admin/reassignment/layout.ts";
+import { NOTICES, partitionList } from "../../../../client/admin/reassignment/notices.ts";
 import { ProgressMeter } from "../../../../client/admin/reassignment/progress.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
@@ -37,17 +41,24 @@ function meterOf(host: ServiceHost): ProgressMeter {
   return metersByHost.get(host)!;
 }
 
+/** ListPartitionReassignments requires only Describe for the cluster, and names every topic. */
+function visibleTo({ serviceHost, caller }: ApiContext): (partition: PartitionId) => boolean {
+  const canDescribe = serviceHost.describeFilter(caller, "TOPIC");
+  return ({ topic }) => canDescribe(topic);
+}
+
 const list = operation({
   method: "get",
   path,
   tag,
   summary: "List ongoing partition reassignments and their progress",
+  description: "Lists only the topics that you may describe. The summary counts all partitions.",
   role: "view",
   query: ReassignmentsQuery,
   response: ReassignmentList,
   async run({ query: { q = "", order = "asc", limit = PAGE_LIMIT, after } }, context) {
     const { partitions, summary } = await meterOf(context.serviceHost).read(context.cluster);
-    const page = await listPage(context.serviceHost, partitions, {
+    const page = await listPage(context.serviceHost, partitions.filter(visibleTo(context)), {
       q,
       order,
       limit,
@@ -125,12 +136,16 @@ const cancel = operation({
   path: `${path}/cancel`,
   tag,
   summary: "Cancel some or all partition reassignments",
+  description: "Cancels only the reassignments of topics that you may describe.",
   role: "admin",
   query: ActivityChangeQuery,
   body: CancelReassignments,
   response: ReassignmentsCanceled,
-  async run({ query: { dryRun = false }, body: { partitions: requested } }, { cluster }) {
-    const ongoing = await listReassignments(cluster);
+  async run({ query: { dryRun = false }, body: { partitions: requested } }, context) {
+    const { cluster } = context;
+    const isVisible = visibleTo(context);
+    const all = await listReassignments(cluster);
+    const ongoing = all.filter(isVisible);
     const labels = new Set((requested ?? ongoing).map(partitionLabel));
     const selected = ongoing.filter((each) => labels.has(partitionLabel(each)));
     if (requested !== undefined && selected.length === 0) {
@@ -140,9 +155,13 @@ const cancel = operation({
       );
     }
     const { partitions, warnings } = await cancelReassignments(cluster, selected, dryRun);
+    const hidden = new Set(all.filter((each) => !isVisible(each)).map(({ topic }) => topic));
+    const skipped = requested === undefined && hidden.size > 0
+      ? [NOTICES.hiddenTopics(hidden.size)]
+      : [];
     return {
       dryRun,
-      warnings: warnings.map(toNotice),
+      warnings: [...warnings, ...skipped].map(toNotice),
       canceled: partitions.length,
       partitions: partitions.slice(0, LISTED_PARTITIONS_MAX),
     };
