@@ -1,6 +1,6 @@
 /** Fatal errors. A node needs its metadata log directory and at least one of `log.dirs`. */
 import { ConfigError } from "../config/parse.ts";
-import { isDiskFailure } from "../lib/fs/files.ts";
+import { diskFailureRemedy, isDiskFailure } from "../lib/fs/files.ts";
 import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
 import type { OpenDirectories } from "./open_directories.ts";
 
@@ -10,7 +10,7 @@ export function metadataDirectoryError(
 ): Error {
   return new DirectoryUnusableError(
     `metadata.log.dir: the metadata log directory ${metadataDirectory} has failed: ` +
-      `${error instanceof Error ? error.message : error}; repair the disk or free up space, ` +
+      `${error instanceof Error ? error.message : error}; ${diskFailureRemedy(error)}, ` +
       "then restart",
   );
 }
@@ -44,8 +44,9 @@ export function fatalDirectoryError(directories: OpenDirectories): Error | null 
   const cause = metadata?.failureCause ?? null;
   if (cause !== null) return metadataDirectoryError(directories, cause);
   if (logDirectories.some(({ isOffline }) => !isOffline)) return null;
+  const remedies = new Set(logDirectories.map((each) => diskFailureRemedy(each.failureCause)));
   return new DirectoryUnusableError(
-    "log.dirs: all log directories have failed; repair the disks or free up space, then restart",
+    `log.dirs: all log directories have failed; ${[...remedies].join("; ")}, then restart`,
   );
 }
 

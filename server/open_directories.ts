@@ -3,7 +3,7 @@
  * this node and cluster.
  */
 import type { NodeSettings } from "../config/node_settings.ts";
-import { type FileSystem, isDiskFailure, joinPath } from "../lib/fs/files.ts";
+import { diskFailureRemedy, type FileSystem, isDiskFailure, joinPath } from "../lib/fs/files.ts";
 import type { FileLock } from "../lib/fs/file_lock.ts";
 import type { Random } from "../lib/random.ts";
 import { randomUuid } from "../protocol/codec/uuid.ts";
@@ -180,13 +180,14 @@ class DirectoryOpener {
     if (metadataFailure !== undefined) {
       throw new DirectoryUnusableError(
         `metadata.log.dir: the metadata log directory ${metadataLogDir} cannot be used: ` +
-          `${metadataFailure.message}; repair the disk or free up space`,
+          `${metadataFailure.message}; ${diskFailureRemedy(metadataFailure)}`,
       );
     }
     if (logDirs.some((path) => !this.failures.has(path))) return;
     const causes = logDirs.map((path) => `${path} (${this.failures.get(path)!.message})`);
+    const remedies = new Set(logDirs.map((path) => diskFailureRemedy(this.failures.get(path))));
     throw new DirectoryUnusableError(
-      `log.dirs: no log directory can be used: ${causes.join(", ")}; repair the disks`,
+      `log.dirs: no log directory can be used: ${causes.join(", ")}; ${[...remedies].join("; ")}`,
     );
   }
 

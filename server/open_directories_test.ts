@@ -306,6 +306,17 @@ Deno.test("openDirectories() fails if the metadata directory or all log director
   assert(all.includes("/b (EIO: /b"), all);
 });
 
+Deno.test("openDirectories() names the fix that matches the cause of a failure", () => {
+  const remedies = { EACCES: /write permission/, EROFS: /read-write/, ENOSPC: /free up space/ };
+  for (const [code, remedy] of Object.entries(remedies)) {
+    const machine = new Machine();
+    machine.files.failure = (_, path) =>
+      path.startsWith("/a") ? new FileSystemError(code, path) : null;
+    assertMatch(machine.openError({ "log.dirs": "/a" }), remedy);
+    assertMatch(machine.openError({ "log.dirs": "/a", "metadata.log.dir": "/m" }), remedy);
+  }
+});
+
 Deno.test("openDirectories() rejects one directory that is listed under two paths", () => {
   const machine = new Machine();
   const message = machine.openError({ "log.dirs": "/a,/b,/x/../a" });

@@ -530,3 +530,16 @@ export function isOutOfDescriptors(error: unknown): boolean {
 export function isDiskFailure(error: unknown): boolean {
   return errorCodeOf(error) !== "" && !isOutOfDescriptors(error);
 }
+
+/** Returns how to fix a disk failure, as a clause for an error message. */
+export function diskFailureRemedy(error: unknown): string {
+  switch (errorCodeOf(error)) {
+    case "EACCES":
+    case "EPERM":
+      return "give the node's user read and write permission on the directory and its files";
+    case "EROFS":
+      return "mount the file system read-write or repair the disk";
+    default:
+      return "repair the disk or free up space";
+  }
+}

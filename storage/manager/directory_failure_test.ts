@@ -18,7 +18,10 @@ import {
   TestManager,
 } from "../testing/test_manager.ts";
 
-const OFFLINE = "log directory is offline; repair the disk or free up space, then restart the node";
+const REMEDIES: Readonly<Record<string, string>> = {
+  EACCES: "give the node's user read and write permission on the directory and its files",
+  EROFS: "mount the file system read-write or repair the disk",
+};
 
 const at = (topic: string, partition = 0) => ({ topic, partition });
 
@@ -210,8 +213,9 @@ for (const [name, { operation, pathPart, code, config, work }] of Object.entries
     const { manager, lines, released } = node.test;
     assertEquals(manager.directories.map(({ isOffline }) => isOffline), [true, false]);
     const errors = lines.filter(({ level }) => level === "error");
+    const remedy = REMEDIES[code] ?? "repair the disk or free up space";
     assertEquals(errors.map(({ message, fields }) => [message, fields?.directory]), [
-      [OFFLINE, "/one"],
+      [`log directory is offline; ${remedy}, then restart the node`, "/one"],
     ]);
     assertMatch(String(errors[0].fields?.error), new RegExp(`^${code}: /one/`));
     assertEquals(node.notified.at(-1), "/one");

@@ -2,7 +2,7 @@
  * Handles errors in a node's log directories. A disk failure takes the directory and all its logs
  * offline (KIP-112). Any other error affects only the operation that failed.
  */
-import { isDiskFailure, joinPath } from "../../lib/fs/files.ts";
+import { diskFailureRemedy, isDiskFailure, joinPath } from "../../lib/fs/files.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { PartitionLog } from "../log/log.ts";
@@ -76,7 +76,7 @@ export class DirectoryFailures {
 
   private reportDirectory({ path, failureCause }: LogDirectory, partitions?: number): void {
     this.options.logger.error(
-      "log directory is offline; repair the disk or free up space, then restart the node",
+      `log directory is offline; ${diskFailureRemedy(failureCause)}, then restart the node`,
       { directory: path, partitions, error: failureCause!.message },
     );
   }
