@@ -1,6 +1,7 @@
 /** The defaults and TLS variables of Bitnami's image. */
 import { applyBitnamiUsers } from "./bitnami_users.ts";
 import { type Draft, reject } from "./draft.ts";
+import { JAAS_FILE } from "./jvm_options.ts";
 
 /** Variables that only Bitnami's image reads. */
 const BITNAMI_VARIABLE = new RegExp(
@@ -23,7 +24,13 @@ const SAMPLE_FILE_KEYS = [
 ];
 
 export function applyBitnamiVariables(draft: Draft): void {
-  if (!Object.keys(draft.environment).some((name) => BITNAMI_VARIABLE.test(name))) return;
+  if (Object.keys(draft.environment).some((name) => BITNAMI_VARIABLE.test(name))) {
+    applyVariables(draft);
+  }
+  redirectCopiedFiles(draft);
+}
+
+function applyVariables(draft: Draft): void {
   if (draft.originOf("process.roles").startsWith("KAFKA_CFG_")) {
     for (const key of SAMPLE_FILE_KEYS) draft.setDefault(key, "1");
   }
@@ -36,6 +43,7 @@ export function applyBitnamiVariables(draft: Draft): void {
   }
   applyClientAuth(draft);
   if (draft.usesTls) applyCertificates(draft);
+  else warnWithoutTls(draft);
   applyBitnamiUsers(draft, mountedFile(draft, "kafka_jaas.conf"));
 }
 
@@ -69,27 +77,56 @@ function applyCertificates(draft: Draft): void {
     draft.setDefault("ssl.client.auth", "required");
   }
   const source = draft.variable("KAFKA_TLS_TYPE") === "" ? undefined : "KAFKA_TLS_TYPE";
+  // The image applies explicit settings last, so they override what it derives.
+  const derive = (key: string, value: string, variable = source): void => {
+    if (!isExplicit(draft, key)) draft.set(key, value, variable);
+  };
   const truststore = draft.variable("KAFKA_TLS_TRUSTSTORE_FILE") ||
     mountedFile(draft, `certs/kafka.truststore.${extension}`);
-  if (truststore !== undefined) {
-    draft.set("ssl.truststore.type", type, source);
-    draft.set("ssl.truststore.location", draft.files.resolve(truststore), source);
+  if (truststore !== undefined && !isExplicit(draft, "ssl.truststore.certificates")) {
+    derive("ssl.truststore.type", type);
+    derive("ssl.truststore.location", draft.files.resolve(copiedFrom(draft, truststore)));
   }
-  if (keystore !== undefined) draft.set("ssl.keystore.type", type, source);
+  if (keystore !== undefined) derive("ssl.keystore.type", type);
   if (keystore !== undefined && type === "JKS") {
-    draft.set("ssl.keystore.location", draft.files.resolve(keystore), source);
-  } else if (keystore !== undefined) {
+    derive("ssl.keystore.location", draft.files.resolve(keystore));
+  } else if (keystore !== undefined && !isExplicit(draft, "ssl.keystore.location")) {
     const key = mountedFile(draft, "certs/kafka.keystore.key") ?? keystore.replace(/pem$/, "key");
-    draft.set(
-      "ssl.keystore.certificate.chain",
-      draft.files.read(keystore, "KAFKA_TLS_TYPE"),
-      source,
-    );
-    draft.set("ssl.keystore.key", draft.files.read(key, "KAFKA_TLS_TYPE"), source);
+    derive("ssl.keystore.certificate.chain", draft.files.read(keystore, "KAFKA_TLS_TYPE"));
+    if (!isExplicit(draft, "ssl.keystore.key")) {
+      derive("ssl.keystore.key", draft.files.read(key, "KAFKA_TLS_TYPE"));
+    }
   }
   const password = draft.environment.KAFKA_CERTIFICATE_PASSWORD ?? "";
   if (password === "") return;
   for (const store of type === "JKS" ? ["key", "keystore", "truststore"] : ["key"]) {
-    draft.set(`ssl.${store}.password`, password, "KAFKA_CERTIFICATE_PASSWORD");
+    derive(`ssl.${store}.password`, password, "KAFKA_CERTIFICATE_PASSWORD");
+  }
+}
+
+function isExplicit(draft: Draft, key: string): boolean {
+  return (draft.isFromKafka(key) || draft.isOverridden(key)) && draft.get(key) !== "";
+}
+
+/** Returns the mounted file that the image would copy to `path`, or else `path` itself. */
+function copiedFrom(draft: Draft, path: string): string {
+  const prefix = `${BITNAMI_CONFIG_DIRECTORIES[0]}/`;
+  return path.startsWith(prefix) ? mountedFile(draft, path.slice(prefix.length)) ?? path : path;
+}
+
+/** Takhin does not copy the mounted directory, so paths into the copy must point to the original. */
+function redirectCopiedFiles(draft: Draft): void {
+  for (const [key, entry] of draft.entries) {
+    if (!/(?:^|\.)ssl\.(?:key|trust)store\.location$/.test(key) && key !== JAAS_FILE) continue;
+    const path = copiedFrom(draft, draft.get(key));
+    if (path !== draft.get(key)) {
+      draft.entries.set(key, { ...entry, value: draft.files.resolve(path) });
+    }
+  }
+}
+
+function warnWithoutTls(draft: Draft): void {
+  for (const name of ["KAFKA_CERTIFICATE_PASSWORD", "KAFKA_TLS_TRUSTSTORE_FILE"]) {
+    if (draft.variable(name) !== "") draft.warn(`${name}: ignored; no listener uses TLS`);
   }
 }

@@ -39,13 +39,19 @@ export function applyBitnamiUsers(draft: Draft, jaasFile: string | undefined): v
   const clients = clientUsers(draft);
   const listeners = [...draft.protocols].filter(([, protocol]) => protocol.startsWith("SASL_"))
     .map(([name]) => name);
+  warnAboutUnusedPeers(draft, listeners);
   if (listeners.length > 0) {
     if (jaasFile !== undefined) draft.setDefault(JAAS_FILE, draft.files.resolve(jaasFile));
     draft.setDefault(MECHANISMS, DEFAULT_MECHANISMS);
   } else if (clients.length > 0 && draft.hasRole("broker")) {
     return draft.warn(`${CLIENT_PASSWORDS}: ignored; no listener uses SASL`);
   }
-  for (const listener of listeners) configureListener(draft, listener, clients);
+  // As in the image, the variables add no JAAS entries, which would override the mounted file.
+  const hasJaasFile = jaasFile !== undefined && listeners.length > 0;
+  if (hasJaasFile && clients.length > 0) {
+    draft.warn(`${CLIENT_PASSWORDS}: ignored for PLAIN, whose users are in ${jaasFile}`);
+  }
+  for (const listener of listeners) configureListener(draft, listener, clients, hasJaasFile);
   // A dedicated controller creates the SCRAM users for the brokers' listeners.
   if (!(draft.get(MECHANISMS) || DEFAULT_MECHANISMS).includes("SCRAM")) return;
   const peer = draft.get(PEERS.broker.mechanismKey).startsWith("SCRAM")
@@ -95,7 +101,22 @@ function peerRole(draft: Draft, listener: string): PeerRole | undefined {
   return name.toUpperCase() === listener ? "broker" : undefined;
 }
 
-function configureListener(draft: Draft, listener: string, clients: readonly User[]): void {
+/** A password suggests that the user expects the connections between nodes to be authenticated. */
+function warnAboutUnusedPeers(draft: Draft, saslListeners: readonly string[]): void {
+  for (const role of ["broker", "controller"] as const) {
+    if (!draft.hasRole(role) || peerUser(draft, role) === undefined) continue;
+    if (saslListeners.some((listener) => peerRole(draft, listener) === role)) continue;
+    const listener = role === "broker" ? "inter-broker" : role;
+    draft.warn(`${PEERS[role].prefix}_PASSWORD: the ${listener} listener does not use SASL`);
+  }
+}
+
+function configureListener(
+  draft: Draft,
+  listener: string,
+  clients: readonly User[],
+  hasJaasFile: boolean,
+): void {
   const prefix = `listener.name.${listener.toLowerCase()}.`;
   const role = peerRole(draft, listener);
   const peer = role && peerUser(draft, role);
@@ -105,7 +126,7 @@ function configureListener(draft: Draft, listener: string, clients: readonly Use
   // A JAAS file or entry provides the users if the variables do not.
   const hasJaas = draft.entries.has(JAAS_FILE) ||
     [...draft.entries.keys()].some((key) => key.startsWith(prefix) && key.endsWith(JAAS_SUFFIX));
-  if (users.length === 0 && hasJaas) return;
+  if (hasJaasFile || (users.length === 0 && hasJaas)) return;
   const peerVariable = role && `${PEERS[role].prefix}_PASSWORD`;
   const requirePassword = (variable: string): never =>
     reject(variable, `must be set, because listener ${listener} uses SASL; there is no default`);

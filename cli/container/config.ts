@@ -1,7 +1,7 @@
 /** Builds a node's configuration in the container image, which accepts Kafka's settings (ADR 31). */
 import { isListenerVariable } from "../config/environment.ts";
 import { readConfigFile } from "../config/file.ts";
-import { toTakhinName } from "../config/kafka_variables.ts";
+import { isKafkaVariable, toTakhinName } from "../config/kafka_variables.ts";
 import {
   type ConfigSources,
   fileEntries,
@@ -15,8 +15,8 @@ import { applyBitnamiVariables, BITNAMI_CONFIG_DIRECTORIES } from "./bitnami.ts"
 import { completeClusterId } from "./cluster_id.ts";
 import { completeDataDirectory } from "./data_directory.ts";
 import { Draft } from "./draft.ts";
-import { ImageFiles } from "./image.ts";
-import { applyJvmOptions, checkTlsOptions } from "./jvm_options.ts";
+import { type Environment, ImageFiles } from "./image.ts";
+import { applyJvmOptions, checkTlsOptions, JVM_VARIABLE } from "./jvm_options.ts";
 import { completeListeners } from "./listeners.ts";
 import { completeQuorum, replaceZookeeperAuthorizer } from "./quorum.ts";
 import { applySecretFiles } from "./secret_files.ts";
@@ -24,6 +24,21 @@ import { kafkaVariableEntries, normalizeEnvironment } from "./variables.ts";
 
 /** The directories in which Kafka's images look for a mounted `server.properties`. */
 const CONFIG_DIRECTORIES = ["/mnt/shared/config", ...BITNAMI_CONFIG_DIRECTORIES];
+
+/** Apache's image uses this file if no variable and no other file configures the node. */
+const APACHE_DEFAULT_FILE = "/etc/kafka/docker/server.properties";
+
+/** Only some versions or custom commands of Kafka's images read these files. */
+const UNREAD_FILES = [
+  APACHE_DEFAULT_FILE,
+  "/etc/kafka/server.properties",
+  "/etc/kafka/kraft/server.properties",
+  "/opt/kafka/config/server.properties",
+  "/opt/kafka/config/kraft/server.properties",
+  "/opt/bitnami/kafka/conf/server.properties",
+  "/opt/bitnami/kafka/config/kraft/server.properties",
+  "/bitnami/kafka/config/kraft/server.properties",
+];
 
 /** Bitnami's image runs the scripts in this directory. */
 const INIT_SCRIPTS = "/docker-entrypoint-initdb.d";
@@ -38,8 +53,7 @@ export function collectContainerConfig(
 ): RawConfig {
   const { warn } = sources;
   const environment = normalizeEnvironment(sources.environment, files);
-  const path = CONFIG_DIRECTORIES.map((directory) => `${directory}/server.properties`)
-    .findLast((each) => files.exists(each));
+  const path = findMountedFile(sources, environment, files);
   const mountedFile = path && files.resolve(path);
   const mounted = fileEntries(mountedFile, warn);
   const file = [...fileEntries(sources.file, warn), ...mounted];
@@ -75,6 +89,25 @@ export function collectContainerConfig(
     warn(`${INIT_SCRIPTS}: ignored; run these scripts in another service`);
   }
   return resolveEntries([...draft.entries.values()], sources);
+}
+
+/** Returns the `server.properties` that applies, and warns about those that do not. */
+function findMountedFile(
+  { file, warn }: ConfigSources,
+  environment: Environment,
+  files: ImageFiles,
+): string | undefined {
+  const candidates = CONFIG_DIRECTORIES.map((directory) => `${directory}/server.properties`);
+  const hasVariables = Object.keys(environment).some((name) =>
+    isKafkaVariable(name) && !JVM_VARIABLE.test(name)
+  );
+  if (!hasVariables) candidates.unshift(APACHE_DEFAULT_FILE);
+  const path = candidates.findLast((each) => files.exists(each));
+  for (const each of UNREAD_FILES) {
+    if (each === path || files.resolve(each) === file || !files.exists(each)) continue;
+    warn(`${each}: ignored; to apply it, mount it in ${CONFIG_DIRECTORIES[0]}`);
+  }
+  return path;
 }
 
 function usesZookeeper(file: string | undefined): boolean {

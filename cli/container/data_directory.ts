@@ -4,6 +4,7 @@ import { type Draft, reject } from "./draft.ts";
 import { CONTAINER_VARIABLE } from "./image.ts";
 
 const KEY = "log.dirs";
+const METADATA_KEY = "metadata.log.dir";
 
 /** The image declares a volume here, so it is always a mount point. */
 const IMAGE_DATA_DIRECTORY = "/var/lib/takhin/data";
@@ -18,6 +19,7 @@ export const KAFKA_DATA_DIRECTORIES: Readonly<Record<string, readonly string[]>>
 
 export function completeDataDirectory(draft: Draft): void {
   if (!draft.isOverridden(KEY)) chooseDirectory(draft);
+  if (draft.isFromKafka(METADATA_KEY)) warnOutsideVolumes(draft, METADATA_KEY);
   for (const directory of draft.list(KEY)) {
     const owner = ownerIfDenied(directory);
     if (owner === null) continue;
@@ -49,7 +51,7 @@ function chooseDirectory(draft: Draft): void {
   const key = [KEY, "log.dir"].find((each) => draft.isFromKafka(each));
   // Confluent's and Bitnami's images always set log.dirs, which overrides log.dir.
   if (key === KEY || (key !== undefined && mounted.length === 0)) {
-    return useConfigured(draft, key, mounts, mounted);
+    return useConfigured(draft, key, mounted);
   }
   const used = [IMAGE_DATA_DIRECTORY, ...mounted].filter((path) => hasData(draft, path));
   if (used.length > 1) {
@@ -74,13 +76,10 @@ function hasData({ files }: Draft, directory: string): boolean {
 function useConfigured(
   draft: Draft,
   key: string,
-  mounts: ReadonlySet<string>,
   mounted: readonly string[],
 ): void {
   const origin = draft.originOf(key);
   const directories = draft.list(key);
-  const isInside = (parent: string): boolean =>
-    directories.some((directory) => `${directory}/`.startsWith(`${parent}/`));
   const isNew = !directories.some((directory) => hasData(draft, directory));
   if (isNew && hasData(draft, IMAGE_DATA_DIRECTORY)) {
     reject(
@@ -89,12 +88,17 @@ function useConfigured(
         "set TAKHIN_LOG_DIRS to the directory to use",
     );
   }
-  if (![...mounts].some((path) => path !== "/" && isInside(path))) {
-    const fix = mounted.length > 0 ? `set it to ${mounted[0]}` : "mount a volume there";
+  warnOutsideVolumes(draft, key, mounted.length > 0 ? `set it to ${mounted[0]}` : undefined);
+  if (key !== KEY) draft.set(KEY, draft.get(key), origin);
+}
+
+function warnOutsideVolumes(draft: Draft, key: string, fix = "mount a volume there"): void {
+  const mounts = [...draft.files.mountPoints()].filter((path) => path !== "/");
+  for (const directory of draft.list(key)) {
+    if (mounts.some((mount) => `${directory}/`.startsWith(`${mount}/`))) continue;
     draft.warn(
-      `${origin}: ${draft.get(key)} is not in a volume, so the data is lost if the container is ` +
-        `removed; to keep it, ${fix}`,
+      `${draft.originOf(key)}: ${directory} is not in a volume, so the data is lost if the ` +
+        `container is removed; to keep it, ${fix}`,
     );
   }
-  if (key !== KEY) draft.set(KEY, draft.get(key), origin);
 }

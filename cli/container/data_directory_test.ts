@@ -51,6 +51,12 @@ testCases("container data directory", [
     warnings: [/is not in a volume.*set it to \/var\/lib\/kafka\/data$/],
   },
   {
+    name: "each log or metadata directory outside a volume causes a warning",
+    mounts: ["/a"],
+    environment: { KAFKA_LOG_DIRS: "/a,/b", KAFKA_METADATA_LOG_DIR: "/m" },
+    warnings: [/^KAFKA_LOG_DIRS: \/b is not in/, /^KAFKA_METADATA_LOG_DIR: \/m is not in/],
+  },
+  {
     name: "KAFKA_LOG_DIRS cannot hide the data of a version that ignored it",
     files: TAKHIN_DATA,
     environment: { KAFKA_LOG_DIRS: "/tmp/kraft-combined-logs" },

@@ -134,6 +134,31 @@ testCases("Bitnami's users", [
     },
   },
   {
+    name: "the user variables do not override a mounted JAAS file, but create SCRAM users",
+    files: { "/bitnami/kafka/config/kafka_jaas.conf": "" },
+    environment: { ...bitnami("SASL_PLAINTEXT"), KAFKA_CLIENT_PASSWORDS: "p" },
+    values: {
+      "java.security.auth.login.config": "/bitnami/kafka/config/kafka_jaas.conf",
+      "listener.name.client.plain.sasl.jaas.config": undefined,
+      "initial.users": "user:p",
+    },
+    warnings: [/^KAFKA_CLIENT_PASSWORDS: ignored for PLAIN/],
+  },
+  {
+    name: "passwords that secure no listener cause warnings",
+    environment: {
+      ...bitnami("PLAINTEXT"),
+      KAFKA_CERTIFICATE_PASSWORD: "p",
+      KAFKA_INTER_BROKER_PASSWORD: "n",
+      KAFKA_CONTROLLER_PASSWORD: "c",
+    },
+    warnings: [
+      /no listener uses TLS$/,
+      /inter-broker listener does not/,
+      /controller listener does not/,
+    ],
+  },
+  {
     name: "every user needs a password",
     environment: { ...bitnami("SASL_PLAINTEXT"), ...USERS, KAFKA_CLIENT_PASSWORDS: "p" },
     error: /^KAFKA_CLIENT_PASSWORDS: it has 1 entries, but KAFKA_CLIENT_USERS has 2/,
@@ -162,6 +187,27 @@ testCases("Bitnami's TLS settings", [
       "ssl.keystore.password": "p",
       "ssl.truststore.password": "p",
       "ssl.client.auth": "required",
+    },
+  },
+  {
+    name: "explicit settings override the mounted truststore and the shared password",
+    files: {
+      [`${CERTS}/kafka.keystore.jks`]: "",
+      [`${CERTS}/kafka.truststore.jks`]: "",
+      [`${CERTS}/clients.p12`]: "",
+    },
+    environment: {
+      ...bitnami("SSL"),
+      KAFKA_CERTIFICATE_PASSWORD: "p",
+      KAFKA_CFG_SSL_TRUSTSTORE_LOCATION: `/opt${CERTS}/clients.p12`,
+      KAFKA_CFG_SSL_TRUSTSTORE_TYPE: "PKCS12",
+      KAFKA_CFG_SSL_TRUSTSTORE_PASSWORD: "other",
+    },
+    values: {
+      "ssl.truststore.location": `${CERTS}/clients.p12`,
+      "ssl.truststore.type": "PKCS12",
+      "ssl.truststore.password": "other",
+      "ssl.keystore.password": "p",
     },
   },
   {

@@ -36,6 +36,22 @@ testCases("container variables", [
     },
   },
   {
+    name: "a file that replaces Apache's default file applies if no variable sets a config",
+    files: { "/etc/kafka/docker/server.properties": "listeners=SSL://:9093" },
+    environment: { KAFKA_OPTS: "" },
+    values: { "listeners": "SSL://:9093" },
+  },
+  {
+    name: "a server.properties that does not apply causes a warning",
+    files: {
+      "/etc/kafka/docker/server.properties": "broker.rack=a",
+      "/opt/kafka/config/server.properties": "broker.rack=b",
+    },
+    environment: { KAFKA_NUM_PARTITIONS: "3" },
+    values: { "broker.rack": undefined },
+    warnings: [/^\/etc\/kafka\/docker\/server\.properties: ignored/, /^\/opt\/kafka.*: ignored/],
+  },
+  {
     name: "the escapes of Apache's and Confluent's names, and Bitnami's plain names, are decoded",
     environment: {
       KAFKA_LISTENERS: "MY_APP://:1,MY-HOST://:2,SASL_PLAINTEXT://:3",
