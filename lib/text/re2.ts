@@ -27,6 +27,10 @@ export interface Pattern {
   matches(text: string): boolean;
   /** Whether the pattern matches any part of the text. */
   test(text: string): boolean;
+  /** The source text. */
+  pattern(): string;
+  /** The number of instructions. Matching takes up to this many steps per character. */
+  programSize(): number;
 }
 
 /** Compiles a pattern. Throws `PatternError` if it is malformed or too large. */

@@ -71,6 +71,10 @@ export const Cluster = z.object({
   topics: Count,
   partitions: Count.meta({ description: "Excludes internal topics" }),
   internalPartitions: Count,
+  schemasPartitions: Count.meta({
+    description:
+      "Partitions of the schema registry's topic, which `topics` and `partitions` include",
+  }),
   groups: Count.nullable(),
   unavailableCoordinators: UnavailableCoordinators,
   bytes: Count.nullable().meta({ description: "Total size of all replicas" }),

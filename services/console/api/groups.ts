@@ -64,8 +64,8 @@ export const Group = z.object({
   topics: Count.nullable().meta({ description: "Topics with committed offsets" }),
   lag: Count.nullable().meta({
     description: "Consumer lag in records. For a share group, the records that are neither " +
-      "acknowledged nor archived, in the partitions that have a start offset. Null for other " +
-      "groups if they have no committed offsets",
+      "acknowledged nor archived, in the partitions that have a start offset. For other groups, " +
+      "in the partitions that have a committed offset, so it is 0 if `topics` is 0",
   }),
   lagSeconds: z.number().nullable().meta({
     description: "Time lag: the age of the oldest unconsumed record",

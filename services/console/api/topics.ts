@@ -38,6 +38,9 @@ export type TopicHealth = z.infer<typeof TopicHealth>;
 export const TopicsQuery = z.strictObject({
   ...listQuery(TOPIC_SORTS),
   internal: QueryFlag.optional().meta({ description: "Include internal topics" }),
+  schemas: QueryFlag.optional().meta({
+    description: "false: omit the schema registry's topic `_schemas` like an internal topic",
+  }),
   health: TopicHealth.optional().meta({
     description:
       "Return only topics that have a partition in this state, including internal topics",

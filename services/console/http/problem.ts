@@ -51,7 +51,7 @@ const STATUSES: Partial<Record<ErrorName, number>> = {
 
 /** Advice that is appended to the error message. */
 const REMEDIES: Partial<Record<ErrorName, string>> = {
-  UNKNOWN_TOPIC_OR_PARTITION: "Use GET /api/v1/topics to list topics.",
+  UNKNOWN_TOPIC_OR_PARTITION: "Check the topic name and the partition number.",
   TOPIC_ALREADY_EXISTS: "Choose another name, or delete the existing topic first.",
   TOPIC_AUTHORIZATION_FAILED: "Ask an administrator for an ACL that allows this operation.",
   GROUP_AUTHORIZATION_FAILED: "Ask an administrator for an ACL that allows this operation.",

@@ -10,6 +10,7 @@ import { storedBatches } from "../records/stored_records.ts";
 import { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
 import { createMaskingClient, createRecordView, topicMasks } from "../records/view_of.ts";
 import { Matcher } from "../search/matcher.ts";
+import { getSearches } from "../search/searches.ts";
 import { getClusterState } from "../state/cluster_state.ts";
 import { topicOffsets } from "../state/topics/topic_offsets.ts";
 import type { Channel, ChannelContext } from "./channel.ts";
@@ -118,7 +119,8 @@ export class RecordsChannel implements Channel {
   }
 
   private async take({ partition, fetched, offset, skipped: gap }: TailChunk): Promise<number> {
-    const { outlet } = this.context;
+    const { outlet, serviceHost } = this.context;
+    const { worker } = getSearches(serviceHost);
     const hidesAborted = this.request.filter?.isolation === "committed";
     this.yielder.resetSlice();
     let next = offset;
@@ -138,7 +140,9 @@ export class RecordsChannel implements Channel {
         if (this.closed) return next;
         if (hidesAborted && record.transaction === "aborted") continue;
         const decoded = await this.view.decode(record);
-        if (this.matcher.matches(decoded)) {
+        if (await this.matcher.matchesWithoutBlocking(decoded, worker)) {
+          // The subscription may have ended, or lost its access, while the worker was busy.
+          if (this.closed) return next;
           const rendered = this.view.renderDecoded(partition, decoded);
           items.push(rendered);
           characters += (rendered.key?.data.length ?? 0) + (rendered.value?.data.length ?? 0) + 500;

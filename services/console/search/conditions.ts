@@ -105,19 +105,17 @@ function contains(value: unknown, operand: unknown): boolean {
   return typeof text === "string" && text.includes(numberText(operand) ?? String(operand));
 }
 
-function matchesValue(value: unknown, { operator, operand, pattern }: Condition): boolean {
+function matchesValue(
+  value: unknown,
+  operator: Exclude<Operator, "matches">,
+  operand: unknown,
+): boolean {
   if (operator === "exists") return true;
   if (operator === "contains") return contains(value, operand);
-  if (operator === "matches") {
-    return [value].flat().some((each) => {
-      const text = numberText(each) ?? each;
-      return typeof text === "string" && pattern!.test(text);
-    });
-  }
   const order = compare(value, operand);
   switch (operator) {
     case "==":
-    case "!=": // `matchesCondition` negates the result across all values.
+    case "!=": // `evaluateCondition` negates the result across all values.
       return order === 0;
     case "<":
       return order < 0;
@@ -130,14 +128,31 @@ function matchesValue(value: unknown, { operator, operand, pattern }: Condition)
   }
 }
 
+/** It passes if the pattern matches within any of the texts. */
+export interface PatternTest {
+  readonly pattern: Pattern;
+  readonly texts: readonly string[];
+}
+
+export function passesAll(tests: readonly PatternTest[]): boolean {
+  return tests.every(({ pattern, texts }) => texts.some((text) => pattern.test(text)));
+}
+
 /**
  * Returns whether any value at the condition's path satisfies it. `!=` holds if no value is equal,
- * including if the path does not exist.
+ * including if the path does not exist. For `matches`, returns the test that decides, because it can be slow.
  */
-export function matchesCondition(condition: Condition, json: unknown): boolean {
-  let found = false;
-  visitPath({ json }, "json", condition.path, (value) => {
-    found ||= matchesValue(value, condition);
-  });
-  return condition.operator === "!=" ? !found : found;
+export function evaluateCondition(
+  { path, operator, operand, pattern }: Condition,
+  json: unknown,
+): boolean | PatternTest {
+  const values: unknown[] = [];
+  visitPath({ json }, "json", path, (value) => void values.push(value));
+  if (operator === "matches") {
+    const texts = values.flat().map((each) => numberText(each) ?? each)
+      .filter((text) => typeof text === "string");
+    return { pattern: pattern!, texts };
+  }
+  const found = values.some((value) => matchesValue(value, operator, operand));
+  return operator === "!=" ? !found : found;
 }

@@ -48,6 +48,20 @@ export interface StartedExport {
   readonly body: ReadableStream<Uint8Array>;
   /** The partitions in which the export stops at an open transaction. */
   readonly blocked: readonly number[];
+  /** The number of individually selected records that the export does not contain. */
+  readonly omitted: number;
+}
+
+/** Consumes `text`, because the count must be known before the response starts. */
+async function countOmitted(
+  text: ExportText,
+  selected: NonNullable<PlannedSearch["records"]>,
+): Promise<number> {
+  while (!text.isDone) await text.next();
+  const distinct = new Set(
+    selected.map(({ partition, offset }) => `${partition}-${Number(offset)}`),
+  );
+  return distinct.size - text.records;
 }
 
 /** Throws `KafkaError` and `ConditionError`. */
@@ -62,19 +76,23 @@ export async function exportRecords(
   const request = { ...planned, isolation: planned.isolation ?? "committed" };
   const { worker } = getSearches(serviceHost);
   const slot = new ExportSlot(serviceHost);
-  try {
-    const exportFormat = options.format;
-    const opened = await openScan(topic, request, {
+  const open = async () => {
+    const { scan, client } = await openScan(topic, request, {
       serviceHost,
       caller,
       worker,
       order: "oldest",
-      exportFormat,
+      exportFormat: options.format,
     });
-    slot.onRelease(() => opened.client.close());
-    const blocked = await blockedPartitions(opened.client, topic, request);
-    const text = new ExportText(opened.scan, options);
-    return { body: await createStream(text, serviceHost, caller, topic, slot), blocked };
+    slot.onRelease(() => client.close());
+    return { client, text: new ExportText(scan, options) };
+  };
+  try {
+    const { records } = request;
+    const omitted = records === undefined ? 0 : await countOmitted((await open()).text, records);
+    const { client, text } = await open();
+    const blocked = await blockedPartitions(client, topic, request);
+    return { body: await createStream(text, serviceHost, caller, topic, slot), blocked, omitted };
   } catch (error) {
     slot.release();
     throw error;

@@ -8,7 +8,14 @@ import type { Masks } from "../records/masks.ts";
 import type { ContentJson } from "../records/record_json.ts";
 import { type DecodedRecord, headerJson, partJson } from "../records/record_view.ts";
 import { ByteSearch } from "./byte_search.ts";
-import { type Condition, matchesCondition, parseCondition, parsePattern } from "./conditions.ts";
+import {
+  type Condition,
+  evaluateCondition,
+  parseCondition,
+  parsePattern,
+  passesAll,
+  type PatternTest,
+} from "./conditions.ts";
 
 /** Control records never match a filter. */
 export type Filter = Omit<RecordFilter, "isolation">;
@@ -53,6 +60,18 @@ function isHeaderValue(value: Uint8Array, expected: string): boolean {
   if (bomPreservingDecoder.decode(value) === expected) return true;
   const isHex = value.length * 2 === expected.length && value.toHex() === expected.toLowerCase();
   return (isHex || readInteger(value)?.text === expected) && decodeText(value) === null;
+}
+
+/** Patterns that need at most this many steps for a record take a few milliseconds. */
+const INLINE_STEPS_MAX = 100_000;
+
+function stepsOf({ pattern, texts }: PatternTest): number {
+  return pattern.programSize() * texts.reduce((sum, { length }) => sum + length + 1, 0);
+}
+
+/** Evaluates `passesAll` off the event loop. */
+export interface PatternWorker {
+  test(tests: readonly PatternTest[]): Promise<boolean>;
 }
 
 interface Term {
@@ -100,22 +119,44 @@ export class Matcher {
     return this.keys === null || this.keys.some((key) => key.occursIn(data));
   }
 
+  /** Can take seconds for a large record, so a server's event loop must use `matchesWithoutBlocking`. */
   matches(decoded: DecodedRecord): boolean {
+    const tests = this.remainingTests(decoded);
+    return tests !== null && passesAll(tests);
+  }
+
+  matchesWithoutBlocking(
+    decoded: DecodedRecord,
+    worker: PatternWorker,
+  ): boolean | Promise<boolean> {
+    const tests = this.remainingTests(decoded);
+    if (tests === null) return false;
+    const steps = tests.reduce((sum, test) => sum + stepsOf(test), 0);
+    return steps <= INLINE_STEPS_MAX ? passesAll(tests) : worker.test(tests);
+  }
+
+  /** Checks all criteria except patterns. Returns null if one fails, and otherwise the pattern tests. */
+  private remainingTests(decoded: DecodedRecord): readonly PatternTest[] | null {
     const { record } = decoded;
     const { tombstones } = this.filter;
-    if (record.control !== null) return false;
-    if (tombstones !== undefined && tombstones !== (record.value === null)) return false;
-    if (this.matchesAll) return true;
+    if (record.control !== null) return null;
+    if (tombstones !== undefined && tombstones !== (record.value === null)) return null;
+    if (this.matchesAll) return [];
     const visible = visiblePart(decoded, this.masks.forRecord(record));
     const { headers } = visible.record;
     const key = partOf(visible.record.key, visible.key, this.formats.keyFormat);
     const value = partOf(visible.record.value, visible.value, this.formats.valueFormat);
-    if (!this.hasKey(key) || !this.hasHeaders(headers) || !this.hasFields(value)) return false;
-    const occurs = (test: (part: Part) => boolean) =>
-      (key !== null && test(key)) || (value !== null && test(value)) ||
-      headers.some((header) => header.some((bytes) => bytes && test({ bytes, text: null })));
-    return this.terms.every((term) => occurs((part) => this.containsTerm(part, term))) &&
-      this.patterns.every((pattern) => occurs((part) => pattern.test(textOf(part))));
+    if (!this.hasKey(key) || !this.hasHeaders(headers)) return null;
+    const fieldTests = this.fieldTests(value);
+    if (fieldTests === null) return null;
+    const parts = [key, value, ...headers.flat().map((bytes) => partOf(bytes, null))]
+      .filter((part) => part !== null);
+    if (!this.terms.every((term) => parts.some((part) => this.containsTerm(part, term)))) {
+      return null;
+    }
+    if (this.patterns.length === 0) return fieldTests;
+    const texts = parts.map(textOf);
+    return [...fieldTests, ...this.patterns.map((pattern) => ({ pattern, texts }))];
   }
 
   private hasKey(part: Part | null): boolean {
@@ -134,13 +175,20 @@ export class Matcher {
     );
   }
 
-  private hasFields(value: Part | null): boolean {
-    if (this.conditions.length === 0) return true;
-    if (value === null) return false;
+  /** Like `remainingTests`, for the conditions on JSON fields. */
+  private fieldTests(value: Part | null): PatternTest[] | null {
+    if (this.conditions.length === 0) return [];
+    if (value === null) return null;
     const text = value.text ?? decodeText(value.bytes);
     const json = text === null ? undefined : tryParseJson(text);
-    return json !== undefined &&
-      this.conditions.every((condition) => matchesCondition(condition, json));
+    if (json === undefined) return null;
+    const tests: PatternTest[] = [];
+    for (const condition of this.conditions) {
+      const outcome = evaluateCondition(condition, json);
+      if (outcome === false) return null;
+      if (outcome !== true) tests.push(outcome);
+    }
+    return tests;
   }
 
   private containsTerm(part: Part, { text, bytes }: Term): boolean {

@@ -1,4 +1,5 @@
 import { parseMask } from "../../../config/mask_fields.ts";
+import { systemClock } from "../../../lib/async/clock.ts";
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
@@ -6,6 +7,7 @@ import { Masks } from "../records/masks.ts";
 import type { StoredRecord } from "../records/stored_records.ts";
 import { ConditionError, parseCondition } from "./conditions.ts";
 import { type Filter, type Formats, Matcher } from "./matcher.ts";
+import { SearchWorker } from "./search_worker.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 const batch = new BatchView(buildBatch([{ timestamp: 1 }]));
@@ -146,5 +148,29 @@ Deno.test("Matcher: a number format matches the displayed number, unless it is m
     assertEquals(test(filter, { keyFormat: "int32" }), true);
     assertEquals(test(filter, { keyFormat: "int64" }), false);
     assertEquals(test(filter, { keyFormat: "int32" }, "email"), false);
+  }
+});
+
+Deno.test("Matcher: patterns that could block the event loop run in the worker", async () => {
+  const worker = new SearchWorker(systemClock);
+  const large = JSON.stringify({ note: `${"a".repeat(50_000)}c-17` });
+  const cases: [Filter, string, boolean, "inline" | "worker"][] = [
+    [{ patterns: ["c-1[0-9]"] }, "c-17", true, "inline"],
+    [{ patterns: ["c-1[0-9]"] }, large, true, "worker"],
+    [{ patterns: ["c-1[0-9]", "c-2[0-9]"] }, large, false, "worker"],
+    [{ patterns: ["[ab]{400}c"] }, "a".repeat(1_000), false, "worker"],
+    [{ fields: ['$.note matches "c-17$"'] }, large, true, "worker"],
+    [{ fields: ['$.note matches "^c-17"'] }, large, false, "worker"],
+    [{ patterns: ["c-1[0-9]"], text: "absent" }, large, false, "inline"],
+  ];
+  try {
+    for (const [filter, value, expected, thread] of cases) {
+      const result = new Matcher(filter, new Masks([], "orders"))
+        .matchesWithoutBlocking({ record: record(value), key: null, value: null }, worker);
+      const actual = [filter, await result, result instanceof Promise ? "worker" : "inline"];
+      assertEquals(actual, [filter, expected, thread]);
+    }
+  } finally {
+    worker.close();
   }
 });

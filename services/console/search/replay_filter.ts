@@ -6,6 +6,7 @@ import { offsetsJson, type ReplayOptions } from "../records/dead_letter_replay.t
 import { createRecordView, topicMasks } from "../records/view_of.ts";
 import { Matcher } from "./matcher.ts";
 import { resolveRanges } from "./ranges.ts";
+import { getSearches } from "./searches.ts";
 import { nextSelected, selectionOf } from "./selection.ts";
 
 /** Throws `KafkaError` and `ConditionError`. */
@@ -19,10 +20,11 @@ export async function replayFilter(
   const formats = { keyFormat: keyAs, valueFormat: valueAs };
   const matcher = new Matcher(filter, topicMasks(serviceHost, caller, topic), formats);
   const view = createRecordView(serviceHost, caller, topic);
+  const { worker } = getSearches(serviceHost);
   const { from: fromTime = -Infinity, to: toTime = Infinity } = range ?? {};
   const matches: ReplayOptions["matches"] = async (record) =>
     record.timestamp >= fromTime && record.timestamp < toTime &&
-    matcher.matches(await view.decode(record));
+    await matcher.matchesWithoutBlocking(await view.decode(record), worker);
   if (range === undefined) return { request, matches };
 
   // The offsets of a resumed replay can only narrow the range.

@@ -1,19 +1,25 @@
 /**
- * Searches chunks in a worker, off the event loop. The worker is terminated when it has been idle
+ * Searches chunks and tests slow patterns in a worker, off the event loop. The worker is terminated when it has been idle
  * for a while.
  */
 import type { Clock, Timer } from "../../../lib/async/clock.ts";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";
 import { WorkerJobRunner } from "../../../lib/async/worker_jobs.ts";
 import type { Chunk, ChunkResult } from "./chunk.ts";
+import type { PatternTest } from "./conditions.ts";
+
+/** A chunk yields a `ChunkResult`, and pattern tests yield whether they all pass. */
+export type SearchWorkerJob =
+  | Chunk
+  | { readonly tests: readonly { readonly source: string; readonly texts: readonly string[] }[] };
 
 const IDLE_MS = 30_000;
 
 export class SearchWorker {
-  private readonly jobs = new WorkerJobRunner<Chunk, never, ChunkResult>(
+  private readonly jobs = new WorkerJobRunner<SearchWorkerJob, never, ChunkResult | boolean>(
     new URL("./worker.ts", import.meta.url),
     "search",
-    ({ fetched }) => [fetched.bytes.buffer as ArrayBuffer],
+    (job) => "tests" in job ? [] : [job.fetched.bytes.buffer as ArrayBuffer],
   );
   private readonly queue = new SerialQueue();
   private idle: Timer | null = null;
@@ -22,10 +28,19 @@ export class SearchWorker {
 
   /** Transfers the chunk's buffer to the worker, so nothing else may share that buffer. */
   search(chunk: Chunk): Promise<ChunkResult> {
+    return this.run(chunk) as Promise<ChunkResult>;
+  }
+
+  test(tests: readonly PatternTest[]): Promise<boolean> {
+    const portable = tests.map(({ pattern, texts }) => ({ source: pattern.pattern(), texts }));
+    return this.run({ tests: portable }) as Promise<boolean>;
+  }
+
+  private run(job: SearchWorkerJob): Promise<ChunkResult | boolean> {
     return this.queue.run(async () => {
       this.idle?.cancel();
       try {
-        return await this.jobs.run(chunk, () => {}).done;
+        return await this.jobs.run(job, () => {}).done;
       } finally {
         this.idle = this.clock.schedule(IDLE_MS, () => this.jobs.close());
       }

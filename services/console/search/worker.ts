@@ -1,7 +1,13 @@
-/** The worker that searches fetched chunks. `SearchWorker` starts it. */
+/** The worker that searches fetched chunks and tests slow patterns. `SearchWorker` starts it. */
 import { lowerThreadPriority } from "../../../lib/os/thread_priority.ts";
 import { serveJobs } from "../../../lib/async/worker_jobs.ts";
-import { searchChunk } from "./chunk.ts";
+import { type ChunkResult, searchChunk } from "./chunk.ts";
+import { parsePattern, passesAll } from "./conditions.ts";
+import type { SearchWorkerJob } from "./search_worker.ts";
 
 lowerThreadPriority();
-serveJobs(searchChunk);
+serveJobs<SearchWorkerJob, never, ChunkResult | boolean>(async (job) =>
+  "tests" in job
+    ? passesAll(job.tests.map(({ source, texts }) => ({ pattern: parsePattern(source), texts })))
+    : await searchChunk(job)
+);

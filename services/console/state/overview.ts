@@ -23,6 +23,7 @@ export async function clusterOverview(context: CallerContext): Promise<Cluster> 
     topics: totals.topics,
     partitions: totals.partitions,
     internalPartitions: totals.internalPartitions,
+    schemasPartitions: totals.schemasPartitions,
     groups: lowerBound(
       [...groups.byId.keys()].filter(canDescribe).length,
       groups.unavailableCoordinators.length === 0,

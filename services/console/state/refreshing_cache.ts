@@ -59,7 +59,8 @@ export class RefreshingCache<T> {
     return awaitWithTimeout(this.clock, ms, this.get());
   }
 
-  private refreshed(): Promise<T> {
+  /** Like `get`, but never returns the cached value. */
+  refreshed(): Promise<T> {
     return this.inFlight ??= this.refresh().finally(() => this.inFlight = null);
   }
 

@@ -22,6 +22,7 @@ const ACL = {
   ...{ resourceType: "topic", resourceName: "t", patternType: "literal", principal: "User:app" },
   ...{ host: "*", operation: "read", permission: "allow" },
 };
+const SCHEMA = '{"type":"string"}';
 const DRY = "?dryRun=true";
 const move = { partitions: [{ topic: "t", partition: 0, replicas: [1] }] };
 const quota = { entity: { user: "app" }, values: { producer_byte_rate: 1000 } };
@@ -39,7 +40,15 @@ const API: Readonly<Record<string, RouteCase>> = {
   "get /topics/{topic}/records": { needs: "read" },
   "get /topics/{topic}/records/{partition}/{offset}": { needs: "read" },
   "get /topics/{topic}/records/{partition}/{offset}/{part}": { needs: "read" },
-  "get /schemas/{id}/messages": { needs: "view", status: 404 },
+  "get /schemas/{id}/messages": { needs: "view" },
+  "get /schemas/{id}/example": { needs: "view" },
+  "get /schemas/{id}/subjects": { needs: "view" },
+  "post /schemas/decode": { needs: "view", body: { name: "s.avsc", data: btoa(SCHEMA) } },
+  "get /subjects": { needs: "view" },
+  "get /subjects/{subject}": { needs: "view" },
+  "post /subjects/{subject}/check": { needs: "view", body: { type: "AVRO", schema: SCHEMA } },
+  "put /subjects/{subject}/compatibility": { needs: "admin", body: { level: "FULL" } },
+  "delete /subjects/{subject}": { needs: "admin", query: DRY },
   "post /topics/{topic}/export": { needs: "read", body: {} },
   "post /topics/{topic}/searches": { needs: "read", body: {} },
   "get /searches/{id}": { needs: "read" },
@@ -105,7 +114,7 @@ const API: Readonly<Record<string, RouteCase>> = {
 const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   ...{ topic: "t", partition: "0", offset: "0", group: "g", kind: "topic", name: "t" },
   ...{ user: "alice", transactionalId: "nobody" },
-  part: "value",
+  ...{ part: "value", subject: "s" },
 };
 
 /** Routes outside the console API. */
@@ -119,7 +128,7 @@ const OTHER_ROUTES: Readonly<Record<string, RouteCase>> = {
     ...{ needs: "write", type: BINARY, body: { records: [{ value: "YQ==" }] } },
   },
   "post /registry/subjects/s/versions": {
-    ...{ needs: "write", body: { schema: '{"type":"string"}' } },
+    ...{ needs: "write", body: { schema: SCHEMA } },
   },
   "delete /registry/subjects/s": { needs: "admin" },
 };
@@ -196,6 +205,8 @@ Deno.test("roles: every console API operation requires its documented role", asy
     Object.keys(methods).map((method) => `${method} ${path}`)
   );
   assertEquals(declared.toSorted(), Object.keys(API).toSorted(), "every operation has a test case");
+  const register = "post /registry/subjects/s/versions";
+  await node.send(register, OTHER_ROUTES[register], "admin");
   for (const role of [...ROLES.toReversed(), null]) {
     let id = "none";
     for (const [operation, routeCase] of Object.entries(API)) {

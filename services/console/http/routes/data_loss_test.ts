@@ -61,7 +61,7 @@ Deno.test("data loss: dry runs report what a change deletes", async (t) => {
   );
 
   await t.step("lower retention.bytes: an estimate for each partition", async () => {
-    const limit = String(Math.floor(bytes / 4) - 1);
+    const limit = String(Math.ceil(bytes / 4));
     const [loss] = await preview(api, "/configs/topic/orders", { "retention.bytes": limit });
     assertEquals([loss.records, loss.areRecordsEstimated], [10, true]);
   });
@@ -71,6 +71,10 @@ Deno.test("data loss: dry runs report what a change deletes", async (t) => {
       ["orders", { "retention.ms": "0" }, ["retention 20"]],
       ["orders", { "retention.ms": String(8 * DAY_MS) }, []],
       ["orders", { "local.retention.ms": "1" }, []],
+      ["orders", { "retention.bytes": String(Math.floor(bytes / 2) - 1) }, ["retention 2"]],
+      ["orders", { "delete.retention.ms": "0" }, []],
+      ["users", { "delete.retention.ms": "0" }, ["compaction 20"]],
+      ["users", { "min.compaction.lag.ms": "1000" }, []],
       ["orders", { "cleanup.policy": "compact", "retention.ms": "1" }, ["compaction 20"]],
       ["archive", { "retention.ms": String(30 * DAY_MS) }, ["retention 0"]],
       ["archive", { "retention.ms": null }, ["retention 4"]],

@@ -101,7 +101,7 @@ async function exportResponse(
   const { format = "jsonl", bom = false } = query;
   const { isolation = request.isolation, order = request.order } = query;
   const planned = { ...request, isolation, order };
-  const { body, blocked } = await exportRecords(serviceHost, caller, topic, planned, {
+  const { body, blocked, omitted } = await exportRecords(serviceHost, caller, topic, planned, {
     format,
     bom,
   });
@@ -111,6 +111,7 @@ async function exportResponse(
       "content-disposition": `attachment; filename="${topic}.${format}"`,
       "cache-control": "no-store, no-transform",
       ...(blocked.length === 0 ? {} : { "takhin-blocked-partitions": String(blocked.length) }),
+      ...(omitted === 0 ? {} : { "takhin-omitted-records": String(omitted) }),
     },
   });
 }
@@ -141,7 +142,8 @@ const exportTopic = operation({
   description:
     "Exports committed records, oldest first, by default. If a record cannot be read, the " +
     "connection is aborted. The response header `Takhin-Blocked-Partitions` counts the partitions " +
-    "in which the export stops at an open transaction.",
+    "in which the export stops at an open transaction, and `Takhin-Omitted-Records` counts the " +
+    "selected `records` that are deleted, uncommitted or filtered out.",
   role: "read",
   params: z.object({ topic: TopicName }),
   query: ExportQuery,

@@ -69,7 +69,7 @@ Deno.test("groups: a group is stalled only if its members leave old records unco
   assertEquals([issues.map(({ values }) => values), isComplete], [[{ groupId: "stuck" }], true]);
   assertEquals((await details("stuck")).partitions[0].nextRecord, "1");
   const { lag, lagSeconds } = await details("new");
-  assertEquals([lag, lagSeconds], [null, null]);
+  assertEquals([lag, lagSeconds], [0, 0]);
 
   time.skewMs += 3 * MINUTE;
   assertEquals(await stalled(), { ...expected, "catching-up": true, quiet: true });

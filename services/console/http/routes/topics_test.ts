@@ -148,7 +148,7 @@ Deno.test("topics: unsetting the policy of an internal topic reports the policy 
   assertEquals([policy.value, policy.inherited.value], ["compact", "compact"]);
 });
 
-Deno.test("topics: the list has the cleanup policy, and hides _schemas as an internal topic", async () => {
+Deno.test("topics: the list has the cleanup policy, and omits _schemas only on request", async () => {
   await using api = await ConsoleNode.start();
   await api.request("POST", "/topics", { name: "_schemas" });
   await api.request("POST", "/topics", { name: "orders" });
@@ -156,8 +156,11 @@ Deno.test("topics: the list has the cleanup policy, and hides _schemas as an int
   const list = async (query: string) =>
     (await api.request("GET", `/topics?${query}`)).body.items
       .map(({ name, cleanupPolicy }: Topic) => `${name} ${cleanupPolicy}`);
-  assertEquals(await list(""), ["orders delete", "users compact"]);
-  assertEquals(await list("internal=true&q=schemas"), ["_schemas compact"]);
+  assertEquals(await list(""), ["_schemas compact", "orders delete", "users compact"]);
+  assertEquals(await list("schemas=false"), ["orders delete", "users compact"]);
+  const { topics, partitions, schemasPartitions } = (await api.request("GET", "/cluster")).body;
+  assertEquals([topics, partitions, schemasPartitions], [3, 3, 1]);
+  assertEquals(await list("schemas=false&internal=true&q=schemas"), ["_schemas compact"]);
   assertEquals(await list("health=under-replicated"), []);
   assertEquals(await list("health=offline"), []);
 });

@@ -197,3 +197,31 @@ Deno.test("export: number formats are imported as the same bytes", async () => {
     assertEquals(await read(api, format), records);
   }
 });
+
+Deno.test("export: a header counts the selected records that no longer exist", async () => {
+  await using api = await start(["orders"]);
+  await produce(api, "orders", [{ timestamp: 1 }, { timestamp: 2 }]);
+  await api.request("DELETE", "/topics/orders/records");
+  await produce(api, "orders", [{ timestamp: 3 }]);
+  const exported = async (...offsets: string[]) => {
+    const response = await fetch(`${api.node.broker.httpUrl}/api/v1/topics/orders/export`, {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify({ records: offsets.map((offset) => ({ partition: 0, offset })) }),
+    });
+    const lines = (await response.text()).split("\n").length - 1;
+    return [response.status, lines, response.headers.get("takhin-omitted-records")];
+  };
+  assertEquals(await exported("2", "2"), [200, 1, null]);
+  assertEquals(await exported("0", "1", "2"), [200, 1, "2"]);
+  assertEquals(await exported("0"), [200, 0, "1"]);
+});
+
+Deno.test("replay: a pattern also selects among large records", async () => {
+  await using api = await start(["dead", "target"]);
+  const valueOf = (id: string) => new TextEncoder().encode("a".repeat(100_000) + id);
+  await produce(api, "dead", ["c-17", "c-27"].map((id) => ({ value: valueOf(id), timestamp: 1 })));
+  const request = { to: "target", filter: { patterns: ["c-1[0-9]"] } };
+  const { body } = await api.request("POST", "/topics/dead/resend?dryRun=true", request);
+  assertEquals(body.topics, [{ topic: "target", records: 1 }]);
+});

@@ -94,12 +94,10 @@ export async function buildGroupRows(
     }));
   const progress = await progressOf(serviceHost, consuming, offsets);
   const rows = groups.map((group, i): Group => {
-    const { groupId, type } = group;
+    const { groupId } = group;
     const { lag, unconsumed, unavailable } = lags[i];
     const ofGroup = committed.get(groupId);
-    // Without a committed offset, the group's position depends on its `auto.offset.reset`.
-    const hasPosition = ofGroup !== undefined && (ofGroup.length > 0 || type === "Share");
-    const isComplete = hasPosition && lags[i].isComplete;
+    const isComplete = ofGroup !== undefined && lags[i].isComplete;
     const lagSeconds = lowerBound(secondsSince(state, unconsumed), isComplete);
     const partitions = progress.get(groupId);
     const isIdle = partitions?.values().some(({ isIdle }) => isIdle);
@@ -110,7 +108,10 @@ export async function buildGroupRows(
       lag: lowerBound(lag, isComplete),
       lagSeconds,
       trend: isComplete ? lagTrend(state.trends.observe(groupId, lag), lagSeconds, isIdle) : null,
-      isStalled: partitions === undefined ? null : isAnyStalled(partitions, isComplete),
+      // Without a committed offset, the group's position depends on its `auto.offset.reset`.
+      isStalled: partitions === undefined
+        ? null
+        : isAnyStalled(partitions, isComplete && ofGroup.length > 0),
       unavailablePartitions: unavailable,
     };
   });

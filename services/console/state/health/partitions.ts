@@ -1,10 +1,10 @@
 /** The replication state of partitions, from the metadata and from which brokers respond now. */
-import type { PartitionImage, TopicImage } from "../../../host.ts";
+import { isInternalTopic, type PartitionImage, type TopicImage } from "../../../host.ts";
+import { SCHEMAS_TOPIC } from "../../../../config/internal_topics.ts";
 import type { Steps } from "../../../../lib/async/pacer.ts";
 import type { ClusterPartition, PartitionState } from "../../api/brokers.ts";
 import type { Node } from "../../api/cluster.ts";
 import { isUnavailable, type Liveness } from "../availability.ts";
-import { isInternalTopic } from "../topics/topic_rows.ts";
 
 /** A dead broker stays in the ISR until it is fenced, which never happens without a quorum. */
 function outOfSyncReplicas(
@@ -84,6 +84,7 @@ export class PartitionTotals {
   topics = 0;
   partitions = 0;
   internalPartitions = 0;
+  schemasPartitions = 0;
   /** Partitions that have a replica on a broker that is down, and those that have none. */
   readonly byOutage: Affected = { unavailable: 0, underReplicated: 0 };
   readonly byOtherCause: Affected = { unavailable: 0, underReplicated: 0 };
@@ -105,6 +106,7 @@ export class PartitionTotals {
       if (isVisible) this.addAffected(partition);
     }
     if (!isVisible) return;
+    if (topic.name === SCHEMAS_TOPIC) this.schemasPartitions = topic.partitions.length;
     if (isInternalTopic(topic.name)) this.internalPartitions += topic.partitions.length;
     else {
       this.topics++;

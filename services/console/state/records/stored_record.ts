@@ -53,6 +53,6 @@ export async function storedRecord(
     404,
     "OFFSET_OUT_OF_RANGE",
     `${topic}-${partition} has no record at offset ${offset}. It may have been deleted or ` +
-      "compacted away; GET /api/v1/topics/{topic} returns the start and end offsets.",
+      "compacted away; check the partition's start and end offsets.",
   );
 }

@@ -12,12 +12,16 @@ import { getClusterState } from "../cluster_state.ts";
 import { ALL_BROKERS, type Entity, RESOURCE_TYPES } from "../configs.ts";
 import { topicOverrides } from "./topic_configs.ts";
 
+/** Compaction spares superseded records and tombstones for these times. */
+const COMPACTION_DELAYS = ["min.compaction.lag.ms", "delete.retention.ms"] as const;
+
 /** `local.retention.*` is absent, because it removes only local copies of remote data. */
 const TOPIC_KEYS = [
   "cleanup.policy",
   "retention.ms",
   "retention.bytes",
   "remote.storage.enable",
+  ...COMPACTION_DELAYS,
 ] as const;
 
 const BROKER_KEYS: readonly string[] = TOPIC_KEYS.flatMap((key) =>
@@ -29,7 +33,8 @@ export interface CleanupChange {
   /** The new limit if it is lower or starts to apply; otherwise Infinity. */
   readonly retentionMs: number;
   readonly retentionBytes: number;
-  readonly startsCompaction: boolean;
+  /** Whether compaction starts, or may remove records that it had to keep. */
+  readonly compactsMore: boolean;
   readonly deletesRemoteData: boolean;
   /** Whether the log has been compacted so far, so that it has fewer records than offsets. */
   readonly wasCompacted: boolean;
@@ -52,7 +57,8 @@ function compare(before: TopicConfig, after: TopicConfig): CleanupChange {
   return {
     retentionMs: lowered("retention.ms"),
     retentionBytes: lowered("retention.bytes"),
-    startsCompaction: !wasCompacted && after.list("cleanup.policy").includes("compact"),
+    compactsMore: after.list("cleanup.policy").includes("compact") &&
+      (!wasCompacted || COMPACTION_DELAYS.some((key) => after.number(key) < before.number(key))),
     deletesRemoteData: before.boolean("remote.storage.enable") &&
       !after.boolean("remote.storage.enable"),
     wasCompacted,
@@ -64,7 +70,7 @@ function strictest(replicas: readonly CleanupChange[]): CleanupChange {
   return {
     retentionMs: Math.min(...replicas.map((each) => each.retentionMs)),
     retentionBytes: Math.min(...replicas.map((each) => each.retentionBytes)),
-    startsCompaction: replicas.some((each) => each.startsCompaction),
+    compactsMore: replicas.some((each) => each.compactsMore),
     deletesRemoteData: replicas.some((each) => each.deletesRemoteData),
     wasCompacted: replicas.some((each) => each.wasCompacted),
   };
@@ -72,7 +78,7 @@ function strictest(replicas: readonly CleanupChange[]): CleanupChange {
 
 function isStricter(change: CleanupChange): boolean {
   return change.retentionMs < Infinity || change.retentionBytes < Infinity ||
-    change.startsCompaction || change.deletesRemoteData;
+    change.compactsMore || change.deletesRemoteData;
 }
 
 /** Returns a function that gives each broker's defaults. An offline broker is assumed to match this node. */

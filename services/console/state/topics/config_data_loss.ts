@@ -30,11 +30,11 @@ async function firstRetainedOffsets(
   return found;
 }
 
-/** Assumes that all records have the same size. */
+/** Assumes that all records have the same size. Rounds up, so that a log above the limit never loses 0. */
 function firstOffsetWithin({ start, end, bytes }: PartitionLog, limit: number): number | null {
   if (limit === Infinity || start === end) return start;
   if (bytes === null) return null;
-  return start + Math.floor((end - start) * Math.max(0, 1 - limit / bytes));
+  return start + Math.ceil((end - start) * Math.max(0, 1 - limit / bytes));
 }
 
 interface Rule {
@@ -58,7 +58,7 @@ const RULES: readonly Rule[] = [{
   },
 }, {
   cause: "compaction",
-  applies: ({ startsCompaction }) => startsCompaction,
+  applies: ({ compactsMore }) => compactsMore,
   before: ({ end }) => end,
 }, {
   cause: "remoteDeletion",
@@ -74,9 +74,14 @@ export async function configDataLoss(
 ): Promise<DataLoss[]> {
   const changed = await cleanupChanges(context.serviceHost, entity, changes);
   if (changed.length === 0) return [];
+  const state = getClusterState(context.serviceHost);
+  // A log may have grown beyond the new limit since its size was cached.
+  if (changed.some(({ partitions }) => partitions.some((each) => each.retentionBytes < Infinity))) {
+    await Promise.all([state.sizes.refreshed(), state.tiered.refreshed()]);
+  }
   // The end offsets are read first, so that records produced meanwhile never count as expired.
   const logs = await topicLogs(context, changed.map(({ topic }) => topic));
-  const retained = await firstRetainedOffsets(getClusterState(context.serviceHost), changed);
+  const retained = await firstRetainedOffsets(state, changed);
   const losses: DataLoss[] = [];
   for (const { cause, applies, before } of RULES) {
     const deletions = changed.flatMap(({ topic, partitions }, t) => {

@@ -2,15 +2,12 @@
 import { isReplayGroupId } from "../../../../client/dead_letters.ts";
 import {
   type Caller,
+  isInternalTopic,
   type PartitionImage,
   type ServiceHost,
   type TopicImage,
 } from "../../../host.ts";
-import {
-  CLEANUP_POLICY,
-  isCoordinatorTopic,
-  SCHEMAS_TOPIC,
-} from "../../../../config/internal_topics.ts";
+import { CLEANUP_POLICY, SCHEMAS_TOPIC } from "../../../../config/internal_topics.ts";
 import { TopicConfig } from "../../../../config/topic/topic_config.ts";
 import { mapInSteps, type Steps } from "../../../../lib/async/pacer.ts";
 import type { SortOrder } from "../../api/common.ts";
@@ -38,11 +35,6 @@ const NO_CONSUMERS: TopicConsumers = {
   byTopic: new Map(),
   unavailableCoordinators: [],
 };
-
-/** The console also treats the schema registry's topic as internal, although Kafka's metadata does not. */
-export function isInternalTopic(name: string): boolean {
-  return isCoordinatorTopic(name) || name === SCHEMAS_TOPIC;
-}
 
 const HAS_HEALTH: Readonly<Record<TopicHealth, (partition: PartitionImage) => boolean>> = {
   "under-replicated": ({ replicas, isr }) => isr.length < replicas.length,
@@ -257,6 +249,7 @@ function* positionsOf(
 export interface TopicListOptions {
   readonly q?: string;
   readonly internal?: boolean;
+  readonly schemas?: boolean;
   readonly health?: TopicHealth;
   /** Omits values that would be slow to load. */
   readonly quick?: boolean;
@@ -268,7 +261,7 @@ export interface TopicListOptions {
 
 function* visibleTopics(
   { topics }: ServiceHost,
-  { q = "", internal = false, health }: TopicListOptions,
+  { q = "", internal = false, schemas = true, health }: TopicListOptions,
   canDescribe: (name: string) => boolean,
 ): Steps<TopicImage[]> {
   const text = q.toLowerCase();
@@ -277,7 +270,7 @@ function* visibleTopics(
     yield;
     const { name } = topic;
     const isListed = health === undefined
-      ? internal || !isInternalTopic(name)
+      ? internal || (name === SCHEMAS_TOPIC ? schemas : !isInternalTopic(name))
       : topic.partitions.some(HAS_HEALTH[health]);
     if (!isListed) continue;
     if (name.toLowerCase().includes(text) && canDescribe(name)) visible.push(topic);

@@ -15,11 +15,16 @@ export interface ExportChoice {
   readonly isolation: "committed" | "uncommitted";
 }
 
-/**
- * Starts the download of all records that a search matches. Returns the number of partitions in which it
- * stops at an open transaction. Throws `RequestError`.
- */
-export async function exportSearch(id: string, choice: ExportChoice): Promise<number> {
+/** What a download lacks. */
+export interface ExportGaps {
+  /** The number of partitions in which it stops at an open transaction. */
+  readonly blocked: number;
+  /** The number of selected records that it does not contain. */
+  readonly omitted: number;
+}
+
+/** Starts the download of all records that a search matches. Throws `RequestError`. */
+export async function exportSearch(id: string, choice: ExportChoice): Promise<ExportGaps> {
   // Export oldest first. Otherwise, an import into a compacted topic would keep each key's oldest
   // value.
   const query = { ...choice, order: "oldest", bom: choice.format === "csv" };
@@ -30,7 +35,10 @@ export async function exportSearch(id: string, choice: ExportChoice): Promise<nu
   if (!response.ok) throw await errorOf(response);
   abort.abort();
   location.assign(url);
-  return Number(response.headers.get("takhin-blocked-partitions") ?? 0);
+  return {
+    blocked: Number(response.headers.get("takhin-blocked-partitions") ?? 0),
+    omitted: Number(response.headers.get("takhin-omitted-records") ?? 0),
+  };
 }
 
 /** Like `exportSearch`, for a whole topic or the part of it that `scope` describes. */
@@ -38,7 +46,7 @@ export async function exportTopic(
   topic: string,
   choice: ExportChoice,
   scope: SearchRequest = {},
-): Promise<number> {
+): Promise<ExportGaps> {
   const { id } = await request<Search>(path("topics", topic, "searches"), {
     method: "POST",
     body: { ...scope, limit: 1 },

@@ -100,10 +100,17 @@ function Headline({ issues, stalls }: HeadlineProps) {
   );
 }
 
+/** The console treats the schema registry's topic as internal, although Kafka's metadata does not. */
+function userTopics({ topics, schemasPartitions }: Cluster): number {
+  return schemasPartitions > 0 ? topics - 1 : topics;
+}
+
 function Stats({ cluster, history }: { readonly cluster: Cluster; readonly history?: History }) {
   const text = useText();
   const total = useTotal();
-  const { partitions, internalPartitions } = cluster;
+  const topics = userTopics(cluster);
+  const partitions = cluster.partitions - cluster.schemasPartitions;
+  const internalPartitions = cluster.internalPartitions + cluster.schemasPartitions;
   const last = history?.samples.at(-1);
   const missing = history?.missingNodes ?? [];
   const recordsIn = last === undefined || (last.recordsIn === 0 && missing.length > 0)
@@ -112,7 +119,7 @@ function Stats({ cluster, history }: { readonly cluster: Cluster; readonly histo
   return (
     <section className="figures">
       <Stat value={total(recordsIn, missing, rate)} name={text.records} />
-      <Stat value={count(cluster.topics)} name={text.topics(cluster.topics)} link="#/topics" />
+      <Stat value={count(topics)} name={text.topics(topics)} link="#/topics" />
       <Stat
         value={count(partitions + internalPartitions)}
         name={internalPartitions > 0
@@ -213,7 +220,7 @@ export default function Overview() {
             {issues.length === 0 && (consumers.error !== null || stalls?.isComplete === false) && (
               <p className="muted">{text.unchecked}</p>
             )}
-            {cluster.topics === 0 && <GettingStarted />}
+            {userTopics(cluster) === 0 && <GettingStarted />}
             <Stats cluster={cluster} history={history} />
             {history && history.samples.length > 1 && <Charts history={history} />}
             {history && history.missingNodes.length > 0 && (

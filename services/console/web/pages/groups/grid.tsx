@@ -10,13 +10,15 @@ import { useGroupsText } from "../../text/groups.ts";
 import { type FormatTotal, useTotal } from "../../text/unavailable.ts";
 import type { Column, Sort } from "../../ui/grid.tsx";
 import { ListGrid } from "../list_view.tsx";
+import { knownLag } from "./known_lag.ts";
 import { GroupState, TimeLag } from "./state.tsx";
 
 const POLL_INTERVAL_MS = 5_000;
 
 function GroupTimeLag({ group }: { readonly group: Group }) {
   const total = useTotal();
-  const { lagSeconds, trend, isStalled, unavailablePartitions } = group;
+  const { trend, isStalled, unavailablePartitions } = group;
+  const { lagSeconds } = knownLag(group);
   const format = (seconds: number) => total(seconds, unavailablePartitions, duration);
   return <TimeLag seconds={lagSeconds} trend={trend} isStalled={isStalled} format={format} />;
 }
@@ -72,7 +74,7 @@ function columnsOf(text: ReturnType<typeof useGroupsText>, total: FormatTotal): 
       width: "minmax(100px, 1fr)",
       isNumber: true,
       sort: "lag",
-      cell: ({ lag, unavailablePartitions }) => total(lag, unavailablePartitions),
+      cell: (group) => total(knownLag(group).lag, group.unavailablePartitions),
     },
     {
       id: "lagSeconds",

@@ -17,6 +17,7 @@ import { GroupConfigs } from "./configs.tsx";
 import { DeleteGroup } from "./delete.tsx";
 import { DeleteOffsets } from "./delete_offsets.tsx";
 import { InFlight } from "./in_flight.tsx";
+import { knownLag } from "./known_lag.ts";
 import { LagChart } from "./lag_chart.tsx";
 import { Members } from "./members.tsx";
 import { GroupPartitions } from "./partitions.tsx";
@@ -77,6 +78,7 @@ function GroupSummary({ group }: { readonly group: GroupDetails }) {
   const missing = group.share
     ? group.partitions.filter(({ lag }) => lag === null)
     : group.unavailablePartitions;
+  const { lag } = knownLag(group);
   const deadLetterTopic = group.share?.deadLetterTopic;
   return (
     <>
@@ -85,7 +87,7 @@ function GroupSummary({ group }: { readonly group: GroupDetails }) {
       {group.isStalled && <StalledTag />}
       <span>{text.memberCount(group.memberDetails.length)}</span>
       <span className="number">
-        {group.lag === null ? outage.lagUnknown : text.totalLag(total(group.lag, missing))}
+        {lag === null ? outage.lagUnknown : text.totalLag(total(lag, missing))}
       </span>
       {group.lagSeconds !== null && group.lagSeconds > 0 && (
         <span className="number">

@@ -43,9 +43,12 @@ const isPending = ({ recordsPerSecond, unavailablePartitions }: Topic) =>
 export function BusyTopics({ pollMs }: TopProps) {
   const text = useText();
   const [lacksRates, setLacksRates] = useState(false);
-  const { data } = useResource<Topics>("topics?sort=recordsPerSecond&quick=true&limit=5", {
-    pollMs: lacksRates ? SECOND_SAMPLE_MS : pollMs,
-  });
+  const { data } = useResource<Topics>(
+    "topics?sort=recordsPerSecond&schemas=false&quick=true&limit=5",
+    {
+      pollMs: lacksRates ? SECOND_SAMPLE_MS : pollMs,
+    },
+  );
   useEffect(() => {
     setLacksRates(data?.items.some(isPending) ?? false);
   }, [data]);

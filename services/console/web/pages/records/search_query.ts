@@ -121,9 +121,25 @@ function splitQuery(query: string): (Clause | "incomplete" | { readonly phrase: 
   return parts;
 }
 
+/** `key:Ana Maria` is one key. To add text, quote the key or separate the text with `&&`. */
+function keyWithSpaces(query: string, parts: ReturnType<typeof splitQuery>): string | null {
+  const [first, second] = parts;
+  if (!query.startsWith("key:") || parts.length !== 2) return null;
+  if (first === "incomplete" || !("text" in first)) return null;
+  if (second === "incomplete" || !("phrase" in second) || second.phrase === "tombstones") {
+    return null;
+  }
+  const key = query.slice("key:".length).trim();
+  return key.startsWith(first.text) && key.slice(first.text.length).trim() === second.phrase
+    ? key
+    : null;
+}
+
 export function parseSearchQuery(query: string): ParsedQuery {
   if (query.length > QUERY_LENGTH_MAX) return { clauses: [], problem: "tooLong" };
   const parts = splitQuery(query);
+  const key = keyWithSpaces(query.trim(), parts);
+  if (key !== null) return { clauses: [{ kind: "key", text: key }], problem: null };
   const clauses: Clause[] = [];
   let problem: QueryProblem | null = null;
   for (const part of parts) {

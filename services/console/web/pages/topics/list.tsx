@@ -35,7 +35,7 @@ function NameCell({ topic }: { readonly topic: Topic }) {
   return (
     <>
       <a href={linkTo(["topics", name])} tabIndex={-1}>{name}</a>{" "}
-      {isInternal && <span className="tag">{text.internal}</span>}{" "}
+      {(isInternal || name === "_schemas") && <span className="tag">{text.internal}</span>}{" "}
       {withoutLeader > 0 && <span className="tag" data-kind="bad">{text.offline}</span>}
       {withoutLeader === 0 && unavailablePartitions.length > 0 && (
         <span className="tag" data-kind="bad">{unavailable}</span>
@@ -227,7 +227,15 @@ function useTopics() {
   const health = HEALTH_FILTERS.find((each) => each === query.get("health"));
   const list = useList<Topic>(
     "topics",
-    { q, sort: sort.by, order: sort.order, internal: internal || undefined, health, quick: true },
+    {
+      q,
+      sort: sort.by,
+      order: sort.order,
+      internal: internal || undefined,
+      schemas: false,
+      health,
+      quick: true,
+    },
     pollIntervalFor,
   );
   return { list, q, sort, internal, health };
