@@ -152,3 +152,13 @@ Deno.test("live: connections are closed when the node shuts down", async () => {
   await api[Symbol.asyncDispose]();
   assertEquals(await page.closed, 1001);
 });
+
+Deno.test("live: a pattern selects among small and large records, in order", async () => {
+  await using api = await start();
+  await using page = await LiveClient.connect(api.node.broker.httpUrl!);
+  const padding = "a".repeat(100_000);
+  await produce(api, [`${padding}c-17`, "c-18", `${padding}c-27`, "c-28", "c-19"]);
+  page.send({ subscribe: "records:orders", from: "oldest", filter: { patterns: ["c-1[0-9]"] } });
+  const records = (await page.records(3)).flatMap(({ items }) => items);
+  assertEquals(records.map(({ offset }) => offset), ["0", "1", "4"]);
+});

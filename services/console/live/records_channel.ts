@@ -9,7 +9,7 @@ import { partitionsOf, startOffsets } from "../records/start_offsets.ts";
 import { storedBatches } from "../records/stored_records.ts";
 import { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
 import { createMaskingClient, createRecordView, topicMasks } from "../records/view_of.ts";
-import { Matcher } from "../search/matcher.ts";
+import { Matcher, type PatternWorker } from "../search/matcher.ts";
 import { getSearches } from "../search/searches.ts";
 import { getClusterState } from "../state/cluster_state.ts";
 import { topicOffsets } from "../state/topics/topic_offsets.ts";
@@ -23,6 +23,9 @@ export class RecordsChannel implements Channel {
   private readonly view: RecordView;
   private readonly matcher: Matcher;
   private readonly yielder: EventLoopYielder;
+  private readonly worker: PatternWorker = {
+    test: (tests) => getSearches(this.context.serviceHost).worker.test(tests, () => this.closed),
+  };
   private tail: RecordTail | null = null;
   private closed = false;
   private unavailable: readonly number[] = [];
@@ -119,8 +122,7 @@ export class RecordsChannel implements Channel {
   }
 
   private async take({ partition, fetched, offset, skipped: gap }: TailChunk): Promise<number> {
-    const { outlet, serviceHost } = this.context;
-    const { worker } = getSearches(serviceHost);
+    const { outlet } = this.context;
     const hidesAborted = this.request.filter?.isolation === "committed";
     this.yielder.resetSlice();
     let next = offset;
@@ -140,7 +142,7 @@ export class RecordsChannel implements Channel {
         if (this.closed) return next;
         if (hidesAborted && record.transaction === "aborted") continue;
         const decoded = await this.view.decode(record);
-        if (await this.matcher.matchesWithoutBlocking(decoded, worker)) {
+        if (await this.matcher.matchesWithoutBlocking(decoded, this.worker)) {
           // The subscription may have ended, or lost its access, while the worker was busy.
           if (this.closed) return next;
           const rendered = this.view.renderDecoded(partition, decoded);

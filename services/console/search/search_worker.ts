@@ -28,23 +28,24 @@ export class SearchWorker {
 
   /** Transfers the chunk's buffer to the worker, so nothing else may share that buffer. */
   search(chunk: Chunk): Promise<ChunkResult> {
-    return this.run(chunk) as Promise<ChunkResult>;
+    return this.queue.run(() => this.run(chunk) as Promise<ChunkResult>);
   }
 
-  test(tests: readonly PatternTest[]): Promise<boolean> {
-    const portable = tests.map(({ pattern, texts }) => ({ source: pattern.pattern(), texts }));
-    return this.run({ tests: portable }) as Promise<boolean>;
+  /** Resolves to false without testing if the caller has canceled while the job was queued. */
+  test(tests: readonly PatternTest[], isCanceled = () => false): Promise<boolean> {
+    const job = {
+      tests: tests.map(({ pattern, texts }) => ({ source: pattern.pattern(), texts })),
+    };
+    return this.queue.run(async () => !isCanceled() && await this.run(job) as boolean);
   }
 
-  private run(job: SearchWorkerJob): Promise<ChunkResult | boolean> {
-    return this.queue.run(async () => {
-      this.idle?.cancel();
-      try {
-        return await this.jobs.run(job, () => {}).done;
-      } finally {
-        this.idle = this.clock.schedule(IDLE_MS, () => this.jobs.close());
-      }
-    });
+  private async run(job: SearchWorkerJob): Promise<ChunkResult | boolean> {
+    this.idle?.cancel();
+    try {
+      return await this.jobs.run(job, () => {}).done;
+    } finally {
+      this.idle = this.clock.schedule(IDLE_MS, () => this.jobs.close());
+    }
   }
 
   close(): void {

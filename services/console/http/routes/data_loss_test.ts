@@ -32,6 +32,24 @@ async function preview(api: ConsoleNode, path: string, configs: Configs): Promis
 const brief = (losses: readonly DataLoss[]) =>
   losses.map(({ cause, records }) => `${cause} ${records}`);
 
+/** Topics, changes and the expected losses. `bytes` is the size of `orders`. */
+function cleanupCases(bytes: number): [string, Configs, string[]][] {
+  return [
+    ["orders", { "retention.ms": "0" }, ["retention 20"]],
+    ["orders", { "retention.ms": String(8 * DAY_MS) }, []],
+    ["orders", { "local.retention.ms": "1" }, []],
+    ["orders", { "retention.bytes": String(Math.floor(bytes / 2) - 1) }, ["retention 2"]],
+    ["orders", { "delete.retention.ms": "0" }, []],
+    ["users", { "delete.retention.ms": "0" }, ["compaction 20"]],
+    ["users", { "min.compaction.lag.ms": "1000" }, []],
+    ["orders", { "cleanup.policy": "compact", "retention.ms": "1" }, ["compaction 20"]],
+    ["archive", { "retention.ms": String(30 * DAY_MS) }, ["retention 0"]],
+    ["archive", { "retention.ms": null }, ["retention 4"]],
+    ["users", { "retention.ms": "1" }, []],
+    ["users", { "cleanup.policy": null }, ["retention 4"]],
+  ];
+}
+
 Deno.test("data loss: dry runs report what a change deletes", async (t) => {
   await using api = await ConsoleNode.start({ "log.initial.task.delay.ms": String(DAY_MS) });
   await createFilledTopic(api, "orders");
@@ -67,20 +85,7 @@ Deno.test("data loss: dry runs report what a change deletes", async (t) => {
   });
 
   await t.step("only changes that make cleanup stricter count", async () => {
-    const cases: [string, Configs, string[]][] = [
-      ["orders", { "retention.ms": "0" }, ["retention 20"]],
-      ["orders", { "retention.ms": String(8 * DAY_MS) }, []],
-      ["orders", { "local.retention.ms": "1" }, []],
-      ["orders", { "retention.bytes": String(Math.floor(bytes / 2) - 1) }, ["retention 2"]],
-      ["orders", { "delete.retention.ms": "0" }, []],
-      ["users", { "delete.retention.ms": "0" }, ["compaction 20"]],
-      ["users", { "min.compaction.lag.ms": "1000" }, []],
-      ["orders", { "cleanup.policy": "compact", "retention.ms": "1" }, ["compaction 20"]],
-      ["archive", { "retention.ms": String(30 * DAY_MS) }, ["retention 0"]],
-      ["archive", { "retention.ms": null }, ["retention 4"]],
-      ["users", { "retention.ms": "1" }, []],
-      ["users", { "cleanup.policy": null }, ["retention 4"]],
-    ];
+    const cases = cleanupCases(bytes);
     for (const [topic, configs, expected] of cases) {
       const losses = await preview(api, `/topics/${topic}`, configs);
       assertEquals(brief(losses), expected, JSON.stringify([topic, configs]));

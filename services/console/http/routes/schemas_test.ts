@@ -128,3 +128,38 @@ Deno.test("subjects: every route requires an ACL on _schemas", async () => {
     ] as const
   ) assertEquals((await api.request(method, path, body)).status, 403, path);
 });
+
+Deno.test("subjects: a change requires its own ACL, and is audited unless it is a dry run", async () => {
+  await using api = await ConsoleNode.start({
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found": "true",
+    "takhin.http.auth": "none",
+  });
+  await register(api, "users", record("User", ID));
+  const allow = async (operation: string) => {
+    const acl = {
+      ...{ resourceType: "topic", resourceName: "_schemas", patternType: "literal", host: "*" },
+      ...{ principal: "User:ANONYMOUS", operation, permission: "allow" },
+    };
+    assertEquals((await api.request("POST", "/acls", { create: [acl] })).status, 200);
+  };
+  const statuses = async (query = "") => [
+    (await api.request("PUT", `/subjects/users/compatibility${query}`, { level: "NONE" })).status,
+    (await api.request("DELETE", `/subjects/users${query}`)).status,
+  ];
+  const audited = () =>
+    api.node.logger.of("change").map(({ fields }) => fields)
+      .filter((fields) => fields?.request === "SchemaRegistry")
+      .map((fields) => `${fields?.principal} ${fields?.kind} ${fields?.subject}`);
+  await allow("read");
+  await allow("write");
+  assertEquals(await statuses(), [403, 403]);
+  await allow("delete");
+  assertEquals([await statuses("?dryRun=true"), audited()], [[403, 200], []]);
+  await allow("all");
+  assertEquals(await statuses(), [200, 200]);
+  assertEquals(audited().slice(0, 2), [
+    "User:ANONYMOUS CONFIG users",
+    "User:ANONYMOUS DELETE_SUBJECT users",
+  ]);
+});
