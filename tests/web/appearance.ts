@@ -1,21 +1,31 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { accessibilityProblems, type Page } from "./browser.ts";
+import { register } from "./schemas.ts";
 import { createTopic, expectText, produce, type Scenarios } from "./steps.ts";
 
 const VIEWS = {
   "": "Busiest topics",
   "brokers": "Controller quorum",
+  "brokers/partitions": "Partitions",
+  "brokers/reassignments": "No reassignments",
   "topics": "looks",
   "topics/looks": "hello",
   "topics/looks/partitions": "End offset",
   "topics/looks/settings": "retention.ms",
+  "topics/looks/groups": "consumer group",
   "groups": "Consumer groups",
   "configuration": "log.dirs",
   "clients": "Clients",
+  "clients/transactions": "transactions",
   "access": "ACLs",
-  "schemas": "Schemas",
+  "access/users": "Users",
+  "access/quotas": "Quotas",
+  "schemas": "looks-value",
+  "schemas/looks-value": "Compatibility",
   "api": "Examples",
 } as const;
+
+const PHONE = { width: 390, height: 844 };
 
 function backgroundOf(page: Page): Promise<string> {
   return page.evaluate(() => {
@@ -39,6 +49,7 @@ export const APPEARANCE: Scenarios = {
   ) => {
     await createTopic(fixture, "looks");
     await produce(fixture, "looks", [{ value: { data: "hello" } }]);
+    await register(fixture, "looks-value", { schema: '"string"' });
     for (const colorScheme of ["dark", "light"] as const) {
       const page = await fixture.page("", { colorScheme });
       // Only colors differ in dark mode, and the topic pages use all of them.
@@ -52,6 +63,23 @@ export const APPEARANCE: Scenarios = {
       }
       assertEquals(brightness(await backgroundOf(page)) > 380, colorScheme === "light");
     }
+  },
+
+  "appearance: on a phone, no page is wider than the screen": async (fixture) => {
+    const page = await fixture.page("", { size: PHONE });
+    for (const [view, text] of Object.entries(VIEWS)) {
+      await page.goto(`${fixture.url}/#/${view}`);
+      await page.getByRole("main").getByText(text).filter({ visible: true }).first().waitFor();
+      const overflowing = await page.locator("html, main, .page-head, .page-body").evaluateAll((
+        elements,
+      ) => elements.filter((each) => each.scrollWidth > each.clientWidth).map((e) => e.className));
+      assertEquals(overflowing, [], `#/${view}`);
+    }
+    await page.goto(`${fixture.url}/#/topics/looks`);
+    await expectText(page, "Retention");
+    const summary = (await page.locator(".page-summary").boundingBox())!;
+    const menu = (await page.locator(".page-actions").boundingBox())!;
+    assertEquals(menu.x >= summary.x + summary.width, true, "the menu is next to the summary");
   },
 
   "appearance: the language defaults to the browser's, and a change survives a reload": async (

@@ -105,6 +105,12 @@ export const GROUPS: Scenarios = {
     await page.goBack();
     await expectText(page, "Lag unknown");
     await expectNoText(page, "An open transaction");
+
+    // The group has no committed offsets, so it is not among the groups with lag.
+    await page.getByRole("link", { name: "Overview", exact: true }).click();
+    const lagging = page.locator("section").filter({ hasText: "Highest consumer lag" });
+    await lagging.getByRole("listitem").first().waitFor();
+    assertEquals(await lagging.getByRole("link", { name: "audit" }).count(), 0);
   },
 
   "groups: an empty group can be deleted": async (fixture) => {

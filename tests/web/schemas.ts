@@ -9,7 +9,11 @@ const state = { name: "state", type: "string" };
 const withField = (field: object) => JSON.stringify({ ...FIRST, fields: [...FIRST.fields, field] });
 
 /** Returns the schema ID. */
-async function register(fixture: ConsoleFixture, subject: string, body: object): Promise<number> {
+export async function register(
+  fixture: ConsoleFixture,
+  subject: string,
+  body: object,
+): Promise<number> {
   const response = await fetch(`${fixture.url}/registry/subjects/${subject}/versions`, {
     method: "POST",
     headers: { "content-type": "application/json" },

@@ -1,7 +1,7 @@
 /** The busiest topics and the groups with the most lag, with links to the full lists. */
 import { useEffect, useState } from "react";
 import type { Availability } from "../../../api/cluster.ts";
-import type { Groups } from "../../../api/groups.ts";
+import type { Group, Groups } from "../../../api/groups.ts";
 import type { Topic, Topics } from "../../../api/topics.ts";
 import { isReplayGroupId } from "../../data/replay_group.ts";
 import { useResource } from "../../data/resource.ts";
@@ -75,13 +75,15 @@ export function BusyTopics({ pollMs }: TopProps) {
   );
 }
 
+/** A group whose lag is unknown may have the most lag, unless it has no committed offsets. */
+const mayLag = ({ lag, topics }: Group) => lag === null ? topics !== 0 : lag > 0;
+
 export function LaggingGroups({ pollMs }: TopProps) {
   const text = useText();
   const { data } = useResource<Groups>("groups?sort=lagSeconds&limit=5", { pollMs });
   const outage = useUnavailableText();
   const total = useTotal();
-  // A group whose lag is unknown may be the one with the most lag.
-  const lagging = data?.items.filter(({ groupId, lag }) => lag !== 0 && !isReplayGroupId(groupId));
+  const lagging = data?.items.filter((group) => mayLag(group) && !isReplayGroupId(group.groupId));
   const { data: availability } = useResource<Availability>("availability");
   const isComplete = data?.unavailableCoordinators.length === 0 &&
     (data.next === null || !availability?.unavailablePartitionCount);
