@@ -151,3 +151,11 @@ Deno.test("command line: an unexpected error prints its stack trace and exits wi
   assertEquals(code, 1);
   assert(err.includes("boom") && err.includes("output.ts"), err);
 });
+
+Deno.test("command line: a full disk behind standard output is reported on one line", async () => {
+  const onOutput = () => {
+    throw Object.assign(new Error("No space left on device"), { code: "ENOSPC" });
+  };
+  const { code, err } = await runWith({ onOutput }, "version");
+  assertEquals([code, err], [1, "takhin: failed to write the output: No space left on device\n"]);
+});

@@ -4,7 +4,7 @@ import { httpRequest } from "../../lib/net/http_client.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { type Command, ExitCode, InputError, JSON_OPTION, noArguments } from "../command.ts";
 import { HTTP_AUTH_OPTIONS, httpCredentials, httpUrl } from "../connection/http_credentials.ts";
-import { PROFILE_OPTION, selectedProfile } from "../connection/target.ts";
+import { PROFILE_OPTION, requireExplicitProfile, selectedProfile } from "../connection/target.ts";
 import { printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
 
@@ -21,6 +21,9 @@ async function fetchClients(args: Arguments): Promise<ClientReport[]> {
       `profile ${profile.name} has no HTTP address; use --http, or add one with ` +
         `\`takhin profile set ${profile.name} --http URL\``,
     );
+  }
+  if (profile !== undefined && args.text("api-key-file") !== undefined) {
+    requireExplicitProfile(args, profile, "api-key-file", "http");
   }
   const url = `${httpUrl(flag ?? profile?.http.url ?? DEFAULT_ADDRESS)}/clients`;
   const origin = flag === undefined && profile !== undefined ? ` from profile ${profile.name}` : "";

@@ -5,6 +5,7 @@ import { formatCompact } from "../../client/record_files/write_compact.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { type Command, ExitCode, onlyArgument, PROGRAM, TIME_HELP, timestamp } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
+import { announceTarget } from "../connection/target.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { BufferedOutput, printError, Progress, writeOutput } from "../format/output.ts";
 import type { Serdes } from "../../services/registry/serdes.ts";
@@ -223,6 +224,8 @@ async function read(args: Arguments, serdes?: Serdes): Promise<number> {
   const groupId = groupFrom(args, position);
   const limits = { max: args.integer("max", 1) ?? Infinity, ...endFrom(args, position) };
   const format = formatFrom(args, topic);
+  // Only a group member changes the cluster, by committing offsets.
+  if (groupId !== undefined) await announceTarget(args);
   const prepare = serdes &&
     (await import("../records/decode_records.ts")).recordDecoder(serdes, topic);
   return await withCluster(args, async (cluster, config) => {

@@ -1,6 +1,6 @@
 /** `debug bundle`: collects a node's diagnostics into one archive. */
 import { BrokerConfig } from "../../config/broker_config.ts";
-import { ArgumentError } from "../../lib/text/args.ts";
+import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { type HttpRequest, httpRequest } from "../../lib/net/http_client.ts";
 import { parseDurationMs } from "../../lib/text/units.ts";
@@ -19,6 +19,7 @@ import { selectedProfile } from "../connection/target.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { printError } from "../format/output.ts";
 import { printResult } from "../format/result.ts";
+import type { Profile } from "../profiles/profile.ts";
 
 const MIB = 1024 * 1024;
 
@@ -45,7 +46,7 @@ function httpPart(
     bytesMax: 20 * MIB,
     async *collect(signal) {
       await after;
-      const response = await httpRequest(`${httpAddress(config, path)}${path}`, {
+      const response = await httpRequest(`${httpAddress(config, ADDRESS_KEYS[path])}${path}`, {
         ...credentials,
         signal,
       });
@@ -55,12 +56,29 @@ function httpPart(
   };
 }
 
-/** Returns the base URL at which the node serves a path, according to its configuration. */
-function httpAddress(config: BrokerConfig, path: string): string {
-  const dedicatedKey = path === "/metrics" ? "takhin.metrics.address" : "takhin.health.address";
-  const address = config.text(dedicatedKey) || config.text("takhin.http.address") ||
+const ADDRESS_KEYS = {
+  "/health": "takhin.health.address",
+  "/metrics": "takhin.metrics.address",
+} as const;
+
+/** Returns the base URL in an address key, which defaults to the node's main HTTP address. */
+function httpAddress(
+  config: BrokerConfig,
+  key: `takhin.${"http" | "health" | "metrics"}.address`,
+): string {
+  const address = config.text(key) || config.text("takhin.http.address") ||
     "127.0.0.1:8080";
   return httpUrl(address).replace(/\/\/(?:0\.0\.0\.0|\[::\])(?=:)/, "//127.0.0.1");
+}
+
+/**
+ * Returns the profile in `--profile` if its API key may go to the local node: the profile has the node's
+ * HTTP address, or `--bootstrap-server` applies it to another address on purpose.
+ */
+async function localProfile(args: Arguments, config: BrokerConfig): Promise<Profile | undefined> {
+  const profile = await selectedProfile(args, false);
+  const isLocal = profile?.http.url === httpAddress(config, "takhin.http.address");
+  return isLocal || args.text("bootstrap-server") !== undefined ? profile : undefined;
 }
 
 /** Returns the address at which a local client reaches the first listener. */
@@ -116,7 +134,7 @@ export const debugBundle: Command = {
     const config = new BrokerConfig(new Map(Object.entries(configValues(rawConfig))));
     const path = args.text("to") ?? defaultPath();
     if (systemFiles.exists(path)) throw new ArgumentError(`--to: ${path} already exists`);
-    const credentials = httpCredentials(args, await selectedProfile(args, false));
+    const credentials = httpCredentials(args, await localProfile(args, config));
     const isAnonymous = args.has("anonymize");
     const anonymizer = new Anonymizer();
     anonymizer.learn("host", [Deno.hostname()]);

@@ -1,6 +1,7 @@
 /**
  * Decides which cluster a command talks to, and with which credentials (docs/operate/cli.md). A
- * profile's credentials go only to its own addresses, unless `--profile` names it on the command line.
+ * profile's credentials go only to its own addresses, and other credentials never go there, unless
+ * `--profile` names it on the command line.
  */
 import { AddressError, parseAddress } from "../../client/address.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
@@ -61,6 +62,32 @@ export async function selectedProfile(
   return readProfile(name, implicit ? ` (selected by ${implicit.selectedBy})` : "", warn);
 }
 
+/** Throws `ArgumentError` unless `--profile` names the profile that the option's credentials would go to. */
+export function requireExplicitProfile(
+  args: Arguments,
+  { name }: Profile,
+  option: string,
+  addressOption: string,
+): void {
+  if (args.text("profile") !== undefined) return;
+  throw new ArgumentError(
+    `--${option} may be meant for a cluster other than that of profile ${name}, which is in ` +
+      `effect; select the cluster with --profile ${name} or --${addressOption}`,
+  );
+}
+
+/** Throws `ArgumentError` if the file's security settings may belong to another cluster than the profile's. */
+function requireSameCluster(args: Arguments, profile: Profile, file: ClientConfig): void {
+  const { security, bootstrapServers: servers } = file;
+  if (security === undefined) return;
+  requireExplicitProfile(args, profile, "command-config", "bootstrap-server");
+  if (servers === undefined || servers === profile.config.bootstrapServers) return;
+  throw new ArgumentError(
+    `${security.path} has the security settings for ${servers}, but profile ${profile.name} is ` +
+      `for ${profile.config.bootstrapServers}; omit one of them, or add --bootstrap-server`,
+  );
+}
+
 async function findTarget(
   args: Arguments,
   { localServers, warn = printError }: TargetOptions,
@@ -77,6 +104,7 @@ async function findTarget(
   );
   if (flag !== undefined) return target(flag, "--bootstrap-server");
   if (profile !== undefined) {
+    if (file !== undefined) requireSameCluster(args, profile, file);
     const isImplicit = args.text("profile") === undefined;
     return target(profile.config.bootstrapServers, `profile ${profile.name}`, isImplicit);
   }

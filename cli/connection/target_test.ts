@@ -50,6 +50,19 @@ Deno.test("connection target: precedence, credentials and messages", async (t) =
     assertFails(await list({}, "--command-config", file), 1, UNAUTHENTICATED);
   });
 
+  await t.step("a file's credentials go to a profile's address only on request", async () => {
+    const saved = await Deno.readTextFile(home.join("takhin", "profiles", "prod.properties"));
+    const login = saved.replace(/^bootstrap.*\n/m, "");
+    const file = ["--command-config", await write("login.properties", login)];
+    assertFails(await list({}, ...file), 2, "select the cluster with --profile prod");
+    assertFails(await list({ TAKHIN_PROFILE: "other" }, ...file), 2, "--profile other");
+    assertEquals(await list({}, ...file, "--profile", "prod"), OK);
+    assertEquals(await list({ TAKHIN_BOOTSTRAP_SERVERS: address }, ...file), OK);
+    const complete = ["--command-config", await write("complete.properties", saved)];
+    assertFails(await list({}, ...complete, "--profile", "other"), 2, `settings for ${address}`);
+    assertEquals(await list({}, ...complete, "--profile", "prod"), OK);
+  });
+
   await t.step("--profile with --bootstrap-server combines them", async () => {
     assertEquals(await list({}, "--profile", "prod", "-b", `localhost:${node.port}`), OK);
   });
@@ -81,6 +94,9 @@ Deno.test("connection target: precedence, credentials and messages", async (t) =
   await t.step("a change names a cluster that the command line does not show", async () => {
     const created = await takhin({}, "topic", "create", "t");
     assertEquals([created.code, created.err], [0, `Using ${address} from profile prod.\n`]);
+    assertEquals((await takhin({}, "consume", "t")).err, "");
+    const member = await takhin({}, "consume", "missing", "--group", "g");
+    assert(member.err.startsWith(created.err), member.err);
     const deleted = await takhin({}, "topic", "delete", "t", "--profile", "prod");
     assertEquals([deleted.code, deleted.err], [0, ""]);
   });
@@ -102,7 +118,28 @@ Deno.test("connection target: a profile's API key goes only to its own HTTP addr
   for (const args of [[], http, [...http, "--profile", "p"]]) {
     await takhin("client", "list", ...args);
   }
-  assertEquals(received, ["Bearer k1", null, "Bearer k1"]);
+  assertFails(await takhin("client", "list", ...key), 2, "--profile p or --http");
+  assertEquals(received.splice(0), ["Bearer k1", null, "Bearer k1"]);
+
+  await takhin(
+    "profile",
+    "create",
+    "far",
+    "-b",
+    closedAddress(),
+    "--http",
+    closedAddress(),
+    ...key,
+  );
+  for (const [profile, expected] of [["far", null], ["p", "Bearer k1"]] as const) {
+    const to = home.join(`${profile}.tar.gz`);
+    const { out } = await takhin(
+      ...["debug", "bundle", "--to", to, "--interval", "0", "--json", "--profile", profile],
+      ...["--set", `takhin.http.address=${http[1]}`, "--set", `log.dirs=${home.join("data")}`],
+    );
+    assertEquals(JSON.parse(out).path, to);
+    assertEquals([...new Set(received.splice(0))], [expected]);
+  }
 });
 
 Deno.test("connection errors: an HTTP port and a TLS listener are recognized", async () => {

@@ -1,5 +1,6 @@
 /** Writes to standard output and standard error, handling partial writes and closed pipes. */
 import { printableLines } from "../../lib/text/printable.ts";
+import { InputError } from "../command.ts";
 import { type Transfer, transferText } from "./transfer.ts";
 
 const encoder = new TextEncoder();
@@ -9,12 +10,18 @@ export class OutputClosedError extends Error {
   override name = "OutputClosedError";
 }
 
+/** A system error, such as a full disk, is an expected failure, which needs no stack trace. */
+function writeFailure(error: unknown): unknown {
+  if (error instanceof Deno.errors.BrokenPipe) return new OutputClosedError();
+  if (!(error instanceof Error && "code" in error)) return error;
+  return new InputError(`failed to write the output: ${error.message}`);
+}
+
 function writeAll(target: { writeSync(bytes: Uint8Array): number }, bytes: Uint8Array): void {
   try {
     for (let done = 0; done < bytes.length;) done += target.writeSync(bytes.subarray(done));
   } catch (error) {
-    if (error instanceof Deno.errors.BrokenPipe) throw new OutputClosedError();
-    throw error;
+    throw writeFailure(error);
   }
 }
 
@@ -27,7 +34,7 @@ export async function writeOutput(bytes: Uint8Array): Promise<void> {
   try {
     for (let done = 0; done < bytes.length;) done += await Deno.stdout.write(bytes.subarray(done));
   } catch (error) {
-    throw error instanceof Deno.errors.BrokenPipe ? new OutputClosedError() : error;
+    throw writeFailure(error);
   }
 }
 

@@ -111,7 +111,7 @@ function warningsFor(name: string, value: string | null, state: State): string[]
     const level = broker === null ? "cluster-wide" : `for broker ${broker.id}`;
     return [`${name} is not set ${level}, so deleting it changes nothing.`];
   }
-  if (isRetentionKey(name) && value !== "-1") {
+  if (isRetentionKey(name) && !value?.startsWith("-")) {
     warnings.push(`Topics that inherit ${name} permanently lose the records beyond the new limit.`);
   }
   const overriding = [...effective].filter(([, entries]) =>

@@ -78,8 +78,10 @@ Deno.test("remote: verify reports corruption, and a restore that it interrupts c
   const failed = await site.restore("new", "--apply");
   assertEquals(failed.code, 1);
   assertStringIncludes(failed.err, "skip the topic with --exclude-topic prices");
-  const report = succeeded(await site.restore("new", "--apply", "--exclude-topic", "prices"));
-  assertStringIncludes(report, "not restored, because the cluster had no encryption key");
+  const restored = await site.restore("new", "--apply", "--exclude-topic", "prices", "--json");
+  const { applied, warnings, offsetResets } = JSON.parse(succeeded(restored));
+  assertEquals([applied, offsetResets], [true, []]);
+  assertStringIncludes(warnings.join(), "not restored, because the cluster had no encryption key");
 
   // A local cluster keeps its only node in a subdirectory.
   await Deno.mkdir(site.directory.join("local"));
