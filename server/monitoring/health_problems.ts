@@ -47,7 +47,7 @@ function* storageProblems({ directories, missingKeys }: HealthFacts): Iterable<P
       yield {
         code: "directoryOffline",
         problem: `Log directory ${path} is offline: ${cause}`,
-        remedy: "Free up disk space or repair the disk, then restart the node.",
+        remedy: "Free up space, repair the disk or correct the permissions, then restart the node.",
       };
     } else if (freeBytes !== null && freeBytes < sizeBytes! * FREE_RATIO_MIN) {
       yield {

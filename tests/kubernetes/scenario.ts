@@ -88,7 +88,12 @@ export class Scenario {
   }
 
   private async rollOut(): Promise<void> {
-    await this.deploy({ ...SECURED, config: { "log.retention.ms": 1_209_600_000 } });
+    const config = {
+      "log.retention.ms": 1_209_600_000,
+      // Commands in a pod, such as the preStop hook, must then present a certificate.
+      "listener.name.internal.ssl.client.auth": "required",
+    };
+    await this.deploy({ ...SECURED, config });
     this.assertSafeStops([2, 1, 0]);
     assert((await this.takhin("broker configs 2")).includes("1209600000"));
   }

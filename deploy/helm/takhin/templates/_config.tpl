@@ -11,7 +11,7 @@ controller.listener.names: CONTROLLER
 inter.broker.listener.name: INTERNAL
 listener.security.protocol.map: CLIENT:{{ $protocol }},INTERNAL:{{ $protocol }},CONTROLLER:{{ $protocol }}
 takhin.http.address: {{ if .Values.tls.existingSecret }}https://{{ end }}0.0.0.0:8080
-takhin.health.address: 0.0.0.0:8081
+takhin.health.address: 0.0.0.0:9405
 takhin.metrics.address: 0.0.0.0:9404
 config.providers: env,dir
 config.providers.env.class: org.apache.kafka.common.config.provider.EnvVarConfigProvider
@@ -69,6 +69,8 @@ sasl.enabled.mechanisms: SCRAM-SHA-512,SCRAM-SHA-256
 {{- define "takhin.clientConfig" -}}
 security.protocol={{ include "takhin.protocol" . }}
 {{- if .Values.tls.existingSecret }}
+ssl.keystore.type=PEM
+ssl.keystore.location=/etc/takhin/tls
 ssl.truststore.type=PEM
 ssl.truststore.location=/etc/takhin/tls/ca.crt
 {{- end }}

@@ -98,7 +98,7 @@ spec:
             - { name: controller, containerPort: 9093 }
             - { name: internal, containerPort: 9094 }
             - { name: http, containerPort: 8080 }
-            - { name: health, containerPort: 8081 }
+            - { name: health, containerPort: 9405 }
             - { name: metrics, containerPort: 9404 }
           # A pod is not ready before this passes, so updates and evictions wait for the ISR. As a
           # readiness probe, it would take every pod out of the Service when one partition is offline.
