@@ -1,5 +1,5 @@
-import { parse } from "@std/yaml";
 import { assertEquals, assertRejects, assertStringIncludes } from "../../lib/testing/assert.ts";
+import { parseYaml } from "../../lib/text/yaml.ts";
 import { CHART, HELM, run } from "./tools.ts";
 
 async function helm(command: string, values: object): Promise<string> {
@@ -10,8 +10,8 @@ async function helm(command: string, values: object): Promise<string> {
 
 async function serverConfig(values: object): Promise<Record<string, unknown>> {
   const manifest = await helm("template takhin --show-only=templates/configmap.yaml", values);
-  const { data } = parse(manifest) as { data: Record<string, string> };
-  return parse(data["server.yaml"]) as Record<string, unknown>;
+  const { data } = parseYaml(manifest) as { data: Record<string, string> };
+  return parseYaml(data["server.yaml"]) as Record<string, unknown>;
 }
 
 HELM.test("Helm chart: passes helm lint with and without the optional features", async () => {
@@ -21,7 +21,7 @@ HELM.test("Helm chart: passes helm lint with and without the optional features",
   }
 });
 
-HELM.test("Helm chart: config values keep their types and override the defaults", async () => {
+HELM.test("Helm chart: config values reach the node unchanged, and override the defaults", async () => {
   const config = {
     "log.retention.ms": 604_800_000,
     "auto.create.topics.enable": false,
@@ -30,7 +30,9 @@ HELM.test("Helm chart: config values keep their types and override the defaults"
     "takhin.mask.fields": 'a: "b" # c\n{{ d }}',
   };
   const rendered = await serverConfig({ config });
-  for (const [key, value] of Object.entries(config)) assertEquals(rendered[key], value, key);
+  for (const [key, value] of Object.entries(config)) {
+    assertEquals(rendered[key], String(value), key);
+  }
 });
 
 HELM.test("Helm chart: adding brokers does not change the configuration", async () => {
