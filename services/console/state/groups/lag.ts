@@ -20,7 +20,8 @@ export function firstUnconsumed(
 ): Position | null {
   if ((lagAt(committed, offsets, partition) ?? 0) === 0) return null;
   const offset = Math.max(committed, offsets.beginnings[partition] ?? 0);
-  return offset < offsets.ends[partition]! ? { topic, partition, offset } : null;
+  const end = offsets.ends[partition]!;
+  return offset < end ? { topic, partition, offset, end } : null;
 }
 
 /** Converts offsets to ages. */
@@ -38,9 +39,11 @@ export function secondsSince(
   { times, now }: LagClock,
   positions: readonly Position[],
 ): number | null {
-  if (positions.length === 0) return 0;
+  // Consumers never receive a transaction marker, so many clients do not commit past the last one.
+  const waiting = positions.filter((each) => times.skipGap(each) < (each.end ?? Infinity));
+  if (waiting.length === 0) return 0;
   let oldest: number | null = null;
-  for (const position of positions) {
+  for (const position of waiting) {
     if (position.isInexact) return null;
     const time = times.at(position);
     // A remote record is probably the oldest one, so the other partitions would understate the lag.

@@ -34,6 +34,8 @@ export interface Position {
   readonly topic: TopicImage;
   readonly partition: number;
   readonly offset: number;
+  /** The partition's end offset, if known. */
+  readonly end?: number;
   /** Set if the oldest unconsumed record may be a later one, so that the time lag is unknown. */
   readonly isInexact?: true;
 }
