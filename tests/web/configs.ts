@@ -48,6 +48,8 @@ export const CONFIGS: Scenarios = {
       const value = dialog.getByLabel("Value", { exact: true });
       await value.fill("3 GB");
       await expectText(dialog, "Enter a duration");
+      await value.fill("3");
+      await expectText(dialog, "No unit, so this is 3 ms. For days, enter 3d.");
       await value.fill("3d");
       await expectText(dialog, "259200000 ms = 3 d");
       await expectText(dialog, /Eligible for deletion: 2 records, about \d+ B/);

@@ -82,7 +82,7 @@ async function editLogicalTypes(fixture: ConsoleFixture, page: Page): Promise<vo
     await field(dialog, "Value").fill('{"amount":1}');
     await expectText(dialog.locator(".field-error"), "day");
     await field(dialog, "Value").fill('{"amount":90071992547409.93,"day":"1970-01-02"}');
-    await expectText(dialog, /AVRO schema \d/);
+    await expectText(dialog, /AVRO schema ID \d/);
     assertEquals(await accessibilityProblems(page), []);
     await choose(page, "Value format", "JSON");
     await expectText(dialog, "This topic has the subject payments-value");
@@ -160,7 +160,7 @@ async function produceExample(fixture: ConsoleFixture, page: Page): Promise<void
     await button(dialog, "Produce").click();
   });
   await page.getByRole("row").filter({ hasText: '"amount":0.00' }).click();
-  const link = page.getByRole("link", { name: `AVRO schema ${id}` });
+  const link = page.getByRole("link", { name: `AVRO schema ID ${id}` });
   assertEquals(await link.getAttribute("href"), `#/schemas?id=${id}`);
 }
 

@@ -30,6 +30,7 @@ export function bytes(value: number): string {
 /** Formats a per-second rate. Rates below 10 get one decimal place. */
 export function rate(value: number): string {
   if (value === 0) return "0";
+  if (value < 0.1) return "< 0.1";
   return value < 10 ? value.toFixed(1) : plain.format(value);
 }
 

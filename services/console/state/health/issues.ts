@@ -153,18 +153,34 @@ function* balanceIssues({ nodes, hasController, totals }: Symptoms): Iterable<Fi
     };
   }
   const led = brokers.reduce((sum, { partitionsLed }) => sum + partitionsLed, 0);
-  const idle = idsOf(brokers.filter((each) => each.partitionsLed + each.preferredLeaders === 0));
-  if (idle.length > 0 && led >= brokers.length) {
-    yield {
-      code: "brokersIdle",
-      severity: "warning",
-      nodeIds: idle,
-      message: `${subject("Broker", idle, "leads", "lead")} no partitions.`,
-      remedy: "Rebalance to use a new broker. To remove a drained broker, stop it, then run " +
-        `"takhin cluster unregister ${idle.length === 1 ? idle[0] : "ID"}".`,
-      values: { nodes: idle.join(", ") },
-    };
-  }
+  const idle = brokers.filter((each) => each.partitionsLed + each.preferredLeaders === 0);
+  if (idle.length > 0 && led >= brokers.length) yield idleIssue(idle);
+}
+
+/** A voter that is only unregistered stays in the quorum, which then tolerates one failure less. */
+function idleIssue(idle: readonly Node[]): Finding {
+  const nodeIds = idsOf(idle);
+  const replicas = idle.reduce((sum, each) => sum + each.replicas, 0);
+  const voters = idle.filter(({ isController }) => isController).length;
+  const command = (name: string) =>
+    `"takhin cluster ${name} ${nodeIds.length === 1 ? nodeIds[0] : "ID"}"`;
+  const steps = [
+    ...replicas > 0 ? ["drain it"] : [],
+    ...voters > 0
+      ? [`run ${command("remove-voter")}${voters < idle.length ? " if it is a voter" : ""}`]
+      : [],
+    "stop it",
+    `then run ${command("unregister")}`,
+  ];
+  return {
+    code: "brokersIdle",
+    severity: "warning",
+    nodeIds,
+    message: `${subject("Broker", nodeIds, "leads", "lead")} no partitions.`,
+    remedy: `${replicas === 0 ? "No replicas are assigned either. " : ""}` +
+      `To use a broker, rebalance. To remove it, ${steps.join(", ")}.`,
+    values: { nodes: nodeIds.join(", "), replicas, voters },
+  };
 }
 
 /** Merges the problems that several nodes report in the same words. */

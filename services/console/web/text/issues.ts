@@ -17,8 +17,21 @@ function withEffects(cause: string, values: Notice["values"]): string {
   return parts.length === 0 ? `${cause}。` : `${cause}：${parts.join("，")}。`;
 }
 
-function unregister({ nodes }: Notice["values"]): string {
-  return `“takhin cluster unregister ${String(nodes).includes(",") ? "ID" : nodes}”`;
+function clusterCommand(name: string, { nodes }: Notice["values"]): string {
+  return `“takhin cluster ${name} ${String(nodes).includes(",") ? "ID" : nodes}”`;
+}
+
+const unregister = (values: Notice["values"]): string => clusterCommand("unregister", values);
+
+function idleRemedy(values: Notice["values"]): string {
+  const steps = [
+    values.replicas && "迁出其副本",
+    values.voters && `对投票节点运行${clusterCommand("remove-voter", values)}`,
+    "停止它",
+    `再运行${unregister(values)}`,
+  ].filter(Boolean);
+  const empty = values.replicas === 0 ? "也未分配任何副本。" : "";
+  return `${empty}如需使用，请重新均衡；如需移除，请先${steps.join("，")}。`;
 }
 
 export const CHINESE_ISSUES: Readonly<Record<string, Translation>> = {
@@ -52,9 +65,7 @@ export const CHINESE_ISSUES: Readonly<Record<string, Translation>> = {
   }),
   brokersIdle: (values) => ({
     message: `Broker ${values.nodes} 没有 Leader 分区。`,
-    remedy: `如是新 Broker，请重新均衡；如需移除已迁出的 Broker，请先停止它，再运行${
-      unregister(values)
-    }。`,
+    remedy: idleRemedy(values),
   }),
   groupStalled: ({ groupId }) => ({
     message: `消费组“${groupId}”已停滞：有活跃成员和待消费的消息，但已提交位移没有前进。`,

@@ -15,6 +15,8 @@ const useText = texts({
   unlimited: " -1 means unlimited.",
   notDuration: "Enter a duration, such as 90s, 12h or 3d.",
   notSize: "Enter a size, such as 1.5GB or 512MiB.",
+  noUnit: (amount: string, input: string) =>
+    `No unit, so this is ${amount}. For days, enter ${input}d.`,
   fraction: (unit: string) => `Enter a whole number of ${unit}.`,
   milliseconds: "ms",
   seconds: "seconds",
@@ -28,6 +30,8 @@ const useText = texts({
   unlimited: "-1 表示无限制。",
   notDuration: "请输入时长，例如 90s、12h 或 3d。",
   notSize: "请输入大小，例如 1.5GB 或 512MiB。",
+  noUnit: (amount: string, input: string) =>
+    `未写单位，即 ${amount}。如需按天计，请输入 ${input}d。`,
   fraction: (unit: string) => `换算成${unit}后必须是整数。`,
   milliseconds: "毫秒",
   seconds: "秒",
@@ -82,6 +86,10 @@ export function useInputNote(): (name: string, input: string) => InputNote {
     const { value, problem } = convertConfigValue(name, input);
     if (problem === "fraction") return { error: text.fraction(text[unit]) };
     if (value === null) return { error: isTimeUnit(unit) ? text.notDuration : text.notSize };
+    // A retention below one second is almost always a number of days without its unit.
+    if (unit === "milliseconds" && isRetentionKey(name) && /^[1-9]\d{0,2}$/.test(input.trim())) {
+      return { hint: text.noUnit(exact(name, value, unit), value) };
+    }
     if (value !== "") return { hint: exact(name, value, unit) };
     const example = isTimeUnit(unit) ? text.duration : text.size;
     return { hint: isRetentionKey(name) ? example + text.unlimited : example };

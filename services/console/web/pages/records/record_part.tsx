@@ -35,7 +35,7 @@ const useText = texts({
   lossy: "This is not valid UTF-8. Invalid bytes are shown as \ufffd.",
   wrongSize: (type: string, needed: number, size: string) =>
     `Cannot show ${size} as ${type}, which has ${needed} bytes.`,
-  schema: (type: string, id: number) => `${type} schema ${id}`,
+  schema: (type: string, id: number) => `${type} schema ID ${id}`,
 }, {
   key: "键",
   value: "值",
@@ -55,7 +55,7 @@ const useText = texts({
   lossy: "内容不是有效的 UTF-8，无效字节显示为 \ufffd。",
   wrongSize: (type: string, needed: number, size: string) =>
     `${type} 占 ${needed} 字节，无法用它显示 ${size} 的内容。`,
-  schema: (type: string, id: number) => `${type} Schema ${id}`,
+  schema: (type: string, id: number) => `${type} Schema ID ${id}`,
 });
 
 interface PartProps {
