@@ -1,7 +1,8 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 import { accessibilityProblems, type Page } from "./browser.ts";
 import { register } from "./schemas.ts";
-import { createTopic, expectText, produce, type Scenarios } from "./steps.ts";
+import { button, createTopic, expectText, produce, type Scenarios } from "./steps.ts";
 
 const VIEWS = {
   "": "Busiest topics",
@@ -80,6 +81,22 @@ export const APPEARANCE: Scenarios = {
     const summary = (await page.locator(".page-summary").boundingBox())!;
     const menu = (await page.locator(".page-actions").boundingBox())!;
     assertEquals(menu.x >= summary.x + summary.width, true, "the menu is next to the summary");
+  },
+
+  "appearance: on a phone, the current tab and section are marked on the screen": async (
+    fixture,
+  ) => {
+    const size = { ...PHONE, width: 240 };
+    const page = await fixture.page("configuration/set", { size });
+    await page.getByRole("link", { name: /^Broker \d/ }).waitFor();
+    await waitUntil(async () => {
+      const tab = (await page.locator(".tabs [aria-current]").boundingBox())!;
+      return tab.x + tab.width <= size.width;
+    }, "the current tab to scroll into view");
+    const background = await button(page, "More").evaluate((element) =>
+      element.ownerDocument.defaultView.getComputedStyle(element).backgroundColor
+    );
+    assertEquals(brightness(background) > 0, true, "the More menu is highlighted");
   },
 
   "appearance: the language defaults to the browser's, and a change survives a reload": async (

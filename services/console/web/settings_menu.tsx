@@ -76,9 +76,14 @@ export function SidebarSettings() {
   const [isZoneDialogOpen, setZoneDialogOpen] = useState(false);
   return (
     <>
-      <button type="button" className="setting-button" onClick={() => setZoneDialogOpen(true)}>
+      <button
+        type="button"
+        className="setting-button"
+        aria-label={text.currentZone(zoneLabel(zone))}
+        onClick={() => setZoneDialogOpen(true)}
+      >
         <Icon name="clock" />
-        <span>{text.currentZone(zoneLabel(zone))}</span>
+        <span>{zoneLabel(zone)}</span>
       </button>
       <Menu
         trigger={

@@ -48,7 +48,7 @@ export const useTopicsText = texts({
   groups: "消费组",
   maxLag: "最大积压",
   offline: "无 Leader",
-  underReplicated: "副本未同步",
+  underReplicated: "副本不足",
   empty: "暂无主题",
   emptyHint: "可以在这里新建主题；启用自动创建后，生产者写入时也会创建。",
   noMatch: "没有匹配的主题",

@@ -1,4 +1,4 @@
-import { type ReactNode, useEffect } from "react";
+import { type ReactNode, useEffect, useRef } from "react";
 
 interface PageProps {
   readonly title: ReactNode;
@@ -45,8 +45,17 @@ interface TabsProps {
 
 /** Tabs are links, so that each can be shared or opened in a new browser tab. */
 export function Tabs({ label, tabs, current }: TabsProps) {
+  const nav = useRef<HTMLElement>(null);
+  // On a phone, the tabs scroll sideways, and a link may open one that is off the screen.
+  useEffect(() => {
+    const tab = nav.current?.querySelector("[aria-current]")?.getBoundingClientRect();
+    if (nav.current === null || tab === undefined) return;
+    // Not `scrollIntoView`, which can also move the starting point of keyboard navigation.
+    const bar = nav.current.getBoundingClientRect();
+    nav.current.scrollLeft += (tab.left + tab.right - bar.left - bar.right) / 2;
+  }, [current, tabs.length]);
   return (
-    <nav className="tabs" aria-label={label}>
+    <nav ref={nav} className="tabs" aria-label={label}>
       {tabs.map(({ id, title, link }) => (
         <a key={id} href={link} aria-current={id === current ? "page" : undefined}>{title}</a>
       ))}

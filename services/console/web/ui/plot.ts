@@ -37,9 +37,9 @@ export class Plot {
         width: element.clientWidth,
         height: element.clientHeight,
         tzDate: (seconds) => UPlot.tzDate(new Date(seconds * 1000), options.zone),
-        // The last axis label is centered on the end of the lines, so it needs padding on the
-        // right.
-        padding: [8, 17, 0, 0],
+        // The last axis label is centered on the end of the lines, so the right padding is half
+        // the width of "00:00:00".
+        padding: [8, 26, 0, 0],
         cursor: { y: false, drag: { x: false, y: false }, points: { size: 7 } },
         legend: { show: false },
         scales: { y: { range: (_, _min, max) => [0, max > 0 ? max * 1.1 : 1] } },
@@ -48,6 +48,8 @@ export class Plot {
             ...axis,
             grid: { show: false },
             size: 26,
+            // The minimum distance between labels. At the default, labels with seconds touch.
+            space: 70,
             values: (_, splits, _axis, _space, stepSeconds) => {
               const format = new Intl.DateTimeFormat("en", {
                 timeZone: options.zone,

@@ -32,6 +32,7 @@ const useText = texts({
   empty: "No quotas yet",
   emptyHint:
     "Quotas limit the byte, request and connection rates of a user, client ID or IP address.",
+  limit: (name: string, value: string) => `${name}: ${value}`,
   noLimit: "Unlimited",
   done: "Quota saved.",
   producer_byte_rate: "Producer byte rate",
@@ -47,6 +48,7 @@ const useText = texts({
   count: (n: number) => `${n} 个配额`,
   entity: "配额实体",
   limits: "限制",
+  limit: (name: string, value: string) => `${name}：${value}`,
   defaultEntity: "（默认）",
   add: "新建配额",
   edit: "编辑",
@@ -213,15 +215,15 @@ export function Quotas() {
       title: text.limits,
       width: "minmax(140px, 2fr)",
       cell: ({ values }) =>
-        Object.entries(values).map(([name, value]) =>
-          `${text[name as Name]}: ${limitText(name as Name, value)}`
-        ).join(", "),
+        Object.entries(values).map(([name, value]) => (
+          <div key={name}>{text.limit(text[name as Name], limitText(name as Name, value))}</div>
+        )),
     },
     ...(canChange
       ? [{
         id: "change",
         title: "",
-        width: "100px",
+        width: "84px",
         cell: (quota: Quota) => <Button small onClick={() => setEdited(quota)}>{text.edit}</Button>,
       }]
       : []),

@@ -42,7 +42,7 @@ export function ConfigSearch() {
     {
       id: "entity",
       title: text.resource,
-      width: "minmax(110px, 1.4fr)",
+      width: "minmax(140px, 2fr)",
       cell: (config) => {
         const link = linkOf(config);
         const name = `${config.kind} ${config.entity}`;
@@ -52,13 +52,13 @@ export function ConfigSearch() {
     {
       id: "name",
       title: text.name,
-      width: "minmax(130px, 1.6fr)",
+      width: "minmax(140px, 1.6fr)",
       cell: ({ name }) => <code>{name}</code>,
     },
     {
       id: "value",
       title: text.value,
-      width: "minmax(100px, 2fr)",
+      width: "minmax(95px, 1.4fr)",
       cell: ({ name, value, isSensitive, ignoredReason }) => (
         <>
           {isSensitive ? text.sensitive : <ConfigValue name={name} value={value ?? ""} />}{" "}
