@@ -11,7 +11,7 @@ const VIEWS = {
   "brokers/reassignments": "No reassignments",
   "topics": "looks",
   "topics/looks": "hello",
-  "topics/looks/partitions": "End offset",
+  "topics/looks/partitions": "Leader",
   "topics/looks/settings": "retention.ms",
   "topics/looks/groups": "consumer group",
   "groups": "Consumer groups",
