@@ -21,9 +21,8 @@ function assertFails({ code, err }: Run, expectedCode: number, text: string): vo
   assert(code === expectedCode && err.includes(text), `exit code ${code}: ${err}`);
 }
 
-Deno.test("connection target: precedence, credentials and messages", async (t) => {
-  await using node = await TestBroker.start(SECURED);
-  await using home = await TemporaryDirectory.create();
+/** Creates the current profile `prod` for the node, and `other` for an address that is closed. */
+async function createProfiles(node: TestBroker, home: TemporaryDirectory) {
   const [address, other] = [`127.0.0.1:${node.port}`, closedAddress()];
   const takhin = (environment: Environment, ...args: string[]) =>
     runWith({ environment: { XDG_CONFIG_HOME: home.path, ...environment } }, ...args);
@@ -37,6 +36,13 @@ Deno.test("connection target: precedence, credentials and messages", async (t) =
   const password = await write("password", "admin-secret\n");
   await takhin({}, "profile", "create", "prod", "-b", address, ...login, password, "--use");
   await takhin({}, "profile", "create", "other", "-b", other);
+  return { address, other, takhin, list, write };
+}
+
+Deno.test("connection target: precedence, credentials and messages", async (t) => {
+  await using node = await TestBroker.start(SECURED);
+  await using home = await TemporaryDirectory.create();
+  const { address, other, takhin, list, write } = await createProfiles(node, home);
 
   await t.step("the current profile supplies the address and the credentials", async () => {
     assertEquals(await list({}), OK);
