@@ -17,6 +17,6 @@ Deno.test("timestamp() accepts absolute times and times relative to now", () => 
 
 Deno.test("timestamp() rejects text that is not a time instead of guessing a date", () => {
   for (const text of ["-5", "1h", "5 min", "1.5", "2000 ms", "-9999w", "1969-01-01", "yesterday"]) {
-    assertThrows(() => timestamp(text, "time", NOW_MS), ArgumentError, "not a valid time", text);
+    assertThrows(() => timestamp(text, "time", NOW_MS), ArgumentError, "not a valid time");
   }
 });
