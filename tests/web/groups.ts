@@ -87,6 +87,27 @@ export const GROUPS: Scenarios = {
     await expectText(page, "poison-0, offset 1003");
   },
 
+  "groups: the preview of a skip recovers from a member that joined briefly": async (fixture) => {
+    await createTopic(fixture, "flapping");
+    await produceNumbered(fixture, "flapping", 5);
+    await fixture.node.withClient((client) =>
+      commitOffsets(client, "flapping", [{ topic: "flapping", partition: 0, offset: 2 }])
+    );
+    const page = await fixture.page("groups/flapping");
+    const error = { name: "NON_EMPTY_GROUP", message: "The group has 1 member" };
+    await page.route(
+      (url) => url.pathname.endsWith("/groups/flapping/offsets"),
+      (route) => route.fulfill({ status: 409, json: { error } }),
+      { times: 1 },
+    );
+    await button(page, "Skip record…").click();
+    await inDialog(page, async (dialog) => {
+      await dialog.getByRole("row", { name: "flapping 0 2 3 2" }).waitFor();
+      await button(dialog, "Skip record").click();
+    });
+    await expectText(page, "flapping-0, offset 3");
+  },
+
   "groups: a blocking transaction can be aborted from its diagnosis": async (fixture) => {
     await createTopic(fixture, "ledger");
     const producer = kafkaJs(fixture.node.address, 20)
