@@ -3,7 +3,6 @@
  * non-default value, describes it with its synonyms, and deletes it.
  */
 import { ConfigSource } from "../../../../config/broker_config.ts";
-import { BROKER_CONFIGS } from "../../../../config/broker/mod.ts";
 import { CLIENT_METRICS_CONFIGS } from "../../../../config/client_metrics_configs.ts";
 import type { ConfigKey, ConfigKeys } from "../../../../config/define.ts";
 import { KAFKA_GROUP_CONFIGS } from "../../../../config/group_config.ts";
@@ -21,6 +20,7 @@ import {
   until,
   untilSource,
 } from "../dynamic_configs.ts";
+import { SHARED_BROKER_CONFIGS } from "../shared_configs.ts";
 import type { Target } from "../target.ts";
 import { createTopic, deleteTopics } from "../topics_setup.ts";
 
@@ -110,9 +110,8 @@ export async function testConfigKeys(target: Target): Promise<void> {
   await testCreation(target);
   await testResource(target, GROUP, "keys-group", KAFKA_GROUP_CONFIGS);
   await testResource(target, CLIENT_METRICS, "keys-metrics", CLIENT_METRICS_CONFIGS);
-  for (const [name, key] of Object.entries(BROKER_CONFIGS)) {
+  for (const [name, key] of Object.entries(SHARED_BROKER_CONFIGS)) {
     if (key.update === undefined || EXCLUDED.includes(name)) continue;
-    if (name.startsWith("takhin.")) continue; // Kafka describes an unknown key as sensitive.
     for (const broker of [NODE, ALL_NODES]) await testBrokerKey(target, name, key, broker);
     await testBothLevels(target, name, key);
   }

@@ -2,12 +2,12 @@
  * IncrementalAlterConfigs (44) with `validateOnly`: handpicked and random combinations of
  * interdependent configs, with and without existing overrides.
  */
-import { BROKER_CONFIGS } from "../../../../config/broker/mod.ts";
 import { KAFKA_TOPIC_CONFIGS } from "../../../../config/topic/topic_configs.ts";
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import { IncrementalAlterConfigs } from "../../../../protocol/messages/44_incremental_alter_configs.ts";
 import { ConfigSource } from "../../../../config/broker_config.ts";
 import { ALL_NODES, NODE, untilSource } from "../dynamic_configs.ts";
+import { SHARED_BROKER_CONFIGS } from "../shared_configs.ts";
 import type { Target } from "../target.ts";
 import { createTopic, deleteTopics } from "../topics_setup.ts";
 
@@ -137,10 +137,9 @@ const VALUES = [
   "",
 ];
 
-const DYNAMIC_NAMES = Object.entries(BROKER_CONFIGS)
-  .filter(([name, { update }]) => update !== undefined && !name.startsWith("takhin.")).map((
-    [name],
-  ) => name);
+const DYNAMIC_NAMES = Object.entries(SHARED_BROKER_CONFIGS)
+  .filter(([, { update }]) => update !== undefined)
+  .map(([name]) => name);
 
 export async function testConfigPairs(target: Target): Promise<void> {
   await createTopic(target, TOPIC_NAME);

@@ -2,12 +2,11 @@
  * IncrementalAlterConfigs (44) with `validateOnly`: the values that each config of each resource
  * type accepts.
  */
-import { AUTHORIZER_CONFIGS } from "../../../../config/broker/authorizer.ts";
-import { BROKER_CONFIGS } from "../../../../config/broker/mod.ts";
 import { CLIENT_METRICS_CONFIG_NAMES } from "../../../../config/client_metrics_config.ts";
 import { KAFKA_GROUP_CONFIGS } from "../../../../config/group_config.ts";
 import { KAFKA_TOPIC_CONFIGS } from "../../../../config/topic/topic_configs.ts";
 import { IncrementalAlterConfigs } from "../../../../protocol/messages/44_incremental_alter_configs.ts";
+import { SHARED_BROKER_CONFIGS } from "../shared_configs.ts";
 import type { Target } from "../target.ts";
 import { createTopic, deleteTopics } from "../topics_setup.ts";
 
@@ -46,17 +45,10 @@ const VALUES = [
 
 const SET = 0;
 
-/**
- * Excludes Takhin's and the authorizer's configs. Kafka's broker does not know them and accepts
- * them without effect, while Takhin rejects them.
- */
-const isKafkaBrokerConfig = (name: string) =>
-  !/^(takhin|cluster\.id)/.test(name) && !(name in AUTHORIZER_CONFIGS);
-
 /** Kafka's ConfigResource types, each with a resource name and its configs. */
 const RESOURCES: [type: number, name: string, keys: readonly string[]][] = [
   [2, "values-topic", Object.keys(KAFKA_TOPIC_CONFIGS)],
-  [4, "1", Object.keys(BROKER_CONFIGS).filter(isKafkaBrokerConfig)],
+  [4, "1", Object.keys(SHARED_BROKER_CONFIGS)],
   [16, "values-metrics", CLIENT_METRICS_CONFIG_NAMES],
   [32, "values-group", Object.keys(KAFKA_GROUP_CONFIGS)],
 ];
