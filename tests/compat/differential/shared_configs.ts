@@ -6,6 +6,7 @@ import type { ConfigKeys } from "../../../config/define.ts";
 /** Kafka accepts any value for a config that it does not know, and describes it as sensitive. */
 export const SHARED_BROKER_CONFIGS: ConfigKeys = Object.fromEntries(
   Object.entries(BROKER_CONFIGS).filter(([name]) =>
-    name in KAFKA_BROKER_CONFIGS || name in REPLICATION_THROTTLE_CONFIGS
+    name in KAFKA_BROKER_CONFIGS ||
+    (name in REPLICATION_THROTTLE_CONFIGS && !name.startsWith("takhin."))
   ),
 );
