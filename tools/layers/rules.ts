@@ -53,6 +53,7 @@ export const LAYERS: readonly Layer[] = [
   { path: "client", imports: [...BASE, "peers", "security"] },
   // The client libraries run in applications, so they must not reach any code of the broker.
   { path: "sdk", imports: ["lib", "protocol", "security", "client"] },
+  { path: "connect", imports: [...BASE, "peers", "security", "client", "sdk"] },
   { path: "services/host", imports: [...BASE, "security", "cluster"] },
   { path: "services/host.ts", imports: [...BASE, "storage", "cluster", "client", "services/host"] },
   { path: "services/http", imports: SERVICE_BASE },
@@ -66,8 +67,14 @@ export const LAYERS: readonly Layer[] = [
     typeImports: ["services/console/api"],
     fileImports: ["config/units.ts", "lib/text/binary_numbers.ts", "lib/text/units.ts"],
   },
-  { path: "server", imports: [...CORE, "broker", "client", "services/host", ...SERVICES] },
-  { path: "cli", imports: [...CORE, "broker", "client", "services/http", ...SERVICES, "server"] },
+  {
+    path: "server",
+    imports: [...CORE, "broker", "client", "connect", "services/host", ...SERVICES],
+  },
+  {
+    path: "cli",
+    imports: [...CORE, "broker", "client", "connect", "services/http", ...SERVICES, "server"],
+  },
   { path: "mod.ts", imports: ["lib", "config", "broker", "server"] },
   { path: "main.ts", imports: ["lib", "cli"] },
   { path: "npm", imports: ["lib", "mod.ts"] },

@@ -1,0 +1,192 @@
+/**
+ * The interfaces of connectors, converters, transforms and predicates. They run only in a worker process. A plugin's
+ * `config` has its prefix removed and its `${provider:…}` variables resolved. `data/errors.ts` has the errors to throw.
+ */
+import type { Clock } from "../../lib/async/clock.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import type { ConfigDef, ConfigProblem, RawConfig } from "../config/config_def.ts";
+import type {
+  ConnectRecord,
+  JsonObject,
+  RecordOrigin,
+  SchemaAndValue,
+  SinkRecord,
+  SourceOffset,
+} from "../data/record.ts";
+import type { Schema } from "../data/schema.ts";
+import type { Value } from "../data/value.ts";
+
+/** The subjects of a schema registry. Rejects with `RetriableError` if it is unavailable. */
+export interface SchemaRegistry {
+  /** Returns the ID of an Avro schema, and registers it if it is new. */
+  register(subject: string, schema: string): Promise<number>;
+  /** Returns the ID of an Avro schema, or null if the subject does not have it. */
+  find(subject: string, schema: string): Promise<number | null>;
+  /** Returns null if there is no such schema. */
+  byId(id: number): Promise<RegisteredSchema | null>;
+  latest(subject: string): Promise<RegisteredSchema | null>;
+}
+
+export interface RegisteredSchema {
+  readonly id: number;
+  readonly type: string;
+  readonly schema: string;
+  /** The texts of the schemas that it refers to, dependencies first. */
+  readonly references: readonly string[];
+}
+
+/** What the node grants to plugins. */
+export interface PluginContext {
+  readonly clock: Clock;
+  readonly logger: LogOutput;
+  /** `takhin.connect.file.dirs`. No config key may open a file elsewhere, even through a link. */
+  readonly fileDirectories: readonly string[];
+  /** The cluster's own registry, with the ACLs of the connector's principal. */
+  readonly registry: SchemaRegistry;
+}
+
+export interface TaskContext extends PluginContext {
+  readonly connectorName: string;
+  readonly taskId: number;
+  readonly taskCount: number;
+  /** Aborted when the task must stop. The task ends its waits and closes its connections. */
+  readonly signal: AbortSignal;
+  /** Publishes progress for the console, health report and metrics. Each call replaces the last. */
+  report(progress: TaskProgress): void;
+}
+
+/** An unknown figure is omitted. */
+export interface TaskProgress {
+  /** Such as `snapshot` or `streaming`. */
+  readonly phase?: string;
+  /** How far a source is behind its system. */
+  readonly lagBytes?: number;
+  readonly lagMs?: number;
+  /** The bytes that the external system retains for this task, such as WAL. */
+  readonly retainedBytes?: number;
+}
+
+export interface SourceTaskContext extends TaskContext {
+  /** Returns the offset that was committed before the task started. */
+  offset(partition: JsonObject): JsonObject | null;
+}
+
+/** The records and offsets of a batch are committed in one transaction. Either list may be empty. */
+export interface SourceBatch {
+  readonly records: readonly ConnectRecord[];
+  readonly offsets: readonly SourceOffset[];
+  /** Called once the batch is committed, in the order of the batches. It must not throw. */
+  readonly onCommit?: () => void;
+}
+
+export interface SinkTaskContext extends TaskContext {
+  /** Whether `errors.tolerance` is `all`. */
+  readonly toleratesErrors: boolean;
+  /**
+   * Reports a record of the current `put` as bad. The promise resolves when it is in the dead-letter
+   * topic or skipped, and rejects with the error, which `put` must pass on, unless errors are tolerated.
+   */
+  reject(record: SinkRecord, error: Error): Promise<void>;
+  /** Commits a position with metadata now, as a write-ahead note. Rejects if the task lost the partition. */
+  commit(position: SinkPosition): Promise<void>;
+}
+
+export type SinkPartition = Omit<RecordOrigin, "offset">;
+
+/** `offset` is that of the next record to read after a restart. */
+export interface SinkPosition extends RecordOrigin {
+  readonly metadata?: string;
+}
+
+/** Calls never overlap. After any other failure than `reject`'s, the task is closed and restarts from its committed offsets. */
+export interface SinkTask {
+  /** Called with the committed positions of new partitions. The offset is -1 if there is none. */
+  assigned?(positions: readonly SinkPosition[]): Promise<void> | void;
+  /** Called after a last `flush`, unless the partitions were lost. The task drops what it buffers for them. */
+  revoked?(partitions: readonly SinkPartition[]): Promise<void> | void;
+  /** The records are in offset order within each partition. */
+  put(records: readonly SinkRecord[]): Promise<void>;
+  /**
+   * Called before each commit, also while no records arrive. Returns the position of the first record that is not yet
+   * durable, for each partition that has one. All other partitions are committed up to the last record that was read.
+   */
+  flush?(): Promise<readonly SinkPosition[]>;
+  close(): Promise<void>;
+}
+
+interface Configurable {
+  readonly config: ConfigDef;
+}
+
+interface Connector extends Configurable {
+  /** Checks key combinations and the external system. It is called only if every key is valid by itself. */
+  validate?(config: RawConfig, context: PluginContext): Promise<readonly ConfigProblem[]>;
+}
+
+export interface SourceConnector extends Connector {
+  readonly type: "source";
+  /** Caps `tasks.max`. */
+  readonly tasksMax?: number;
+  /** Throws `DataError` unless an operator may store these offsets. */
+  checkOffsets?(config: RawConfig, offsets: readonly SourceOffset[]): void;
+  /** The runtime pulls batches, so it may not ask for the next one for a long time. A task that ends stays RUNNING. */
+  read(config: RawConfig, context: SourceTaskContext): AsyncIterable<SourceBatch>;
+}
+
+export interface SinkConnector extends Connector {
+  readonly type: "sink";
+  open(config: RawConfig, context: SinkTaskContext): Promise<SinkTask>;
+}
+
+/** A promise is returned only if the call has to wait, as for the first use of a schema. */
+export type Awaitable<T> = T | Promise<T>;
+
+/** The results do not share memory with buffers that are reused. */
+export interface Converter {
+  encode(topic: string, schema: Schema | null, value: Value): Awaitable<Uint8Array | null>;
+  decode(topic: string, bytes: Uint8Array | null): Awaitable<SchemaAndValue>;
+}
+
+export interface ConverterPlugin extends Configurable {
+  readonly type: "converter";
+  readonly roles: readonly ("converter" | "header_converter")[];
+  create(config: RawConfig, part: "key" | "value" | "header", context: PluginContext): Converter;
+}
+
+export interface Transformation {
+  /** Returns null to drop the record. */
+  apply(record: ConnectRecord): Awaitable<ConnectRecord | null>;
+  /**
+   * Transforms many records in one call, for a transformation whose calls are expensive. The result has an entry
+   * per record, which is an error if `apply` would have thrown it.
+   */
+  applyAll?(records: readonly ConnectRecord[]): Promise<readonly (ConnectRecord | Error | null)[]>;
+  close?(): Promise<void>;
+}
+
+export interface TransformationPlugin extends Configurable {
+  readonly type: "transformation";
+  /** Validation calls it too, so it throws `ConfigError` for an invalid combination of keys. */
+  create(config: RawConfig, context: PluginContext): Transformation;
+}
+
+export interface PredicatePlugin extends Configurable {
+  readonly type: "predicate";
+  create(config: RawConfig): (record: ConnectRecord) => boolean;
+}
+
+export type Plugin =
+  | SourceConnector
+  | SinkConnector
+  | ConverterPlugin
+  | TransformationPlugin
+  | PredicatePlugin;
+
+/** An entry of the catalog. Listing the entries loads no plugin. */
+export interface PluginEntry {
+  /** The Java class that it replaces, such as `org.apache.kafka.connect.transforms.Cast$Key`. */
+  readonly className: string;
+  readonly type: Plugin["type"];
+  readonly version: string;
+  load(): Promise<Plugin>;
+}
