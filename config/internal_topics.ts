@@ -11,6 +11,29 @@ export const TRANSACTION_STATE_TOPIC = "__transaction_state";
 export const SHARE_GROUP_STATE_TOPIC = "__share_group_state";
 export const SCHEMAS_TOPIC = "_schemas";
 
+/** A Java Connect cluster chooses its own topic names, so these have a prefix that it would not use. */
+export const CONNECT_CONFIGS_TOPIC = "__takhin_connect_configs";
+export const CONNECT_OFFSETS_TOPIC = "__takhin_connect_offsets";
+export const CONNECT_STATUS_TOPIC = "__takhin_connect_status";
+export const CONNECT_TOPICS: readonly string[] = [
+  CONNECT_CONFIGS_TOPIC,
+  CONNECT_OFFSETS_TOPIC,
+  CONNECT_STATUS_TOPIC,
+];
+
+/** A task runs on the leader of its status partition, so this limits the brokers that run tasks. */
+export const CONNECT_STATUS_PARTITIONS = 25;
+
+/** Only closed segments are compacted, and a source task reads all offsets when it starts. */
+const CONNECT_SEGMENT_BYTES = 4 * 1024 * 1024;
+
+export const CONNECT_TRANSACTIONAL_ID_PREFIX = "__takhin_connect-";
+
+/** The transactional ID of a source task. */
+export function connectTransactionalId(connector: string, task: number): string {
+  return `${CONNECT_TRANSACTIONAL_ID_PREFIX}${connector}-${task}`;
+}
+
 export const CLEANUP_POLICY = "cleanup.policy";
 export const FIRST_SCHEMA_ID = "takhin.schemas.first.id";
 
@@ -69,6 +92,23 @@ export const AUDIT = {
   }),
 } as const satisfies InternalTopic;
 
+function connectTopic(name: string, partitions: number): InternalTopic {
+  return {
+    name,
+    isCoordinatorTopic: false,
+    cleanupPolicy: "compact",
+    defaults: (config) => ({
+      partitions,
+      replicationFactor: config.number("offsets.topic.replication.factor"),
+      configs: {
+        "unclean.leader.election.enable": "false",
+        "compression.type": "producer",
+        "segment.bytes": String(CONNECT_SEGMENT_BYTES),
+      },
+    }),
+  };
+}
+
 /** If the operator chooses a name that is reserved, the earlier entry applies. */
 const INTERNAL_TOPICS: readonly InternalTopic[] = [
   {
@@ -115,6 +155,9 @@ const INTERNAL_TOPICS: readonly InternalTopic[] = [
     }),
   },
   SCHEMAS,
+  connectTopic(CONNECT_CONFIGS_TOPIC, 1),
+  connectTopic(CONNECT_OFFSETS_TOPIC, 1),
+  connectTopic(CONNECT_STATUS_TOPIC, CONNECT_STATUS_PARTITIONS),
   AUDIT,
 ];
 

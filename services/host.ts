@@ -14,6 +14,7 @@ import type { LogFields, LogOutput } from "../lib/logging/log_output.ts";
 import type { KafkaError } from "../protocol/errors.ts";
 import type { SchemaValidator } from "../protocol/records/schema_validator.ts";
 import type { Caller } from "./host/caller.ts";
+import type { ConnectHost } from "./host/connect.ts";
 import type { ClusterReports } from "./host/reports.ts";
 import type { SchemaListener, SchemaLookup, SchemaSource } from "./host/schema_lookup.ts";
 
@@ -28,6 +29,7 @@ export { isCoordinatorTopic as isInternalTopic } from "../config/internal_topics
 export { topicNameProblem } from "../protocol/topic_name.ts";
 export { type Caller, type Role, roleIncludes, ROLES } from "./host/caller.ts";
 export { ReadDeniedError } from "./host/read_denied.ts";
+export type * from "./host/connect.ts";
 export type * from "./host/reports.ts";
 export * from "./host/schema_lookup.ts";
 
@@ -44,6 +46,7 @@ export interface ServiceHost {
   readonly pacer: Pacer;
   readonly logger: LogOutput;
   readonly reports: ClusterReports;
+  readonly connect: ConnectHost;
   /** The number of records produced to this node since it started, as of the last Kafka response. */
   readonly recordsWritten: number;
   /** All topics in this node's metadata image. The map is replaced on each change, so its identity is a cache key. */
@@ -152,7 +155,10 @@ export interface HttpServiceHandler {
 }
 
 /** The config keys of the services' dedicated addresses. */
-export type ServiceAddressKey = "takhin.registry.address" | "takhin.proxy.address";
+export type ServiceAddressKey =
+  | "takhin.registry.address"
+  | "takhin.proxy.address"
+  | "takhin.connect.address";
 
 /** Serves gRPC, which needs trailers and therefore a dedicated address. */
 export interface Http2Service {

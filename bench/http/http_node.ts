@@ -26,6 +26,7 @@ export class HttpNode implements AsyncDisposable {
       "takhin.http.address": address,
       "takhin.registry.address": "",
       "takhin.proxy.address": "",
+      "takhin.connect.address": "",
     }));
     const broker = await Broker.start(kind, await createEmptyDirectory(context, kind));
     return new HttpNode(kind, `http://${address}`, broker);

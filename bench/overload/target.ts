@@ -50,6 +50,7 @@ export function nodeConfigs({ sasl, tls, controller, http, grpc }: Ports): Confi
     "takhin.grpc.address": `${HOST}:${grpc}`,
     "takhin.registry.address": "",
     "takhin.proxy.address": "",
+    "takhin.connect.address": "",
   };
 }
 

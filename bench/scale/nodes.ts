@@ -17,6 +17,7 @@ const CONFIGS = {
   "takhin.http.address": "127.0.0.1:0",
   "takhin.registry.address": "",
   "takhin.proxy.address": "",
+  "takhin.connect.address": "",
 };
 
 export interface Fencing {

@@ -17,6 +17,7 @@ const ADDRESSES: readonly BrokerTextName[] = [
   "takhin.http.address",
   "takhin.registry.address",
   "takhin.proxy.address",
+  "takhin.connect.address",
   "takhin.metrics.address",
   "takhin.health.address",
 ];

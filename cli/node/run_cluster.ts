@@ -51,6 +51,7 @@ const HTTP_PORTS = {
   "takhin.http.address": 8080,
   "takhin.registry.address": 8081,
   "takhin.proxy.address": 8082,
+  "takhin.connect.address": 8083,
 };
 
 /** Adds a default for each HTTP address that is not configured, if its ports are free. */

@@ -2,6 +2,7 @@
 import type { ConfigKey, ConfigKeys, KeysOfType, NumberType, TextType } from "../define.ts";
 import { AUTHORIZER_CONFIGS } from "./authorizer.ts";
 import { CLEANER_CONFIGS } from "./cleaner.ts";
+import { CONNECT_CONFIGS } from "./connect.ts";
 import { DEAD_LETTER_BROKER_CONFIGS } from "./dead_letters.ts";
 import { ENCRYPTION_CONFIGS } from "./encryption.ts";
 import { FETCH_CONFIGS } from "./fetch.ts";
@@ -63,6 +64,7 @@ export const KAFKA_BROKER_CONFIGS = {
 const ALL_CONFIGS = {
   ...KAFKA_BROKER_CONFIGS,
   ...AUTHORIZER_CONFIGS,
+  ...CONNECT_CONFIGS,
   ...DEAD_LETTER_BROKER_CONFIGS,
   ...ENCRYPTION_CONFIGS,
   ...HTTP_PROXY_CONFIGS,

@@ -43,7 +43,8 @@ function urlProblem(value: string): string | null {
 }
 
 /** Declares a config whose value is an HTTP listen address. */
-const httpAddress = (doc: string) => string(null, { doc, internal: true, check: addressProblem });
+export const httpAddress = (doc: string) =>
+  string(null, { doc, internal: true, check: addressProblem });
 
 export const TAKHIN_CONFIGS = {
   "cluster.id": string(null, {
@@ -114,7 +115,7 @@ export const TAKHIN_CONFIGS = {
     internal: true,
   }),
   "takhin.grpc.address": httpAddress(
-    "Address for the admin API over gRPC, such as 127.0.0.1:8083, or https://0.0.0.0:8083 " +
+    "Address for the admin API over gRPC, such as 127.0.0.1:8084, or https://0.0.0.0:8084 " +
       "for TLS configured as for takhin.http.address. Disabled if unset. The same API is " +
       "served over Connect and gRPC-Web on takhin.http.address.",
   ),

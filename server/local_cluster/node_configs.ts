@@ -87,6 +87,7 @@ const HTTP_KEYS: readonly BrokerConfigName[] = [
   "takhin.health.address",
   "takhin.registry.address",
   "takhin.proxy.address",
+  "takhin.connect.address",
   "takhin.grpc.address",
 ];
 

@@ -42,7 +42,7 @@ Deno.test("nodeConfigs() keeps common settings, and adjusts directories and addr
     "listener.security.protocol.map": "IN:PLAINTEXT,OUT:PLAINTEXT",
     "num.partitions": "7",
     "takhin.http.address": "127.0.0.1:8080",
-    "takhin.grpc.address": "https://127.0.0.1:8083",
+    "takhin.grpc.address": "https://127.0.0.1:8084",
     "takhin.health.address": "",
     "takhin.audit.log": "/var/log/audit.log",
   };

@@ -75,6 +75,7 @@ export class NodeProcess implements AsyncDisposable {
       "takhin.http.address": "",
       "takhin.registry.address": "",
       "takhin.proxy.address": "",
+      "takhin.connect.address": "",
       ...settings,
     };
     const args = Object.entries(configs)

@@ -54,7 +54,7 @@ export const LAYERS: readonly Layer[] = [
   // The client libraries run in applications, so they must not reach any code of the broker.
   { path: "sdk", imports: ["lib", "protocol", "security", "client"] },
   { path: "connect", imports: [...BASE, "peers", "security", "client", "sdk"] },
-  { path: "services/host", imports: [...BASE, "security", "cluster"] },
+  { path: "services/host", imports: [...BASE, "security", "cluster"], typeImports: ["connect"] },
   { path: "services/host.ts", imports: [...BASE, "storage", "cluster", "client", "services/host"] },
   { path: "services/http", imports: SERVICE_BASE },
   { path: "services/registry", imports: [...SERVICE_BASE, "services/http"] },

@@ -1,0 +1,56 @@
+/** The configs of Kafka Connect. */
+import { type ConfigKeys, int, list, long } from "../define.ts";
+import { listOf } from "../parse.ts";
+import { httpAddress } from "./takhin.ts";
+
+const MIB = 1024 * 1024;
+
+function variablesProblem(value: string): string | null {
+  return listOf(value).every((name) => /^\w+\*?$/.test(name))
+    ? null
+    : "each entry must be a variable name such as DB_PASSWORD, or a prefix such as CONNECT_*";
+}
+
+export const CONNECT_CONFIGS = {
+  "takhin.connect.address": httpAddress(
+    "Dedicated address (host:port) for the Kafka Connect REST API, which is also served at " +
+      "/connect on takhin.http.address. If unset, `takhin start` uses 127.0.0.1:8083 unless " +
+      "that port is in use. An empty value disables it.",
+  ),
+  "takhin.connect.file.dirs": list("", {
+    doc: "Directories in which connectors may read and write files. If empty, the file " +
+      "connectors are not available.",
+    isPath: true,
+    internal: true,
+  }),
+  "takhin.connect.plugin.dirs": list("", {
+    doc: "Directories that contain TypeScript plugins for Kafka Connect.",
+    isPath: true,
+    internal: true,
+  }),
+  "takhin.connect.secret.dirs": list("", {
+    doc: "Directories whose files a connector config may reference with ${file:PATH:KEY} or " +
+      "${dir:PATH:FILE}. Every user who may create connectors can use these secrets.",
+    isPath: true,
+    internal: true,
+  }),
+  "takhin.connect.secret.variables": list("", {
+    doc: "Environment variables that a connector config may reference with ${env:NAME}. A " +
+      "trailing * matches a prefix. Every user who may create connectors can use these secrets.",
+    check: variablesProblem,
+    internal: true,
+  }),
+  "takhin.connect.worker.memory.bytes": long(1024 * MIB, {
+    doc: "Maximum resident memory of a worker process, which runs the tasks of one connector on " +
+      "this node. Half of it is the limit of the JavaScript heap. A worker that exceeds a limit " +
+      "is killed and restarted.",
+    min: 128 * MIB,
+    internal: true,
+  }),
+  "takhin.connect.workers.max": int(32, {
+    doc: "Maximum number of connectors that run tasks on this node, each in its own worker " +
+      "process. The tasks of further connectors wait for a free slot.",
+    min: 1,
+    internal: true,
+  }),
+} as const satisfies ConfigKeys;

@@ -1,0 +1,53 @@
+/** What a node's Kafka Connect runtime offers to its services. */
+import type { TaskProgress } from "../../connect/plugins/plugin.ts";
+import type { Caller } from "./caller.ts";
+
+/** Totals since the task was assigned to its node. */
+export interface TaskCounters {
+  /** Records from the source system or, for a sink, from Kafka. */
+  readonly recordsRead: number;
+  /** Records committed to Kafka or, for a sink, passed to the connector. */
+  readonly recordsWritten: number;
+  /** Bad records that `errors.tolerance=all` skipped, including dead letters. */
+  readonly recordsSkipped: number;
+  readonly deadLetters: number;
+}
+
+/** The live state of a task, which exists only in the memory of its node. */
+export interface TaskReport {
+  readonly connector: string;
+  readonly task: number;
+  readonly nodeId: number;
+  readonly state: "UNASSIGNED" | "RUNNING" | "PAUSED" | "FAILED" | "RESTARTING";
+  readonly counters: TaskCounters;
+  /** A sink's consumer lag in records. Null if it is unknown, and for a source. */
+  readonly lag: number | null;
+  readonly progress: TaskProgress;
+  /** The number of automatic restarts since the task was assigned to its node. */
+  readonly restarts: number;
+  /** The Unix time in milliseconds of the next automatic restart, or null if none is scheduled. */
+  readonly nextAttemptMs: number | null;
+  /** The first line of the latest failure, even if the task has recovered. */
+  readonly lastError: string | null;
+}
+
+export interface ClusterTaskReports {
+  readonly tasks: readonly TaskReport[];
+  /** Brokers that did not respond. */
+  readonly missingNodes: readonly number[];
+}
+
+/** No method checks authorization. Each rejects with a retriable `KafkaError` if it may succeed later. */
+export interface ConnectHost {
+  /** Creates the internal topics that do not exist. Resolves once this node's metadata has them. */
+  createTopics(): Promise<void>;
+  /**
+   * Runs `runPluginJob` (`connect/validation/plugin_jobs.ts`) in a short-lived worker process, as the caller.
+   * Rejects with REQUEST_TIMED_OUT if the job takes too long or too many jobs are waiting.
+   */
+  runJob(caller: Caller, job: unknown): Promise<unknown>;
+  /** Fences the producers of a source connector's tasks, and aborts their open transactions. */
+  fenceTasks(connector: string): Promise<void>;
+  /** Returns the tasks of all brokers. */
+  taskReports(): Promise<ClusterTaskReports>;
+}
