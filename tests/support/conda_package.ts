@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const CACHE = fileURLToPath(new URL("../../.cache/", import.meta.url));
+export const CACHE = fileURLToPath(new URL("../../.cache/", import.meta.url));
 
 function hasMicromamba(): boolean {
   const directories = (Deno.env.get("PATH") ?? "").split(delimiter);
@@ -16,8 +16,12 @@ export class CondaPackage {
   private readonly marker: string;
   private readonly needsMicromamba: string;
 
-  constructor(private readonly name: string, private readonly version: string) {
-    this.prefix = `${CACHE}${name}-${version}`;
+  constructor(
+    private readonly name: string,
+    private readonly version: string,
+    private readonly cache = CACHE,
+  ) {
+    this.prefix = `${cache}${name}-${version}`;
     this.marker = `${this.prefix}/installed`;
     this.needsMicromamba = `${name} is not installed, and installing it needs micromamba on PATH`;
   }
@@ -41,7 +45,7 @@ export class CondaPackage {
   async install(): Promise<void> {
     if (existsSync(this.marker)) return;
     if (!hasMicromamba()) throw new Error(this.needsMicromamba);
-    await Deno.mkdir(CACHE, { recursive: true });
+    await Deno.mkdir(this.cache, { recursive: true });
     using lock = await Deno.open(`${this.prefix}.lock`, { write: true, create: true });
     await lock.lock(true);
     if (existsSync(this.marker)) return;

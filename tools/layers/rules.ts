@@ -111,6 +111,7 @@ export const WRAPPERS: Readonly<Record<string, string>> = {
   jose: "lib/crypto/jwt.ts",
   "node-forge": "lib/crypto/legacy_crypto.ts",
   "lz4-napi": "lib/compression/lz4.ts",
+  pg: "connect/connectors/postgres/connection.ts",
   pino: "lib/logging/log_output.ts",
   "playwright-core": "tests/web/browser.ts",
   negotiator: "services/http/media_types.ts",

@@ -1,0 +1,80 @@
+/** Buffers the messages of `COPY TO STDOUT` or a replication stream, with back pressure. */
+import { Buffer } from "node:buffer";
+
+/** The socket is paused at this size. The buffer grows only for the rest of a read, or a larger message. */
+const PAUSE_BYTES = 64 * 1024;
+const CAPACITY_BYTES = 3 * PAUSE_BYTES;
+
+/** Consecutive messages. Message `i` starts where the previous one ends, and ends at `ends[i]`. */
+export interface CopyMessages {
+  readonly bytes: Buffer;
+  readonly ends: readonly number[];
+}
+
+export interface CopyTransport {
+  pause(): void;
+  resume(): void;
+  send(message: Uint8Array): void;
+}
+
+export class CopyStream {
+  private bytes: Buffer = Buffer.alloc(CAPACITY_BYTES);
+  private spare: Buffer = Buffer.alloc(CAPACITY_BYTES);
+  private length = 0;
+  private ends: number[] = [];
+  private outcome: Error | "complete" | null = null;
+  private onReadable: (() => void) | null = null;
+
+  constructor(private readonly transport: CopyTransport) {}
+
+  /**
+   * Returns the buffered messages, which are valid until the next call, or null at the end. It waits
+   * if there are none, and returns an empty list after `wake`.
+   */
+  async read(): Promise<CopyMessages | null> {
+    if (this.length === 0 && this.outcome === null) {
+      await new Promise<void>((resolve) => this.onReadable = resolve);
+    }
+    if (this.outcome instanceof Error) throw this.outcome;
+    if (this.length === 0 && this.outcome === "complete") return null;
+    const { bytes, ends } = this;
+    this.bytes = this.spare;
+    this.spare = bytes.length === CAPACITY_BYTES ? bytes : Buffer.alloc(CAPACITY_BYTES);
+    this.length = 0;
+    this.ends = [];
+    this.transport.resume();
+    return { bytes, ends };
+  }
+
+  /** Ends a pending `read`. */
+  wake(): void {
+    this.onReadable?.();
+    this.onReadable = null;
+  }
+
+  /** Sends a message on a replication stream, even while reading is paused. */
+  send(message: Uint8Array): void {
+    if (this.outcome === null) this.transport.send(message);
+  }
+
+  /** Copies the message, because the driver reuses its buffer. */
+  push(message: Uint8Array): void {
+    const end = this.length + message.length;
+    if (end > this.bytes.length) {
+      const larger = Buffer.allocUnsafeSlow(end + CAPACITY_BYTES);
+      larger.set(this.bytes.subarray(0, this.length));
+      this.bytes = larger;
+    }
+    this.bytes.set(message, this.length);
+    this.ends.push(end);
+    if (end >= PAUSE_BYTES && this.length < PAUSE_BYTES) this.transport.pause();
+    this.length = end;
+    this.wake();
+  }
+
+  end(outcome: Error | "complete"): void {
+    this.outcome ??= outcome;
+    this.transport.resume();
+    this.wake();
+  }
+}

@@ -1,0 +1,205 @@
+/**
+ * Runs PostgreSQL on loopback, with logical replication. The first use installs it from conda-forge
+ * into `.cache/`; `deno run --allow-all tests/support/connect/postgres.ts` only installs it.
+ */
+import { cpSync, existsSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname } from "node:path";
+import {
+  type ConnectionSettings,
+  PostgresConnection,
+} from "../../../connect/connectors/postgres/connection.ts";
+import { systemClock } from "../../../lib/async/clock.ts";
+import { waitFor } from "../../../lib/testing/wait.ts";
+import { CACHE, CondaPackage } from "../conda_package.ts";
+import { TemporaryDirectory } from "../temporary_directory.ts";
+
+/** PostgreSQL does not run as root, so root runs it as the user `nobody`. */
+const NOBODY = 65534;
+const IS_ROOT = Deno.uid() === 0;
+
+/** Whether every user may enter a directory, or could once it exists. */
+function isPublic(path: string): boolean {
+  if (!existsSync(path)) return isPublic(dirname(path));
+  const real = Deno.realPathSync(path);
+  return (Deno.statSync(real).mode! & 0o001) !== 0 && (real === "/" || isPublic(dirname(real)));
+}
+
+// `nobody` cannot run programs below a private directory such as /root.
+const cache = IS_ROOT && !isPublic(CACHE) ? `${tmpdir()}/takhin-cache/` : CACHE;
+const POSTGRES = new CondaPackage("postgresql", "18.6", cache);
+/** A data directory that each server starts from, because `initdb` takes about a second. */
+const TEMPLATE = POSTGRES.program("../data-template");
+const SUPERUSER = { user: "postgres", password: "made-up-password" } as const;
+/** Another process can take the port between its selection and the server's start. */
+const START_ATTEMPTS_MAX = 5;
+const LOG_CHARACTERS_MAX = 64 * 1024;
+
+const DEFAULT_SETTINGS = {
+  listen_addresses: "127.0.0.1",
+  unix_socket_directories: "",
+  wal_level: "logical",
+  max_replication_slots: "64",
+  max_wal_senders: "32",
+  shared_buffers: "16MB",
+  dynamic_shared_memory_type: "mmap",
+  autovacuum: "off",
+  // The data survives a crash of the server, though not of the machine.
+  fsync: "off",
+};
+
+export const POSTGRES_SKIP_REASON: string | null = POSTGRES.skipReason;
+
+/** Registers a test that needs PostgreSQL. */
+export function postgresTest(name: string, fn: (context: Deno.TestContext) => Promise<void>): void {
+  POSTGRES.test(name, fn);
+}
+
+function command(program: string, args: string[]): Deno.Command {
+  const user = IS_ROOT ? { uid: NOBODY, gid: NOBODY } : {};
+  const stdio = { stdin: "null", stdout: "null", stderr: "piped" } as const;
+  return new Deno.Command(POSTGRES.program(program), {
+    args,
+    cwd: "/",
+    clearEnv: true,
+    ...user,
+    ...stdio,
+  });
+}
+
+async function giveToServer(path: string): Promise<void> {
+  await Deno.chmod(path, 0o700);
+  if (!IS_ROOT) return;
+  const args = ["-R", `${NOBODY}:${NOBODY}`, path];
+  const { success } = await new Deno.Command("chown", { args }).output();
+  if (!success) throw new Error(`failed to change the owner of ${path}`);
+}
+
+async function install(): Promise<void> {
+  await POSTGRES.install();
+  if (existsSync(TEMPLATE)) return;
+  using lock = await Deno.open(`${TEMPLATE}.lock`, { write: true, create: true });
+  await lock.lock(true);
+  if (existsSync(TEMPLATE)) return;
+  await using directory = await TemporaryDirectory.create();
+  await Deno.writeTextFile(directory.join("password"), SUPERUSER.password);
+  await giveToServer(directory.path);
+  const { success, stderr } = await command("initdb", [
+    `--pgdata=${directory.join("data")}`,
+    `--username=${SUPERUSER.user}`,
+    `--pwfile=${directory.join("password")}`,
+    ...["--auth=scram-sha-256", "--encoding=UTF8", "--locale=C", "--no-sync", "--wal-segsize=1"],
+    ...["--set=timezone=UTC", "--set=scram_iterations=1"],
+  ]).output();
+  if (!success) throw new Error(`initdb failed: ${new TextDecoder().decode(stderr)}`);
+  cpSync(directory.join("data"), `${TEMPLATE}.partial`, { recursive: true });
+  await Deno.rename(`${TEMPLATE}.partial`, TEMPLATE);
+}
+
+function freePort(): number {
+  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  return listener.addr.port;
+}
+
+export interface PostgresOptions {
+  /** Server settings, such as `wal_sender_timeout`. */
+  readonly settings?: Readonly<Record<string, string>>;
+  /** Files to write into the data directory, such as `server.crt` or `pg_hba.conf`. */
+  readonly files?: Readonly<Record<string, string>>;
+}
+
+export class PostgresServer implements AsyncDisposable {
+  readonly host = "127.0.0.1";
+  readonly user = SUPERUSER.user;
+  readonly password = SUPERUSER.password;
+  port = 0;
+  /** The end of the server's log since its last start. */
+  log = "";
+  private process: { readonly child: Deno.ChildProcess; readonly exited: Promise<void> } | null =
+    null;
+
+  private constructor(
+    private readonly directory: TemporaryDirectory,
+    private readonly options: PostgresOptions,
+  ) {}
+
+  static async start(options: PostgresOptions = {}): Promise<PostgresServer> {
+    await install();
+    const directory = await TemporaryDirectory.create();
+    const server = new PostgresServer(directory, options);
+    try {
+      cpSync(TEMPLATE, directory.path, { recursive: true });
+      for (const [name, text] of Object.entries(options.files ?? {})) {
+        await Deno.writeTextFile(directory.join(name), text, { mode: 0o600 });
+      }
+      await giveToServer(directory.path);
+      for (let attempt = 0; attempt < START_ATTEMPTS_MAX; attempt++) {
+        server.port = freePort();
+        if (await server.launch()) return server;
+      }
+      throw new Error(`PostgreSQL exited at startup: ${server.log}`);
+    } catch (error) {
+      await server[Symbol.asyncDispose]();
+      throw error;
+    }
+  }
+
+  /** Returns the superuser's settings for a database. */
+  settings(database = "postgres"): ConnectionSettings {
+    const { host, port } = this;
+    return { host, port, ...SUPERUSER, database, sslMode: "disable", applicationName: "test" };
+  }
+
+  connect(database = "postgres"): Promise<PostgresConnection> {
+    return PostgresConnection.open(this.settings(database), { clock: systemClock });
+  }
+
+  /** Shuts down with a checkpoint. It waits until replication clients have confirmed all WAL. */
+  stop(): Promise<void> {
+    return this.signal("SIGINT");
+  }
+
+  /** Exits without a checkpoint, so the next start recovers, and replication slots may move back. */
+  crash(): Promise<void> {
+    return this.signal("SIGQUIT");
+  }
+
+  /** Starts again after `stop` or `crash`, on the same port and with the same data. */
+  async restart(): Promise<void> {
+    if (!await this.launch()) throw new Error(`PostgreSQL exited at startup: ${this.log}`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.crash();
+    await this.directory[Symbol.asyncDispose]();
+  }
+
+  private async signal(signal: Deno.Signal): Promise<void> {
+    const { process } = this;
+    process?.child.kill(signal);
+    await process?.exited;
+  }
+
+  /** Returns false if the server exits before it is ready. */
+  private async launch(): Promise<boolean> {
+    const settings = { ...DEFAULT_SETTINGS, port: this.port, ...this.options.settings };
+    const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
+    const child = command("postgres", ["-D", this.directory.path, ...flags]).spawn();
+    this.log = "";
+    const collectLog = async () => {
+      for await (const text of child.stderr.pipeThrough(new TextDecoderStream())) {
+        this.log = (this.log + text).slice(-LOG_CHARACTERS_MAX);
+      }
+    };
+    const status = child.status.then(() => this.process = null);
+    const exited = Promise.all([collectLog(), status]).then(() => {});
+    this.process = { child, exited };
+    const poll = () =>
+      this.process === null ? false : this.log.includes("ready to accept connections") || null;
+    const isReady = await waitFor(poll, "PostgreSQL to start");
+    if (!isReady) await exited;
+    return isReady;
+  }
+}
+
+if (import.meta.main) await install();
