@@ -1,4 +1,9 @@
 /** The schema registry: an in-memory view of `_schemas`, to which any node can write. */
+import type {
+  SequencedReader,
+  SequencedTopicOptions,
+  TextRecord,
+} from "../../client/sequenced_topic.ts";
 import type { ServiceHost } from "../host.ts";
 import { isRetriableError } from "../../client/cluster.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
@@ -13,12 +18,7 @@ import { SchemaCache } from "./core/schema_cache.ts";
 import type { RegistryState } from "./core/state.ts";
 import { ScanPendingError, VersionScans } from "./core/version_scans.ts";
 import { parserOf, withParsers } from "./schemas/parsers.ts";
-import {
-  type SchemasReader,
-  type SchemasRecord,
-  SchemasTopic,
-  type SchemasTopicOptions,
-} from "./store/schemas_topic.ts";
+import { SchemasTopic } from "./store/schemas_topic.ts";
 import { requireSafeWrite, StateWithFirstId } from "./store/write_safety.ts";
 
 /** The maximum number of attempts for a change that conflicts with writes from other nodes. */
@@ -39,9 +39,9 @@ interface OperationView extends RegistryView {
 /** Runs `compute` synchronously on the current state, as often as needed to get a result. */
 type Operation = <T>(compute: (view: OperationView) => T) => Promise<T>;
 
-export type RegistryOptions = Omit<SchemasTopicOptions, "reader">;
+export type RegistryOptions = Omit<SequencedTopicOptions, "reader">;
 
-export class Registry implements SchemasReader {
+export class Registry implements SequencedReader {
   private state = new StateWithFirstId();
   private cache = new SchemaCache(this.state);
   private readonly topic: SchemasTopic;
@@ -57,7 +57,7 @@ export class Registry implements SchemasReader {
   }
 
   /** Called by `SchemasTopic` for each record. */
-  apply(record: SchemasRecord, timestampMs: number): void {
+  apply(record: TextRecord, timestampMs: number): void {
     this.onChange.emit();
     try {
       const change = decodeChange(record);

@@ -1,0 +1,88 @@
+/** Lists the plugins, and finds one by class name or alias without loading any. */
+import type { Plugin, PluginEntry } from "./plugin.ts";
+
+export const BUILT_IN_PLUGINS: readonly PluginEntry[] = [];
+
+export type PluginKind = "connector" | "converter" | "transformation" | "predicate";
+
+export type PluginOf<K extends PluginKind> = Extract<
+  Plugin,
+  { readonly type: K extends "connector" ? "source" | "sink" : K }
+>;
+
+export interface CatalogEntry<K extends PluginKind> extends PluginEntry {
+  readonly type: PluginOf<K>["type"];
+  load(): Promise<PluginOf<K>>;
+}
+
+/** The suffix that an alias may omit, which is the name of the plugin's Java interface. */
+const SUFFIXES: Readonly<Record<PluginKind, string>> = {
+  connector: "Connector",
+  converter: "Converter",
+  transformation: "Transformation",
+  predicate: "Predicate",
+};
+
+/** The name matches no plugin of the kind, or several. */
+export class PluginNotFoundError extends Error {
+  override name = "PluginNotFoundError";
+}
+
+export function kindOf({ type }: PluginEntry): PluginKind {
+  return type === "source" || type === "sink" ? "connector" : type;
+}
+
+/** The simple name of the class, with and without its suffix. */
+function aliasesOf(entry: PluginEntry): string[] {
+  const simpleName = entry.className.replace(/^.*[.$]/, "");
+  const suffixStart = simpleName.lastIndexOf(SUFFIXES[kindOf(entry)]);
+  return suffixStart > 0 ? [simpleName, simpleName.slice(0, suffixStart)] : [simpleName];
+}
+
+export class Catalog {
+  /** Sorted by class name. If two entries have the same class name, the first one applies. */
+  readonly entries: readonly PluginEntry[];
+
+  constructor(entries: readonly PluginEntry[] = BUILT_IN_PLUGINS) {
+    const byName = new Map(entries.toReversed().map((entry) => [entry.className, entry]));
+    this.entries = [...byName.values()].sort((a, b) => a.className < b.className ? -1 : 1);
+  }
+
+  ofKind<K extends PluginKind>(kind: K): CatalogEntry<K>[] {
+    return this.entries.filter((entry) => kindOf(entry) === kind) as CatalogEntry<K>[];
+  }
+
+  /** Returns the plugin with this class name, or else all that have it as an alias. */
+  private matches(name: string, kind?: PluginKind): PluginEntry[] {
+    const entries = kind === undefined ? this.entries : this.ofKind(kind);
+    const exact = entries.filter(({ className }) => className === name);
+    return exact.length > 0 ? exact : entries.filter((entry) => aliasesOf(entry).includes(name));
+  }
+
+  /** Returns null if the name is unknown or ambiguous. */
+  findAny(name: string): PluginEntry | null {
+    const matches = this.matches(name);
+    return matches.length === 1 ? matches[0] : null;
+  }
+
+  /** Returns null if the name is unknown or ambiguous. */
+  find<K extends PluginKind>(kind: K, name: string): CatalogEntry<K> | null {
+    const matches = this.matches(name, kind);
+    return matches.length === 1 ? matches[0] as CatalogEntry<K> : null;
+  }
+
+  /** Like `find`, but throws `PluginNotFoundError`. */
+  require<K extends PluginKind>(kind: K, name: string): CatalogEntry<K> {
+    const matches = this.matches(name, kind);
+    if (matches.length === 1) return matches[0] as CatalogEntry<K>;
+    const names = (matches.length > 0 ? matches : this.ofKind(kind))
+      .map(({ className }) => className).join(", ");
+    throw new PluginNotFoundError(
+      matches.length > 0
+        ? `More than one ${kind} matches alias ${name}. Please use full package and class name ` +
+          `instead. Classes found: ${names}`
+        : `Failed to find any class that implements ${SUFFIXES[kind]} and which name matches ` +
+          `${name}, available ${kind}s are: ${names}`,
+    );
+  }
+}

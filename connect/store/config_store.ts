@@ -1,0 +1,110 @@
+/** Follows the config topic, and orders the writes of all nodes by compare-and-swap (ADR 9). */
+import {
+  SequencedTopic,
+  type SequencedTopicOptions,
+  type TextRecord,
+} from "../../client/sequenced_topic.ts";
+import { Listeners } from "../../lib/async/listeners.ts";
+import { SerialQueue } from "../../lib/async/serial_queue.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import {
+  changeRecord,
+  connectorNameOf,
+  connectorRecord,
+  decodeConnector,
+} from "./config_records.ts";
+import type { Connectors, StoredConnector } from "./connector.ts";
+import { CONFIG_TOPIC } from "./topics.ts";
+import { UnreadableRecordError } from "./versioned_json.ts";
+
+/** "connec" in ASCII. */
+const PRODUCER_ID = 0x636f6e6e6563;
+const RECORD_BYTES_MAX = 1_000_000;
+/** The maximum number of attempts for a change that conflicts with writes from other nodes. */
+const ATTEMPTS_MAX = 50;
+
+export type ConfigStoreOptions = Omit<SequencedTopicOptions, "reader">;
+
+export class ConfigStore {
+  private readonly state = new Map<string, StoredConnector>();
+  private readonly topic: SequencedTopic;
+  private readonly changes = new SerialQueue();
+  /** Emitted after each change of `connectors`, including those of a replay. */
+  readonly onChange = new Listeners<[]>();
+
+  constructor(private readonly options: ConfigStoreOptions) {
+    const reader = { apply: (record: TextRecord) => this.apply(record), reset: () => this.reset() };
+    this.topic = new SequencedTopic({
+      name: CONFIG_TOPIC,
+      contents: "connector configs",
+      producerId: PRODUCER_ID,
+      recordBytesMax: RECORD_BYTES_MAX,
+      configs: { "cleanup.policy": "compact" },
+    }, { ...options, reader });
+  }
+
+  /** The state so far. It is complete only after `catchUp`. An unchanged connector keeps its identity. */
+  get connectors(): Connectors {
+    return this.state;
+  }
+
+  /**
+   * Reads to the end of the topic, and follows it from then on. Resolves to false, and creates nothing,
+   * if the topic does not exist. Throws `KafkaError` and `ConnectionError`.
+   */
+  catchUp(): Promise<boolean> {
+    return this.topic.catchUp();
+  }
+
+  /**
+   * Stores the connector that `compute` returns for the latest state, or deletes it for null. `compute`
+   * runs again if another node writes first, and may throw to abort. Nothing is written if it returns the
+   * current connector.
+   */
+  change<T extends StoredConnector | null>(
+    name: string,
+    compute: (all: Connectors) => T,
+  ): Promise<T> {
+    return this.changes.run(async () => {
+      for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+        await this.catchUp();
+        const sequence = this.topic.lastSequence;
+        const next = compute(this.state);
+        if (next === (this.state.get(name) ?? null)) return next;
+        const records = [connectorRecord(name, next), changeRecord(crypto.randomUUID())];
+        if (await this.topic.append(records, sequence)) return next;
+      }
+      throw new KafkaError(
+        "REQUEST_TIMED_OUT",
+        `The write to ${CONFIG_TOPIC} conflicted with other writes ${ATTEMPTS_MAX} times; retry it`,
+      );
+    });
+  }
+
+  private apply(record: TextRecord): void {
+    const name = connectorNameOf(record);
+    if (name === null) return;
+    try {
+      if (record.value === null) this.state.delete(name);
+      else this.state.set(name, decodeConnector(name, record.value));
+    } catch (error) {
+      if (!(error instanceof UnreadableRecordError)) throw error;
+      // Compaction will remove the previous record, so a node must not depend on it.
+      this.state.delete(name);
+      this.options.logger.error("failed to read connector config", {
+        connector: name,
+        error: error.message,
+      });
+    }
+    this.onChange.emit();
+  }
+
+  private reset(): void {
+    this.state.clear();
+    this.onChange.emit();
+  }
+
+  close(): void {
+    this.topic.close();
+  }
+}

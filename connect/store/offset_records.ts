@@ -1,0 +1,77 @@
+/**
+ * The records of the offset topic, in Kafka Connect's format: the key is `["NAME",{partition}]` and the
+ * value is the offset, both as JSON. All offsets of a connector are in one partition.
+ */
+import { partitionForKey } from "../../client/producer/partitioner.ts";
+import type { TextRecord } from "../../client/sequenced_topic.ts";
+import { isExactNumber, parseExactJson } from "../../lib/text/exact_json.ts";
+import type { Json, JsonObject, SourceOffset } from "../data/record.ts";
+import { OFFSET_PARTITIONS } from "./topics.ts";
+import { isObject, parseStored, UnreadableRecordError } from "./versioned_json.ts";
+
+export function offsetPartitionOf(connector: string): number {
+  return partitionForKey(new TextEncoder().encode(connector), OFFSET_PARTITIONS);
+}
+
+/** Writes `bigint` exactly and sorts the keys, so equal values have equal texts. */
+export function canonicalJson(value: Json): string {
+  if (typeof value === "bigint") return String(value);
+  if (typeof value !== "object" || value === null) return JSON.stringify(value);
+  if (Array.isArray(value)) return `[${value.map(canonicalJson).join(",")}]`;
+  const fields = Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1)
+    .map(([name, each]) => `${JSON.stringify(name)}:${canonicalJson(each)}`);
+  return `{${fields.join(",")}}`;
+}
+
+/** Converts a result of `parseExactJson`, so that large integers become `bigint`. */
+export function fromExactJson(value: unknown): Json {
+  if (isExactNumber(value)) {
+    const number = Number(value.rawJSON);
+    const isLarge = /^-?\d+$/.test(value.rawJSON) && !Number.isSafeInteger(number);
+    return isLarge ? BigInt(value.rawJSON) : number;
+  }
+  if (typeof value === "number" && !Number.isSafeInteger(value) && /^-?\d+$/.test(String(value))) {
+    return BigInt(String(value));
+  }
+  if (Array.isArray(value)) return value.map(fromExactJson);
+  if (!isObject(value)) return value as Json;
+  return Object.fromEntries(
+    Object.entries(value).map(([name, each]) => [name, fromExactJson(each)]),
+  );
+}
+
+export function offsetRecord(connector: string, { partition, offset }: SourceOffset): TextRecord {
+  return { key: canonicalJson([connector, partition]), value: offset && canonicalJson(offset) };
+}
+
+const parse = (text: string) => fromExactJson(parseStored(text, parseExactJson));
+
+/** The source offsets in one partition. Values are parsed on demand, because most are soon replaced. */
+export class OffsetPartition {
+  private readonly values = new Map<string, string>();
+
+  apply({ key, value }: TextRecord): void {
+    if (value === null) this.values.delete(key);
+    else this.values.set(key, value);
+  }
+
+  /** Throws `UnreadableRecordError`, because a source that ignored an offset would repeat or lose data. */
+  offsets(connector: string): SourceOffset[] {
+    const prefix = `[${JSON.stringify(connector)},`;
+    return [...this.values].filter(([key]) => key.startsWith(prefix)).map(([key, value]) => {
+      const [, partition] = parse(key) as readonly Json[];
+      return { partition: requireObject(partition), offset: requireObject(parse(value)) };
+    });
+  }
+
+  /** Throws like `offsets`. */
+  offset(connector: string, partition: JsonObject): JsonObject | null {
+    const value = this.values.get(canonicalJson([connector, partition]));
+    return value === undefined ? null : requireObject(parse(value));
+  }
+}
+
+function requireObject(value: Json): JsonObject {
+  if (isObject(value)) return value as JsonObject;
+  throw new UnreadableRecordError("a stored source offset is not a JSON object");
+}

@@ -1,0 +1,102 @@
+/** Builds state from one partition of a compacted topic, and brings it up to date on demand. */
+import type { ClusterClient } from "../../client/cluster.ts";
+import { fetchBatches } from "../../client/consumer/fetch.ts";
+import { decodeRecords, EARLIEST, LATEST, listOffset } from "../../client/consumer/reader.ts";
+import type { TextRecord } from "../../client/sequenced_topic.ts";
+import { SerialQueue } from "../../lib/async/serial_queue.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import { UnreadableRecordError } from "./versioned_json.ts";
+
+/** An older state is rebuilt, because compaction may have removed tombstones that it has not seen. */
+const STATE_AGE_MS_MAX = 60 * 60 * 1000;
+const READ_MS_MAX = 30_000;
+const FETCH_WAIT_MS = 250;
+
+export interface Fold {
+  /** Throws `UnreadableRecordError`. */
+  apply(record: TextRecord): void;
+}
+
+export interface ReplayOptions {
+  readonly cluster: ClusterClient;
+  readonly logger: LogOutput;
+  readonly topic: string;
+  readonly partition: number;
+}
+
+interface Progress<S> {
+  readonly state: S;
+  readonly topicId: string;
+  position: number;
+  readAtMs: number;
+}
+
+const decoder = new TextDecoder();
+
+export class PartitionReplay<S extends Fold> {
+  private progress: Progress<S> | null = null;
+  private readonly reads = new SerialQueue();
+
+  constructor(private readonly options: ReplayOptions, private readonly createState: () => S) {}
+
+  /**
+   * Returns the state after all records that were written before the call. It waits for open
+   * transactions to end, and skips aborted ones. Throws `KafkaError` and `ConnectionError`.
+   */
+  read(): Promise<S> {
+    return this.reads.run(async () => {
+      const { cluster, topic, partition } = this.options;
+      const deadlineMs = cluster.clock.monotonic() + READ_MS_MAX;
+      const end = await listOffset(cluster, topic, partition, LATEST);
+      const progress = this.progress = await this.resume(end);
+      while (progress.position < end) {
+        if (cluster.clock.monotonic() > deadlineMs) {
+          throw new KafkaError("REQUEST_TIMED_OUT", `Timed out reading ${topic}-${partition}`);
+        }
+        await this.readNext(progress);
+      }
+      progress.readAtMs = cluster.clock.monotonic();
+      return progress.state;
+    });
+  }
+
+  private async resume(end: number): Promise<Progress<S>> {
+    const { progress, options: { cluster, topic, partition } } = this;
+    const { topicId } = await cluster.withRetries(() => cluster.topic(topic));
+    const nowMs = cluster.clock.monotonic();
+    const isUsable = progress?.topicId === topicId && progress.position <= end &&
+      nowMs - progress.readAtMs < STATE_AGE_MS_MAX;
+    if (isUsable) return progress;
+    const position = end === 0 ? 0 : await listOffset(cluster, topic, partition, EARLIEST);
+    return { state: this.createState(), topicId, position, readAtMs: nowMs };
+  }
+
+  private async readNext(progress: Progress<S>): Promise<void> {
+    const { cluster, logger, topic, partition } = this.options;
+    const offsets = new Map([[partition, progress.position]]);
+    const fetched = await cluster.withRetries(() =>
+      fetchBatches(cluster, topic, offsets, { isolation: "committed", maxWaitMs: FETCH_WAIT_MS })
+    ).catch((error) => {
+      // The position may be out of range, so the next read starts over.
+      this.progress = null;
+      throw error;
+    });
+    const { records, nextOffset } = await decodeRecords(fetched.get(partition)!, progress.position);
+    for (const { offset, key, value } of records) {
+      if (key === null) continue;
+      try {
+        progress.state.apply({ key: decoder.decode(key), value: value && decoder.decode(value) });
+      } catch (error) {
+        if (!(error instanceof UnreadableRecordError)) throw error;
+        logger.warn("skipping unreadable record", {
+          topic,
+          partition,
+          offset,
+          error: error.message,
+        });
+      }
+    }
+    progress.position = nextOffset;
+  }
+}
