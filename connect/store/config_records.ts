@@ -1,7 +1,7 @@
 /** The records of the config topic. The key is `connector-NAME`, and a tombstone deletes the connector. */
 import type { TextRecord } from "../../client/sequenced_topic.ts";
 import { type StoredConnector, TARGET_STATES } from "./connector.ts";
-import { STATUS_PARTITIONS } from "./topics.ts";
+import { CONNECT_STATUS_PARTITIONS } from "../../config/internal_topics.ts";
 import {
   areIntegers,
   areStrings,
@@ -32,7 +32,7 @@ export function connectorNameOf({ key }: TextRecord): string | null {
 
 function isTask(task: unknown): boolean {
   return isObject(task) && areIntegers(task.partition, task.generation) &&
-    Number(task.partition) >= 0 && Number(task.partition) < STATUS_PARTITIONS;
+    Number(task.partition) >= 0 && Number(task.partition) < CONNECT_STATUS_PARTITIONS;
 }
 
 function isOwner(owner: unknown): boolean {

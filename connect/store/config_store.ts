@@ -14,7 +14,7 @@ import {
   decodeConnector,
 } from "./config_records.ts";
 import type { Connectors, StoredConnector } from "./connector.ts";
-import { CONFIG_TOPIC } from "./topics.ts";
+import { CONNECT_CONFIGS_TOPIC } from "../../config/internal_topics.ts";
 import { UnreadableRecordError } from "./versioned_json.ts";
 
 /** "connec" in ASCII. */
@@ -35,7 +35,7 @@ export class ConfigStore {
   constructor(private readonly options: ConfigStoreOptions) {
     const reader = { apply: (record: TextRecord) => this.apply(record), reset: () => this.reset() };
     this.topic = new SequencedTopic({
-      name: CONFIG_TOPIC,
+      name: CONNECT_CONFIGS_TOPIC,
       contents: "connector configs",
       producerId: PRODUCER_ID,
       recordBytesMax: RECORD_BYTES_MAX,
@@ -76,7 +76,7 @@ export class ConfigStore {
       }
       throw new KafkaError(
         "REQUEST_TIMED_OUT",
-        `The write to ${CONFIG_TOPIC} conflicted with other writes ${ATTEMPTS_MAX} times; retry it`,
+        `The write to ${CONNECT_CONFIGS_TOPIC} conflicted with other writes ${ATTEMPTS_MAX} times; retry it`,
       );
     });
   }

@@ -3,7 +3,7 @@
  * so compaction cannot change the state.
  */
 import type { RawConfig } from "../config/config_def.ts";
-import { STATUS_PARTITIONS } from "./topics.ts";
+import { CONNECT_STATUS_PARTITIONS } from "../../config/internal_topics.ts";
 
 export const TARGET_STATES = ["RUNNING", "PAUSED", "STOPPED"] as const;
 export type TargetState = typeof TARGET_STATES[number];
@@ -60,7 +60,7 @@ export function activeTasks({ targetState, tasks }: StoredConnector): readonly T
 /** Keeps the partitions of existing tasks, and gives each new task the least used one. */
 function placeTasks(all: Connectors, name: string, count: number): number[] {
   const partitions = (all.get(name)?.tasks ?? []).slice(0, count).map((task) => task.partition);
-  const usage = new Array<number>(STATUS_PARTITIONS).fill(0);
+  const usage = new Array<number>(CONNECT_STATUS_PARTITIONS).fill(0);
   for (const { tasks } of all.values()) for (const { partition } of tasks) usage[partition]++;
   while (partitions.length < count) {
     const partition = usage.indexOf(Math.min(...usage));

@@ -1,17 +1,11 @@
 /**
  * The records of the offset topic, in Kafka Connect's format: the key is `["NAME",{partition}]` and the
- * value is the offset, both as JSON. All offsets of a connector are in one partition.
+ * value is the offset, both as JSON.
  */
-import { partitionForKey } from "../../client/producer/partitioner.ts";
 import type { TextRecord } from "../../client/sequenced_topic.ts";
 import { isExactNumber, parseExactJson } from "../../lib/text/exact_json.ts";
 import type { Json, JsonObject, SourceOffset } from "../data/record.ts";
-import { OFFSET_PARTITIONS } from "./topics.ts";
 import { isObject, parseStored, UnreadableRecordError } from "./versioned_json.ts";
-
-export function offsetPartitionOf(connector: string): number {
-  return partitionForKey(new TextEncoder().encode(connector), OFFSET_PARTITIONS);
-}
 
 /** Writes `bigint` exactly and sorts the keys, so equal values have equal texts. */
 export function canonicalJson(value: Json): string {
@@ -46,7 +40,19 @@ export function offsetRecord(connector: string, { partition, offset }: SourceOff
 
 const parse = (text: string) => fromExactJson(parseStored(text, parseExactJson));
 
-/** The source offsets in one partition. Values are parsed on demand, because most are soon replaced. */
+/** Returns the connector that a key belongs to, or null if the key is malformed. */
+export function connectorOfOffsetKey(key: string): string | null {
+  const quoted = /^\[("(?:[^"\\]|\\.)*"),/.exec(key)?.[1];
+  try {
+    const name = quoted === undefined ? null : parseStored(quoted) as string;
+    return JSON.stringify(name) === quoted ? name : null;
+  } catch (error) {
+    if (error instanceof UnreadableRecordError) return null;
+    throw error;
+  }
+}
+
+/** The source offsets of all connectors. Values are parsed on demand, because most are soon replaced. */
 export class OffsetPartition {
   private readonly values = new Map<string, string>();
 
