@@ -23,7 +23,7 @@ export const LIBRARY = { mod: "mod.ts", embedded: "npm/embedded.ts" };
  * (see `exports` in `package.json`). Only the npm package has them, in `dist/sdk/`.
  * @type {Table}
  */
-export const CLIENT_LIBRARIES = { queue: "sdk/queue/" };
+export const CLIENT_LIBRARIES = { connect: "sdk/connect/", queue: "sdk/queue/" };
 
 /**
  * Declarations that the libraries' `api.d.ts` files import.
@@ -38,6 +38,7 @@ export const SHARED_TYPES = ["sdk/connection.d.ts"];
 export const WORKERS = {
   batch: "broker/produce/pool/worker.ts",
   cleaner: "storage/cleaner/worker.ts",
+  plugin: "connect/plugins/typescript/sandbox_thread.ts",
   recovery: "storage/recovery/worker.ts",
   remote: "storage/remote/worker.ts",
   search: "services/console/search/worker.ts",

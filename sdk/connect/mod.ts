@@ -1,0 +1,37 @@
+/** The entry point of `takhin/connect`. `api.d.ts` has its documentation and its published types. */
+export { BadRecordError, Decimal, RetriableError } from "./classes.ts";
+export { defineSink, defineSource, defineTransform } from "./define.ts";
+export { testSink, testSource, testTransform } from "./harness.ts";
+export type {
+  Config,
+  ConfigErrors,
+  ConfigKey,
+  ConfigKeys,
+  ConnectRecord,
+  Context,
+  Header,
+  Logger,
+  NewRecord,
+  OffsetFields,
+  RecordOrigin,
+  RejectedRecord,
+  Schema,
+  Sink,
+  SinkContext,
+  SinkOptions,
+  SinkRecord,
+  SinkTask,
+  Source,
+  SourceBatch,
+  SourceContext,
+  SourceOffset,
+  SourceOptions,
+  SourceTestOptions,
+  SourceTestResult,
+  TaskContext,
+  TestOptions,
+  TestRecord,
+  Transform,
+  TransformFunction,
+  TransformOptions,
+} from "./api.d.ts";
