@@ -1,7 +1,5 @@
 /** The date arithmetic of Java's `GregorianCalendar`, which is Julian before October 15, 1582. */
 
-export const DAY_MS = 86_400_000;
-
 /** The first Gregorian day. All day numbers count from 1970-01-01. */
 const CUTOVER_DAY = -141_427;
 

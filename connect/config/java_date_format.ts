@@ -1,12 +1,7 @@
 /** Formats times like Java's `SimpleDateFormat` in UTC and the US locale. */
+import { DAY_MS } from "../data/check_value.ts";
 import { InvalidValue } from "./config_def.ts";
-import {
-  type CalendarDate,
-  DAY_MS,
-  toCalendarDate,
-  toDayNumber,
-  weekday,
-} from "./java_calendar.ts";
+import { type CalendarDate, toCalendarDate, toDayNumber, weekday } from "./java_calendar.ts";
 
 /** A run of one pattern letter, such as `yyyy`. */
 export interface DateField {

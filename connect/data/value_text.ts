@@ -38,10 +38,10 @@ const keysOf = (schema: Schema | null) => schema?.type === "map" ? schema.keys :
 const valuesOf = (schema: Schema | null) => schema?.type === "map" ? schema.values : null;
 
 /** Java's converters and transforms build `HashMap`s, which list string keys by bucket. */
-function inHashMapOrder(map: ReadonlyMap<Value, Value>): Entry[] {
+export function inHashMapOrder(map: ReadonlyMap<Value, Value>, capacity = 16): Entry[] {
   const entries = [...map];
   if (entries.some(([key]) => typeof key !== "string")) return entries;
-  const buckets = Math.max(16, 2 ** Math.ceil(Math.log2(map.size / 0.75)));
+  const buckets = Math.max(capacity, 2 ** Math.ceil(Math.log2(map.size / 0.75)));
   return entries.map((entry) => {
     const hash = javaHash(entry[0] as string);
     return { entry, bucket: (hash ^ hash >>> 16) & (buckets - 1) };
