@@ -1,9 +1,14 @@
 /** Lists the plugins, and finds one by class name or alias without loading any. */
 import { FILE_ENTRIES } from "../connectors/file/entries.ts";
 import { CONVERTER_ENTRIES } from "../converters/entries.ts";
+import { TRANSFORM_ENTRIES } from "../transforms/entries.ts";
 import type { Plugin, PluginEntry } from "./plugin.ts";
 
-export const BUILT_IN_PLUGINS: readonly PluginEntry[] = [...CONVERTER_ENTRIES, ...FILE_ENTRIES];
+export const BUILT_IN_PLUGINS: readonly PluginEntry[] = [
+  ...CONVERTER_ENTRIES,
+  ...FILE_ENTRIES,
+  ...TRANSFORM_ENTRIES,
+];
 
 export type PluginKind = "connector" | "converter" | "transformation" | "predicate";
 
