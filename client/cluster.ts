@@ -2,7 +2,14 @@
  * The client's view of a cluster: it discovers brokers from the bootstrap servers, negotiates API
  * versions, and routes each request to the right broker.
  */
-import { errorMessage, errorName, isRetriable, KafkaError } from "../protocol/errors.ts";
+import {
+  codeOf,
+  ErrorCode,
+  errorMessage,
+  errorName,
+  isRetriable,
+  KafkaError,
+} from "../protocol/errors.ts";
 import type { Connect } from "../lib/net/sockets.ts";
 import { type Clock, sleep, systemClock } from "../lib/async/clock.ts";
 import { EncodeError } from "../protocol/codec/writer.ts";
@@ -21,16 +28,21 @@ import { STALL_MS, StallWatch } from "./stall_watch.ts";
 const ATTEMPTS_MAX = 20;
 const RETRY_BACKOFF_MS = 250;
 
+/** With `retryTimeoutMs`, the backoff starts here and doubles up to `RETRY_BACKOFF_MS`. */
+const RETRY_BACKOFF_MS_MIN = 10;
+
 const API_VERSIONS_VERSION = 3;
 
-/** FindCoordinator's key type for groups. */
-const GROUP_KEY = 0;
+/** FindCoordinator's key types. */
+const KEY_TYPES = { group: 0, transaction: 1 } as const;
 
 export interface ClusterOptions {
   /** Comma-separated `host:port` addresses. */
   readonly bootstrapServers: string;
   readonly clientId?: string;
   readonly requestTimeoutMs?: number;
+  /** How long an operation is retried, like `delivery.timeout.ms` (default: 20 attempts in about 5 seconds). */
+  readonly retryTimeoutMs?: number;
   readonly clock?: Clock;
   /** Opens connections (default: the operating system's network). */
   readonly connect?: Connect;
@@ -253,9 +265,10 @@ export class ClusterClient {
     partition: number,
     api: Api<Q, S>,
     body: Draft<Message<Q>>,
+    versionMax?: number,
   ): Promise<Decoded<Message<S>>> {
     const [leader] = (await this.leaders(topic, [partition])).keys();
-    return this.sendTo(this.addresses.get(leader)!, api, body);
+    return this.sendTo(this.addresses.get(leader)!, api, body, versionMax);
   }
 
   /** Sends a request to a specific broker, using at most `versionMax`. */
@@ -282,24 +295,27 @@ export class ClusterClient {
     return this.sendTo(node, api, body, versionMax);
   }
 
-  /** Returns a group's coordinator, from the cache if possible. Throws like `sendToCoordinator`. */
-  async coordinator(groupId: string): Promise<Node> {
-    const cached = this.coordinators.get(groupId);
+  /**
+   * Returns the coordinator of a group or a transactional ID, from the cache if possible. Throws like
+   * `sendToCoordinator`.
+   */
+  async coordinator(key: string, type: keyof typeof KEY_TYPES = "group"): Promise<Node> {
+    const cached = this.coordinators.get(`${type}:${key}`);
     if (cached !== undefined) return cached;
     const response = await this.request(FindCoordinator, {
-      keyType: GROUP_KEY,
-      coordinatorKeys: [groupId],
+      keyType: KEY_TYPES[type],
+      coordinatorKeys: [key],
     });
     const [{ errorCode, errorMessage, nodeId: id, host, port }] = response.coordinators;
     requireNoError(errorCode, errorMessage);
     const node = { id, host, port };
-    this.coordinators.set(groupId, node);
+    this.coordinators.set(`${type}:${key}`, node);
     return node;
   }
 
   /** Evicts a group's cached coordinator after an error. */
   invalidateCoordinator(groupId: string): void {
-    this.coordinators.delete(groupId);
+    this.coordinators.delete(`group:${groupId}`);
   }
 
   /** Returns the live brokers. */
@@ -379,17 +395,25 @@ export class ClusterClient {
   }
 
   /**
-   * Retries an operation for a few seconds while it fails with a retriable error. Cached leaders
-   * and coordinators are cleared before each retry.
+   * Retries an operation while it fails with a retriable error, until the timeout expires or the client is
+   * closed. Cached leaders and coordinators are cleared before each retry.
    */
-  async withRetries<T>(run: () => Promise<T>): Promise<T> {
+  async withRetries<T>(run: () => Promise<T>, timeoutMs = this.options.retryTimeoutMs): Promise<T> {
+    const deadlineMs = timeoutMs === undefined ? null : this.clock.monotonic() + timeoutMs;
     for (let attempt = 1;; attempt++) {
       try {
         return await run();
       } catch (error) {
-        if (!isRetriableError(error) || attempt === ATTEMPTS_MAX) throw error;
-        this.invalidateRoutes();
-        await sleep(this.clock, RETRY_BACKOFF_MS);
+        const isExhausted = deadlineMs === null
+          ? attempt === ATTEMPTS_MAX
+          : this.clock.monotonic() >= deadlineMs;
+        if (!isRetriableError(error) || isExhausted || this.closed) throw error;
+        // The previous transaction's markers are still being written, and the routes are valid.
+        if (codeOf(error) !== ErrorCode.CONCURRENT_TRANSACTIONS) this.invalidateRoutes();
+        const backoffMs = deadlineMs === null
+          ? Infinity
+          : RETRY_BACKOFF_MS_MIN * 2 ** (attempt - 1);
+        await sleep(this.clock, Math.min(backoffMs, RETRY_BACKOFF_MS));
       }
     }
   }

@@ -39,16 +39,20 @@ export function comparePartitions(a: TopicPartition, b: TopicPartition): number 
   return a.partition - b.partition;
 }
 
-/** Returns all committed offsets of a group, keyed by `partitionName`. Throws `KafkaError`. */
+/**
+ * Returns all committed offsets of a group, keyed by `partitionName`. With `requireStable`, it retries while a
+ * transaction has pending offsets (KIP-447). Throws `KafkaError`.
+ */
 export function committedOffsets(
   cluster: ClusterClient,
   groupId: string,
+  { requireStable = false } = {},
 ): Promise<Map<string, CommittedOffset>> {
   return cluster.withRetries(async () => {
     const response = await cluster.sendToCoordinator(
       groupId,
       OffsetFetch,
-      { groups: [{ groupId, topics: null }] },
+      { groups: [{ groupId, topics: null }], requireStable },
       TOPIC_NAMES_VERSION_MAX,
     );
     const [{ errorCode, topics }] = response.groups;

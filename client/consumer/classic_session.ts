@@ -108,7 +108,7 @@ export class ClassicSession implements Session {
 
   private async join(): Promise<number> {
     // Rebalancing is eager: the member revokes all its partitions before it joins.
-    await this.options.onAssignment(NO_PARTITIONS);
+    await this.options.onAssignment(NO_PARTITIONS, this.memberId === "");
     const { cluster, groupId } = this.options;
     const joined = await cluster.withRetries(async () => {
       const response = await cluster.sendToCoordinator(groupId, JoinGroup, {

@@ -3,7 +3,6 @@
  * offsets.
  */
 import { type Clock, sleep, systemClock } from "../../lib/async/clock.ts";
-import type { Pattern } from "../../lib/text/re2.ts";
 import { ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import type { Record } from "../../protocol/records/read.ts";
 import type { ClusterClient } from "../cluster.ts";
@@ -17,12 +16,17 @@ import {
 import { ClassicSession } from "./classic_session.ts";
 import type { FetchPosition, Isolation, TopicPartition } from "./fetch.ts";
 import { type FetchedPartition, Fetcher, type FetcherOptions } from "./fetcher.ts";
-import { type Assigned, ConsumerSession, NO_PARTITIONS, type Session } from "./group_session.ts";
+import {
+  type Assigned,
+  ConsumerSession,
+  type MemberIdentity,
+  NO_PARTITIONS,
+  type Session,
+} from "./group_session.ts";
 import { decodeRecords, resolvePosition, type StartPosition } from "./reader.ts";
 
 export type { Assigned };
 
-/** How often a pattern subscription is matched against the cluster's topics. */
 const PATTERN_REFRESH_MS = 60_000;
 
 /** The backoff after a failed heartbeat. */
@@ -44,9 +48,26 @@ const COMMIT_ATTEMPTS_MAX = 5;
  */
 const NEEDS_CLASSIC: readonly ErrorName[] = ["UNSUPPORTED_VERSION", "GROUP_ID_NOT_FOUND"];
 
+/** A pattern that matches whole topic names. */
+export interface Pattern {
+  matches(topic: string): boolean;
+}
+
 export interface ConsumerOptions extends Pick<FetcherOptions, "shouldRetry"> {
   readonly cluster: ClusterClient;
+  /**
+   * A separate client for fetches (default: `cluster`). A broker handles a connection's requests in order, so
+   * a commit or heartbeat would otherwise wait for a fetch that has no records yet.
+   */
+  readonly fetchCluster?: ClusterClient;
   readonly groupId: string;
+  /**
+   * `group.instance.id`, under the consumer protocol only. A new consumer evicts the member that has this ID, so it
+   * does not wait for a crashed predecessor's session timeout. That member fails with UNRELEASED_INSTANCE_ID.
+   */
+  readonly instanceId?: string;
+  /** Caps the coordinator's heartbeat interval, which speeds up rebalances. */
+  readonly heartbeatMsMax?: number;
   readonly clock?: Clock;
   /** `isolation.level`: "committed" omits aborted transactions and stops at open ones (default: "uncommitted"). */
   readonly isolation?: Isolation;
@@ -61,9 +82,21 @@ export interface ConsumerOptions extends Pick<FetcherOptions, "shouldRetry"> {
   readonly initial: () => StartPosition | null;
   /**
    * Called with the retained partitions before the others are revoked, which is the last chance to
-   * commit. If it fails, the next poll throws the error.
+   * commit, unless `isLost`: the member was then fenced. If it fails, the next poll throws the error.
    */
-  readonly onRevoked?: (retained: Assigned) => Promise<void>;
+  readonly onRevoked?: (retained: Assigned, isLost: boolean) => Promise<void>;
+  /** Called with the group's newly assigned partitions before they are fetched. It fails like `onRevoked`. */
+  readonly onAssigned?: (added: readonly TopicPartition[]) => Promise<void>;
+  /** Whether to wait for offsets that an open transaction has committed (KIP-447; default: false). */
+  readonly requireStable?: boolean;
+  /** How often a pattern subscription is matched against the cluster's topics (default: 60,000). */
+  readonly patternRefreshMs?: number;
+}
+
+export interface GroupMetadata {
+  readonly groupId: string;
+  /** Omitted if the partitions are assigned manually. */
+  readonly member?: MemberIdentity;
 }
 
 /** A record with its topic and partition. */
@@ -117,7 +150,7 @@ export class Consumer implements AsyncDisposable {
     const { cluster, clock = systemClock, isolation, includeAborted, shouldRetry } = options;
     this.clock = clock;
     this.fetcher = new Fetcher({
-      cluster,
+      cluster: options.fetchCluster ?? cluster,
       clock,
       isolation,
       includeAborted,
@@ -139,6 +172,11 @@ export class Consumer implements AsyncDisposable {
   /** Null unless the consumer has started to join its group. */
   get memberId(): string | null {
     return this.session?.identity.memberId ?? null;
+  }
+
+  /** Identifies this member in `TransactionalProducer.sendOffsets`. */
+  get groupMetadata(): GroupMetadata {
+    return { groupId: this.options.groupId, member: this.session?.identity };
   }
 
   /** The next offset to fetch in each partition whose position is known. */
@@ -199,7 +237,7 @@ export class Consumer implements AsyncDisposable {
     this.mode = { kind: "none" };
     this.topics = [];
     if (session !== null) {
-      if (this.assigned.size > 0) await this.options.onRevoked?.(NO_PARTITIONS);
+      if (this.assigned.size > 0) await this.options.onRevoked?.(NO_PARTITIONS, false);
       this.session = null;
       this.wake?.();
       // Abandon a request that is still waiting for other members.
@@ -210,9 +248,10 @@ export class Consumer implements AsyncDisposable {
   }
 
   private async matchTopics(pattern: Pattern): Promise<void> {
-    if (this.clock.monotonic() < this.matchedMs + PATTERN_REFRESH_MS) return;
+    const { cluster, patternRefreshMs = PATTERN_REFRESH_MS } = this.options;
+    if (this.clock.monotonic() < this.matchedMs + patternRefreshMs) return;
     this.matchedMs = this.clock.monotonic();
-    const { topics } = await this.options.cluster.metadata(null);
+    const { topics } = await cluster.withRetries(() => cluster.metadata(null));
     const names = topics.filter(({ name, isInternal }) => !isInternal && pattern.matches(name!))
       .map(({ name }) => name!).sort();
     if (names.join() !== this.topics.join()) this.setTopics(names);
@@ -225,18 +264,24 @@ export class Consumer implements AsyncDisposable {
   async join(): Promise<void> {
     if (this.mode.kind === "pattern") await this.matchTopics(this.mode.pattern);
     if (this.session !== null || this.topics.length === 0) return;
-    const onAssignment = async (assigned: Assigned) => {
+    const onAssignment = async (assigned: Assigned, isLost = false) => {
       const revoked = toTopicPartitions(this.assigned).filter((each) => !includes(assigned, each));
       if (revoked.length > 0) {
         // The positions must not move while the listener commits them.
         for (const partition of revoked) this.fetcher.pause(partition);
-        await this.options.onRevoked?.(assigned).catch((error) => this.failure = error);
+        await this.options.onRevoked?.(assigned, isLost).catch((error) => this.failure = error);
         for (const partition of revoked) this.fetcher.resume(partition);
       }
+      const added = toTopicPartitions(assigned).filter((each) => !includes(this.assigned, each));
       this.setAssignment(assigned);
+      const { onAssigned } = this.options;
+      if (added.length === 0 || onAssigned === undefined) return;
+      for (const partition of added) this.fetcher.pause(partition);
+      await onAssigned(added).catch((error) => this.failure = error);
+      for (const partition of added) this.fetcher.resume(partition);
     };
-    const { cluster, groupId } = this.options;
-    let session: Session = new ConsumerSession({ cluster, groupId, onAssignment });
+    const { cluster, groupId, instanceId } = this.options;
+    let session: Session = new ConsumerSession({ cluster, groupId, instanceId, onAssignment });
     session.subscribe(this.topics);
     this.session = session;
     try {
@@ -256,7 +301,7 @@ export class Consumer implements AsyncDisposable {
     while (this.session === session) {
       let waitMs = RETRY_BACKOFF_MS;
       try {
-        waitMs = await session.exchange();
+        waitMs = Math.min(await session.exchange(), this.options.heartbeatMsMax ?? Infinity);
       } catch (error) {
         this.failure = error as Error;
       }
@@ -304,14 +349,18 @@ export class Consumer implements AsyncDisposable {
     }
   }
 
-  /** Moves a position past processed records, unless the partition was revoked or repositioned meanwhile. */
-  advance(fetched: FetchedPartition, nextOffset: number): void {
-    this.fetcher.advance(fetched, nextOffset);
+  /** Moves a position past processed records. Returns false if the partition was revoked, paused or repositioned. */
+  advance(fetched: FetchedPartition, nextOffset: number): boolean {
+    return this.fetcher.advance(fetched, nextOffset);
   }
 
-  /** Stops fetching an assigned partition until it is revoked. */
+  /** Stops fetching an assigned partition until it is resumed or revoked. */
   pause(partition: TopicPartition): void {
     if (includes(this.assigned, partition)) this.fetcher.pause(partition);
+  }
+
+  resume(partition: TopicPartition): void {
+    this.fetcher.resume(partition);
   }
 
   private async startPoll(): Promise<void> {
@@ -401,7 +450,8 @@ export class Consumer implements AsyncDisposable {
 
   /** Returns the group's committed offsets, keyed by `partitionName`. */
   committed(): Promise<Map<string, CommittedOffset>> {
-    return committedOffsets(this.options.cluster, this.options.groupId);
+    const { cluster, groupId, requireStable } = this.options;
+    return committedOffsets(cluster, groupId, { requireStable });
   }
 
   /** Commits the next offsets to consume. Throws `KafkaError`. */

@@ -1,7 +1,8 @@
 /** A member's session with its group coordinator: its identity, subscription and assignment. */
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { type ErrorName, errorName } from "../../protocol/errors.ts";
+import { ErrorCode, type ErrorName, errorName } from "../../protocol/errors.ts";
+import { LeaveGroup } from "../../protocol/messages/13_leave_group.ts";
 import { ConsumerGroupHeartbeat } from "../../protocol/messages/68_consumer_group_heartbeat.ts";
 import { type ClusterClient, requireNoError } from "../cluster.ts";
 
@@ -22,11 +23,13 @@ export interface MemberIdentity {
 export interface SessionOptions {
   readonly cluster: ClusterClient;
   readonly groupId: string;
+  /** Only `ConsumerSession` uses it; see `ConsumerOptions.instanceId`. */
+  readonly instanceId?: string;
   /**
    * Called with the member's new assignment. Revoked partitions are released to other members once
-   * it resolves.
+   * it resolves. If `isLost`, the member was fenced and other members may already own them.
    */
-  readonly onAssignment: (assigned: Assigned) => Promise<void>;
+  readonly onAssignment: (assigned: Assigned, isLost?: boolean) => Promise<void>;
 }
 
 export interface Session {
@@ -65,6 +68,7 @@ export class ConsumerSession implements Session {
   /** Whether the next heartbeat must include the subscription or the owned partitions. */
   private mustSendTopics = false;
   private mustSendOwned = false;
+  private hasJoined = false;
 
   constructor(private readonly options: SessionOptions) {}
 
@@ -78,12 +82,13 @@ export class ConsumerSession implements Session {
   }
 
   private heartbeat() {
-    const { cluster, groupId } = this.options;
+    const { cluster, groupId, instanceId = null } = this.options;
     const isJoining = this.epoch === JOIN_EPOCH;
     const request = {
       groupId,
       memberId: this.memberId,
       memberEpoch: this.epoch,
+      instanceId: isJoining ? instanceId : null,
       rebalanceTimeoutMs: isJoining ? REBALANCE_TIMEOUT_MS : -1,
       subscribedTopicNames: isJoining || this.mustSendTopics ? [...this.topics] : null,
       topicPartitions: isJoining || this.mustSendOwned ? this.owned : null,
@@ -91,7 +96,13 @@ export class ConsumerSession implements Session {
     const [topics, owned] = [this.mustSendTopics, this.mustSendOwned];
     [this.mustSendTopics, this.mustSendOwned] = [false, false];
     return cluster.withRetries(async () => {
-      const response = await cluster.sendToCoordinator(groupId, ConsumerGroupHeartbeat, request);
+      const send = () => cluster.sendToCoordinator(groupId, ConsumerGroupHeartbeat, request);
+      let response = await send();
+      // A member that was itself replaced must not evict its successor.
+      if (response.errorCode === ErrorCode.UNRELEASED_INSTANCE_ID && !this.hasJoined) {
+        await this.evictPredecessor();
+        response = await send();
+      }
       if (!REJOIN_ERRORS.includes(errorName(response.errorCode))) {
         requireNoError(response.errorCode, response.errorMessage);
       }
@@ -104,15 +115,24 @@ export class ConsumerSession implements Session {
     });
   }
 
+  /** If the predecessor has left meanwhile, only its entry in the response has an error. */
+  private async evictPredecessor(): Promise<void> {
+    const { cluster, groupId, instanceId } = this.options;
+    const members = [{ memberId: "", groupInstanceId: instanceId }];
+    const response = await cluster.sendToCoordinator(groupId, LeaveGroup, { groupId, members });
+    requireNoError(response.errorCode);
+  }
+
   async exchange(): Promise<number> {
     const { errorCode, memberEpoch, heartbeatIntervalMs, assignment } = await this.heartbeat();
     if (errorCode !== 0) {
       this.epoch = JOIN_EPOCH;
       this.owned = [];
-      await this.options.onAssignment(NO_PARTITIONS);
+      await this.options.onAssignment(NO_PARTITIONS, true);
       return 0;
     }
     this.epoch = memberEpoch;
+    this.hasJoined = true;
     if (assignment === null) return heartbeatIntervalMs;
     await this.options.onAssignment(await this.resolveTopicNames(assignment.topicPartitions));
     this.owned = assignment.topicPartitions;

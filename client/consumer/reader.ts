@@ -1,4 +1,5 @@
 /** Looks up offsets and reads records from partitions, without a consumer group. */
+import { KafkaError } from "../../protocol/errors.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import {
   type CompressionId,
@@ -147,7 +148,8 @@ async function fetchFromLeader(
 
 /**
  * Decodes the records from `offset` on, and returns them with the next offset to fetch. Omits control records and
- * the aborted transactions that the response lists, which it does only under read_committed.
+ * the aborted transactions that the response lists, which it does only under read_committed. Throws
+ * CORRUPT_MESSAGE if a batch fails its CRC check.
  */
 export async function decodeRecords(
   { bytes, aborted, lastStableOffset }: FetchedBatches,
@@ -157,6 +159,12 @@ export async function decodeRecords(
   const records: Record[] = [];
   let nextOffset = offset;
   for (const batch of batchesOf(bytes)) {
+    if (!batch.isValid) {
+      throw new KafkaError(
+        "CORRUPT_MESSAGE",
+        `the record batch at offset ${batch.baseOffset} failed its CRC check`,
+      );
+    }
     nextOffset = Math.max(nextOffset, batch.nextOffset);
     if (outcomes.of(batch) === "aborted" || batch.isControl) continue;
     const stored = batch.bytes.subarray(batch.recordsStart, batch.end);

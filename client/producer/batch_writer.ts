@@ -6,11 +6,12 @@ import { Produce } from "../../protocol/messages/00_produce.ts";
 import { ErrorCode, errorName, isRetriable, KafkaError } from "../../protocol/errors.ts";
 import { buildBatch, type RecordInput } from "../../protocol/records/builder.ts";
 import { Compression, type CompressionId } from "../../protocol/records/compression/compression.ts";
+import type { Decoded } from "../../protocol/schema/schema.ts";
 import { type ClusterClient, requireNoError } from "../cluster.ts";
 import type { ProducerIdentity } from "./producer_identity.ts";
 
-const ACKS_ALL = -1;
-const PRODUCE_TIMEOUT_MS = 30_000;
+export const ACKS_ALL = -1;
+export const PRODUCE_TIMEOUT_MS = 30_000;
 
 /** After these errors, the batch may succeed if it is split. */
 const TOO_LARGE: readonly number[] = [ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE];
@@ -50,11 +51,24 @@ export interface BatchOutcome<R extends RecordInput> {
   inDoubt?(records: readonly R[], isInDoubt: boolean): void;
 }
 
+export interface PartitionBatch {
+  readonly topic: string;
+  readonly topicId: string;
+  readonly partition: number;
+  readonly batch: Uint8Array;
+}
+
+export type PartitionResponse = Decoded<
+  typeof Produce.response
+>["responses"][number]["partitionResponses"][number];
+
 export interface BatchWriterOptions {
   readonly cluster: ClusterClient;
   readonly topic: string;
   readonly identity: ProducerIdentity;
   readonly compression?: CompressionId;
+  /** Makes the batches transactional, and sends each attempt. */
+  readonly sendTransactional?: (batch: PartitionBatch) => Promise<PartitionResponse>;
 }
 
 export class BatchWriter {
@@ -105,8 +119,11 @@ export class BatchWriter {
     outcome: BatchOutcome<R>,
   ) {
     const { cluster, topic, identity, compression = Compression.NONE } = this.options;
+    const { sendTransactional } = this.options;
+    const send = sendTransactional ?? ((batch: PartitionBatch) => this.send(batch));
     const batch = buildBatch(records, {
       compression,
+      transactional: sendTransactional !== undefined,
       producerId: identity.producerId,
       producerEpoch: identity.producerEpoch,
       baseSequence: identity.sequence(topic, partition),
@@ -120,19 +137,10 @@ export class BatchWriter {
         const { topicId } = await cluster.topic(topic);
         attemptsInDoubt++;
         outcome.inDoubt?.(records, true);
-        const response = await cluster.sendToLeader(topic, partition, Produce, {
-          acks: ACKS_ALL,
-          timeoutMs: PRODUCE_TIMEOUT_MS,
-          topicData: [{
-            name: topic,
-            topicId,
-            partitionData: [{ index: partition, records: batch }],
-          }],
-        }).catch((error) => {
+        const result = await send({ topic, topicId, partition, batch }).catch((error) => {
           if (error instanceof KafkaError) failed(error.code);
           throw error;
         });
-        const result = response.responses[0].partitionResponses[0];
         failed(result.errorCode);
         if (isRetriable(result.errorCode)) requireNoError(result.errorCode, result.errorMessage);
         return result;
@@ -141,5 +149,14 @@ export class BatchWriter {
       identity.isInvalid = true;
       throw error;
     }
+  }
+
+  private async send({ topic, topicId, partition, batch }: PartitionBatch) {
+    const response = await this.options.cluster.sendToLeader(topic, partition, Produce, {
+      acks: ACKS_ALL,
+      timeoutMs: PRODUCE_TIMEOUT_MS,
+      topicData: [{ name: topic, topicId, partitionData: [{ index: partition, records: batch }] }],
+    });
+    return response.responses[0].partitionResponses[0];
   }
 }

@@ -14,7 +14,7 @@ import { ProducerIdentities, type ProducerIdentity } from "./producer_identity.t
 const BATCH_BYTES = 512 * 1024;
 
 /** A record starts a new batch instead of growing one beyond this, which fits the default `max.message.bytes`. */
-const BATCH_BYTES_MAX = 1_000_000;
+export const BATCH_BYTES_MAX = 1_000_000;
 
 /** Callers must wait while this many bytes are queued or in flight, over all partitions (`buffer.memory`). */
 const BUFFER_BYTES_MAX = 8 * 1024 * 1024;

@@ -1,7 +1,7 @@
 /** Creates a queue's topics and configures its share group. */
+import { createTopicIfMissing } from "../../client/admin/create_topic.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
-import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { requireKnownOptions } from "../runtime/options.ts";
@@ -10,8 +10,6 @@ import type { Configs, SetupOptions } from "./api.d.ts";
 const TOPIC_RESOURCE = 2;
 const GROUP_RESOURCE = 32;
 const SET_OPERATION = 0;
-const BROKER_DEFAULT = -1;
-const CREATE_TIMEOUT_MS = 20_000;
 
 const OFFSET_RESET = "share.auto.offset.reset";
 const DEAD_LETTER_CONSENT = { "errors.deadletterqueue.group.enable": "true" };
@@ -46,41 +44,38 @@ function groupConfigsOf(options: SetupOptions): Record<string, string> {
   return Object.fromEntries(configs.map(([name, value]) => [name, String(value)]));
 }
 
+function hintFor(errorCode: number, reason: string): string {
+  const isUnknown = errorCode === ErrorCode.INVALID_CONFIG &&
+    /(?:^|: )Unknown .*(?:takhin\.|errors\.deadletterqueue\.)/.test(reason);
+  return isUnknown
+    ? " (this broker does not support backoffMs, backoffMaxMs or deadLetterTopic)"
+    : "";
+}
+
 function requireSuccess(
   action: string,
   result: { readonly errorCode: number; readonly errorMessage: string | null },
 ): void {
   const reason = result.errorMessage || errorMessage(result.errorCode);
-  const hint = result.errorCode === ErrorCode.INVALID_CONFIG &&
-      /^Unknown .*(?:takhin\.|errors\.deadletterqueue\.)/.test(reason)
-    ? " (this broker does not support backoffMs, backoffMaxMs or deadLetterTopic)"
-    : "";
+  const hint = hintFor(result.errorCode, reason);
   requireNoError(result.errorCode, `Failed to ${action}: ${reason}${hint}`);
 }
 
-/** Returns whether the topic was created. An existing topic needs no permission to create it. */
+/** Returns whether the topic was created. */
 async function createIfMissing(
   cluster: ClusterClient,
   name: string,
   { partitions, replicationFactor, topicConfigs = {} }: SetupOptions,
 ): Promise<boolean> {
-  const isCreated = await cluster.withRetries(async () => {
-    if ((await cluster.metadata([name])).topics[0].errorCode === ErrorCode.NONE) return false;
-    const { topics: [result] } = await cluster.request(CreateTopics, {
-      topics: [{
-        name,
-        numPartitions: partitions ?? BROKER_DEFAULT,
-        replicationFactor: replicationFactor ?? BROKER_DEFAULT,
-        configs: entriesOf(topicConfigs),
-      }],
-      timeoutMs: CREATE_TIMEOUT_MS,
-    });
-    if (result.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return false;
-    requireSuccess(`create topic ${name}`, result);
-    return true;
-  });
-  await cluster.withRetries(() => cluster.topic(name));
-  return isCreated;
+  const configs = Object.fromEntries(
+    entriesOf(topicConfigs).map(({ name, value }) => [name, value]),
+  );
+  try {
+    return await createTopicIfMissing(cluster, name, { partitions, replicationFactor, configs });
+  } catch (error) {
+    if (error instanceof KafkaError) error.message += hintFor(error.code, error.message);
+    throw error;
+  }
 }
 
 function setConfigs(

@@ -1,0 +1,243 @@
+/**
+ * A transactional producer for any number of topics (KIP-98). A transaction starts with the first `send` or
+ * `sendOffsets`, and ends with `commit` or `abort`. Calls run in the order in which they were made. The producer
+ * does not buffer or create topics. `ClusterOptions.retryTimeoutMs` limits its retries.
+ */
+import { SerialQueue } from "../../lib/async/serial_queue.ts";
+import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
+import type { CompressionId } from "../../protocol/records/compression/compression.ts";
+import { type OffsetAndMetadata, partitionName } from "../admin/group_offsets.ts";
+import { type ClusterClient, isRetriableError } from "../cluster.ts";
+import type { GroupMetadata } from "../consumer/consumer.ts";
+import { BatchWriter } from "./batch_writer.ts";
+import { ProduceRequests } from "./produce_requests.ts";
+import type { ProducerIdentity } from "./producer_identity.ts";
+import { type ProducerRecord, RecordRouter, type RoutedRecords } from "./record_router.ts";
+import { TransactionRequests } from "./transaction_requests.ts";
+
+export type { ProducerRecord };
+
+const TRANSACTION_TIMEOUT_MS = 60_000;
+
+/** These errors concern one record, which the leader did not append. */
+const RECORD_ERRORS: readonly ErrorName[] = [
+  "MESSAGE_TOO_LARGE",
+  "RECORD_LIST_TOO_LARGE",
+  "INVALID_RECORD",
+  "INVALID_TIMESTAMP",
+];
+
+/** After these errors, not even an abort can succeed. */
+const FATAL_ERRORS: readonly ErrorName[] = [
+  "PRODUCER_FENCED",
+  "INVALID_PRODUCER_ID_MAPPING",
+  "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
+  "CLUSTER_AUTHORIZATION_FAILED",
+  "UNSUPPORTED_VERSION",
+];
+
+export interface TransactionalProducerOptions {
+  readonly transactionalId: string;
+  /** The coordinator aborts a transaction that is open for longer (default: 60,000). */
+  readonly transactionTimeoutMs?: number;
+  readonly compressionOf?: (topic: string) => CompressionId;
+}
+
+/**
+ * - `abortable`: the transaction cannot be committed. Call `abort`, after which the producer is usable.
+ * - `fatal`: the transaction was not committed, and the producer is unusable, usually because it was fenced.
+ * - `unknown`: the transaction may have been committed. Call `commit` again, or create a new producer, which
+ *   completes it one way or the other, and read back what it wrote.
+ */
+export type TransactionErrorKind = "abortable" | "fatal" | "unknown";
+
+/** `cause` is the underlying error, such as a `KafkaError`. */
+export class TransactionError extends Error {
+  override name = "TransactionError";
+
+  constructor(readonly kind: TransactionErrorKind, cause: unknown) {
+    const outcome = kind === "unknown" ? "may not have been committed" : "failed";
+    super(`the transaction ${outcome}: ${cause instanceof Error ? cause.message : cause}`, {
+      cause,
+    });
+  }
+}
+
+function hasErrorName(error: unknown, names: readonly ErrorName[]): boolean {
+  return error instanceof KafkaError && names.includes(error.errorName);
+}
+
+export class TransactionalProducer {
+  private readonly calls = new SerialQueue();
+  private readonly router: RecordRouter;
+  private readonly produceRequests: ProduceRequests;
+  /** The partitions of the current transaction, by `partitionName`. */
+  private readonly partitions = new Set<string>();
+  /** Whether the coordinator may know of the current transaction. */
+  private isOpen = false;
+  private hasWritten = false;
+  private failure: TransactionError | null = null;
+
+  private constructor(
+    private readonly cluster: ClusterClient,
+    private readonly options: TransactionalProducerOptions,
+    private readonly requests: TransactionRequests,
+    private identity: ProducerIdentity,
+  ) {
+    this.router = new RecordRouter(cluster);
+    const versionMax = requests.versionMax("produce");
+    this.produceRequests = new ProduceRequests(cluster, options.transactionalId, versionMax);
+  }
+
+  /**
+   * Fences all earlier producers with this transactional ID, and waits until their last transaction is
+   * complete. Throws `KafkaError` or `ConnectionError`.
+   */
+  static async create(
+    cluster: ClusterClient,
+    options: TransactionalProducerOptions,
+  ): Promise<TransactionalProducer> {
+    const { transactionalId, transactionTimeoutMs = TRANSACTION_TIMEOUT_MS } = options;
+    const requests = await TransactionRequests.create(cluster, transactionalId);
+    const identity = await requests.initProducerId(transactionTimeoutMs);
+    return new TransactionalProducer(cluster, options, requests, identity);
+  }
+
+  /**
+   * Writes records, and resolves when all are acknowledged. If `onRejected` returns, the transaction continues
+   * without the invalid or oversized record; by default, it fails. Throws `TransactionError`.
+   */
+  send<R extends ProducerRecord>(
+    records: readonly R[],
+    onRejected?: (record: R, error: KafkaError) => void,
+  ): Promise<void> {
+    const reject = (record: R, error: KafkaError) => {
+      if (onRejected === undefined || !hasErrorName(error, RECORD_ERRORS)) throw error;
+      onRejected(record, error);
+    };
+    return this.inTransaction(async () => {
+      const routed = await this.router.route(records, reject);
+      const added = routed.filter((each) =>
+        !this.partitions.has(partitionName(each.topic, each.partition))
+      );
+      for (const { topic, partition } of added) {
+        this.partitions.add(partitionName(topic, partition));
+      }
+      this.isOpen ||= added.length > 0;
+      await this.requests.addPartitions(this.identity, added);
+      // No write may be in flight when the caller aborts, so this waits for all of them.
+      const errors: unknown[] = [];
+      await Promise.all(
+        routed.map((each) => this.write(each, reject, errors).catch((error) => errors.push(error))),
+      );
+      if (errors.length > 0) {
+        throw errors.find((each) => hasErrorName(each, FATAL_ERRORS)) ?? errors[0];
+      }
+    });
+  }
+
+  private async write<R extends ProducerRecord>(
+    { topic, partition, batches }: RoutedRecords<R>,
+    reject: (record: R, error: KafkaError) => void,
+    errors: readonly unknown[],
+  ): Promise<void> {
+    const writer = new BatchWriter({
+      cluster: this.cluster,
+      topic,
+      identity: this.identity,
+      compression: this.options.compressionOf?.(topic),
+      sendTransactional: (batch) => this.produceRequests.send(batch),
+    });
+    const outcome = { written: () => void (this.hasWritten = true), rejected: reject };
+    try {
+      for (const batch of batches) {
+        if (errors.length === 0) await writer.write(partition, batch, outcome);
+      }
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error;
+      const name = partitionName(topic, partition);
+      throw new KafkaError(error.errorName, `failed to write to ${name}: ${error.message}`);
+    }
+  }
+
+  /**
+   * Adds a group's offsets to the transaction. It fails if the member has lost its partitions (KIP-447).
+   * Throws `TransactionError`.
+   */
+  sendOffsets(offsets: readonly OffsetAndMetadata[], group: GroupMetadata): Promise<void> {
+    return this.inTransaction(async () => {
+      if (offsets.length === 0) return;
+      this.isOpen = true;
+      await this.requests.commitOffsets(this.identity, offsets, group);
+      this.hasWritten = true;
+    });
+  }
+
+  private inTransaction(write: () => Promise<void>): Promise<void> {
+    return this.calls.run(async () => {
+      if (this.failure !== null) throw this.failure;
+      try {
+        await write();
+      } catch (error) {
+        throw this.fail(hasErrorName(error, FATAL_ERRORS) ? "fatal" : "abortable", error);
+      }
+    });
+  }
+
+  /** Commits the transaction, if there is one. Throws `TransactionError`. */
+  commit(): Promise<void> {
+    return this.calls.run(async () => {
+      if (this.failure !== null && this.failure.kind !== "unknown") throw this.failure;
+      // If every record was rejected, the coordinator may have no transaction to commit.
+      if (!this.hasWritten) return await this.abortNow();
+      let attempts = this.failure === null ? 0 : 1;
+      try {
+        this.reset(await this.requests.endTransaction(this.identity, true, () => attempts++));
+      } catch (error) {
+        // A rejection is conclusive only if no earlier attempt can have been applied.
+        const isConclusive = attempts === 1 && error instanceof KafkaError &&
+          error.errorName !== "UNKNOWN_SERVER_ERROR" && !isRetriableError(error);
+        if (!isConclusive) throw this.fail("unknown", error);
+        throw this.fail(
+          hasErrorName(error, ["TRANSACTION_ABORTABLE"]) ? "abortable" : "fatal",
+          error,
+        );
+      }
+    });
+  }
+
+  /** Aborts the transaction, if there is one. Throws `TransactionError`, also after an unknown commit outcome. */
+  abort(): Promise<void> {
+    return this.calls.run(async () => {
+      if (this.failure !== null && this.failure.kind !== "abortable") throw this.failure;
+      await this.abortNow();
+    });
+  }
+
+  private async abortNow(): Promise<void> {
+    const { requests, options: { transactionTimeoutMs = TRANSACTION_TIMEOUT_MS } } = this;
+    try {
+      let { identity } = this;
+      if (this.isOpen) identity = await requests.endTransaction(identity, false);
+      // A new epoch resets the sequence numbers, and fences a batch that is still on its way.
+      if (identity.isInvalid) {
+        identity = await requests.initProducerId(transactionTimeoutMs, identity);
+      }
+      this.reset(identity);
+    } catch (error) {
+      throw this.fail(isRetriableError(error) ? "abortable" : "fatal", error);
+    }
+  }
+
+  private reset(identity: ProducerIdentity): void {
+    this.identity = identity;
+    this.partitions.clear();
+    this.isOpen = false;
+    this.hasWritten = false;
+    this.failure = null;
+  }
+
+  private fail(kind: TransactionErrorKind, cause: unknown): TransactionError {
+    return this.failure = new TransactionError(kind, cause);
+  }
+}
