@@ -17,6 +17,8 @@ export interface TaskCounters {
   retries: number;
   /** Committed transactions or offset commits. */
   commits: number;
+  /** The records that a sink has yet to read, or null if that is unknown. */
+  lagRecords: number | null;
   /** Unix time in milliseconds, or null if there was none. */
   lastCommitMs: number | null;
   lastErrorMs: number | null;
@@ -32,6 +34,7 @@ export function newCounters(): TaskCounters {
     deadLetters: 0,
     retries: 0,
     commits: 0,
+    lagRecords: null,
     lastCommitMs: null,
     lastErrorMs: null,
   };

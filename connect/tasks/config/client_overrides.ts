@@ -2,11 +2,13 @@
  * The `producer.override.*`, `consumer.override.*` and `admin.override.*` keys (KIP-458). Only tuning keys are
  * allowed, so a connector cannot choose another cluster, principal, group or transactional ID.
  */
+import { Compression, type CompressionId } from "../../../protocol/records/compression/codecs.ts";
 import {
   checkConfig,
   type ConfigDef,
   type ConfigProblem,
   key,
+  type Parsed,
   type RawConfig,
 } from "../../config/config_def.ts";
 
@@ -16,9 +18,10 @@ export const PRODUCER_OVERRIDES = {
     doc: "The compression codec for the records and dead letters that a task writes.",
   }),
   "producer.override.max.request.size": key.int({
-    default: null,
+    default: "33554432",
     min: 1,
-    doc: "The maximum size of a source record, in bytes (default: the topic's limit).",
+    doc:
+      "The maximum size of a source record, in bytes. The topic's `max.message.bytes` applies too.",
   }),
   "producer.override.delivery.timeout.ms": key.int({
     default: "120000",
@@ -31,6 +34,11 @@ export const PRODUCER_OVERRIDES = {
     doc: "The time after which the broker aborts a source task's transaction, in milliseconds.",
   }),
 } satisfies ConfigDef;
+
+export function compressionOf(overrides: Parsed<typeof PRODUCER_OVERRIDES>): CompressionId {
+  const name = overrides["producer.override.compression.type"];
+  return Compression[name.toUpperCase() as Uppercase<typeof name>];
+}
 
 export const CONSUMER_OVERRIDES = {
   "consumer.override.auto.offset.reset": key.oneOf(["earliest", "latest", "none"], {

@@ -10,8 +10,9 @@ import {
   parseConfig,
   type RawConfig,
 } from "../../config/config_def.ts";
+import { JavaPattern } from "../../config/java_pattern.ts";
 import { checkOverrides } from "./client_overrides.ts";
-import { topicCreationKeys, topicPattern } from "./topic_creation.ts";
+import { topicCreationKeys } from "./topic_creation.ts";
 
 const JSON_CONVERTER = "org.apache.kafka.connect.json.JsonConverter";
 
@@ -175,7 +176,7 @@ export const SINK_CONFIG = {
     importance: "HIGH",
     default: "",
     doc: "A regular expression that matches the whole names of the topics to consume.",
-  }, (text) => text === "" ? null : topicPattern(text)),
+  }, (text) => text === "" ? null : new JavaPattern(text)),
   "errors.deadletterqueue.topic.name": customKey("STRING", {
     ...ERRORS,
     default: "",

@@ -1,5 +1,5 @@
 /** The `topic.creation.*` keys, which specify how a source connector creates its topics (KIP-158). */
-import { compilePattern, PatternError } from "../../../lib/text/re2.ts";
+import type { TopicSettings } from "../../../client/admin/create_topic.ts";
 import {
   type ConfigDef,
   type ConfigKey,
@@ -11,35 +11,18 @@ import {
   type RawConfig,
   withoutPrefix,
 } from "../../config/config_def.ts";
+import { JavaPattern } from "../../config/java_pattern.ts";
 
 const PREFIX = "topic.creation.";
 const DEFAULT_GROUP = "default";
 
-export interface TopicPattern {
-  /** Whether the pattern matches the whole name. */
-  matches(topic: string): boolean;
-}
-
-/** For `partitions` and `replicationFactor`, -1 means the broker's default. */
-export interface TopicSettings {
-  readonly partitions: number;
-  readonly replicationFactor: number;
-  readonly configs: RawConfig;
-}
-
-/** Throws `InvalidValue`. */
-export function topicPattern(source: string): TopicPattern {
-  try {
-    return compilePattern(source);
-  } catch (error) {
-    if (!(error instanceof PatternError)) throw error;
-    throw new InvalidValue(`Invalid regex: ${error.message}`);
-  }
-}
-
 function patternsKey(options: KeyOptions) {
   const list = key.list({ doc: options.doc });
-  return customKey("LIST", options, (text) => list.parse(text).map(topicPattern));
+  return customKey(
+    "LIST",
+    options,
+    (text) => list.parse(text).map((each) => new JavaPattern(each)),
+  );
 }
 
 function countKey(type: "int" | "short", options: KeyOptions, noun: string): ConfigKey<number> {

@@ -1,0 +1,173 @@
+/** Converts records to and from bytes with a connector's key, value and header converters. */
+import type { ProducerRecord } from "../../client/producer/transactional_producer.ts";
+import type { Record as KafkaRecord } from "../../protocol/records/read.ts";
+import { ConfigError } from "../data/errors.ts";
+import type { ConnectRecord, Header, SchemaAndValue, SinkRecord } from "../data/record.ts";
+import type { Awaitable, Converter } from "../plugins/plugin.ts";
+import { DEFAULT_CONVERTERS } from "./config/connector_config.ts";
+import { BadRecord, type ErrorPolicy, type Slot, type Stage } from "./error_policy.ts";
+import { loadPlugin } from "./load_plugin.ts";
+import type { TaskOptions } from "./task.ts";
+
+const STAGE_NAMES = {
+  key: "KEY_CONVERTER",
+  value: "VALUE_CONVERTER",
+  header: "HEADER_CONVERTER",
+} as const;
+
+const NO_HEADERS: readonly never[] = [];
+const encoder = new TextEncoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+type Mutable<T> = { -readonly [K in keyof T]: T[K] };
+
+interface ConverterStage {
+  readonly stage: Stage;
+  readonly converter: Converter;
+}
+
+async function loadConverter(
+  options: TaskOptions,
+  part: keyof typeof STAGE_NAMES,
+): Promise<ConverterStage> {
+  const label = `${part}.converter`;
+  const defaultClass = DEFAULT_CONVERTERS[part];
+  const reference = {
+    type: "converter",
+    classKey: label,
+    prefix: `${label}.`,
+    defaultClass,
+  } as const;
+  const { className, instance } = await loadPlugin(options, reference, (plugin, config) => {
+    const isSuitable = plugin.roles.includes(part === "header" ? "header_converter" : "converter");
+    return isSuitable ? plugin.create(config, part, options.context) : null;
+  });
+  if (instance === null) {
+    const message =
+      `Invalid value ${className} for configuration ${label}: it cannot convert ${part}s`;
+    throw new ConfigError(label, message);
+  }
+  return { stage: { name: STAGE_NAMES[part], className, label }, converter: instance };
+}
+
+/** Calls `store(target, value)` as soon as the value is available, and returns the target. */
+function into<T, V>(
+  target: T,
+  value: Awaitable<V>,
+  store: (target: T, value: V) => void,
+): Awaitable<T> {
+  if (value instanceof Promise) return value.then((resolved) => into(target, resolved, store));
+  store(target, value);
+  return target;
+}
+
+function all<T>(values: Awaitable<T>[]): Awaitable<T[]> {
+  return values.some((each) => each instanceof Promise) ? Promise.all(values) : values as T[];
+}
+
+type Encoded = Mutable<ProducerRecord>;
+type Decoded = Mutable<SinkRecord>;
+
+const storeKeyBytes = (record: Encoded, bytes: Uint8Array | null) => record.key = bytes;
+const storeValueBytes = (record: Encoded, bytes: Uint8Array | null) => record.value = bytes;
+
+function storeKey(record: Decoded, { schema, value }: SchemaAndValue): void {
+  record.keySchema = schema;
+  record.key = value;
+}
+
+function storeValue(record: Decoded, { schema, value }: SchemaAndValue): void {
+  record.valueSchema = schema;
+  record.value = value;
+}
+
+export class RecordConverters {
+  private constructor(
+    private readonly errors: ErrorPolicy,
+    private readonly key: ConverterStage,
+    private readonly value: ConverterStage,
+    private readonly header: ConverterStage,
+  ) {}
+
+  /** Throws `ConfigError`. */
+  static async load(options: TaskOptions, errors: ErrorPolicy): Promise<RecordConverters> {
+    const load = (part: keyof typeof STAGE_NAMES) => loadConverter(options, part);
+    return new RecordConverters(
+      errors,
+      await load("key"),
+      await load("value"),
+      await load("header"),
+    );
+  }
+
+  /** A record without a timestamp gets `nowMs`. The stages run in Java's order. Throws like `ErrorPolicy.apply`. */
+  async encode(
+    slots: readonly Slot<ConnectRecord>[],
+    nowMs: number,
+  ): Promise<Slot<ProducerRecord>[]> {
+    const { errors, key, value, header } = this;
+    const records = slots as readonly ConnectRecord[];
+    const encoded = slots.map((slot): Slot<Encoded> => {
+      if (slot === null || slot instanceof BadRecord) return slot;
+      const { topic, partition } = slot;
+      const timestamp = slot.timestamp === null || slot.timestamp === -1 ? nowMs : slot.timestamp;
+      return { topic, partition, timestamp, key: null, value: null, headers: NO_HEADERS };
+    });
+    await errors.apply(header.stage, encoded, (target, i) => {
+      const { topic, headers } = records[i];
+      if (headers.length === 0) return target;
+      const values = all(
+        headers.map((each) => header.converter.encode(topic, each.schema, each.value)),
+      );
+      return into(target, values, (_, bytes) => {
+        target.headers = headers.map((each, j) => [encoder.encode(each.key), bytes[j]]);
+      });
+    });
+    await errors.apply(key.stage, encoded, (target, i) => {
+      const { topic, keySchema, key: data } = records[i];
+      return into(target, key.converter.encode(topic, keySchema, data), storeKeyBytes);
+    });
+    await errors.apply(value.stage, encoded, (target, i) => {
+      const { topic, valueSchema, value: data } = records[i];
+      return into(target, value.converter.encode(topic, valueSchema, data), storeValueBytes);
+    });
+    return encoded;
+  }
+
+  /** Throws like `ErrorPolicy.apply`. */
+  async decode(
+    topic: string,
+    partition: number,
+    records: readonly KafkaRecord[],
+  ): Promise<Slot<ConnectRecord>[]> {
+    const { errors, key, value, header } = this;
+    const decoded = records.map(({ offset, timestamp }): Slot<Decoded> => ({
+      topic,
+      partition,
+      keySchema: null,
+      key: null,
+      valueSchema: null,
+      value: null,
+      timestamp: timestamp < 0 ? null : timestamp,
+      headers: NO_HEADERS,
+      origin: { topic, partition, offset },
+    }));
+    await errors.apply(key.stage, decoded, (target, i) => {
+      return into(target, key.converter.decode(topic, records[i].key), storeKey);
+    });
+    await errors.apply(value.stage, decoded, (target, i) => {
+      return into(target, value.converter.decode(topic, records[i].value), storeValue);
+    });
+    await errors.apply(header.stage, decoded, (target, i) => {
+      const { headers } = records[i];
+      if (headers.length === 0) return target;
+      const values = all(headers.map(([, bytes]) => header.converter.decode(topic, bytes)));
+      return into(target, values, (_, parsed) => {
+        target.headers = parsed.map(({ schema, value }, j): Header => (
+          { key: decoder.decode(headers[j][0]), schema, value }
+        ));
+      });
+    });
+    return decoded;
+  }
+}

@@ -1,0 +1,145 @@
+/** Converts and transforms fetched records, passes them to a sink, and handles the bad ones. */
+import { partitionName } from "../../client/admin/group_offsets.ts";
+import type { Record as KafkaRecord } from "../../protocol/records/read.ts";
+import type { ConnectRecord, RecordOrigin, SinkRecord } from "../data/record.ts";
+import type { SinkPartition, SinkTask } from "../plugins/plugin.ts";
+import type { DeadLetterWriter } from "./dead_letter_writer.ts";
+import {
+  BadRecord,
+  type ErrorPolicy,
+  isRecordError,
+  type Slot,
+  type Stage,
+} from "./error_policy.ts";
+import type { RecordConverters } from "./record_converters.ts";
+import type { TaskControl } from "./task_control.ts";
+import type { TransformChain } from "./transform_chain.ts";
+
+const PUT_STAGE: Stage = {
+  name: "TASK_PUT",
+  className: "org.apache.kafka.connect.sink.SinkTask",
+  label: "the sink",
+};
+
+/** Consecutive records of one partition. */
+export interface RecordRun extends SinkPartition {
+  readonly records: readonly KafkaRecord[];
+}
+
+export interface DeliveryResult {
+  /** For each partition that advanced, the offset of the next record to deliver. */
+  readonly positions: readonly RecordOrigin[];
+  /** Set if a bad record is not tolerated. The positions do not pass it, and the sink can still be flushed. */
+  readonly failure: Error | null;
+}
+
+export interface SinkDeliveryOptions {
+  readonly control: TaskControl;
+  readonly errors: ErrorPolicy;
+  readonly converters: RecordConverters;
+  readonly transforms: TransformChain;
+  readonly deadLetters: DeadLetterWriter | null;
+}
+
+export class SinkDelivery {
+  /** The records of the current `put`. */
+  private runs: readonly RecordRun[] = [];
+  /** Resolves when every queued dead letter is written or has failed. */
+  private writes = Promise.resolve();
+  private writeError: unknown = null;
+  private rejection: Error | null = null;
+
+  constructor(private readonly options: SinkDeliveryOptions) {}
+
+  /** Calls `put` at most once. If this throws, the state of the sink is unknown. */
+  async deliver(task: SinkTask, runs: readonly RecordRun[]): Promise<DeliveryResult> {
+    const { counters } = this.options.control;
+    const records: SinkRecord[] = [];
+    const positions: RecordOrigin[] = [];
+    let failure: Error | null = null;
+    for (const run of runs) {
+      const { topic, partition } = run;
+      const prepared = await this.prepare(run, records);
+      positions.push({ topic, partition, offset: prepared.nextOffset });
+      failure = prepared.failure;
+      if (failure !== null) break;
+    }
+    // The sink may commit a position during `put`, which must not pass an unwritten dead letter.
+    await this.flushDeadLetters();
+    this.runs = runs;
+    try {
+      if (records.length > 0) await task.put(records);
+    } catch (error) {
+      if (this.rejection === null) throw error;
+    } finally {
+      this.runs = [];
+    }
+    await this.flushDeadLetters();
+    if (this.rejection !== null) return { positions: [], failure: this.rejection };
+    counters.recordsWritten += records.length;
+    return { positions, failure };
+  }
+
+  /** Appends the good records to `output`, up to the first bad one that is not tolerated. */
+  private async prepare(run: RecordRun, output: SinkRecord[]) {
+    const { control, converters, transforms } = this.options;
+    const { topic, partition, records } = run;
+    control.useTopic(topic);
+    const slots: Slot<ConnectRecord>[] = await converters.decode(topic, partition, records);
+    await transforms.apply(slots);
+    for (let i = 0; i < slots.length; i++) {
+      const slot = slots[i];
+      const { offset } = records[i];
+      control.counters.recordsRead++;
+      if (slot === null) control.counters.recordsFiltered++;
+      else if (slot instanceof BadRecord) {
+        const failure = this.report(run, records[i], slot);
+        if (failure !== null) return { nextOffset: offset, failure };
+      } else if (slot.origin?.offset === offset) output.push(slot as SinkRecord);
+      else output.push({ ...slot, origin: { topic, partition, offset } });
+    }
+    return { nextOffset: records[records.length - 1].offset + 1, failure: null };
+  }
+
+  /** Implements `SinkTaskContext.reject`. */
+  async reject({ origin }: SinkRecord, error: Error): Promise<void> {
+    if (!isRecordError(error)) throw error;
+    const { topic, partition, offset } = origin;
+    const run = this.runs.find((each) => each.topic === topic && each.partition === partition);
+    const record = run?.records.find((each) => each.offset === offset);
+    if (run === undefined || record === undefined) {
+      const name = partitionName(topic, partition);
+      throw new Error(`cannot reject offset ${offset} of ${name}: it is not in the current put`, {
+        cause: error,
+      });
+    }
+    this.rejection ??= this.report(run, record, new BadRecord(PUT_STAGE, error));
+    const { rejection } = this;
+    await this.flushDeadLetters();
+    if (rejection !== null) throw error;
+  }
+
+  /** As in Java, a record goes to the dead-letter topic even if it also fails the task. */
+  private report(run: RecordRun, record: KafkaRecord, bad: BadRecord): Error | null {
+    const { errors, deadLetters } = this.options;
+    if (deadLetters !== null) {
+      const write = deadLetters.write(run, record, bad).catch((error) =>
+        void (this.writeError ??= error)
+      );
+      this.writes = this.writes.then(() => write);
+    }
+    const { topic, partition } = run;
+    return errors.report(bad, {
+      topic,
+      partition,
+      offset: record.offset,
+      timestamp: record.timestamp,
+    });
+  }
+
+  /** Waits for all queued dead letters. Once one has failed, this always throws, so nothing is committed past it. */
+  async flushDeadLetters(): Promise<void> {
+    await this.writes;
+    if (this.writeError !== null) throw this.writeError;
+  }
+}

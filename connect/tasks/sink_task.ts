@@ -1,0 +1,262 @@
+/**
+ * Runs one task of a sink connector as a member of the connector's consumer group. Delivery is at least once: an
+ * offset is committed only after its record is durable in the sink or in the dead-letter topic.
+ */
+import { partitionName } from "../../client/admin/group_offsets.ts";
+import { type Assigned, Consumer } from "../../client/consumer/consumer.ts";
+import type { FetchedPartition } from "../../client/consumer/fetcher.ts";
+import { decodeRecords } from "../../client/consumer/reader.ts";
+import { CONNECT_TOPICS } from "../../config/internal_topics.ts";
+import { SerialQueue } from "../../lib/async/serial_queue.ts";
+import { codeOf, ErrorCode } from "../../protocol/errors.ts";
+import { parseConfig, type Parsed } from "../config/config_def.ts";
+import { RetriableError } from "../data/errors.ts";
+import type { SinkConnector, SinkPartition, SinkPosition, SinkTask } from "../plugins/plugin.ts";
+import { CONSUMER_OVERRIDES } from "./config/client_overrides.ts";
+import { SINK_CONFIG } from "./config/connector_config.ts";
+import { DeadLetterWriter } from "./dead_letter_writer.ts";
+import { ErrorPolicy } from "./error_policy.ts";
+import { isFencingError, messageOf } from "./failure.ts";
+import { RecordConverters } from "./record_converters.ts";
+import { type RecordRun, SinkDelivery } from "./sink_delivery.ts";
+import { SinkOffsets } from "./sink_offsets.ts";
+import { type RunningTask, sinkGroupId, type TaskOptions } from "./task.ts";
+import { TaskControl } from "./task_control.ts";
+import { TransformChain } from "./transform_chain.ts";
+
+const COMMIT_INTERVAL_MS = 1_000;
+
+/** A pause takes effect within this time if no records arrive. */
+const POLL_MS_MAX = 200;
+
+/** New assignments arrive with heartbeats. */
+const HEARTBEAT_MS_MAX = 1_000;
+
+/** Kafka's `default.api.timeout.ms`. */
+const RETRY_TIMEOUT_MS = 60_000;
+
+const RESET_POSITIONS = { earliest: "beginning", latest: "end", none: null } as const;
+
+export function startSinkTask(connector: SinkConnector, options: TaskOptions): RunningTask {
+  return new TaskControl("sink", options, async (control) => {
+    const errors = new ErrorPolicy(control);
+    const transforms = new TransformChain(errors);
+    try {
+      const converters = await RecordConverters.load(options, errors);
+      await transforms.load(options);
+      await control.untilResumed();
+      const deadLetters = await control.unlessStopped(DeadLetterWriter.open(control));
+      const delivery = new SinkDelivery({ control, errors, converters, transforms, deadLetters });
+      await new SinkRunner(control, delivery).run(connector, errors.toleratesErrors);
+    } catch (error) {
+      control.fail(error);
+    }
+    await transforms.close();
+  });
+}
+
+/** Splits runs into groups of at most `recordsMax` records. */
+function* chunksOf(runs: readonly RecordRun[], recordsMax: number): Generator<RecordRun[]> {
+  let chunk: RecordRun[] = [];
+  let count = 0;
+  for (const run of runs) {
+    for (let at = 0; at < run.records.length;) {
+      const records = run.records.slice(at, at + recordsMax - count);
+      chunk.push({ ...run, records });
+      at += records.length;
+      count += records.length;
+      if (count < recordsMax) continue;
+      yield chunk;
+      [chunk, count] = [[], 0];
+    }
+  }
+  if (count > 0) yield chunk;
+}
+
+class SinkRunner {
+  private readonly overrides: Parsed<typeof CONSUMER_OVERRIDES>;
+  private readonly consumer: Consumer;
+  private readonly offsets = new SinkOffsets();
+  /** Rebalances arrive with heartbeats, so this keeps them from overlapping with other calls to the sink. */
+  private readonly calls = new SerialQueue();
+  /** Null unless the sink is open and has not failed. */
+  private task: SinkTask | null = null;
+  private commitDueMs = 0;
+
+  constructor(private readonly control: TaskControl, private readonly delivery: SinkDelivery) {
+    const overrides = this.overrides = parseConfig(CONSUMER_OVERRIDES, control.options.config);
+    const isCommitted = overrides["consumer.override.isolation.level"] === "read_committed";
+    this.consumer = new Consumer({
+      cluster: control.createClient("connector-consumer", RETRY_TIMEOUT_MS),
+      fetchCluster: control.createClient("connector-consumer", RETRY_TIMEOUT_MS),
+      groupId: sinkGroupId(control.options.connectorName),
+      instanceId: `task-${control.options.taskId}`,
+      heartbeatMsMax: HEARTBEAT_MS_MAX,
+      clock: control.clock,
+      isolation: isCommitted ? "committed" : "uncommitted",
+      requireStable: true,
+      patternRefreshMs: overrides["consumer.override.metadata.max.age.ms"],
+      initial: () => RESET_POSITIONS[overrides["consumer.override.auto.offset.reset"]],
+      onOutOfRange: ({ topic, partition, offset }) =>
+        control.log("warn", "sink offset is out of range, resetting it", {
+          topic,
+          partition,
+          offset,
+        }),
+      onAssigned: (added) => this.call((task) => this.assign(task, added)),
+      onRevoked: (retained, isLost) => this.call((task) => this.revoke(task, retained, isLost)),
+    });
+  }
+
+  async run(connector: SinkConnector, toleratesErrors: boolean): Promise<void> {
+    const { control, consumer } = this;
+    const fail = (error: unknown) => control.fail(error);
+    const task = this.task = await connector.open(control.options.config, {
+      ...control.context,
+      toleratesErrors,
+      reject: (record, error) => this.delivery.reject(record, error),
+      commit: (position) => this.commitNow(position),
+    });
+    await this.consume().catch(fail);
+    await this.call((task) => this.revoke(task, new Map(), false));
+    this.task = null;
+    control.interrupt();
+    await task.close().catch(fail);
+    await consumer[Symbol.asyncDispose]();
+  }
+
+  /** Runs an operation on the sink, unless it has failed. An error fails the task, and no more is committed. */
+  private call(operation: (task: SinkTask) => Promise<void>): Promise<void> {
+    return this.calls.run(async () => {
+      try {
+        if (this.task !== null) await operation(this.task);
+      } catch (error) {
+        this.task = null;
+        this.control.fail(error);
+      }
+    });
+  }
+
+  private async consume(): Promise<void> {
+    const { control, consumer, control: { clock } } = this;
+    const { topics, "topics.regex": pattern } = parseConfig(SINK_CONFIG, control.options.config);
+    const matches = (topic: string) => !CONNECT_TOPICS.includes(topic) && pattern!.matches(topic);
+    if (pattern === null) consumer.subscribe(topics);
+    else consumer.subscribePattern({ matches });
+    // An interrupted join would leave a member behind that blocks offset changes until its session expires.
+    await consumer.join();
+    this.commitDueMs = clock.monotonic() + COMMIT_INTERVAL_MS;
+    let wasPaused = false;
+    while (!control.isStopping) {
+      const { isPaused } = control;
+      const waitMs = this.commitDueMs - clock.monotonic();
+      if (waitMs <= 0 || (isPaused && !wasPaused)) {
+        await this.call((task) => this.commit(task));
+        wasPaused = isPaused;
+        continue;
+      }
+      wasPaused = isPaused;
+      control.reportState();
+      if (isPaused) {
+        control.counters.lagRecords = null;
+        await control.changed(waitMs);
+      } else {
+        const fetched = await control.unlessStopped(
+          consumer.pollBatches(Math.min(waitMs, POLL_MS_MAX)),
+        );
+        if (fetched.length > 0) await this.call((task) => this.process(task, fetched));
+      }
+    }
+  }
+
+  private async process(task: SinkTask, fetched: readonly FetchedPartition[]): Promise<void> {
+    const { control, consumer, offsets, overrides } = this;
+    // The positions have not advanced, so these records are fetched again after a resume.
+    if (control.isPaused) return;
+    const runs: (RecordRun & { nextOffset: number; response: FetchedPartition })[] = [];
+    for (const response of fetched) {
+      const { topic, partition, batches, offset } = response;
+      const { records, nextOffset } = await decodeRecords(batches, offset).catch((error) => {
+        throw new Error(`failed to read ${partitionName(topic, partition)}: ${messageOf(error)}`, {
+          cause: error,
+        });
+      });
+      if (!offsets.has(response) || !consumer.advance(response, nextOffset)) continue;
+      offsets.checkTopicId(response);
+      runs.push({ topic, partition, records, nextOffset, response });
+      this.updateLag(response, offset);
+    }
+    control.counters.lagRecords = offsets.lag;
+    for (const chunk of chunksOf(runs, overrides["consumer.override.max.poll.records"])) {
+      if (control.isStopping) return;
+      const { positions, failure } = await this.delivery.deliver(task, chunk);
+      for (const position of positions) offsets.setProcessed(position, position.offset);
+      if (failure !== null) return control.fail(failure);
+      if (control.clock.monotonic() >= this.commitDueMs) await this.commit(task);
+    }
+    // Without a commit, a restart would look up the end again and skip what arrived meanwhile.
+    const startsAtEnd = overrides["consumer.override.auto.offset.reset"] === "latest";
+    for (const { response, nextOffset } of runs) {
+      // This passes transaction markers and aborted records, so that the group's lag reaches zero.
+      if (nextOffset > response.offset || startsAtEnd) offsets.setProcessed(response, nextOffset);
+      this.updateLag(response, nextOffset);
+    }
+    control.counters.lagRecords = offsets.lag;
+  }
+
+  private updateLag(response: FetchedPartition, position: number): void {
+    const { lastStableOffset, highWatermark } = response.batches;
+    const isCommitted = this.overrides["consumer.override.isolation.level"] === "read_committed";
+    this.offsets.setLag(response, (isCommitted ? lastStableOffset : highWatermark) - position);
+  }
+
+  private async assign(task: SinkTask, added: readonly SinkPartition[]): Promise<void> {
+    if (this.control.isStopping) return;
+    const committed = await this.consumer.committed();
+    const positions = added.map((partition) => this.offsets.add(partition, committed));
+    this.control.counters.lagRecords = null;
+    await task.assigned?.(positions);
+  }
+
+  private async revoke(task: SinkTask, retained: Assigned, isLost: boolean): Promise<void> {
+    const revoked = this.offsets.partitions
+      .filter(({ topic, partition }) => !retained.get(topic)?.includes(partition));
+    if (revoked.length === 0) return;
+    if (!isLost) await this.commit(task);
+    for (const partition of revoked) this.offsets.remove(partition);
+    this.control.counters.lagRecords = this.offsets.lag;
+    await task.revoked?.(revoked);
+  }
+
+  private async commit(task: SinkTask): Promise<void> {
+    const notDurable = await task.flush?.() ?? [];
+    try {
+      await this.commitPositions(this.offsets.toCommit(notDurable));
+    } catch (error) {
+      // The next heartbeat revokes the partitions of a fenced member and of a deleted topic.
+      if (!isFencingError(error) && codeOf(error) !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+        throw error;
+      }
+      this.control.log("warn", "failed to commit sink offsets", { error: messageOf(error) });
+    }
+    this.commitDueMs = this.control.clock.monotonic() + COMMIT_INTERVAL_MS;
+  }
+
+  /** Implements `SinkTaskContext.commit`. The sink calls it during another call, so it bypasses the queue. */
+  private async commitNow(position: SinkPosition): Promise<void> {
+    if (this.task === null || !this.offsets.has(position)) {
+      const name = partitionName(position.topic, position.partition);
+      throw new RetriableError(`cannot commit ${name}: the task no longer owns the partition`);
+    }
+    await this.commitPositions([position]);
+  }
+
+  private async commitPositions(positions: readonly SinkPosition[]): Promise<void> {
+    if (positions.length === 0) return;
+    await this.delivery.flushDeadLetters();
+    await this.consumer.commit(positions);
+    for (const position of positions) this.offsets.setCommitted(position);
+    this.control.counters.commits++;
+    this.control.counters.lastCommitMs = this.control.clock.now();
+  }
+}

@@ -1,0 +1,166 @@
+/** Runs one task of a source connector: it reads batches, transforms and converts them, and hands them to the writer. */
+import { estimateRecordSize } from "../../client/producer/producer.ts";
+import {
+  type ProducerRecord,
+  TransactionalProducer,
+} from "../../client/producer/transactional_producer.ts";
+import { afterForcedIoPoll } from "../../lib/async/clock.ts";
+import { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
+import { Compression } from "../../protocol/records/compression/compression.ts";
+import { topicNameProblem } from "../../protocol/topic_name.ts";
+import { parseConfig, type Parsed } from "../config/config_def.ts";
+import { DataError } from "../data/errors.ts";
+import type { ConnectRecord } from "../data/record.ts";
+import type { SourceBatch, SourceConnector } from "../plugins/plugin.ts";
+import { compressionOf, PRODUCER_OVERRIDES } from "./config/client_overrides.ts";
+import { SOURCE_CONFIG } from "./config/connector_config.ts";
+import { BadRecord, ErrorPolicy, type Slot } from "./error_policy.ts";
+import { RecordConverters } from "./record_converters.ts";
+import { SourceTopics } from "./source_topics.ts";
+import { type EncodedBatch, PRODUCE_STAGE, SourceWriter } from "./source_writer.ts";
+import type { RunningTask, SourceTaskOptions } from "./task.ts";
+import { TaskControl } from "./task_control.ts";
+import { TransformChain } from "./transform_chain.ts";
+
+/** Half of the 100 ms within which a record is committed. The first record after an idle period does not wait. */
+const COMMIT_INTERVAL_MS = 50;
+
+/** Kafka's `offset.flush.interval.ms`, the default for `transaction.boundary=interval`. */
+const BOUNDARY_INTERVAL_MS = 60_000;
+
+/** A source that always has data lets the writer and the other tasks run this often. */
+const SLICE_MS_MAX = 10;
+
+export function startSourceTask(
+  connector: SourceConnector,
+  options: SourceTaskOptions,
+): RunningTask {
+  return new TaskControl(
+    "source",
+    options,
+    (control) => new SourceRunner(control, options).run(connector),
+  );
+}
+
+class SourceRunner {
+  private readonly errors: ErrorPolicy;
+  private readonly transforms: TransformChain;
+  private readonly overrides: Parsed<typeof PRODUCER_OVERRIDES>;
+  private lastValidTopic: string | null = null;
+
+  constructor(private readonly control: TaskControl, private readonly options: SourceTaskOptions) {
+    this.errors = new ErrorPolicy(control);
+    this.transforms = new TransformChain(this.errors);
+    this.overrides = parseConfig(PRODUCER_OVERRIDES, options.config);
+  }
+
+  async run(connector: SourceConnector): Promise<void> {
+    const { control, options } = this;
+    const fail = (error: unknown) => control.fail(error);
+    let batches: AsyncIterator<SourceBatch> | null = null;
+    try {
+      const converters = await RecordConverters.load(options, this.errors);
+      await this.transforms.load(options);
+      // In this order, no earlier instance can commit after the offsets are read, and no later one is fenced
+      // without noticing.
+      const writer = await control.unlessStopped(this.createWriter());
+      await control.unlessStopped(options.confirmOwnership());
+      const offset = await control.unlessStopped(options.offsets.read(control.stopSignal));
+      await control.untilResumed();
+      batches = connector.read(options.config, { ...control.context, offset })
+        [Symbol.asyncIterator]();
+      await Promise.all([
+        writer.run().catch(fail),
+        this.read(batches, converters, writer).catch(fail),
+      ]);
+    } catch (error) {
+      fail(error);
+    }
+    control.interrupt();
+    await batches?.return?.().catch(fail);
+    await this.transforms.close();
+  }
+
+  private async createWriter(): Promise<SourceWriter> {
+    const { control, errors, overrides, options: { config, offsets, transactionalId } } = this;
+    const retryTimeoutMs = overrides["producer.override.delivery.timeout.ms"];
+    const cluster = control.createClient("connector-producer", retryTimeoutMs);
+    const compression = compressionOf(overrides);
+    const producer = await TransactionalProducer.create(cluster, {
+      transactionalId,
+      transactionTimeoutMs: overrides["producer.override.transaction.timeout.ms"],
+      // The node inspects the keys of offset records.
+      compressionOf: (topic) => topic === offsets.topic ? Compression.NONE : compression,
+    });
+    const settings = parseConfig(SOURCE_CONFIG, config);
+    const intervalMs = settings["transaction.boundary"] === "interval"
+      ? settings["transaction.boundary.interval.ms"] ?? BOUNDARY_INTERVAL_MS
+      : COMMIT_INTERVAL_MS;
+    const topics = new SourceTopics(cluster, config);
+    return new SourceWriter({ control, errors, producer, topics, offsets, intervalMs });
+  }
+
+  /** A batch that arrives during a pause is held back. One that arrives during a stop is read again later. */
+  private async read(
+    batches: AsyncIterator<SourceBatch>,
+    converters: RecordConverters,
+    writer: SourceWriter,
+  ): Promise<void> {
+    const { control } = this;
+    const pacer = { rest: () => new Promise<void>(afterForcedIoPoll) };
+    const yielder = new EventLoopYielder({ clock: control.clock, pacer }, SLICE_MS_MAX);
+    const mustWait = () => (control.isPaused || writer.isFull) && !control.isStopping;
+    while (!control.isStopping) {
+      const next = await control.unlessStopped(batches.next());
+      if (next.done) return;
+      const batch = await this.encode(next.value, converters);
+      while (mustWait()) await control.changed();
+      if (control.isStopping) return;
+      writer.add(batch);
+      await yielder.yieldIfDue();
+      while (mustWait()) await control.changed();
+    }
+  }
+
+  /** Throws for a bad record that is not tolerated. None of its batch is then written. */
+  private async encode(batch: SourceBatch, converters: RecordConverters): Promise<EncodedBatch> {
+    const { errors, control: { counters, clock } } = this;
+    counters.recordsRead += batch.records.length;
+    const transformed: Slot<ConnectRecord>[] = [...batch.records];
+    await this.transforms.apply(transformed);
+    const encoded = await converters.encode(transformed, clock.now());
+    await errors.apply(PRODUCE_STAGE, encoded, (record) => this.check(record));
+    const records: ProducerRecord[] = [];
+    for (let i = 0; i < encoded.length; i++) {
+      const slot = encoded[i];
+      if (slot === null) counters.recordsFiltered++;
+      else if (!(slot instanceof BadRecord)) records.push(slot);
+      else {
+        const failure = errors.report(slot, batch.records[i]);
+        if (failure !== null) throw failure;
+      }
+    }
+    return { records, offsets: batch.offsets, onCommit: batch.onCommit };
+  }
+
+  /** Throws `DataError` for a record that cannot be sent. */
+  private check(record: ProducerRecord): ProducerRecord {
+    const { topic, timestamp } = record;
+    if (topic !== this.lastValidTopic) {
+      const problem = topic === this.options.offsets.topic
+        ? `${topic} is reserved for source offsets`
+        : topicNameProblem(topic);
+      if (problem !== null) throw new DataError(`invalid topic name: ${problem}`);
+      this.lastValidTopic = topic;
+    }
+    if (!Number.isSafeInteger(timestamp) || timestamp < 0) {
+      throw new DataError(`invalid timestamp ${timestamp}: it must be a non-negative integer`);
+    }
+    const bytes = estimateRecordSize(record);
+    const bytesMax = this.overrides["producer.override.max.request.size"];
+    if (bytes <= bytesMax) return record;
+    throw new DataError(
+      `the record has ${bytes} bytes, which exceeds producer.override.max.request.size (${bytesMax})`,
+    );
+  }
+}

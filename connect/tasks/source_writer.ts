@@ -1,0 +1,160 @@
+/**
+ * Commits a source task's records together with their offsets (KIP-618). While one transaction is in flight, the
+ * batches for the next one accumulate, so the task does not wait for the broker unless its buffer is full.
+ */
+import { estimateRecordSize } from "../../client/producer/producer.ts";
+import {
+  type ProducerRecord,
+  type TransactionalProducer,
+  TransactionError,
+} from "../../client/producer/transactional_producer.ts";
+import type { KafkaError } from "../../protocol/errors.ts";
+import { DataError } from "../data/errors.ts";
+import type { SourceBatch } from "../plugins/plugin.ts";
+import { BadRecord, type ErrorPolicy, type Stage } from "./error_policy.ts";
+import type { SourceTopics } from "./source_topics.ts";
+import type { SourceOffsetStore } from "./task.ts";
+import type { TaskControl } from "./task_control.ts";
+
+/** The task stops reading when this much awaits the next transaction. As much again can be in flight. */
+const BUFFER_BYTES_MAX = 4 * 1024 * 1024;
+
+/** The approximate memory that a buffered record, offset or batch needs besides its bytes. */
+const OBJECT_OVERHEAD_BYTES = 256;
+
+export const PRODUCE_STAGE: Stage = {
+  name: "KAFKA_PRODUCE",
+  className: "org.apache.kafka.clients.producer.KafkaProducer",
+  label: "the producer",
+};
+
+/** A source's batch, after its transforms and converters. */
+export interface EncodedBatch extends Omit<SourceBatch, "records"> {
+  readonly records: readonly ProducerRecord[];
+}
+
+export interface SourceWriterOptions {
+  readonly control: TaskControl;
+  readonly errors: ErrorPolicy;
+  readonly producer: TransactionalProducer;
+  readonly topics: SourceTopics;
+  readonly offsets: SourceOffsetStore;
+  /** The minimum time between the starts of two transactions, unless the buffer is full. */
+  readonly intervalMs: number;
+}
+
+export class SourceWriter {
+  private pending: EncodedBatch[] = [];
+  private pendingBytes = 0;
+  private startedMs = -Infinity;
+
+  constructor(private readonly options: SourceWriterOptions) {}
+
+  get isFull(): boolean {
+    return this.pendingBytes >= BUFFER_BYTES_MAX;
+  }
+
+  add(batch: EncodedBatch): void {
+    this.pending.push(batch);
+    this.pendingBytes += (1 + batch.records.length + batch.offsets.length) * OBJECT_OVERHEAD_BYTES;
+    for (const record of batch.records) this.pendingBytes += estimateRecordSize(record);
+    if (this.pending.length === 1 || this.isFull) this.options.control.notify();
+  }
+
+  /** Commits batches until the task is stopping and none is left. */
+  async run(): Promise<void> {
+    const { control, intervalMs } = this.options;
+    while (this.pending.length > 0 || !control.isStopping) {
+      if (this.pending.length === 0) {
+        control.reportState();
+        await control.changed();
+        continue;
+      }
+      if (!control.isPaused) control.reportState();
+      const delayMs = this.startedMs + intervalMs - control.clock.monotonic();
+      if (delayMs > 0 && !this.isFull && !control.isPaused && !control.isStopping) {
+        await control.changed(delayMs);
+        continue;
+      }
+      const batches = this.pending;
+      this.pending = [];
+      this.pendingBytes = 0;
+      this.startedMs = control.clock.monotonic();
+      control.notify();
+      await this.commit(batches);
+    }
+  }
+
+  /** If the broker rejects a record that is not tolerated, this commits the batches before it and throws. */
+  private async commit(batches: readonly EncodedBatch[]): Promise<void> {
+    const { control, errors, producer, topics, offsets } = this.options;
+    const records = batches.flatMap((batch) => batch.records);
+    const names = new Set<string>();
+    for (const { topic } of records) names.add(topic);
+    for (const topic of names) await topics.ensure(topic);
+    const rejected = new Map<ProducerRecord, KafkaError>();
+    try {
+      await producer.send([...records, ...this.offsetRecords(batches)], (record, error) => {
+        if (record.topic === offsets.topic) throw error;
+        rejected.set(record, error);
+      });
+      if (rejected.size === 0 || errors.toleratesErrors) await producer.commit();
+      else await producer.abort();
+    } catch (error) {
+      control.fail(error);
+      // Otherwise read_committed consumers would wait until the transaction times out.
+      if (error instanceof TransactionError && error.kind === "abortable") await producer.abort();
+      throw error;
+    }
+    if (rejected.size > 0) await this.reportRejected(batches, rejected);
+    for (const topic of names) control.useTopic(topic);
+    const { counters } = control;
+    counters.recordsWritten += records.length - rejected.size;
+    if (records.length > 0 || batches.some((batch) => batch.offsets.length > 0)) {
+      counters.commits++;
+      counters.lastCommitMs = control.clock.now();
+    }
+    for (const batch of batches) batch.onCommit?.();
+  }
+
+  private async reportRejected(
+    batches: readonly EncodedBatch[],
+    rejected: ReadonlyMap<ProducerRecord, KafkaError>,
+  ): Promise<void> {
+    for (const [index, { records }] of batches.entries()) {
+      for (const record of records) {
+        const error = rejected.get(record);
+        if (error === undefined) continue;
+        const failure = this.options.errors.report(
+          new BadRecord(PRODUCE_STAGE, explain(error, record)),
+          record,
+        );
+        if (failure === null) continue;
+        await this.commit(batches.slice(0, index));
+        throw failure;
+      }
+    }
+  }
+
+  /** Only the last offset of each source partition is written. */
+  private offsetRecords(batches: readonly EncodedBatch[]): ProducerRecord[] {
+    const { control, offsets: store } = this.options;
+    const timestamp = control.clock.now();
+    const latest = new Map<string, ProducerRecord>();
+    for (const offset of batches.flatMap((batch) => batch.offsets)) {
+      const encoded = store.encode(offset);
+      latest.set(encoded.key.toBase64(), { ...encoded, topic: store.topic, timestamp });
+    }
+    return [...latest.values()];
+  }
+}
+
+function explain(error: KafkaError, record: ProducerRecord): Error {
+  if (error.errorName !== "MESSAGE_TOO_LARGE") return error;
+  return new DataError(
+    `the record has ${
+      estimateRecordSize(record)
+    } bytes, which exceeds the topic's max.message.bytes`,
+    { cause: error },
+  );
+}
