@@ -23,7 +23,7 @@ import { HttpAudit } from "./audit/http_audit.ts";
 import type { Services } from "../broker/dispatch/services.ts";
 import { type Caller, revocationError } from "../services/host/caller.ts";
 import { CallerGuard, GuardedConnection } from "./host/caller_guard.ts";
-import { describeFilter } from "./host/describe_filter.ts";
+import { describeFilter, permits } from "./host/describe_filter.ts";
 import { FrameConnection } from "./host/frame_connection.ts";
 import { LOCAL_BOOTSTRAP, LOCAL_PORT } from "./host/local_address.ts";
 import type { ReportCollector } from "./host/report_collector.ts";
@@ -110,6 +110,10 @@ export class NodeServiceHost implements ServiceHost {
   get topicsWithConfigs(): string[] {
     return [...this.options.services.image.configs.keys()].map(configResourceOf)
       .filter(({ type }) => type === ConfigResourceType.TOPIC).map(({ name }) => name);
+  }
+
+  permits(...args: Parameters<ServiceHost["permits"]>): boolean {
+    return permits(this.options.services.authorizer, ...args);
   }
 
   describeFilter(caller: Caller, type: "TOPIC" | "GROUP"): (name: string) => boolean {

@@ -13,7 +13,7 @@ import type { Pacer } from "../lib/async/pacer.ts";
 import type { LogFields, LogOutput } from "../lib/logging/log_output.ts";
 import type { KafkaError } from "../protocol/errors.ts";
 import type { SchemaValidator } from "../protocol/records/schema_validator.ts";
-import type { Caller } from "./host/caller.ts";
+import type { AclOperationName, AclResource, Caller } from "./host/caller.ts";
 import type { ConnectHost } from "./host/connect.ts";
 import type { ClusterReports } from "./host/reports.ts";
 import type { SchemaListener, SchemaLookup, SchemaSource } from "./host/schema_lookup.ts";
@@ -59,6 +59,9 @@ export interface ServiceHost {
 
   /** Returns a predicate that is true for the topics or groups that the caller may describe. */
   describeFilter(caller: Caller, type: "TOPIC" | "GROUP"): (name: string) => boolean;
+
+  /** Whether the ACLs allow the caller an operation. It ignores the caller's role and logs no denial. */
+  permits(caller: Caller, operation: AclOperationName, type: AclResource, name: string): boolean;
 
   /**
    * Rejects with SASL_AUTHENTICATION_FAILED if the caller's credential is no longer valid, and with

@@ -40,9 +40,9 @@ export function kindOf({ type }: PluginEntry): PluginKind {
 }
 
 /** The simple name of the class, with and without its suffix. */
-function aliasesOf(entry: PluginEntry): string[] {
-  const simpleName = entry.className.replace(/^.*[.$]/, "");
-  const suffixStart = simpleName.lastIndexOf(SUFFIXES[kindOf(entry)]);
+function aliasesOf(className: string, kind: PluginKind): string[] {
+  const simpleName = className.replace(/^.*[.$]/, "");
+  const suffixStart = simpleName.lastIndexOf(SUFFIXES[kind]);
   return suffixStart > 0 ? [simpleName, simpleName.slice(0, suffixStart)] : [simpleName];
 }
 
@@ -50,7 +50,11 @@ export class Catalog {
   /** Sorted by class name. If two entries have the same class name, the first one applies. */
   readonly entries: readonly PluginEntry[];
 
-  constructor(entries: readonly PluginEntry[] = BUILT_IN_PLUGINS) {
+  /** `unavailable` has the reason for each class that is disabled or installed incorrectly. */
+  constructor(
+    entries: readonly PluginEntry[] = BUILT_IN_PLUGINS,
+    readonly unavailable: ReadonlyMap<string, string> = new Map(),
+  ) {
     const byName = new Map(entries.toReversed().map((entry) => [entry.className, entry]));
     this.entries = [...byName.values()].sort((a, b) => a.className < b.className ? -1 : 1);
   }
@@ -63,7 +67,9 @@ export class Catalog {
   private matches(name: string, kind?: PluginKind): PluginEntry[] {
     const entries = kind === undefined ? this.entries : this.ofKind(kind);
     const exact = entries.filter(({ className }) => className === name);
-    return exact.length > 0 ? exact : entries.filter((entry) => aliasesOf(entry).includes(name));
+    return exact.length > 0
+      ? exact
+      : entries.filter((entry) => aliasesOf(entry.className, kindOf(entry)).includes(name));
   }
 
   /** Returns null if the name is unknown or ambiguous. */
@@ -78,10 +84,21 @@ export class Catalog {
     return matches.length === 1 ? matches[0] as CatalogEntry<K> : null;
   }
 
+  /** Returns why the plugin with this name or alias is unavailable, or null if there is no such plugin. */
+  unavailableReason(kind: PluginKind, name: string): string | null {
+    const found = [...this.unavailable]
+      .find(([className]) => className === name || aliasesOf(className, kind).includes(name));
+    return found?.[1] ?? null;
+  }
+
   /** Like `find`, but throws `PluginNotFoundError`. */
   require<K extends PluginKind>(kind: K, name: string): CatalogEntry<K> {
     const matches = this.matches(name, kind);
     if (matches.length === 1) return matches[0] as CatalogEntry<K>;
+    const reason = matches.length === 0 ? this.unavailableReason(kind, name) : null;
+    if (reason !== null) {
+      throw new PluginNotFoundError(`The ${kind} ${name} is unavailable. ${reason}`);
+    }
     const names = (matches.length > 0 ? matches : this.ofKind(kind))
       .map(({ className }) => className).join(", ");
     throw new PluginNotFoundError(

@@ -1,14 +1,25 @@
 /** Builds the catalog of the plugins that a node's config enables. */
 import { BUILT_IN_PLUGINS, Catalog } from "./catalog.ts";
-import type { JobEnvironment } from "./job_environment.ts";
+import { typescriptPlugins } from "./typescript/entries.ts";
 
 const FILE_CONNECTOR_PACKAGE = "org.apache.kafka.connect.file.";
 
-export function openCatalog(
-  { fileDirectories }: Pick<JobEnvironment, "fileDirectories" | "pluginDirectories">,
+export interface PluginDirectories {
+  /** `takhin.connect.file.dirs`. */
+  readonly fileDirectories: readonly string[];
+  /** `takhin.connect.plugin.dirs`. */
+  readonly pluginDirectories: readonly string[];
+}
+
+export async function openCatalog(
+  { fileDirectories, pluginDirectories }: PluginDirectories,
 ): Promise<Catalog> {
-  const builtIn = BUILT_IN_PLUGINS.filter(({ className }) =>
-    fileDirectories.length > 0 || !className.startsWith(FILE_CONNECTOR_PACKAGE)
-  );
-  return Promise.resolve(new Catalog(builtIn));
+  const { entries, problems } = await typescriptPlugins(pluginDirectories);
+  const unavailable = new Map(problems.map(({ name, message }) => [name, message]));
+  const builtIn = BUILT_IN_PLUGINS.filter(({ className }) => {
+    if (fileDirectories.length > 0 || !className.startsWith(FILE_CONNECTOR_PACKAGE)) return true;
+    unavailable.set(className, "Set takhin.connect.file.dirs to enable the file connectors.");
+    return false;
+  });
+  return new Catalog([...builtIn, ...entries], unavailable);
 }

@@ -1,7 +1,19 @@
+/** Evaluates ACLs for the checks that services make themselves. */
 import { javaAddress } from "../../lib/net/ip_address.ts";
 import { AclOperation, ResourceType } from "../../security/acl.ts";
 import type { Authorizer } from "../../security/authorizer.ts";
-import type { Caller } from "../../services/host/caller.ts";
+import type { AclOperationName, AclResource, Caller } from "../../services/host/caller.ts";
+
+export function permits(
+  authorizer: Authorizer | null,
+  { principal, host }: Caller,
+  operation: AclOperationName,
+  type: AclResource,
+  name: string,
+): boolean {
+  return authorizer?.permissionsOf(principal, javaAddress(host))
+    .permits(AclOperation[operation], ResourceType[type], name) ?? true;
+}
 
 /** Returns a predicate that is true for the topics or groups that the caller may describe. */
 export function describeFilter(

@@ -6,6 +6,10 @@ import type { RevocationCheck } from "../../security/sasl/exchange.ts";
 
 export { type Role, ROLES };
 
+/** The operations and resource types that services authorize themselves. */
+export type AclOperationName = "DESCRIBE" | "DESCRIBE_CONFIGS" | "ALTER" | "ALTER_CONFIGS";
+export type AclResource = "TOPIC" | "GROUP" | "CLUSTER";
+
 export interface Caller {
   readonly principal: Principal;
   readonly role: Role;

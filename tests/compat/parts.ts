@@ -4,6 +4,7 @@ import { alerts } from "./parts/alerts.ts";
 import { apiVersions } from "./parts/api_versions.ts";
 import { compaction } from "./parts/compaction.ts";
 import { connect } from "./parts/connect.ts";
+import { connectRest } from "./parts/connect_rest.ts";
 import { console } from "./parts/console.ts";
 import { consoleApi } from "./parts/console_api.ts";
 import { crash } from "./parts/crash.ts";
@@ -285,6 +286,17 @@ export const PARTS: Readonly<Record<string, Part>> = {
     lane: "parallel",
     seconds: { small: 30, full: 30 },
     protects: ["coordinator/group/"],
+  },
+  connect_rest: {
+    run: connectRest,
+    lane: "parallel",
+    seconds: { small: 0, full: 90 },
+    protects: [
+      "services/connect/",
+      "connect/store/",
+      "connect/validation/",
+      "tests/compat/connect/",
+    ],
   },
   console_api: {
     run: consoleApi,

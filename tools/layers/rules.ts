@@ -30,7 +30,13 @@ const CORE = [
   "coordinator",
 ];
 const SERVICE_BASE = [...BASE, "client", "services/host.ts"];
-const SERVICES = ["services/host.ts", "services/registry", "services/proxy", "services/console"];
+const SERVICES = [
+  "services/host.ts",
+  "services/registry",
+  "services/proxy",
+  "services/connect",
+  "services/console",
+];
 
 /** Lowest first. A file belongs to the layer with the longest matching path. */
 export const LAYERS: readonly Layer[] = [
@@ -59,6 +65,7 @@ export const LAYERS: readonly Layer[] = [
   { path: "services/http", imports: SERVICE_BASE },
   { path: "services/registry", imports: [...SERVICE_BASE, "services/http"] },
   { path: "services/proxy", imports: [...SERVICE_BASE, "services/http", "services/registry"] },
+  { path: "services/connect", imports: [...SERVICE_BASE, "connect", "services/http"] },
   { path: "services/console", imports: [...SERVICE_BASE, "services/http", "services/registry"] },
   // The web app runs in a browser, so it must not bundle any server code.
   {

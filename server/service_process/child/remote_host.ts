@@ -15,7 +15,7 @@ import type {
   ServiceHost,
   TopicImage,
 } from "../../../services/host.ts";
-import { describeFilter } from "../../host/describe_filter.ts";
+import { describeFilter, permits } from "../../host/describe_filter.ts";
 import { LOCAL_BOOTSTRAP } from "../../host/local_address.ts";
 import type { CallerReport, ConnectionIdentity, NodeCalls, NodeSettings } from "../protocol.ts";
 import { ChannelConnection } from "./channel_connection.ts";
@@ -92,6 +92,10 @@ export class RemoteHost implements ServiceHost {
 
   isolatedLeaders(): Promise<IsolatedLeaders> {
     return this.channel.call("isolatedLeaders");
+  }
+
+  permits(...args: Parameters<ServiceHost["permits"]>): boolean {
+    return permits(this.state.authorizer, ...args);
   }
 
   describeFilter(caller: Caller, type: "TOPIC" | "GROUP"): (name: string) => boolean {

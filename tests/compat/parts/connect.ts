@@ -4,48 +4,19 @@
  * all lines in order. Only lines that were in flight when the broker stopped may be duplicated: a
  * worker that loses its coordinator stops its tasks, and they restart from their committed offsets.
  */
-import { formatProperties } from "../../../lib/text/properties.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
+import { INTERNAL_TOPICS, JavaConnect } from "../connect/java_connect.ts";
 import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { freePort, HOST, javaCommand } from "../nodes.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { ProgramError } from "../processes.ts";
 import { type Check, type Report, requireSame, requireTrue } from "../report.ts";
-import { RunningProgram } from "../running_program.ts";
 import { BrokerUnderTest } from "../broker_under_test.ts";
 
 /** Lines per append to the source file. */
 const CHUNK_LINES = 20_000;
 
 const TOPIC = "lines";
-
-/** Connect's internal topics and their expected partition counts. */
-const INTERNAL_TOPICS = { "connect-configs": 1, "connect-offsets": 5, "connect-status": 2 };
-
-/** Timeout for a REST request. */
-const CALL_TIMEOUT_MS = 30_000;
-
-const HEAP_MIB = 256;
-
-const WORKER_SETTINGS = {
-  "group.id": "connect",
-  "config.storage.topic": "connect-configs",
-  "offset.storage.topic": "connect-offsets",
-  "status.storage.topic": "connect-status",
-  "config.storage.replication.factor": "1",
-  "offset.storage.replication.factor": "1",
-  "status.storage.replication.factor": "1",
-  "offset.storage.partitions": String(INTERNAL_TOPICS["connect-offsets"]),
-  "status.storage.partitions": String(INTERNAL_TOPICS["connect-status"]),
-  "key.converter": "org.apache.kafka.connect.json.JsonConverter",
-  "value.converter": "org.apache.kafka.connect.json.JsonConverter",
-  "offset.flush.interval.ms": "500",
-  "plugin.discovery": "service_load",
-  // Otherwise the retry of a request whose response was lost in the broker shutdown duplicates its
-  // lines.
-  "producer.enable.idempotence": "true",
-};
 
 export async function connect(report: Report, tools: KafkaTools): Promise<void> {
   const directory = await emptyDirectory(dataDirectory("connect"));
@@ -60,7 +31,7 @@ export async function connect(report: Report, tools: KafkaTools): Promise<void> 
     ...["--create", "--topic", TOPIC, "--partitions", "1"],
   ]);
   const files = new Files(directory);
-  await using worker = await Worker.create(directory, broker);
+  await using worker = new Worker({ directory, bootstrap: broker.bootstrap });
   const topicIds = new Map<string, string>();
 
   await report.checkInOrder({
@@ -209,69 +180,13 @@ function summarizeSink(sink: readonly string[]): SinkSummary {
   return { lines, repeated: sink.length - lines };
 }
 
-/** A Connect worker and its REST API. */
-class Worker implements AsyncDisposable {
-  private program: RunningProgram | undefined;
-
-  private constructor(private readonly config: string, private readonly url: string) {}
-
-  static async create(directory: string, { bootstrap }: BrokerUnderTest): Promise<Worker> {
-    const config = joinPath(directory, "worker.properties");
-    const url = `http://${HOST}:${freePort()}`;
-    const settings = { "bootstrap.servers": bootstrap, listeners: url, ...WORKER_SETTINGS };
-    await Deno.writeTextFile(config, formatProperties(Object.entries(settings)));
-    return new Worker(config, url);
-  }
-
-  /**
-   * Starts the worker and waits until it has created its topics and joined its group (KIP-1017).
-   */
-  async start(): Promise<void> {
-    this.program = await RunningProgram.start(
-      "Kafka Connect",
-      `${this.config}.log`,
-      [
-        ...javaCommand(HEAP_MIB, "info"),
-        "ConnectWorker",
-        this.config,
-      ],
-      /^the worker has started$/,
-    );
-    await eventually("the worker is healthy", async (observe) => {
-      const { status, text } = await this.call("GET", "health");
-      observe(`${status} ${text}`);
-      return status === 200 ? true : undefined;
-    });
-  }
-
-  async stop(): Promise<void> {
-    await this.program!.stop();
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.program?.kill();
-  }
-
-  /** Sends a REST request and returns the response status and body. */
-  private async call(
-    method: string,
-    path: string,
-    body?: unknown,
-  ): Promise<{ status: number; text: string }> {
-    const response = await fetch(`${this.url}/${path}`, {
-      method,
-      headers: { "Content-Type": "application/json" },
-      body: body === undefined ? undefined : JSON.stringify(body),
-      signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
-    });
-    return { status: response.status, text: await response.text() };
-  }
-
+/** A worker that runs the two file connectors. */
+class Worker extends JavaConnect {
   /** Creates a connector with one task. */
   create(name: string, config: Readonly<Record<string, string>>): Promise<true> {
     return eventually(`${name} is created`, async (observe) => {
       const fullConfig = { "tasks.max": "1", ...config };
-      const { status, text } = await this.call("POST", "connectors", {
+      const { status, text } = await this.call("POST", "/connectors", {
         name,
         config: fullConfig,
       });
@@ -285,7 +200,7 @@ class Worker implements AsyncDisposable {
   /** Waits until both connectors and their tasks are running. */
   waitUntilRunning(): Promise<string> {
     return eventually("the source and sink connectors are running", async (observe) => {
-      const { text } = await this.call("GET", "connectors?expand=status");
+      const { text } = await this.call("GET", "/connectors?expand=status");
       observe(text);
       const states = [...text.matchAll(/"state":"(\w+)"/g)].map(([, state]) => state);
       if (states.includes("FAILED")) throw new ProgramError(`a task failed: ${text}`);
@@ -296,7 +211,7 @@ class Worker implements AsyncDisposable {
   /** Waits until a connector has committed the given offset. */
   async requireOffset(name: string, field: string, value: number): Promise<void> {
     await eventually(`the offset of ${name} is ${value}`, async (observe) => {
-      const { text } = await this.call("GET", `connectors/${name}/offsets`);
+      const { text } = await this.call("GET", `/connectors/${name}/offsets`);
       observe(text);
       return text.includes(`"offset":{"${field}":${value}}`) ? true : undefined;
     });

@@ -1,0 +1,149 @@
+/** Validates the converters, transforms and predicates that a connector's config names. */
+import { customKey, key } from "../config/config_def.ts";
+import { ConfigError } from "../data/errors.ts";
+import type { Catalog, PluginKind, PluginOf } from "../plugins/catalog.ts";
+import type { PluginContext } from "../plugins/plugin.ts";
+import { TRANSFORM_CONFIG } from "../tasks/config/connector_config.ts";
+import type { ConfigCheck } from "./config_check.ts";
+
+const ALIASES_MAX = 256;
+
+export interface Validation {
+  readonly check: ConfigCheck;
+  readonly catalog: Catalog;
+  readonly context: PluginContext;
+}
+
+/** Reports an error that a plugin threw. `classKey` gets it unless it names a key. */
+export function addPluginError(
+  check: ConfigCheck,
+  { classKey, prefix }: { readonly classKey: string; readonly prefix: string },
+  error: unknown,
+): void {
+  if (!(error instanceof Error)) throw error;
+  const name = error instanceof ConfigError ? prefix + error.key : classKey;
+  check.addValueProblems([{ key: name, severity: "error", message: error.message }]);
+}
+
+/** Returns null if the key is not set, or after reporting why its class is unusable. */
+async function loadPlugin<K extends PluginKind>(
+  { check, catalog }: Validation,
+  kind: K,
+  classKey: string,
+): Promise<PluginOf<K> | null> {
+  if (!Object.hasOwn(check.raw, classKey) || check.hasError(classKey)) return null;
+  const name = check.resolved[classKey].trim();
+  const entry = catalog.find(kind, name);
+  if (entry === null) {
+    const shown = check.raw[classKey];
+    const reason = catalog.unavailableReason(kind, name) ??
+      `Class ${shown} ${catalog.findAny(name) ? `is not a ${kind}` : "could not be found"}.`;
+    check.addError(classKey, `Invalid value ${shown} for configuration ${classKey}: ${reason}`);
+    return null;
+  }
+  try {
+    return await entry.load();
+  } catch (error) {
+    addPluginError(check, { classKey, prefix: "" }, error);
+    return null;
+  }
+}
+
+/** Creates the plugin once, because only that checks the combinations of its keys. */
+async function checkCreation(
+  check: ConfigCheck,
+  keys: { readonly classKey: string; readonly prefix: string },
+  create: () => unknown,
+): Promise<void> {
+  try {
+    await create();
+  } catch (error) {
+    addPluginError(check, keys, error);
+  }
+}
+
+export async function checkConverters(validation: Validation): Promise<void> {
+  const { check, context } = validation;
+  for (const part of ["header", "key", "value"] as const) {
+    const classKey = `${part}.converter`;
+    const prefix = `${classKey}.`;
+    const plugin = await loadPlugin(validation, "converter", classKey);
+    if (plugin === null) continue;
+    if (!plugin.roles.includes(part === "header" ? "header_converter" : "converter")) {
+      const shown = check.raw[classKey];
+      const reason = `Class ${shown} cannot convert record ${part}s.`;
+      check.addError(classKey, `Invalid value ${shown} for configuration ${classKey}: ${reason}`);
+    } else if (check.checkKeys(plugin.config, prefix)) {
+      const create = () => plugin.create(check.configOf(prefix), part, context);
+      await checkCreation(check, { classKey, prefix }, create);
+    }
+  }
+}
+
+function aliasesOf(check: ConfigCheck, listKey: "transforms" | "predicates"): string[] {
+  const list = key.list({ doc: "" }).parse((check.raw[listKey] ?? "").trim());
+  const aliases = [...new Set(list)];
+  if (aliases.length <= ALIASES_MAX) return aliases;
+  check.addError(listKey, `A connector may have at most ${ALIASES_MAX} ${listKey}.`);
+  return [];
+}
+
+function classKeys({ catalog }: Validation, kind: "transformation" | "predicate", alias: string) {
+  const choices = catalog.ofKind(kind).map(({ className }) => className);
+  const options = { importance: "HIGH", doc: `The class of the ${kind} "${alias}".` } as const;
+  return {
+    "type": { ...customKey("CLASS", options, String), choices },
+    "plugin.version": key.string({
+      default: null,
+      importance: "LOW",
+      doc: `Ignored, because only one version of the ${kind} is installed.`,
+    }),
+  };
+}
+
+function checkPredicateUse(check: ConfigCheck, prefix: string): void {
+  const { predicate, negate } = check.configOf(prefix);
+  if (predicate === undefined && negate !== undefined) {
+    check.addError(
+      `${prefix}type`,
+      `Config '${prefix}negate' was provided but there is no config '${prefix}predicate' ` +
+        "defining a predicate to be negated.",
+    );
+  }
+  const alias = predicate?.trim() ?? "";
+  if (alias === "" || aliasesOf(check, "predicates").includes(alias)) return;
+  check.addError(
+    `${prefix}predicate`,
+    `Invalid value ${check.raw[`${prefix}predicate`]} for configuration ${prefix}predicate: ` +
+      "The predicate is not defined. Add its alias to predicates.",
+  );
+}
+
+export async function checkTransforms(validation: Validation): Promise<void> {
+  const { check, context } = validation;
+  for (const alias of aliasesOf(check, "transforms")) {
+    const prefix = `transforms.${alias}.`;
+    const classKey = `${prefix}type`;
+    const group = `Transforms: ${alias}`;
+    check.checkKeys(classKeys(validation, "transformation", alias), prefix, group);
+    const plugin = await loadPlugin(validation, "transformation", classKey);
+    if (plugin === null) continue;
+    checkPredicateUse(check, prefix);
+    if (!check.checkKeys({ ...plugin.config, ...TRANSFORM_CONFIG }, prefix, group)) continue;
+    const create = () => plugin.create(check.configOf(prefix), context).close?.();
+    await checkCreation(check, { classKey, prefix }, create);
+  }
+}
+
+export async function checkPredicates(validation: Validation): Promise<void> {
+  const { check } = validation;
+  for (const alias of aliasesOf(check, "predicates")) {
+    const prefix = `predicates.${alias}.`;
+    const classKey = `${prefix}type`;
+    const group = `Predicates: ${alias}`;
+    check.checkKeys(classKeys(validation, "predicate", alias), prefix, group);
+    const plugin = await loadPlugin(validation, "predicate", classKey);
+    if (plugin === null || !check.checkKeys(plugin.config, prefix, group)) continue;
+    await checkCreation(check, { classKey, prefix }, () => plugin.create(check.configOf(prefix)));
+  }
+}

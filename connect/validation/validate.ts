@@ -1,0 +1,84 @@
+/** Validates a connector's whole config. It loads plugins and connects to their systems, so it runs in a worker. */
+import { parseConfig } from "../config/config_def.ts";
+import type { Catalog } from "../plugins/catalog.ts";
+import type { JobEnvironment } from "../plugins/job_environment.ts";
+import type { SinkConnector, SourceConnector } from "../plugins/plugin.ts";
+import {
+  checkConnectorConfig,
+  COMMON_CONFIG,
+  connectorKeys,
+} from "../tasks/config/connector_config.ts";
+import { ConfigCheck } from "./config_check.ts";
+import type { ValidationReport } from "./key_info.ts";
+import {
+  addPluginError,
+  checkConverters,
+  checkPredicates,
+  checkTransforms,
+  type Validation,
+} from "./nested_plugins.ts";
+
+/** A config as a request has it. Entries keep a key such as `__proto__` intact between processes. */
+export type ConfigEntries = readonly (readonly [name: string, value: string | null])[];
+
+export interface ValidationResult {
+  readonly report: ValidationReport;
+  /** Null if the config has errors. */
+  readonly connector: {
+    readonly type: "source" | "sink";
+    readonly pluginVersion: string;
+    readonly taskCount: number;
+  } | null;
+}
+
+async function checkConnector(
+  { check, context }: Validation,
+  plugin: SourceConnector | SinkConnector,
+): Promise<void> {
+  if (!check.checkKeys(plugin.config)) return;
+  try {
+    for (const problem of await plugin.validate?.(check.resolved, context) ?? []) {
+      check.add(problem);
+    }
+  } catch (error) {
+    addPluginError(check, { classKey: "connector.class", prefix: "" }, error);
+  }
+}
+
+/** Throws `PluginNotFoundError` if `connector.class` is unknown. */
+export async function validateConfig(
+  entries: ConfigEntries,
+  catalog: Catalog,
+  environment: JobEnvironment,
+): Promise<ValidationResult> {
+  const raw = Object.fromEntries(
+    entries.flatMap(([name, value]) => value === null ? [] : [[name, value]]),
+  );
+  const entry = catalog.require("connector", raw["connector.class"]?.trim() ?? "");
+  const plugin = await entry.load();
+  const check = new ConfigCheck(raw);
+  for (const [name, value] of entries) {
+    if (value === null) {
+      check.addError(name, "Null value can not be supplied as the configuration value.");
+    }
+  }
+  await check.resolveVariables(environment);
+  // Some defaults are copied from other keys, so the definitions must not see resolved values.
+  check.define(connectorKeys(plugin.type, raw));
+  check.addValueProblems(checkConnectorConfig(plugin.type, check.resolved));
+
+  const validation = { check, catalog, context: environment.context };
+  await checkTransforms(validation);
+  await checkPredicates(validation);
+  await checkConnector(validation, plugin);
+  await checkConverters(validation);
+
+  const report = check.report();
+  if (report.error_count > 0) return { report, connector: null };
+  const { "tasks.max": tasksMax } = parseConfig(
+    { "tasks.max": COMMON_CONFIG["tasks.max"] },
+    check.resolved,
+  );
+  const taskCount = Math.min(tasksMax, plugin.type === "source" && plugin.tasksMax || Infinity);
+  return { report, connector: { type: plugin.type, pluginVersion: entry.version, taskCount } };
+}

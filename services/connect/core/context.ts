@@ -1,0 +1,78 @@
+/** The arguments that every operation takes, and its access to the config topic and to workers. */
+import type { Connectors, StoredConnector } from "../../../connect/store/connector.ts";
+import type { JobOutcome, JobResults, PluginJob } from "../../../connect/validation/plugin_jobs.ts";
+import type { LogFields } from "../../../lib/logging/log_output.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
+import type { Caller, ServiceHost } from "../../host.ts";
+import { type ConnectState, sharedConnectState } from "./connect_state.ts";
+import { badRequest, ConnectError, connectorNotFound } from "./errors.ts";
+
+/** The `request` field of Connect's audit events. */
+export const AUDIT_REQUEST = "Connect";
+
+/** Operations authorize the caller themselves. They throw `ConnectError`, `KafkaError` and `ConnectionError`. */
+export interface ConnectContext {
+  readonly host: ServiceHost;
+  readonly caller: Caller;
+  readonly state: ConnectState;
+}
+
+export function connectContext(host: ServiceHost, caller: Caller): ConnectContext {
+  return { host, caller, state: sharedConnectState(host) };
+}
+
+export async function findConnector(
+  { state }: ConnectContext,
+  name: string,
+  missing: (name: string) => ConnectError = connectorNotFound,
+): Promise<StoredConnector> {
+  const connector = (await state.connectors()).get(name);
+  if (connector === undefined) throw missing(name);
+  return connector;
+}
+
+export async function runJob<J extends PluginJob>(
+  { host, caller }: ConnectContext,
+  job: J,
+): Promise<JobResults[J["kind"]]> {
+  const outcome = await host.connect.runJob(caller, job) as JobOutcome<JobResults[J["kind"]]>;
+  if ("message" in outcome) throw badRequest(outcome.message);
+  return outcome.result;
+}
+
+/** The audit event of a change. It must not contain config values. */
+export type ChangeEvent = LogFields & { readonly operation: string; readonly connector: string };
+
+/** Logs the event unless the write was rejected, because any other failure may have applied it. */
+export async function audited<T>(
+  { host, caller }: ConnectContext,
+  event: ChangeEvent,
+  write: () => Promise<T>,
+): Promise<T> {
+  // Validation takes time, during which the credential may have been revoked.
+  await host.requireAccess(caller);
+  try {
+    const result = await write();
+    host.auditOf(caller).changed(AUDIT_REQUEST, event);
+    return result;
+  } catch (error) {
+    if (error instanceof ConnectError) throw error;
+    const errors = [error instanceof KafkaError ? error.errorName : "UNKNOWN_SERVER_ERROR"];
+    host.auditOf(caller).changed(AUDIT_REQUEST, { ...event, errors });
+    throw error;
+  }
+}
+
+/** Like `ConfigStore.change`, with an audit event. */
+export function changeConnector<T extends StoredConnector | null>(
+  context: ConnectContext,
+  event: ChangeEvent,
+  compute: (current: StoredConnector | undefined, all: Connectors) => T,
+): Promise<T> {
+  const name = event.connector;
+  return audited(
+    context,
+    event,
+    () => context.state.configs.change(name, (all) => compute(all.get(name), all)),
+  );
+}

@@ -1,0 +1,64 @@
+/** `connect_rest`: Takhin's Connect REST API responds to the same requests as Kafka Connect does. */
+import { joinPath } from "../../../lib/fs/files.ts";
+import { JavaConnect } from "../connect/java_connect.ts";
+import { REST_CASES, type RestCase } from "../connect/rest_cases.ts";
+import { RestClient } from "../connect/rest_client.ts";
+import { describeResponse, sendCase } from "../connect/rest_runner.ts";
+import { createSite, freePort, HOST, startTakhin } from "../nodes.ts";
+import { dataDirectory, emptyDirectory } from "../paths.ts";
+import { type Report, requireSame, requireTrue } from "../report.ts";
+
+interface Server {
+  readonly client: RestClient;
+  readonly files: string;
+}
+
+async function createFiles(directory: string): Promise<string> {
+  await emptyDirectory(directory);
+  await Deno.writeTextFile(joinPath(directory, "in.txt"), "a\nb\nc\n");
+  return directory;
+}
+
+async function compare(java: Server, takhin: Server, restCase: RestCase): Promise<void> {
+  const [expected, actual] = await Promise.all(
+    [java, takhin].map(({ client, files }) => sendCase(client, files, restCase)),
+  );
+  const { takhinStatus } = restCase;
+  if (takhinStatus !== undefined) {
+    requireTrue(expected.status === 500, `Kafka Connect returned ${expected.status}`);
+    return requireTrue(actual.status === takhinStatus, `${actual.status} ${actual.text}`);
+  }
+  requireSame(
+    describeResponse(actual, takhin.files, restCase),
+    describeResponse(expected, java.files, restCase),
+    "response",
+  );
+}
+
+export async function connectRest(report: Report): Promise<void> {
+  if (report.isSmall) return report.notRun("the comparison with Kafka Connect");
+  const directory = await emptyDirectory(dataDirectory("connect_rest"));
+  const address = `${HOST}:${freePort()}`;
+  const takhin = {
+    client: new RestClient(`http://${address}`),
+    files: await createFiles(joinPath(directory, "takhin-files")),
+  };
+  await using _node = await startTakhin(
+    await createSite(joinPath(directory, "takhin"), {
+      "takhin.connect.address": address,
+      "takhin.connect.file.dirs": takhin.files,
+    }),
+  );
+  // The Java worker has its own broker, because both would use the same topics and groups.
+  await using broker = await startTakhin(await createSite(joinPath(directory, "broker")));
+  await using worker = new JavaConnect({ directory, bootstrap: broker.bootstrap });
+  await worker.start();
+  const java = { client: worker, files: await createFiles(joinPath(directory, "java-files")) };
+
+  for (const [subject, cases] of Object.entries(REST_CASES)) {
+    for (const [i, restCase] of cases.entries()) {
+      const name = `${subject} ${i + 1}: ${restCase.request}`;
+      await report.check(name, () => compare(java, takhin, restCase));
+    }
+  }
+}
