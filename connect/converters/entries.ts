@@ -29,6 +29,10 @@ export const CONVERTER_ENTRIES: readonly PluginEntry[] = [
     "org.apache.kafka.connect.storage.SimpleHeaderConverter",
     async () => (await import("./text_converters.ts")).simpleHeaderConverter,
   ),
+  entry(
+    "io.confluent.connect.avro.AvroConverter",
+    async () => (await import("./avro/avro_converter.ts")).avroConverter,
+  ),
   ...BINARY_TYPES.map((type) =>
     entry(
       `org.apache.kafka.connect.converters.${type}Converter`,

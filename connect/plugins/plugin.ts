@@ -19,12 +19,14 @@ import type { Value } from "../data/value.ts";
 /** The subjects of a schema registry. Rejects with `RetriableError` if it is unavailable. */
 export interface SchemaRegistry {
   /** Returns the ID of an Avro schema, and registers it if it is new. */
-  register(subject: string, schema: string): Promise<number>;
+  register(subject: string, schema: string, normalize?: boolean): Promise<number>;
   /** Returns the ID of an Avro schema, or null if the subject does not have it. */
-  find(subject: string, schema: string): Promise<number | null>;
+  find(subject: string, schema: string, normalize?: boolean): Promise<number | null>;
   /** Returns null if there is no such schema. */
   byId(id: number): Promise<RegisteredSchema | null>;
   latest(subject: string): Promise<RegisteredSchema | null>;
+  /** Returns the version that a schema has in a subject, or null if that is unknown. */
+  versionOf?(subject: string, id: number): Promise<number | null>;
 }
 
 export interface RegisteredSchema {
@@ -151,6 +153,8 @@ export interface ConverterPlugin extends Configurable {
   readonly type: "converter";
   readonly roles: readonly ("converter" | "header_converter")[];
   create(config: RawConfig, part: "key" | "value" | "header", context: PluginContext): Converter;
+  /** Checks an external system. It is called only if `create` succeeds. */
+  validate?(config: RawConfig, part: "key" | "value" | "header"): Promise<readonly ConfigProblem[]>;
 }
 
 export interface Transformation {

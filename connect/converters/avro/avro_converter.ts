@@ -1,0 +1,31 @@
+/** `io.confluent.connect.avro.AvroConverter`, on the built-in schema registry or on another one. */
+import { parseConfig } from "../../config/config_def.ts";
+import type { ConverterPlugin } from "../../plugins/plugin.ts";
+import { ExternalRegistry } from "../registry/external_registry.ts";
+import { RegistryClient } from "../registry/registry_client.ts";
+import { AVRO_CONFIG } from "./avro_config.ts";
+import { AvroDeserializer } from "./avro_deserializer.ts";
+import { AvroSerializer } from "./avro_serializer.ts";
+
+export const avroConverter: ConverterPlugin = {
+  type: "converter",
+  roles: ["converter"],
+  config: AVRO_CONFIG,
+
+  create(raw, part, context) {
+    const config = parseConfig(AVRO_CONFIG, raw);
+    const external = ExternalRegistry.of(raw, part);
+    const registry = external === null
+      ? context.registry
+      : new RegistryClient((path, body) => external.send(path, body));
+    const role = part === "key" ? "key" : "value";
+    const serializer = new AvroSerializer(config, role, registry);
+    const deserializer = new AvroDeserializer(config, role, registry);
+    return {
+      encode: (topic, schema, value) => serializer.encode(topic, schema, value),
+      decode: (topic, bytes) => deserializer.decode(topic, bytes),
+    };
+  },
+
+  validate: async (raw, part) => await ExternalRegistry.of(raw, part)?.probe() ?? [],
+};

@@ -1,0 +1,114 @@
+/** Reads records in the schema registry's wire format. */
+import { LRUCache } from "lru-cache";
+import { isDecimalSchema, scaleOf } from "../../data/check_value.ts";
+import { Decimal } from "../../data/decimal.ts";
+import { DataError } from "../../data/errors.ts";
+import type { SchemaAndValue } from "../../data/record.ts";
+import type { Schema } from "../../data/schema.ts";
+import type { Value } from "../../data/value.ts";
+import type { Awaitable, SchemaRegistry } from "../../plugins/plugin.ts";
+import { Output } from "../output.ts";
+import { Input, invalidData } from "./avro_binary.ts";
+import { type AvroConfig, subjectOf } from "./avro_config.ts";
+import { compileReader } from "./avro_reader.ts";
+import { ANYTHING_SCHEMA, readAnything } from "./avro_schemaless.ts";
+import { CACHED_SCHEMAS_MAX, HEADER_BYTES, typeOf } from "./avro_serializer.ts";
+import { formatAvroSchema } from "./avro_text.ts";
+import type { AvroType } from "./avro_type.ts";
+import { compileWriter } from "./avro_writer.ts";
+
+interface RecordReader {
+  readonly schema: Schema | null;
+  readonly read: (input: Input) => Value;
+}
+
+const NULL: SchemaAndValue = { schema: null, value: null };
+const output = new Output();
+
+/** Top-level bytes have no length in the wire format. */
+function unprefixedReader(schema: Schema): RecordReader {
+  const read = (input: Input) => {
+    const bytes = input.bytes(input.remaining);
+    return isDecimalSchema(schema) ? Decimal.fromBytes(bytes, scaleOf(schema)) : bytes;
+  };
+  return { schema, read };
+}
+
+export class AvroDeserializer {
+  /** By schema ID and topic, because the topic selects the subject. */
+  private readonly readers = new LRUCache<string, RecordReader>({ max: CACHED_SCHEMAS_MAX });
+
+  constructor(
+    private readonly config: AvroConfig,
+    private readonly part: "key" | "value",
+    private readonly registry: SchemaRegistry,
+  ) {}
+
+  decode(topic: string, bytes: Uint8Array | null): Awaitable<SchemaAndValue> {
+    if (bytes === null) return NULL;
+    if (bytes.length < HEADER_BYTES || bytes[0] !== 0) {
+      throw new DataError(
+        `Unknown magic byte! The ${this.part} does not start with a zero byte and a schema ID. ` +
+          `Set ${this.part}.converter to the converter for the format of topic ${topic}.`,
+      );
+    }
+    const id = bytes[1] << 24 | bytes[2] << 16 | bytes[3] << 8 | bytes[4];
+    const key = `${id} ${topic}`;
+    const reader = this.readers.get(key);
+    if (reader !== undefined) return this.read(reader, bytes);
+    return this.resolve(topic, id).then((reader) => {
+      this.readers.set(key, reader);
+      return this.read(reader, bytes);
+    });
+  }
+
+  private read({ schema, read }: RecordReader, bytes: Uint8Array): SchemaAndValue {
+    const input = new Input(bytes, HEADER_BYTES);
+    const value = read(input);
+    if (input.remaining > 0 && this.config["avro.fail.on.trailing.data"]) {
+      throw invalidData(`${input.remaining} bytes follow the value`);
+    }
+    return { schema, value };
+  }
+
+  private async resolve(topic: string, id: number): Promise<RecordReader> {
+    const { config, registry } = this;
+    const registered = id < 0 ? null : await registry.byId(id);
+    if (registered === null) {
+      throw new DataError(
+        `schema ${id} not found. If the records were written with another registry, set ` +
+          `${this.part}.converter.schema.registry.url.`,
+      );
+    }
+    const type = typeOf(registered);
+    if (formatAvroSchema(type) === ANYTHING_SCHEMA) return { schema: null, read: readAnything };
+    const subject = subjectOf(config, this.part, topic, type);
+    const version = subject === null ? null : await registry.versionOf?.(subject, id) ?? null;
+    const reader = compileReader(type, config, version);
+    if (type.kind === "bytes") return unprefixedReader(reader.schema);
+    if (!config["use.latest.version"] || subject === null) return reader;
+    const latest = await registry.latest(subject);
+    if (latest === null) throw new DataError(`subject ${subject} not found in the schema registry`);
+    if (latest.id === id) return reader;
+    return this.projected(reader, typeOf(latest), await registry.versionOf?.(subject, latest.id));
+  }
+
+  /** Resolves a value against another version by writing it as that version and reading it back. */
+  private projected(
+    { schema, read }: RecordReader,
+    type: AvroType,
+    version: number | null = null,
+  ): RecordReader {
+    const options = { ...this.config, "ignore.default.for.nullables": true, isLenient: true };
+    const write = compileWriter(schema!, type, options);
+    const target = compileReader(type, options, version);
+    return {
+      schema: target.schema,
+      read(input) {
+        output.start();
+        write(output, read(input));
+        return target.read(new Input(output.finish(), 0));
+      },
+    };
+  }
+}

@@ -1,0 +1,145 @@
+/** Writes records in the schema registry's wire format: a zero byte, the schema ID in 4 bytes, and the value. */
+import { LRUCache } from "lru-cache";
+import { mismatch, typeTest } from "../../data/check_value.ts";
+import { DataError } from "../../data/errors.ts";
+import type { Schema } from "../../data/schema.ts";
+import type { Value } from "../../data/value.ts";
+import type { Awaitable, RegisteredSchema, SchemaRegistry } from "../../plugins/plugin.ts";
+import { Output } from "../output.ts";
+import type { ValueWriter } from "../value_writer.ts";
+import { Input } from "./avro_binary.ts";
+import { type AvroConfig, subjectOf } from "./avro_config.ts";
+import { type AvroEncoder, compileAvro } from "./avro_encoder.ts";
+import { formatAvroSchema, parseAvroSchema } from "./avro_text.ts";
+import type { AvroType } from "./avro_type.ts";
+import { compileWriter } from "./avro_writer.ts";
+
+export const HEADER_BYTES = 5;
+export const CACHED_SCHEMAS_MAX = 1_000;
+const CACHE_CHARACTERS_MAX = 8 * 1024 * 1024;
+
+type RecordWriter = (value: Value) => Uint8Array;
+
+const output = new Output();
+
+/** Throws `DataError`. */
+export function typeOf({ id, type, schema, references }: RegisteredSchema): AvroType {
+  if (type === "AVRO") return parseAvroSchema(schema, references);
+  throw new DataError(`AvroConverter cannot use schema ${id}, because its type is ${type}`);
+}
+
+function recordWriter(id: number, type: AvroType, write: ValueWriter): RecordWriter {
+  const header = Uint8Array.of(0, id >> 24, id >> 16, id >> 8, id);
+  const encode = (value: Value) => {
+    output.start();
+    output.raw(header);
+    write(output, value);
+    return output.finish();
+  };
+  if (type.kind !== "bytes") return encode;
+  // The wire format omits the length of top-level bytes, so the header moves up over it.
+  return (value) => {
+    const record = encode(value);
+    const length = new Input(record, HEADER_BYTES).int();
+    const shortened = record.subarray(record.length - length - HEADER_BYTES);
+    shortened.set(header);
+    return shortened;
+  };
+}
+
+export class AvroSerializer {
+  private readonly encoders = new WeakMap<object, AvroEncoder>();
+  private readonly writersByTopic = new WeakMap<AvroEncoder, Map<string, RecordWriter>>();
+  /** By subject and schema text, so that a new object for an equal schema costs no request. */
+  private readonly ids = new LRUCache<string, number>({
+    maxSize: CACHE_CHARACTERS_MAX,
+    sizeCalculation: (_, key) => key.length,
+  });
+  private readonly pinned = new LRUCache<string, RegisteredSchema>({ max: CACHED_SCHEMAS_MAX });
+
+  constructor(
+    private readonly config: AvroConfig,
+    private readonly part: "key" | "value",
+    private readonly registry: SchemaRegistry,
+  ) {}
+
+  encode(topic: string, schema: Schema | null, value: Value): Awaitable<Uint8Array | null> {
+    if (value === null) {
+      if (schema === null || schema.optional) return null;
+      throw mismatch(schema, null, null);
+    }
+    let encoder = this.encoders.get(schema ?? this);
+    if (encoder === undefined) {
+      this.encoders.set(schema ?? this, encoder = compileAvro(schema, this.config));
+      this.writersByTopic.set(encoder, new Map());
+    }
+    const writers = this.writersByTopic.get(encoder)!;
+    const write = writers.get(topic);
+    if (write !== undefined) return write(value);
+    if (schema !== null && !typeTest(schema)(value)) throw mismatch(schema, value, null);
+    return this.resolve(topic, schema, encoder).then((write) => {
+      if (writers.size >= CACHED_SCHEMAS_MAX) writers.clear();
+      writers.set(topic, write);
+      return write(value);
+    });
+  }
+
+  private async resolve(
+    topic: string,
+    schema: Schema | null,
+    encoder: AvroEncoder,
+  ): Promise<RecordWriter> {
+    const { config, part } = this;
+    const subject = subjectOf(config, part, topic, encoder.type);
+    if (subject === null) {
+      throw new DataError(
+        `${part}.subject.name.strategy requires a ${part} that is a required struct`,
+      );
+    }
+    const hasId = config["use.schema.id"] >= 0;
+    if (config["auto.register.schemas"] || !hasId && !config["use.latest.version"]) {
+      return recordWriter(
+        await this.idOf(subject, encoder.schemaText),
+        encoder.type,
+        encoder.write,
+      );
+    }
+    const registered = await this.pinnedSchema(subject);
+    const type = typeOf(registered);
+    if (schema === null) {
+      if (formatAvroSchema(type) === encoder.schemaText) {
+        return recordWriter(registered.id, type, encoder.write);
+      }
+      throw new DataError(`cannot write a ${part} without a schema as schema ${registered.id}`);
+    }
+    const isLenient = !config[hasId ? "id.compatibility.strict" : "latest.compatibility.strict"];
+    return recordWriter(registered.id, type, compileWriter(schema, type, { ...config, isLenient }));
+  }
+
+  private async idOf(subject: string, text: string): Promise<number> {
+    const key = `${subject}\n${text}`;
+    const method = this.config["auto.register.schemas"] ? "register" : "find";
+    const id = this.ids.get(key) ??
+      await this.registry[method](subject, text, this.config["normalize.schemas"]);
+    if (id === null) {
+      throw new DataError(
+        `the subject ${subject} does not have the record's schema. Register it, or set ` +
+          "auto.register.schemas or use.latest.version to true.",
+      );
+    }
+    this.ids.set(key, id);
+    return id;
+  }
+
+  private async pinnedSchema(subject: string): Promise<RegisteredSchema> {
+    const id = this.config["use.schema.id"];
+    const registered = this.pinned.get(subject) ??
+      await (id >= 0 ? this.registry.byId(id) : this.registry.latest(subject));
+    if (registered === null) {
+      const missing = id >= 0 ? `schema ${id}` : `subject ${subject}`;
+      throw new DataError(`${missing} not found in the schema registry. Register it first.`);
+    }
+    this.pinned.set(subject, registered);
+    return registered;
+  }
+}
