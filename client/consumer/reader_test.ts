@@ -7,6 +7,7 @@ import { buildBatch } from "../../protocol/records/builder.ts";
 import { Compression } from "../../protocol/records/compression/compression.ts";
 import { ClusterClient } from "../cluster.ts";
 import {
+  decodeRecords,
   EARLIEST,
   fetchPartitions,
   fetchRecords,
@@ -183,4 +184,13 @@ Deno.test("reader: listOffsets() sends one request per leader", async () => {
   const late = await listOffsets(cluster, "t", [0, 2], 5);
   assertEquals([...late], [[0, -1], [2, 5]]);
   assertEquals(fake.brokers.map((broker) => broker.requestsOf(ListOffsets).length), [2, 1]);
+});
+
+Deno.test("decodeRecords: a batch with an invalid CRC is rejected", async () => {
+  const bytes = buildBatch([{ value: new Uint8Array([1, 2, 3]), timestamp: 0 }]);
+  const batches = { bytes, aborted: [], highWatermark: 1, lastStableOffset: 1, logStartOffset: 0 };
+  assertEquals((await decodeRecords(batches, 0)).records.length, 1);
+  bytes[bytes.length - 2] ^= 1;
+  const error = await assertRejects(() => decodeRecords(batches, 0), KafkaError);
+  assertEquals(error.code, ErrorCode.CORRUPT_MESSAGE);
 });

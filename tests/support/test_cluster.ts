@@ -60,6 +60,12 @@ export class TestCluster implements AsyncDisposable {
     return cluster;
   }
 
+  /** The options for a `ClusterClient` on the in-memory network. */
+  get clientOptions(): { bootstrapServers: string; connect: MemoryNetwork["dial"] } {
+    const addresses = this.nodes.map(({ id }) => `10.0.0.1:${this.clientPort(id)}`);
+    return { bootstrapServers: addresses.join(), connect: this.network.dial };
+  }
+
   clientPort(id: number): number {
     return 9000 + id;
   }
