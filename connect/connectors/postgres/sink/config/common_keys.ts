@@ -1,0 +1,97 @@
+/** The config keys and checks that both connector classes of the PostgreSQL sink share. */
+import {
+  type ConfigKey,
+  customKey,
+  InvalidValue,
+  key,
+  type Parsed,
+} from "../../../../config/config_def.ts";
+import { ConfigError } from "../../../../data/errors.ts";
+import { parseConnection } from "./jdbc_url.ts";
+import type { SinkSettings } from "./settings.ts";
+
+function pemKey(doc: string): ConfigKey<string | null> {
+  return customKey("PASSWORD", { doc, default: null }, (text) => {
+    if (text === "" || text.includes("-----BEGIN ")) return text;
+    throw new InvalidValue("Expected PEM text, not a file name");
+  });
+}
+
+export const UTC_ONLY: ConfigKey<null> = key.unsupported(
+  "Timestamps are written in UTC.",
+  "UTC",
+  "Etc/UTC",
+  "GMT",
+  "Z",
+);
+
+export const COMMON_KEYS = {
+  "connection.url": key.string({
+    doc: "URL of the database, as in jdbc:postgresql://HOST:PORT/DATABASE?sslmode=verify-full.",
+    importance: "HIGH",
+  }),
+  "connection.password": key.password({
+    doc: "Password of the database user.",
+    default: null,
+    importance: "HIGH",
+  }),
+  "connection.sslrootcert": pemKey("CA certificates to trust instead of the system's, as PEM."),
+  "connection.sslcert": pemKey("Client certificate chain, as PEM."),
+  "connection.sslkey": pemKey("Unencrypted private key of the client certificate, as PEM."),
+  "insert.mode": key.oneOf(["insert", "upsert", "update"], {
+    doc: "How rows are written. With insert, a restart can write a record twice.",
+    default: "insert",
+    importance: "HIGH",
+  }),
+  "delete.enabled": key.boolean({
+    doc: "Delete the row for a tombstone or a delete event. Requires the key mode record_key.",
+    default: "false",
+  }),
+  "unavailable.value.placeholder": key.string({
+    doc: "The source's placeholder for an unchanged TOAST value. Such a column is not changed.",
+    default: "__debezium_unavailable_value",
+  }),
+};
+
+export function commonSettings(
+  values: Parsed<typeof COMMON_KEYS>,
+  userKey: string,
+  user: string | null,
+): Pick<SinkSettings, "connection" | "searchPath" | "insertMode" | "placeholder"> {
+  const connection = parseConnection({
+    url: values["connection.url"],
+    user,
+    password: values["connection.password"],
+    authorities: values["connection.sslrootcert"],
+    certificate: values["connection.sslcert"],
+    privateKey: values["connection.sslkey"],
+  }, userKey);
+  const placeholder = values["unavailable.value.placeholder"];
+  if (placeholder === "") {
+    const name = "unavailable.value.placeholder";
+    throw new ConfigError(name, `${name} must not be empty.`);
+  }
+  return { ...connection, insertMode: values["insert.mode"], placeholder };
+}
+
+/** Throws `ConfigError` for an invalid combination of keys. */
+export function checked(settings: SinkSettings): SinkSettings {
+  const { keyMode, keyFields, insertMode, keyNames } = settings;
+  if (insertMode !== "insert" && keyMode === "none") {
+    const message = `insert.mode=${insertMode} requires a primary key. Set ${keyNames.keyMode}.`;
+    throw new ConfigError(keyNames.keyMode, message);
+  }
+  if (settings.deletes === "apply" && keyMode !== "record_key") {
+    const message = `delete.enabled=true requires ${keyNames.keyMode}=record_key, not ${keyMode}.`;
+    throw new ConfigError("delete.enabled", message);
+  }
+  if (keyMode === "kafka" && keyFields.length !== 0 && keyFields.length !== 3) {
+    const message = `With ${keyNames.keyMode}=kafka, ${keyNames.keyFields} must be empty or ` +
+      "name three columns: topic, partition and offset.";
+    throw new ConfigError(keyNames.keyFields, message);
+  }
+  if (settings.tableFormat === "") {
+    throw new ConfigError(keyNames.tableFormat, `${keyNames.tableFormat} must not be empty.`);
+  }
+  return settings;
+}

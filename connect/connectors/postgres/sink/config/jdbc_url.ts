@@ -1,0 +1,148 @@
+/** Parses the URLs of PostgreSQL's JDBC driver. Errors never repeat a URL, which may contain a password. */
+import { ConfigError } from "../../../../data/errors.ts";
+import { type ConnectionSettings, SSL_MODES, type SslMode } from "../../connection.ts";
+import type { SinkSettings } from "./settings.ts";
+
+const URL_SYNTAX = /^jdbc:postgresql:(?:\/\/([^/?]*)(?:\/|(?=\?|$)))?([^/?]*)(?:\?(.*))?$/;
+const ADDRESS_SYNTAX = /^(?:\[([\da-f:.]+)\]|([\w.-]*))(?::(\d{1,5}))?$/i;
+const DEFAULT_PORT = 5432;
+
+/** Without a limit, a task would wait forever for a server that disappeared. */
+const DEFAULT_QUERY_TIMEOUT_MS = 600_000;
+
+const HONORED = [
+  "user",
+  "password",
+  "ssl",
+  "sslmode",
+  "currentSchema",
+  "ApplicationName",
+  "connectTimeout",
+  "loginTimeout",
+  "socketTimeout",
+];
+
+/** These only tune the Java driver. */
+const IGNORED = `adaptiveFetch assumeMinServerVersion autosave binaryTransfer cancelSignalTimeout
+  cleanupSavepoints defaultRowFetchSize hostRecheckSeconds loadBalanceHosts loggerLevel
+  logServerErrorDetail logUnclosedConnections preferQueryMode preparedStatementCacheQueries
+  preparedStatementCacheSizeMiB prepareThreshold receiveBufferSize reWriteBatchedInserts
+  sendBufferSize stringtype tcpKeepAlive tcpNoDelay`.split(/\s+/);
+
+/** These are accepted only with values that describe what the sink does anyway. */
+const FIXED: ReadonlyMap<string, readonly string[]> = new Map([
+  ["targetServerType", ["any", "primary", "master"]],
+  ["gssEncMode", ["disable", "allow"]],
+  ["channelBinding", ["disable", "prefer"]],
+  ["sslNegotiation", ["postgres"]],
+  ["readOnly", ["false"]],
+]);
+
+/** The config keys that supplement the URL. */
+export interface ConnectionKeys {
+  readonly url: string;
+  readonly user: string | null;
+  readonly password: string | null;
+  readonly authorities: string | null;
+  readonly certificate: string | null;
+  readonly privateKey: string | null;
+}
+
+function invalid(problem: string): ConfigError {
+  return new ConfigError("connection.url", `Invalid connection.url: ${problem}`);
+}
+
+function decode(text: string): string {
+  try {
+    return decodeURIComponent(text.replaceAll("+", " "));
+  } catch {
+    throw invalid('it has invalid percent-encoding. Write "%" as %25.');
+  }
+}
+
+function parseParameters(query: string): ReadonlyMap<string, string> {
+  const parameters = new Map<string, string>();
+  for (const pair of query.split("&").filter((pair) => pair !== "")) {
+    const [name, ...rest] = pair.split("=");
+    const value = decode(rest.join("="));
+    parameters.set(name, value);
+    if (HONORED.includes(name) || IGNORED.includes(name)) continue;
+    if (FIXED.get(name)?.includes(value)) continue;
+    // Text without "=" may be the rest of a password that contains "&".
+    const subject = rest.length > 0 ? `the parameter ${name}` : "a parameter without a value";
+    const advice = /^ssl(rootcert|cert|key)$/.test(name)
+      ? `Set connection.${name} to the PEM text instead of a file name.`
+      : `The supported parameters are ${HONORED.join(", ")}.`;
+    throw invalid(`Takhin does not support ${subject}. ${advice}`);
+  }
+  return parameters;
+}
+
+function parseAddress(text: string): { host: string; port: number } {
+  if (text.includes(",")) throw invalid("Takhin does not support several hosts. Specify one.");
+  const match = ADDRESS_SYNTAX.exec(text);
+  const port = Number(match?.[3] ?? DEFAULT_PORT);
+  if (match === null || port < 1 || port > 0xffff) {
+    throw invalid("expected HOST or HOST:PORT after //, without a user or password.");
+  }
+  return { host: match[1] ?? (match[2] || "localhost"), port };
+}
+
+function parseSslMode(parameters: ReadonlyMap<string, string>): SslMode {
+  const ssl = parameters.get("ssl")?.toLowerCase() ?? "false";
+  if (!["", "true", "false"].includes(ssl)) throw invalid("ssl must be true or false.");
+  const name = parameters.get("sslmode") ?? (ssl === "false" ? "prefer" : "verify-full");
+  const mode = SSL_MODES.find((mode) => mode === name.toLowerCase());
+  if (mode === undefined) throw invalid(`sslmode must be one of ${SSL_MODES.join(", ")}.`);
+  return mode;
+}
+
+/** Returns undefined if the parameter is missing. */
+function timeoutMs(parameters: ReadonlyMap<string, string>, name: string): number | undefined {
+  const seconds = parameters.get(name);
+  if (seconds === undefined) return undefined;
+  if (!/^\d{1,6}$/.test(seconds)) throw invalid(`${name} must be a number of seconds.`);
+  return Number(seconds) * 1000;
+}
+
+function parseSearchPath(text: string | undefined): string[] | null {
+  if (!text) return null;
+  return text.split(",").map((name) => name.trim())
+    .map((name) => /^"(.*)"$/.exec(name)?.[1].replaceAll('""', '"') ?? name.toLowerCase());
+}
+
+function identityOf({ certificate, privateKey }: ConnectionKeys): ConnectionSettings["identity"] {
+  if (certificate && privateKey) return { certificates: certificate, key: privateKey };
+  if (!certificate && !privateKey) return null;
+  const message = "Set both connection.sslcert and connection.sslkey, or neither.";
+  throw new ConfigError(certificate ? "connection.sslkey" : "connection.sslcert", message);
+}
+
+/** As in the driver, the URL's parameters override the other keys. Throws `ConfigError`. */
+export function parseConnection(
+  keys: ConnectionKeys,
+  userKey: string,
+): Pick<SinkSettings, "connection" | "searchPath"> {
+  const match = URL_SYNTAX.exec(keys.url);
+  if (match === null) {
+    throw invalid("expected jdbc:postgresql://HOST:PORT/DATABASE. Only PostgreSQL is supported.");
+  }
+  const [, address = "", database, query = ""] = match;
+  const parameters = parseParameters(query);
+  const user = parameters.get("user") || keys.user;
+  if (!user) throw new ConfigError(userKey, `Set ${userKey} to the name of a database user.`);
+  const connection: ConnectionSettings = {
+    ...parseAddress(address),
+    database: decode(database) || user,
+    user,
+    password: parameters.get("password") ?? keys.password,
+    applicationName: parameters.get("ApplicationName") ?? "Takhin sink",
+    sslMode: parseSslMode(parameters),
+    authorities: keys.authorities || null,
+    identity: identityOf(keys),
+    connectTimeoutMs: timeoutMs(parameters, "loginTimeout") ||
+      timeoutMs(parameters, "connectTimeout") || undefined,
+    queryTimeoutMs: timeoutMs(parameters, "socketTimeout") ?? DEFAULT_QUERY_TIMEOUT_MS,
+  };
+  return { connection, searchPath: parseSearchPath(parameters.get("currentSchema")) };
+}

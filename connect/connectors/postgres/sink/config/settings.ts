@@ -1,0 +1,44 @@
+/** The behavior of the PostgreSQL sink, independent of which connector class configured it. */
+import type { ConnectionSettings } from "../../connection.ts";
+
+export type InsertMode = "insert" | "upsert" | "update";
+export type KeyMode = "none" | "kafka" | "record_key" | "record_value" | "record_header";
+
+/** What happens to a delete or a truncate. `reject` treats it as a bad record. */
+export type EventHandling = "apply" | "skip" | "reject";
+
+/** The config keys that error messages recommend. */
+export interface KeyNames {
+  readonly keyMode: string;
+  readonly keyFields: string;
+  readonly tableFormat: string;
+  /** A key with the value that enables the feature. */
+  readonly createTables: string;
+  readonly addColumns: string;
+}
+
+export interface SinkSettings {
+  readonly connection: ConnectionSettings;
+  /** Replaces the role's `search_path`. */
+  readonly searchPath: readonly string[] | null;
+  readonly insertMode: InsertMode;
+  readonly keyMode: KeyMode;
+  readonly keyFields: readonly string[];
+  readonly deletes: EventHandling;
+  readonly truncates: EventHandling;
+  readonly createsTables: boolean;
+  readonly addsColumns: boolean;
+  readonly tableFormat: string;
+  /** Whether the dots of a topic name become underscores in a table name. */
+  readonly replacesDots: boolean;
+  /** If false, names are folded to lowercase, as PostgreSQL folds unquoted ones. */
+  readonly preservesCase: boolean;
+  /** Applies to the fields that are not part of the primary key. */
+  readonly includesField: (topic: string, field: string) => boolean;
+  readonly replacesNullWithDefault: boolean;
+  /** The column for a value that is a plain string, or null if such a record is bad. */
+  readonly stringColumn: string | null;
+  readonly placeholder: string;
+  readonly statementRowsMax: number;
+  readonly keyNames: KeyNames;
+}

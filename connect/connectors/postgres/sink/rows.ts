@@ -1,0 +1,98 @@
+/** Converts a change to the literals of its table's columns. */
+import { DataError } from "../../../data/errors.ts";
+import type { SinkRecord } from "../../../data/record.ts";
+import type { Change, ChangeKind, FieldValue } from "./changes.ts";
+import type { SinkSettings } from "./config/settings.ts";
+import { type Column, findColumn, type Table } from "./table.ts";
+import { memberOf, toLiteral } from "./values/literals.ts";
+import type { Placeholder } from "./values/placeholder.ts";
+
+/** Undefined leaves the column unchanged, or at its default in a new row. */
+export type Cell = string | null | undefined;
+
+export interface RowChange {
+  readonly record: SinkRecord;
+  readonly kind: ChangeKind;
+  readonly table: Table;
+  readonly keyColumns: readonly Column[];
+  /** By `Column.index`. */
+  readonly cells: readonly Cell[];
+  /** The columns for which the record has the TOAST placeholder. */
+  readonly unavailable: readonly Column[];
+  /** For the create event of a primary key change, the literals of the old key. */
+  readonly oldKey: readonly string[] | null;
+  /** For the delete event of a primary key change, the literals of the new key. */
+  readonly newKey: readonly string[] | null;
+}
+
+export function keyCells({ keyColumns, cells }: RowChange): readonly string[] {
+  return keyColumns.map(({ index }) => cells[index]!);
+}
+
+/** Identifies a row. PostgreSQL does not allow U+0000 in a literal. */
+export function rowId(table: Table, key: readonly string[]): string {
+  return `${table.oid}\0${key.join("\0")}`;
+}
+
+function literalOf(field: FieldValue, column: Column): string | null {
+  try {
+    return toLiteral(field, column.type);
+  } catch (error) {
+    if (!(error instanceof DataError)) throw error;
+    throw new DataError(`invalid value in the field ${field.name}: ${error.message}`);
+  }
+}
+
+/** Returns null if the header is missing, or if its converter did not preserve the key's fields. */
+function keyInHeader(change: Change, keyColumns: readonly Column[], name: string): string[] | null {
+  const header = change.record.headers.findLast(({ key }) => key === name);
+  if (header === undefined || keyColumns.length === 0) return null;
+  try {
+    const literals = change.key.map((field, index) => {
+      const value = memberOf(header.value, field.name) ?? null;
+      return toLiteral({ ...field, value }, keyColumns[index].type);
+    });
+    return literals.every((literal) => literal !== null) ? literals : null;
+  } catch (error) {
+    if (error instanceof DataError) return null;
+    throw error;
+  }
+}
+
+/** The table must have a column for each field. Throws `DataError`. */
+export function toRowChange(
+  change: Change,
+  table: Table,
+  settings: SinkSettings,
+  placeholder: Placeholder,
+): RowChange {
+  const { record, kind } = change;
+  const cells = new Array<Cell>(table.columns.length).fill(undefined);
+  const assign = (field: FieldValue, column: Column) => {
+    if (cells[column.index] !== undefined) {
+      throw new DataError(`two fields map to the column ${column.sql}`);
+    }
+    cells[column.index] = literalOf(field, column);
+  };
+  const keyColumns = change.key.map((field) => {
+    const column = findColumn(table, field.name, settings)!;
+    if (field.value === null && (kind === "delete" || settings.insertMode !== "insert")) {
+      throw new DataError(`the primary key field ${field.name} is null`);
+    }
+    assign(field, column);
+    return column;
+  });
+  const unavailable: Column[] = [];
+  for (const field of change.fields) {
+    const column = findColumn(table, field.name, settings)!;
+    if (column.isGenerated) continue;
+    if (placeholder.matches(field.schema, field.value)) unavailable.push(column);
+    else assign(field, column);
+  }
+  if (kind === "write" && cells.every((cell) => cell === undefined)) {
+    throw new DataError("the record has no values to write");
+  }
+  const oldKey = kind === "write" ? keyInHeader(change, keyColumns, "__debezium.oldkey") : null;
+  const newKey = kind === "delete" ? keyInHeader(change, keyColumns, "__debezium.newkey") : null;
+  return { record, kind, table, keyColumns, cells, unavailable, oldKey, newKey };
+}

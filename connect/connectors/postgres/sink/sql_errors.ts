@@ -1,0 +1,35 @@
+/** Decides by SQLSTATE whether a failed statement is the fault of a record. */
+import { DataError, RetriableError } from "../../../data/errors.ts";
+import { PostgresError } from "../connection.ts";
+
+/**
+ * Data exceptions (22), constraint violations (23), two updates of one row (21000), a view's check
+ * option (44000), and values that are too large for an index or nested too deeply (54000, 54001).
+ */
+const DATA_ERROR = /^(?:22|23|21000|44000|5400[01])/;
+
+export function isDataError(error: unknown): error is PostgresError {
+  return error instanceof PostgresError && DATA_ERROR.test(error.code);
+}
+
+export function isUniqueViolation({ code }: PostgresError): boolean {
+  return code === "23505" || code === "23P01";
+}
+
+export function isForeignKeyViolation({ code }: PostgresError): boolean {
+  return code === "23503" || code === "23001";
+}
+
+/** Whether the batch may succeed on the same connection: after a deadlock, or after concurrent DDL. */
+export function isTransient(error: unknown): boolean {
+  const cause = error instanceof RetriableError ? error.cause : error;
+  return cause instanceof PostgresError && /^(?:40001|40P01|42703|42P01)$/.test(cause.code);
+}
+
+/** Data exceptions quote the value, which must not reach statuses and logs. */
+export function toDataError(error: PostgresError, table: string): DataError {
+  const message = error.code.startsWith("22")
+    ? error.message.replace(/".*"/s, "[value]")
+    : error.message;
+  return new DataError(`failed to write to ${table}: ${message}`);
+}

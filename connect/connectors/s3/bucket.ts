@@ -1,0 +1,85 @@
+/** The connector's bucket. Credentials come only from the config, never from the node's environment. */
+import { type Clock, sleep } from "../../../lib/async/clock.ts";
+import {
+  isStoreError,
+  type ObjectStore,
+  StoreError,
+} from "../../../lib/object_store/object_store.ts";
+import { retryingStore } from "../../../lib/object_store/retrying_store.ts";
+import { S3Store } from "../../../lib/object_store/s3/s3_store.ts";
+import { ConfigError, FatalError, RetriableError } from "../../data/errors.ts";
+import type { S3Config } from "./s3_config.ts";
+
+/** The config keys that replace the store's environment variables. */
+const KEYS_BY_VARIABLE = new Map(
+  [
+    ["AWS_ACCESS_KEY_ID", "aws.access.key.id"],
+    ["AWS_SECRET_ACCESS_KEY", "aws.secret.access.key"],
+    ["AWS_SESSION_TOKEN", "aws.session.token"],
+  ] as const,
+);
+
+/** A listing of this prefix is empty, so it is cheap in a bucket of any size. */
+const PROBE_PREFIX = "takhin-connect-probe/";
+
+function translated(error: unknown): unknown {
+  if (!(error instanceof StoreError)) return error;
+  let message = error.message.replace(/ \(for a private CA.*\)$/, "")
+    .replace("s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket", "s3:PutObject");
+  for (const [variable, key] of KEYS_BY_VARIABLE) message = message.replaceAll(variable, key);
+  return error.failure === "misconfigured" ? new FatalError(message) : new RetriableError(message);
+}
+
+/** The methods reject with `RetriableError` or `FatalError`. */
+export class Bucket {
+  private readonly store: ObjectStore;
+
+  /** Sends no request. Throws `ConfigError`. */
+  constructor(config: S3Config, private readonly clock: Clock) {
+    // Without both keys, the store would fall back to the node's profile or instance role.
+    for (const key of ["aws.access.key.id", "aws.secret.access.key"] as const) {
+      if (config[key] === "") throw new ConfigError(key, `${key} must not be empty.`);
+    }
+    const variables = new Map<string, string>(
+      [...KEYS_BY_VARIABLE].map(([variable, key]) => [variable, config[key]]),
+    );
+    const location = {
+      bucket: config["s3.bucket.name"],
+      prefix: "",
+      endpoint: config["store.url"] || null,
+      region: config["s3.region"],
+    };
+    try {
+      this.store = new S3Store(location, { clock, env: (name) => variables.get(name) });
+    } catch (error) {
+      throw error instanceof StoreError
+        ? new ConfigError("aws.access.key.id", error.message)
+        : error;
+    }
+  }
+
+  /** Checks the endpoint, credentials and bucket, and writes nothing. */
+  async check(): Promise<void> {
+    try {
+      await this.store.list(PROBE_PREFIX, { isShallow: true });
+    } catch (error) {
+      // The sink itself does not need the permission to list.
+      if (isStoreError(error, "misconfigured") && error.message.includes("AccessDenied")) return;
+      throw translated(error);
+    }
+  }
+
+  async put(key: string, bytes: Uint8Array, keepsExisting: boolean): Promise<void> {
+    const store = retryingStore(this.store, (ms) => sleep(this.clock, ms));
+    try {
+      await store.put(key, bytes, keepsExisting ? { condition: { version: null } } : {});
+    } catch (error) {
+      if (!isStoreError(error, "conflict")) throw translated(error);
+    }
+  }
+
+  /** Fails the requests in flight. */
+  close(): void {
+    this.store.close();
+  }
+}

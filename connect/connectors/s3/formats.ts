@@ -1,0 +1,83 @@
+/** Encodes records and objects as JSON lines, bytes or Avro. */
+import { promisify } from "node:util";
+import { gzip } from "node:zlib";
+import type { RawConfig } from "../../config/config_def.ts";
+import { type AvroEncoder, compileAvro } from "../../converters/avro/avro_encoder.ts";
+import { JsonEncoder } from "../../converters/json/json_encoder.ts";
+import { ConfigError, DataError } from "../../data/errors.ts";
+import type { SinkRecord } from "../../data/record.ts";
+import type { Schema } from "../../data/schema.ts";
+import { avroContainer } from "./avro_container.ts";
+import type { ObjectBuffer } from "./object_buffer.ts";
+import type { S3Config } from "./s3_config.ts";
+
+export interface EncodedRecord {
+  readonly bytes: Uint8Array;
+  /** Set if all records of an object must have the same schema. */
+  readonly schemaText: string | null;
+}
+
+export interface Format {
+  readonly extension: string;
+  /** Follows each record. */
+  readonly separator: Uint8Array;
+  /** Throws `DataError`. */
+  encode(record: SinkRecord): EncodedRecord;
+  finish(object: ObjectBuffer): Promise<Uint8Array>;
+}
+
+function delimitedFormat(
+  config: S3Config,
+  extension: string,
+  separator: string,
+  encode: (record: SinkRecord) => Uint8Array,
+): Format {
+  const isCompressed = config["s3.compression.type"] === "gzip";
+  const options = { level: config["s3.compression.level"] };
+  return {
+    extension: isCompressed ? `${extension}.gz` : extension,
+    separator: new TextEncoder().encode(separator),
+    encode: (record) => ({ bytes: encode(record), schemaText: null }),
+    finish: ({ bytes }) => isCompressed ? promisify(gzip)(bytes, options) : Promise.resolve(bytes),
+  };
+}
+
+function jsonFormat(config: S3Config): Format {
+  const decimalFormat = config["json.decimal.format"];
+  const encoder = new JsonEncoder({ hasEnvelope: false, decimalFormat, usesDefaults: true });
+  const encode = ({ valueSchema, value }: SinkRecord) => encoder.encode(valueSchema, value);
+  return delimitedFormat(config, ".json", "\n", encode);
+}
+
+function bytesOf({ value }: SinkRecord): Uint8Array {
+  if (value instanceof Uint8Array) return value;
+  throw new DataError("ByteArrayFormat requires bytes; set value.converter to ByteArrayConverter");
+}
+
+function avroFormat(config: S3Config): Format {
+  if (config["s3.compression.type"] !== "none") {
+    const message = "s3.compression.type does not apply to Avro. Set avro.codec instead.";
+    throw new ConfigError("s3.compression.type", message);
+  }
+  const schemaless = compileAvro(null, config);
+  const encoders = new WeakMap<Schema, AvroEncoder>();
+  return {
+    extension: ".avro",
+    separator: new Uint8Array(0),
+    encode({ valueSchema: schema, value }) {
+      let encoder = schema === null ? schemaless : encoders.get(schema);
+      if (encoder === undefined) encoders.set(schema!, encoder = compileAvro(schema, config));
+      return { bytes: encoder.encode(value), schemaText: encoder.schemaText };
+    },
+    finish: ({ schemaText, blocks }) => avroContainer(schemaText!, config["avro.codec"], blocks),
+  };
+}
+
+/** Throws `ConfigError`. */
+export function createFormat(config: S3Config, raw: RawConfig): Format {
+  if (config["format.class"] === "json") return jsonFormat(config);
+  if (config["format.class"] === "avro") return avroFormat(config);
+  // The parsed value is trimmed, which would remove a separator such as a tab.
+  const separator = raw["format.bytearray.separator"] ?? "\n";
+  return delimitedFormat(config, config["format.bytearray.extension"], separator, bytesOf);
+}

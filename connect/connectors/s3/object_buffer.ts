@@ -1,0 +1,56 @@
+/** The encoded records of one object that has not been uploaded yet. */
+
+const INITIAL_BYTES = 256;
+
+/** The size of an Avro block before compression, as in Java. */
+const BLOCK_BYTES = 64_000;
+
+export interface Block {
+  readonly bytes: Uint8Array;
+  readonly recordCount: number;
+}
+
+export class ObjectBuffer {
+  private buffer = new Uint8Array(INITIAL_BYTES);
+  private length = 0;
+  private readonly blockEnds = [{ end: 0, recordCount: 0 }];
+  private blockStart = 0;
+
+  /** `schemaText` is null unless the format has one schema per object. */
+  constructor(
+    readonly directory: string,
+    readonly schemaText: string | null,
+    readonly firstOffset: number,
+  ) {}
+
+  get bytes(): Uint8Array {
+    return this.buffer.subarray(0, this.length);
+  }
+
+  /** The same bytes, divided at record boundaries. */
+  get blocks(): Block[] {
+    return this.blockEnds.map(({ end, recordCount }, index, ends) => (
+      { bytes: this.buffer.subarray(ends[index - 1]?.end ?? 0, end), recordCount }
+    ));
+  }
+
+  append(record: Uint8Array, separator: Uint8Array): void {
+    const start = this.length;
+    const end = start + record.length + separator.length;
+    if (end > this.buffer.length) {
+      const larger = new Uint8Array(Math.max(end, Math.ceil(this.buffer.length * 1.5)));
+      larger.set(this.bytes);
+      this.buffer = larger;
+    }
+    this.buffer.set(record, start);
+    this.buffer.set(separator, start + record.length);
+    this.length = end;
+    if (start - this.blockStart >= BLOCK_BYTES) {
+      this.blockStart = start;
+      this.blockEnds.push({ end, recordCount: 0 });
+    }
+    const block = this.blockEnds.at(-1)!;
+    block.end = end;
+    block.recordCount++;
+  }
+}

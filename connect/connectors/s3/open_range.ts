@@ -1,0 +1,52 @@
+/** The consecutive records of one partition that are buffered, and that will be uploaded together. */
+import type { EncodedRecord } from "./formats.ts";
+import { ObjectBuffer } from "./object_buffer.ts";
+
+/** Charged to the byte budget, so that it also bounds the number of objects. */
+const OBJECT_OVERHEAD_BYTES = 2048;
+
+export interface Entry extends EncodedRecord {
+  readonly offset: number;
+  readonly directory: string;
+  /** Null unless `rotate.interval.ms` is set. */
+  readonly timeMs: number | null;
+}
+
+export class OpenRange {
+  readonly objects: ObjectBuffer[] = [];
+  private readonly byDirectory = new Map<string, ObjectBuffer[]>();
+  last: Entry;
+  recordCount = 0;
+  byteCount = 0;
+
+  constructor(
+    readonly first: Entry,
+    /** The Unix time that stands in for the wall clock time of all its records. */
+    readonly wallclockMs: number,
+    /** The monotonic time at which the first record was buffered. */
+    readonly openedMs: number,
+    /** The Unix time of the next scheduled rotation, or infinity. */
+    readonly scheduledMs: number,
+  ) {
+    this.last = first;
+  }
+
+  objectFor({ directory, schemaText }: Entry): ObjectBuffer | undefined {
+    return this.byDirectory.get(directory)?.find((object) => object.schemaText === schemaText);
+  }
+
+  append(entry: Entry, separator: Uint8Array): void {
+    let object = this.objectFor(entry);
+    if (object === undefined) {
+      const { directory, schemaText, offset } = entry;
+      object = new ObjectBuffer(directory, schemaText, offset);
+      this.objects.push(object);
+      this.byDirectory.set(directory, [...this.byDirectory.get(directory) ?? [], object]);
+      this.byteCount += OBJECT_OVERHEAD_BYTES;
+    }
+    object.append(entry.bytes, separator);
+    this.last = entry;
+    this.recordCount++;
+    this.byteCount += entry.bytes.length + separator.length;
+  }
+}

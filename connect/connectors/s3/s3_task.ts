@@ -1,0 +1,119 @@
+/** The task of the S3 sink. It distributes records to their partitions, within one byte budget. */
+import { DataError } from "../../data/errors.ts";
+import type { SinkRecord } from "../../data/record.ts";
+import type {
+  SinkPartition,
+  SinkPosition,
+  SinkTask,
+  SinkTaskContext,
+} from "../../plugins/plugin.ts";
+import { PartitionWriter, type SinkParts } from "./partition_writer.ts";
+
+const nameOf = ({ topic, partition }: SinkPartition): string => `${topic}:${partition}`;
+
+export class S3SinkTask implements SinkTask {
+  private readonly writers = new Map<string, PartitionWriter>();
+  private byteCount = 0;
+  private readonly onAbort = () => this.parts.bucket.close();
+
+  constructor(private readonly parts: SinkParts, private readonly context: SinkTaskContext) {
+    context.signal.addEventListener("abort", this.onAbort);
+  }
+
+  assigned(positions: readonly SinkPosition[]): void {
+    this.revoked(positions);
+    for (const position of positions) {
+      this.writers.set(nameOf(position), new PartitionWriter(position, this.parts, this.context));
+    }
+  }
+
+  /** The next owner reads the buffered records again. */
+  revoked(partitions: readonly SinkPartition[]): void {
+    for (const name of partitions.map(nameOf)) {
+      this.byteCount -= this.writers.get(name)?.byteCount ?? 0;
+      this.writers.delete(name);
+    }
+  }
+
+  async put(records: readonly SinkRecord[]): Promise<void> {
+    await this.uploadDue();
+    const nowMs = this.context.clock.now();
+    const rejections: { record: SinkRecord; error: DataError }[] = [];
+    // An upload commits an offset, which must not pass a record that is not yet a dead letter.
+    const reject = () =>
+      Promise.all(
+        rejections.splice(0).map(({ record, error }) => this.context.reject(record, error)),
+      );
+    const upload = (writer: PartitionWriter) => reject().then(() => this.upload(writer));
+    for (const record of records) {
+      const writer = this.writers.get(nameOf(record.origin))!;
+      if (writer.endsPlan(record)) await upload(writer);
+      let result = this.add(writer, record, nowMs);
+      if (result === false) {
+        await upload(writer);
+        result = this.add(writer, record, nowMs);
+      }
+      if (result instanceof DataError) rejections.push({ record, error: result });
+      if (writer.isComplete) await upload(writer);
+      for (let largest = this.excess(); largest !== null; largest = this.excess()) {
+        await upload(largest);
+      }
+    }
+    await reject();
+  }
+
+  async flush(): Promise<readonly SinkPosition[]> {
+    if (!this.context.signal.aborted) await this.uploadDue();
+    return [...this.writers.values()].flatMap(({ position }) => position ?? []);
+  }
+
+  close(): Promise<void> {
+    this.context.signal.removeEventListener("abort", this.onAbort);
+    this.parts.bucket.close();
+    return Promise.resolve();
+  }
+
+  /** Returns false if the writer must upload first, and an error if the record is bad. */
+  private add(writer: PartitionWriter, record: SinkRecord, nowMs: number): boolean | DataError {
+    if (record.value === null) return this.tombstoneError() ?? true;
+    const before = writer.byteCount;
+    try {
+      return writer.add(record, nowMs);
+    } catch (error) {
+      if (error instanceof DataError) return error;
+      throw error;
+    } finally {
+      this.byteCount += writer.byteCount - before;
+    }
+  }
+
+  private tombstoneError(): DataError | null {
+    const { config } = this.parts;
+    if (config["behavior.on.null.values"] === "fail") {
+      return new DataError("the record is a tombstone; set behavior.on.null.values=ignore");
+    }
+    const isReported = config["report.null.values.to.dlq"] && this.context.toleratesErrors;
+    return isReported ? new DataError("the record is a tombstone, which is not stored") : null;
+  }
+
+  /**
+   * Returns the partition to upload if the budget is exceeded. A planned range cannot end early, so it
+   * is not counted. It was within the budget of the task that planned it.
+   */
+  private excess(): PartitionWriter | null {
+    const budget = this.parts.config["buffer.max.bytes"];
+    if (this.byteCount <= budget) return null;
+    const writers = [...this.writers.values()].filter(({ canUpload }) => canUpload);
+    if (writers.reduce((sum, { byteCount }) => sum + byteCount, 0) <= budget) return null;
+    return writers.reduce((a, b) => b.byteCount > a.byteCount ? b : a);
+  }
+
+  private async uploadDue(): Promise<void> {
+    for (const writer of this.writers.values()) if (writer.isDue) await this.upload(writer);
+  }
+
+  private async upload(writer: PartitionWriter): Promise<void> {
+    this.byteCount -= writer.byteCount;
+    await writer.upload();
+  }
+}

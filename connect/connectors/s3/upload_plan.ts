@@ -1,0 +1,48 @@
+/**
+ * The plan of an upload, which is committed as offset metadata before the upload starts. Rotation by
+ * time or memory is not repeatable, so after a crash the plan tells the next owner of the partition
+ * which objects to write. It then replaces those that exist instead of duplicating their records.
+ */
+import { z } from "zod";
+import { crc32c } from "../../../lib/crypto/crc32c.ts";
+import type { ObjectBuffer } from "./object_buffer.ts";
+
+/** Keeps the plan within the default of `offset.metadata.max.bytes`, 4096. */
+const LISTED_OBJECTS_MAX = 100;
+
+const PLAN = z.object({
+  /** The offset after the last record. The committed offset is that of the first. */
+  end: z.int().nonnegative(),
+  records: z.int().positive(),
+  /** The time that selects the directory if `timestamp.extractor` is `Wallclock`. */
+  wallclockMs: z.number(),
+  /** The offsets in the object names, by `objectId`. Compaction may remove those records. */
+  firstOffsets: z.record(z.string(), z.int()),
+});
+
+const METADATA = z.object({ s3Upload: PLAN });
+
+export type UploadPlan = z.infer<typeof PLAN>;
+
+export function objectId({ directory, schemaText }: ObjectBuffer): string {
+  return crc32c(new TextEncoder().encode(directory + (schemaText ?? ""))).toString(36);
+}
+
+export function formatPlan(
+  range: Omit<UploadPlan, "firstOffsets">,
+  objects: readonly ObjectBuffer[],
+): string {
+  const listed = objects.slice(0, LISTED_OBJECTS_MAX)
+    .map((object) => [objectId(object), object.firstOffset]);
+  return JSON.stringify({ s3Upload: { ...range, firstOffsets: Object.fromEntries(listed) } });
+}
+
+/** Returns null if the metadata is not a plan, as after a commit by another tool. */
+export function parsePlan(metadata: string | undefined): UploadPlan | null {
+  if (!metadata?.startsWith('{"s3Upload":')) return null;
+  try {
+    return METADATA.parse(JSON.parse(metadata)).s3Upload;
+  } catch {
+    return null;
+  }
+}
