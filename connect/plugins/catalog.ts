@@ -1,5 +1,6 @@
 /** Lists the plugins, and finds one by class name or alias without loading any. */
 import { FILE_ENTRIES } from "../connectors/file/entries.ts";
+import { HTTP_ENTRIES } from "../connectors/http/entries.ts";
 import { POSTGRES_SINK_ENTRIES } from "../connectors/postgres/sink/entries.ts";
 import { S3_ENTRIES } from "../connectors/s3/entries.ts";
 import { CONVERTER_ENTRIES } from "../converters/entries.ts";
@@ -9,6 +10,7 @@ import type { Plugin, PluginEntry } from "./plugin.ts";
 export const BUILT_IN_PLUGINS: readonly PluginEntry[] = [
   ...CONVERTER_ENTRIES,
   ...FILE_ENTRIES,
+  ...HTTP_ENTRIES,
   ...POSTGRES_SINK_ENTRIES,
   ...S3_ENTRIES,
   ...TRANSFORM_ENTRIES,

@@ -1,5 +1,5 @@
 /** Builds the catalog of the plugins that a node's config enables. */
-import { BUILT_IN_PLUGINS, Catalog } from "./catalog.ts";
+import { BUILT_IN_PLUGINS, Catalog, kindOf } from "./catalog.ts";
 import { typescriptPlugins } from "./typescript/entries.ts";
 
 const FILE_CONNECTOR_PACKAGE = "org.apache.kafka.connect.file.";
@@ -21,5 +21,16 @@ export async function openCatalog(
     unavailable.set(className, "Set takhin.connect.file.dirs to enable the file connectors.");
     return false;
   });
-  return new Catalog([...builtIn, ...entries], unavailable);
+  // Installing a plugin must not change what the aliases in existing configs refer to.
+  const reserved = new Catalog();
+  const installed = entries.filter((entry) => {
+    const conflict = reserved.find(kindOf(entry), entry.className);
+    if (conflict === null) return true;
+    unavailable.set(
+      entry.className,
+      `Its name refers to ${conflict.className}. Rename the plugin.`,
+    );
+    return false;
+  });
+  return new Catalog([...builtIn, ...installed], unavailable);
 }

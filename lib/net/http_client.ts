@@ -1,4 +1,5 @@
 /** Outgoing HTTP and HTTPS requests, with a verified server, a timeout and a bounded response. */
+import { Buffer } from "node:buffer";
 import type { IncomingMessage } from "node:http";
 import { pipeline } from "node:stream";
 import { createGunzip } from "node:zlib";
@@ -10,7 +11,7 @@ import { closeSocket, streamOver } from "../tls/tls_stream.ts";
 export interface HttpRequest {
   readonly method?: "GET" | "POST";
   readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: string;
+  readonly body?: string | Uint8Array<ArrayBuffer>;
   /** The CAs that may sign the server's certificate, as PEM. They replace the default CAs. */
   readonly truststore?: string | null;
   /** Overrides `truststore`. */
@@ -18,6 +19,10 @@ export interface HttpRequest {
   /** For the whole exchange, including redirects and the body. */
   readonly timeoutMs?: number;
   readonly bodyBytesMax?: number;
+  /** Whether a body is truncated at `bodyBytesMax`, instead of failing the request. */
+  readonly truncatesBody?: boolean;
+  /** With false, a redirect is returned like any other response. */
+  readonly followsRedirects?: boolean;
   readonly signal?: AbortSignal;
 }
 
@@ -42,14 +47,16 @@ const PUBLIC_HEADERS = ["accept", "user-agent"];
 async function bufferResponse(
   body: AsyncIterable<Uint8Array> | null,
   init: ResponseInit & { readonly status: number },
-  { bodyBytesMax = DEFAULT_BODY_BYTES_MAX }: HttpRequest,
+  { bodyBytesMax = DEFAULT_BODY_BYTES_MAX, truncatesBody = false }: HttpRequest,
 ): Promise<Response> {
   const chunks: Uint8Array<ArrayBuffer>[] = [];
   let length = 0;
   for await (const chunk of body ?? []) {
+    chunks.push(new Uint8Array(chunk.subarray(0, bodyBytesMax - length)));
     length += chunk.length;
-    if (length > bodyBytesMax) throw new Error(`the response is larger than ${bodyBytesMax} bytes`);
-    chunks.push(new Uint8Array(chunk));
+    if (length <= bodyBytesMax) continue;
+    if (truncatesBody) break;
+    throw new Error(`the response is larger than ${bodyBytesMax} bytes`);
   }
   return new Response(WITHOUT_BODY.includes(init.status) ? null : new Blob(chunks), init);
 }
@@ -69,7 +76,7 @@ function headersFor(url: URL, { headers, body }: HttpRequest): Record<string, st
   const all = new Headers({ accept: "*/*", "user-agent": "takhin", host: url.host });
   if (url.username !== "") all.set("authorization", basicCredentials(url));
   for (const [name, value] of Object.entries(headers ?? {})) all.set(name, value);
-  if (body !== undefined) all.set("content-length", String(new TextEncoder().encode(body).length));
+  if (body !== undefined) all.set("content-length", String(Buffer.byteLength(body)));
   return Object.fromEntries(all);
 }
 
@@ -182,6 +189,7 @@ async function follow(first: URL, request: HttpRequest, signal: AbortSignal): Pr
   for (let url = first, redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
     const send = url.protocol === "http:" ? sendPlain : sendOverTls;
     const response = await send(url, request, signal);
+    if (request.followsRedirects === false) return response;
     const location = response.headers.get("location");
     if (!REDIRECTS.includes(response.status) || location === null) return response;
     url = redirectTarget(url, location, request);

@@ -1,0 +1,95 @@
+/** Posts to one URL, and retries after connection errors and temporary failures. */
+import { HttpClientError, httpRequest } from "../../../lib/net/http_client.ts";
+import { RetriableError, type TaskContext } from "../../../sdk/connect/mod.ts";
+import type { HTTP_KEYS } from "./config.ts";
+
+/** Large enough for a token response. The rest of a body is not read. */
+const RESPONSE_BYTES_MAX = 64 * 1024;
+/** A task must not be blocked for so long that it leaves its consumer group. */
+const RETRY_AFTER_MS_MAX = 120_000;
+
+export interface Timing {
+  /** Unix time in milliseconds. */
+  now(): number;
+  /** Resolves early if the task must stop. */
+  sleep(ms: number): Promise<void>;
+}
+
+export type HttpContext = TaskContext<typeof HTTP_KEYS> & Timing;
+
+export interface Post {
+  /** Called for each attempt, because a token may expire between two. */
+  readonly headers: () => Promise<Readonly<Record<string, string>>>;
+  readonly body: Uint8Array<ArrayBuffer>;
+  /** Statuses that are returned to the caller even if they are retriable. */
+  readonly finalStatuses?: readonly number[];
+}
+
+const isRetriable = (status: number) => [408, 425, 429].includes(status) || status >= 500;
+
+/** Retry-After has seconds or a date (RFC 9110). */
+function retryAfterMs({ headers }: Response, nowMs: number): number {
+  const text = headers.get("retry-after") ?? "";
+  const delayMs = /^\d+$/.test(text) ? Number(text) * 1000 : Date.parse(text) - nowMs;
+  return delayMs > 0 ? Math.min(delayMs, RETRY_AFTER_MS_MAX) : 0;
+}
+
+export class Endpoint {
+  private readonly url: URL;
+
+  constructor(url: string, private readonly context: HttpContext) {
+    this.url = new URL(url);
+  }
+
+  /** Messages omit the path, because a webhook's path is often its secret. */
+  describe(status: number): string {
+    return `${this.url.origin} responded with status ${status}`;
+  }
+
+  /** Returns the reason if no response arrived. */
+  private async attempt({ headers, body }: Post): Promise<Response | string> {
+    const { config, signal } = this.context;
+    try {
+      return await httpRequest(this.url, {
+        method: "POST",
+        headers: await headers(),
+        body,
+        truststore: config["http.ssl.truststore.certificates"] || null,
+        timeoutMs: config["http.timeout"] * 1000,
+        bodyBytesMax: RESPONSE_BYTES_MAX,
+        truncatesBody: true,
+        followsRedirects: false,
+        signal,
+      });
+    } catch (error) {
+      if (!(error instanceof HttpClientError)) throw error;
+      return error.message.replaceAll(this.url.origin + this.url.pathname, this.url.origin);
+    }
+  }
+
+  /** Returns the first response that is not retriable. Throws `RetriableError` after the last retry. */
+  async post(post: Post): Promise<Response> {
+    const { config, log, signal } = this.context;
+    for (let retries = 0; !signal.aborted; retries++) {
+      const result = await this.attempt(post);
+      const hasResponse = typeof result !== "string";
+      if (
+        hasResponse && (!isRetriable(result.status) || post.finalStatuses?.includes(result.status))
+      ) {
+        return result;
+      }
+      if (signal.aborted) break;
+      const reason = hasResponse ? this.describe(result.status) : result;
+      const requestedMs = hasResponse ? retryAfterMs(result, this.context.now()) : 0;
+      if (retries >= config["max.retries"]) {
+        // The restarted task would not know that the server has requested a delay.
+        if (requestedMs > 0) await this.context.sleep(requestedMs);
+        throw new RetriableError(`${reason} (max.retries=${config["max.retries"]})`);
+      }
+      const delayMs = Math.max(requestedMs, config["retry.backoff.ms"]);
+      log.warn("retrying an HTTP request", { reason, delayMs });
+      await this.context.sleep(delayMs);
+    }
+    throw new RetriableError(`the task stopped during a request to ${this.url.origin}`);
+  }
+}

@@ -1,0 +1,137 @@
+/** The HTTP sink, written against `takhin/connect`. It posts one request at a time, in offset order. */
+import { Buffer } from "node:buffer";
+import { createHash } from "node:crypto";
+import {
+  defineSink,
+  type Sink,
+  type SinkContext,
+  type SinkRecord,
+} from "../../../sdk/connect/mod.ts";
+import { AccessToken } from "./access_token.ts";
+import { checkHttpConfig, configuredHeaders, HTTP_KEYS, type HttpConfig } from "./config.ts";
+import { Endpoint, type Timing } from "./endpoint.ts";
+
+export interface SinkDependencies extends Timing {
+  /** Returns a record's value as JSON, or the reason why it cannot be encoded. */
+  encodeJson(record: SinkRecord): Uint8Array | Error;
+}
+
+type Context = SinkContext<typeof HTTP_KEYS> & SinkDependencies;
+
+interface EncodedRecord {
+  readonly record: SinkRecord;
+  readonly body: Uint8Array;
+}
+
+/**
+ * These statuses concern the URL or the headers, which are the same for every record. They fail the
+ * task, because treating them as bad records would drain the topic into the dead-letter topic.
+ */
+const CONFIG_STATUSES: readonly (readonly [readonly number[], string])[] = [
+  [[401, 402, 403, 407], "check the credentials and their permissions"],
+  [[404, 405, 410, 414, 421, 426], "check http.url"],
+  [[406, 411, 415, 417, 428, 431], "check http.headers.content.type and http.headers.additional"],
+];
+
+function configAdvice(status: number): string | undefined {
+  if (status < 400) return "redirects are not followed, so set http.url to the final URL";
+  return CONFIG_STATUSES.find(([statuses]) => statuses.includes(status))?.[1];
+}
+
+/** A batch may be composed differently after a restart, so its key covers all of its records. */
+function idempotencyKey(records: readonly EncodedRecord[]): string {
+  const keys = records.map(({ record: { origin } }) =>
+    `${origin.topic}-${origin.partition}-${origin.offset}`
+  );
+  return keys.length === 1 ? keys[0] : createHash("sha256").update(keys.join()).digest("hex");
+}
+
+function requestBody(records: readonly EncodedRecord[], config: HttpConfig): Buffer<ArrayBuffer> {
+  if (!config["batching.enabled"]) return Buffer.from(records[0].body);
+  const prefix = Buffer.from(config["batch.prefix"]);
+  const separator = Buffer.from(config["batch.separator"] ?? "\n");
+  const parts = records.flatMap(({ body }, index) => [index === 0 ? prefix : separator, body]);
+  return Buffer.concat([...parts, Buffer.from(config["batch.suffix"] ?? "\n")]);
+}
+
+class HttpSinkTask {
+  private readonly endpoint: Endpoint;
+  private readonly headers: Readonly<Record<string, string>>;
+  private readonly token: AccessToken | null;
+
+  constructor(private readonly context: Context) {
+    const { config } = context;
+    this.endpoint = new Endpoint(config["http.url"], context);
+    this.headers = configuredHeaders(config);
+    this.token = config["http.authorization.type"] === "oauth2" ? new AccessToken(context) : null;
+  }
+
+  async put(records: readonly SinkRecord[]): Promise<void> {
+    const { config, reject } = this.context;
+    const batchSize = config["batching.enabled"] ? config["batch.max.size"] : 1;
+    const batch: EncodedRecord[] = [];
+    for (const record of records) {
+      const body = this.encode(record);
+      if (body instanceof Error) await reject(record, body);
+      else if (batch.push({ record, body }) === batchSize) await this.deliver(batch.splice(0));
+    }
+    if (batch.length > 0) await this.deliver(batch);
+  }
+
+  private encode(record: SinkRecord): Uint8Array | Error {
+    const { value } = record;
+    if (value === null) {
+      return new Error(
+        "Record value must not be null. To skip tombstones, add a Filter transform with the " +
+          "RecordIsTombstone predicate.",
+      );
+    }
+    if (typeof value === "string") return Buffer.from(value);
+    return value instanceof Uint8Array ? value : this.context.encodeJson(record);
+  }
+
+  private async post(records: readonly EncodedRecord[]): Promise<Response> {
+    const { token, context: { config } } = this;
+    const fixed = { ...this.headers, "idempotency-key": idempotencyKey(records) };
+    const post = {
+      body: requestBody(records, config),
+      headers: async () =>
+        token === null ? fixed : { ...fixed, authorization: await token.header() },
+    };
+    if (token === null) return await this.endpoint.post(post);
+    const finalStatuses = config["oauth2.token.renew.on.status.codes"].map(Number);
+    const response = await this.endpoint.post({ ...post, finalStatuses });
+    if (!finalStatuses.includes(response.status)) return response;
+    token.discard();
+    return await this.endpoint.post(post);
+  }
+
+  /** A rejected batch is bisected, so that only its bad records are reported. */
+  private async deliver(records: readonly EncodedRecord[]): Promise<void> {
+    const { ok, status } = await this.post(records);
+    if (ok) return;
+    const reason = this.endpoint.describe(status);
+    const advice = configAdvice(status);
+    if (advice !== undefined) throw new Error(`${reason}; ${advice}`);
+    if (records.length === 1) return await this.context.reject(records[0].record, reason);
+    const half = Math.ceil(records.length / 2);
+    await this.deliver(records.slice(0, half));
+    await this.deliver(records.slice(half));
+  }
+}
+
+export function httpSink(
+  dependenciesOf: (config: HttpConfig) => SinkDependencies,
+): Sink<typeof HTTP_KEYS> {
+  return defineSink({
+    config: HTTP_KEYS,
+    validate: ({ config }) => checkHttpConfig(config),
+    open(context) {
+      // A value from a config provider may have changed since the config was validated.
+      for (const [name, message] of Object.entries(checkHttpConfig(context.config))) {
+        if (message !== undefined) throw new Error(`Invalid configuration ${name}: ${message}`);
+      }
+      return new HttpSinkTask({ ...context, ...dependenciesOf(context.config) });
+    },
+  });
+}
