@@ -11,6 +11,8 @@ if (problem !== null) exitWith(problem);
 // Import only after the version check, because an older runtime lacks APIs that these modules use.
 const commands = Deno.args[0] === "--service-process"
   ? import("./cli/node/service_process.ts")
+  : Deno.args[0] === "--connect-worker"
+  ? import("./cli/node/connect_worker.ts")
   : Deno.args[0] === "--kafka-tool"
   ? import("./cli/container/tools/mod.ts")
   : import("./cli/program.ts");

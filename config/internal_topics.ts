@@ -46,6 +46,8 @@ export interface InternalTopic {
   readonly isCoordinatorTopic: boolean;
   /** The required `cleanup.policy`. The other policy would delete records that are still needed. */
   readonly cleanupPolicy: "compact" | "delete";
+  /** Set if the topic works only with its default number of partitions. */
+  readonly hasFixedPartitions?: true;
   /** Set if the topic's reader needs every record, in one partition. */
   readonly completeLog?: {
     /** The topic config with which the operator accepts that records may be missing. */
@@ -66,6 +68,7 @@ export const SCHEMAS = {
   name: SCHEMAS_TOPIC,
   isCoordinatorTopic: false,
   cleanupPolicy: "compact",
+  hasFixedPartitions: true,
   completeLog: {
     overrideKey: FIRST_SCHEMA_ID,
     consequence: "The schema registry assigns no new IDs, because they may already be in use.",
@@ -97,6 +100,7 @@ function connectTopic(name: string, partitions: number): InternalTopic {
     name,
     isCoordinatorTopic: false,
     cleanupPolicy: "compact",
+    hasFixedPartitions: true,
     defaults: (config) => ({
       partitions,
       replicationFactor: config.number("offsets.topic.replication.factor"),

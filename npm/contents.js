@@ -39,6 +39,7 @@ export const WORKERS = {
   batch: "broker/produce/pool/worker.ts",
   cleaner: "storage/cleaner/worker.ts",
   plugin: "connect/plugins/typescript/sandbox_thread.ts",
+  connect: "connect/worker/entry.ts",
   recovery: "storage/recovery/worker.ts",
   remote: "storage/remote/worker.ts",
   search: "services/console/search/worker.ts",

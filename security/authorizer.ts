@@ -3,13 +3,16 @@
  * a resource are computed together and cached, so a check costs one map lookup.
  */
 import { LRUCache } from "lru-cache";
+import { CONNECT_TOPICS, CONNECT_TRANSACTIONAL_ID_PREFIX } from "../config/internal_topics.ts";
 import {
   type Acl,
   AclOperation,
   aclText,
   ANY_USER,
+  CLUSTER_NAME,
   PatternType,
   PermissionType,
+  ResourceType,
   WILDCARD,
 } from "./acl.ts";
 import { AclIndex, type AclsByPrincipal } from "./acl_index.ts";
@@ -43,6 +46,18 @@ function operationBits({ operation, permissionType }: Acl): number {
   const implied = permissionType === PermissionType.ALLOW ? IMPLIED.get(operation) : undefined;
   return bitOf(operation) | (implied === undefined ? 0 : bitOf(implied));
 }
+
+/** All that ACLs can allow on a reserved resource, unless the principal may act as a node. */
+const RESERVED_OPERATIONS = bitOf(DESCRIBE) | bitOf(DESCRIBE_CONFIGS);
+
+/** Connect's topics hold passwords and decide as whom a connector runs, so a wildcard ACL must not open them. */
+function isReserved(type: number, name: string): boolean {
+  if (type === ResourceType.TOPIC) return CONNECT_TOPICS.includes(name);
+  return type === ResourceType.TRANSACTIONAL_ID && name.startsWith(CONNECT_TRANSACTIONAL_ID_PREFIX);
+}
+
+/** Returns whether a client may write and describe a resource regardless of ACLs. */
+export type Grant = (type: number, name: string) => boolean;
 
 export interface AuthorizerSettings {
   /** Principals that bypass ACL checks, such as `User:admin`. */
@@ -93,8 +108,14 @@ export class ClientPermissions {
     private readonly authorizer: Authorizer,
     private readonly user: string,
     private readonly host: string,
+    private readonly grant: Grant | null = null,
   ) {
     this.isSuperUser = authorizer.settings.superUsers.has(user);
+  }
+
+  /** Returns a copy with additional permissions. */
+  withGrant(grant: Grant): ClientPermissions {
+    return new ClientPermissions(this.authorizer, this.user, this.host, grant);
   }
 
   permits(operation: number, type: number, name: string): boolean {
@@ -129,6 +150,17 @@ export class ClientPermissions {
   }
 
   private findOperations(type: number, name: string): number {
+    const granted = this.grant?.(type, name) ? bitOf(WRITE) | bitOf(DESCRIBE) : 0;
+    const allowed = this.aclOperations(type, name);
+    return granted | (this.isRestricted(type, name) ? allowed & RESERVED_OPERATIONS : allowed);
+  }
+
+  private isRestricted(type: number, name: string): boolean {
+    return isReserved(type, name) &&
+      !this.permits(AclOperation.CLUSTER_ACTION, ResourceType.CLUSTER, CLUSTER_NAME);
+  }
+
+  private aclOperations(type: number, name: string): number {
     let hasAcls = false;
     let allowed = 0;
     let denied = 0;
@@ -174,6 +206,7 @@ export class ClientPermissions {
   explain(operation: number, type: number, name: string): AuthorizationResult {
     if (this.isSuperUser) return { allowed: true, rule: "SuperUser" };
     const allowed = this.permits(operation, type, name);
+    if (!allowed && this.isRestricted(type, name)) return { allowed, rule: "ReservedForConnect" };
     let hasAcls = false;
     let decidingAcl: Acl | undefined;
     this.authorizer.acls.forEachMatching(type, name, (acls) => {

@@ -19,6 +19,7 @@ import type { LogManager } from "../storage/manager/log_manager.ts";
 import { handleLocalRequest } from "../broker/dispatch/local_request.ts";
 import { advertisedAddress, type BrokerListener } from "../broker/network/advertised_address.ts";
 import { catchUp } from "./catch_up.ts";
+import { NodeConnect } from "./connect/node_connect.ts";
 import { divideDescriptors } from "./descriptor_budget.ts";
 import { createProcessor } from "../broker/dispatch/dispatcher.ts";
 import type { Services } from "../broker/dispatch/services.ts";
@@ -73,6 +74,7 @@ export class Broker {
   /** The interface through which HTTP services use this node. */
   readonly serviceHost: NodeServiceHost;
   private readonly serviceRunner: ServiceRunner;
+  private readonly connect: NodeConnect;
   /** Null unless the broker has an object store. */
   private tiering: Tiering | ReadOnlyTiering | null = null;
   private bound: readonly BoundListener[] = [];
@@ -109,8 +111,16 @@ export class Broker {
     security.reject = createRequestRejecter(services);
     const process = createProcessor(services);
     const listener = localClientListener(config, specs);
-    this.serviceHost = new NodeServiceHost({ services, process, peers: this.peers, listener });
-    this.serviceRunner = this.createServiceRunner();
+    const [peers, connect] = [this.peers, () => this.connect];
+    const host = this.serviceHost = new NodeServiceHost({
+      services,
+      process,
+      peers,
+      listener,
+      connect,
+    });
+    const serviceRunner = this.serviceRunner = this.createServiceRunner();
+    this.connect = new NodeConnect({ services, host, serviceRunner, logger: environment.logger });
     this.server = this.createServer(process, descriptors.connections);
     this.monitored = {
       services,
@@ -122,6 +132,7 @@ export class Broker {
       loader: this.metadata.loader,
       serviceHost: this.serviceHost,
       serviceRunner: this.serviceRunner,
+      connect: this.connect,
       httpConnections: descriptors.httpConnections,
       advertisedNames: () => this.listeners.map(({ host }) => host),
     };
@@ -232,6 +243,7 @@ export class Broker {
       authorization: this.security.authorization,
       serviceHost: () => this.serviceHost,
       serviceRunner: () => this.serviceRunner,
+      connect: () => this.connect,
     });
   }
 
@@ -330,6 +342,7 @@ export class Broker {
     this.coordinators.start();
     this.tiering?.start();
     this.server.start("broker");
+    this.connect.start(loader);
   }
 
   private async openTiering(location: StoreLocation): Promise<void> {
@@ -474,6 +487,8 @@ export class Broker {
 
   private async closeGracefully(): Promise<void> {
     this.monitoring.state.transitionTo("stopping");
+    // Tasks commit their work before their partitions move.
+    await this.connect.close();
     // Transfer leadership while still serving. The last broker has no successor, so it serves
     // clients first and is fenced afterward.
     const isAlone = !this.hasOtherBrokers;
@@ -520,6 +535,7 @@ export class Broker {
   /** Releases all resources immediately, like a crash. Used by tests and after a failed start. */
   abandon(): void {
     this.closing ??= Promise.resolve();
+    this.connect.abandon();
     void this.serviceRunner.stop();
     this.serviceHost.close();
     this.server.stopListening();

@@ -13,6 +13,7 @@ import { ShareLeader } from "../broker/share/leader/share_leader.ts";
 import { FetchSessions } from "../broker/fetch/fetch_sessions.ts";
 import type { WaitingFetches } from "../broker/fetch/waiting_fetch.ts";
 import type { NodeCounters } from "../broker/metrics/node_counters.ts";
+import type { NodeConnect } from "./connect/node_connect.ts";
 import type { NodeControl } from "./node_control.ts";
 import type { NodeCoordinators } from "./node_coordinators.ts";
 import type { NodeMetadata } from "./node_metadata.ts";
@@ -53,6 +54,7 @@ export interface NodeComponents {
   /** Available once the node serves clients. */
   readonly serviceHost: () => NodeServiceHost;
   readonly serviceRunner: () => ServiceRunner;
+  readonly connect: () => NodeConnect;
 }
 
 export function nodeServices(parts: NodeComponents): Services {
@@ -70,7 +72,10 @@ export function nodeServices(parts: NodeComponents): Services {
   const services: Services = {
     reports: {
       localReport: async (kind) =>
-        await parts.serviceHost().reportCollector?.localReport(kind) ?? null,
+        // A node runs tasks even if it has no HTTP listener.
+        kind === "connect"
+          ? parts.connect().localTasks()
+          : await parts.serviceHost().reportCollector?.localReport(kind) ?? null,
     },
     nodeId,
     clusterId,

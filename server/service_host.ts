@@ -15,6 +15,7 @@ import type { LogOutput } from "../lib/logging/log_output.ts";
 import type { Pacer, Steps } from "../lib/async/pacer.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { AclOperation, ResourceType } from "../security/acl.ts";
+import type { ClientPermissions } from "../security/authorizer.ts";
 import { ANONYMOUS } from "../security/principal.ts";
 import { Revocations } from "../security/revocations.ts";
 import { Client } from "../broker/network/client.ts";
@@ -23,6 +24,7 @@ import { HttpAudit } from "./audit/http_audit.ts";
 import type { Services } from "../broker/dispatch/services.ts";
 import { type Caller, revocationError } from "../services/host/caller.ts";
 import { CallerGuard, GuardedConnection } from "./host/caller_guard.ts";
+import type { ConnectorAccess } from "./host/connect_guard.ts";
 import { describeFilter, permits } from "./host/describe_filter.ts";
 import { FrameConnection } from "./host/frame_connection.ts";
 import { LOCAL_BOOTSTRAP, LOCAL_PORT } from "./host/local_address.ts";
@@ -31,11 +33,20 @@ import { LocalConnection } from "./host/local_connection.ts";
 import { RemoteConnection } from "./host/remote_connection.ts";
 import type { PeerConnection } from "../peers/peer_connections.ts";
 import type { NodePeers } from "./node_peers.ts";
-import type { IsolatedLeaders, RetainedCaller, ServiceHost } from "../services/host.ts";
+import type {
+  ConnectHost,
+  IsolatedLeaders,
+  RetainedCaller,
+  ServiceHost,
+} from "../services/host.ts";
 
 /** The identity of a connection: a caller, or the node itself. */
 type Identity =
-  | { readonly caller: Caller; readonly appliesMasks: boolean }
+  | {
+    readonly caller: Caller;
+    readonly appliesMasks: boolean;
+    readonly connector?: ConnectorAccess;
+  }
   | { readonly clientId: string };
 
 export interface ServiceHostOptions {
@@ -44,6 +55,7 @@ export interface ServiceHostOptions {
   readonly peers: Pick<NodePeers, "openBroker" | "idle">;
   /** The listener whose endpoints in-process clients use, normally the inter-broker listener. */
   readonly listener: string;
+  readonly connect: () => ConnectHost;
 }
 
 export class NodeServiceHost implements ServiceHost {
@@ -58,6 +70,10 @@ export class NodeServiceHost implements ServiceHost {
 
   get reports(): ReportCollector {
     return this.reportCollector!;
+  }
+
+  get connect(): ConnectHost {
+    return this.options.connect();
   }
 
   get nodeId(): number {
@@ -166,9 +182,9 @@ export class NodeServiceHost implements ServiceHost {
     return this.createClient({ clientId });
   }
 
-  /** Returns a connection for a client in the service process. It connects on the first request. */
+  /** Returns a connection for a client in a child process. It connects on the first request. */
   frameConnection(address: Address, identity: Identity): FrameConnection {
-    const open = () => this.connect(address, identity);
+    const open = () => this.open(address, identity);
     return new FrameConnection({ open, guard: this.guardOf(identity), pacer: this.pacer });
   }
 
@@ -184,7 +200,7 @@ export class NodeServiceHost implements ServiceHost {
   private createClient(identity: Identity): ClusterClient {
     const guard = this.guardOf(identity);
     const open = async (address: Address) => {
-      const connection = await this.connect(address, identity);
+      const connection = await this.open(address, identity);
       return guard === null ? connection : new GuardedConnection(connection, guard);
     };
     return new ClusterClient({ bootstrapServers: LOCAL_BOOTSTRAP, clock: this.clock, open });
@@ -195,9 +211,10 @@ export class NodeServiceHost implements ServiceHost {
     return "caller" in identity ? new CallerGuard({ services, ...identity }) : null;
   }
 
-  private async connect(address: Address, identity: Identity): Promise<PeerConnection> {
+  private async open(address: Address, identity: Identity): Promise<PeerConnection> {
     const { services, process, peers } = this.options;
-    const client = () => this.brokerClient(identity);
+    const permissions = this.grantedPermissions(identity);
+    const client = () => Object.assign(this.brokerClient(identity), { permissions });
     if (this.isLocal(address)) return new LocalConnection({ process, client, clock: this.clock });
     return new RemoteConnection({
       connection: peers.idle.take(address) ?? await peers.openBroker(address),
@@ -205,6 +222,14 @@ export class NodeServiceHost implements ServiceHost {
       client,
       services,
     });
+  }
+
+  /** Null unless a connector's grant extends the caller's ACLs. */
+  private grantedPermissions(identity: Identity): ClientPermissions | null {
+    const { authorizer } = this.options.services;
+    if (authorizer === null || !("caller" in identity) || !identity.connector) return null;
+    const { caller: { principal, host }, connector: { grant } } = identity;
+    return authorizer.permissionsOf(principal, javaAddress(host)).withGrant(grant);
   }
 
   /** Returns the state that the broker would keep for a network connection with this identity. */

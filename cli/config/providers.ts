@@ -4,11 +4,11 @@
  * environment variable. The prefixes are the names in `config.providers`.
  */
 import { ConfigError } from "../../config/parse.ts";
+import { PROVIDER_REFERENCE } from "../../config/provider_references.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { parseProperties } from "../../lib/text/properties.ts";
 
 const PREFIX = "config.providers.";
-const REFERENCE = /\$\{([^}:]*):(?:([^}]*?):)?([^}:]*)\}/g;
 
 /**
  * Returns the value, or undefined if it does not exist. Propagates errors of
@@ -50,7 +50,7 @@ export function referenceResolver(
   );
   return (key, value) =>
     value.replace(
-      REFERENCE,
+      PROVIDER_REFERENCE,
       (reference, name: string, path: string | undefined, variable: string) => {
         const provider = providers.get(name);
         if (provider === undefined) return reference;

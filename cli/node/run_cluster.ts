@@ -54,11 +54,23 @@ const HTTP_PORTS = {
   "takhin.connect.address": 8083,
 };
 
+/** The ports that the configured addresses and listeners of all nodes will use. */
+function configuredPorts(common: Configs, count: number): Set<number> {
+  const ports = Object.entries(common).flatMap(([key, value]) => {
+    if (key !== "listeners" && !/^takhin\..*\.address$/.test(key)) return [];
+    const step = key === "listeners" ? 1 : HTTP_PORT_STEP;
+    return [...value.matchAll(/:(\d+)\s*(?:,|$)/g)]
+      .flatMap(([, first]) => Array.from({ length: count }, (_, i) => Number(first) + i * step));
+  });
+  return new Set(ports);
+}
+
 /** Adds a default for each HTTP address that is not configured, if its ports are free. */
 function withHttp(common: Configs, count: number): Configs {
+  const configured = configuredPorts(common, count);
   const free = Object.entries(HTTP_PORTS).filter(([key, first]) => {
     const ports = Array.from({ length: count }, (_, i) => first + i * HTTP_PORT_STEP);
-    return !(key in common) && ports.every(isFree);
+    return !(key in common) && ports.every((port) => !configured.has(port) && isFree(port));
   });
   const defaults = free.map(([key, port]) => [key, `127.0.0.1:${port}`]);
   return { ...Object.fromEntries(defaults), ...common };

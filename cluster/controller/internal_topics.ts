@@ -5,6 +5,7 @@ import {
   type InternalTopic,
   isSafePolicy,
 } from "../../config/internal_topics.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { CreateTopicsRequest } from "../../protocol/messages/19_create_topics.ts";
 import type { ControllerContext } from "./operation.ts";
@@ -44,10 +45,15 @@ export function checkInternalPartitions(
   count: number,
   { config }: ControllerContext,
 ): void {
-  if (count <= 1 || findInternalTopic(name, config)?.completeLog === undefined) return;
+  const internal = findInternalTopic(name, config);
+  if (!internal?.hasFixedPartitions) return;
+  const { partitions } = internal.defaults(config);
+  if (count < 1 || count === partitions) return;
   throw new KafkaError(
     "INVALID_PARTITIONS",
-    `The internal topic ${name} must have exactly 1 partition, not ${count}.`,
+    `The internal topic ${name} must have exactly ${
+      pluralize(partitions, "partition")
+    }, not ${count}.`,
   );
 }
 

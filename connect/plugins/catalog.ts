@@ -41,7 +41,7 @@ export class PluginNotFoundError extends Error {
   override name = "PluginNotFoundError";
 }
 
-export function kindOf({ type }: PluginEntry): PluginKind {
+export function kindOf({ type }: Pick<PluginEntry, "type">): PluginKind {
   return type === "source" || type === "sink" ? "connector" : type;
 }
 

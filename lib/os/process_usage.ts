@@ -42,6 +42,12 @@ export function processUsage(): ProcessUsage {
   };
 }
 
+/** Returns the resident memory of another process, or null if the OS does not report it. */
+export function residentBytesOf(pid: number): number | null {
+  const kibibytes = parseNumberField(readProcFile(`/proc/${pid}/status`), "VmRSS");
+  return kibibytes === null ? null : kibibytes * 1024;
+}
+
 /**
  * Returns the CPU time of the calling thread in milliseconds. Outside Linux, it is that of the
  * whole process.

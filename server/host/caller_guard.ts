@@ -11,7 +11,9 @@ import { ShareGroupHeartbeat } from "../../protocol/messages/76_share_group_hear
 import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import { revocationError } from "../../services/host/caller.ts";
+import { ReadDeniedError } from "../../services/host/read_denied.ts";
 import { HttpAudit } from "../audit/http_audit.ts";
+import { type ConnectorAccess, deniedConnectAccess } from "./connect_guard.ts";
 import { explainDecryptionFailures } from "./decryption_failures.ts";
 import { FetchGuard, type FetchGuardOptions } from "./fetch_guard.ts";
 import { requireRole } from "./roles.ts";
@@ -26,10 +28,15 @@ function leavesGroup({ key }: Api, body: object): boolean {
     body.memberEpoch === LEAVE_EPOCH;
 }
 
+export interface CallerGuardOptions extends FetchGuardOptions {
+  /** Set for the worker process of a connector. */
+  readonly connector?: ConnectorAccess;
+}
+
 export class CallerGuard {
   private readonly fetchGuard: FetchGuard;
 
-  constructor(private readonly options: FetchGuardOptions) {
+  constructor(private readonly options: CallerGuardOptions) {
     this.fetchGuard = new FetchGuard(options);
   }
 
@@ -44,6 +51,17 @@ export class CallerGuard {
       throw error;
     }
     this.fetchGuard.check(api, body);
+    this.protectConnectTopics(api, body);
+  }
+
+  private protectConnectTopics(api: Api, body: object): void {
+    const { services, caller, connector } = this.options;
+    const denied = deniedConnectAccess(api, body, services.image, connector);
+    if (denied === null) return;
+    const { operation, topic } = denied;
+    new HttpAudit(services, caller)
+      .denied(api.name, { operation, resource: `Topic:${topic}`, rule: "ReservedForConnect" });
+    throw new ReadDeniedError(`Topic ${topic} is internal to Kafka Connect. Use its REST API.`);
   }
 
   /** Whether responses of this API need `checkResponse`. */

@@ -10,6 +10,7 @@ import { connectionReports, mergeClients } from "../monitoring/client_report.ts"
 import type {
   ClientReport,
   ClusterReports,
+  ClusterTaskReports,
   ClusterTieringReport,
   ClusterWideResult,
   Problem,
@@ -50,6 +51,7 @@ export class ReportCollector implements ClusterReports {
       traffic: () => Promise.resolve(this.traffic.samples),
       problems: async () => findHealthProblems(await pacer.run(healthFacts(view))),
       tiering: async () => await pacer.run(tieringReport(view.tiering())),
+      connect: () => Promise.resolve(view.connect.localTasks()),
     };
     return await builders[kind]();
   }
@@ -143,6 +145,12 @@ export class ReportCollector implements ClusterReports {
         image.topicsByName.get(name)?.id ?? []
       ),
     };
+  }
+
+  /** Returns the Connect tasks of all brokers, without an authorization check. */
+  async connectTasks(): Promise<ClusterTaskReports> {
+    const { reports, missingNodes } = await this.gather("connect");
+    return { tasks: [...reports.values()].flat(), missingNodes };
   }
 
   /** Returns the total traffic of all brokers. */

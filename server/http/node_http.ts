@@ -117,6 +117,10 @@ export class NodeHttp {
       ]);
       this.url = this.listenIfFree("takhin.http.address", address, routes)?.url ?? null;
     }
+    // Configured addresses are bound first, so that a default cannot take one of their ports.
+    this.openHttp2(nodeView, authenticator);
+    const isDefault = (service: HttpService) => config.text(service.dedicatedAddress!.key) === null;
+    withDedicatedAddress.sort((a, b) => Number(isDefault(a)) - Number(isDefault(b)));
     for (const service of withDedicatedAddress) {
       this.listenIfFree(
         service.dedicatedAddress!.key,
@@ -124,7 +128,6 @@ export class NodeHttp {
         router.dedicatedRoutes(service),
       );
     }
-    this.openHttp2(nodeView, authenticator);
   }
 
   /** Starts the HTTP/2 services that have an address configured. Throws `ListenError`. */

@@ -1,4 +1,5 @@
 /** Runs a node as a child process: the same program with the node's configuration. */
+import { readLines } from "../child_process/read_lines.ts";
 
 /** The exit status of a process. */
 export interface NodeExit {
@@ -24,22 +25,6 @@ export interface ChildListener {
 
 /** Starts a node with a configuration file. */
 export type Launch = (configFile: string, listener: ChildListener) => ChildNode;
-
-/** Longer lines are truncated to this many characters, to bound memory use. */
-const LINE_LENGTH_MAX = 1 << 20;
-
-export async function readLines(
-  stream: ReadableStream<Uint8Array<ArrayBuffer>>,
-  onLine: (line: string) => void,
-): Promise<void> {
-  let rest = "";
-  for await (const text of stream.pipeThrough(new TextDecoderStream())) {
-    const lines = (rest + text).split("\n");
-    rest = lines.pop()!.slice(0, LINE_LENGTH_MAX);
-    lines.forEach(onLine);
-  }
-  if (rest !== "") onLine(rest);
-}
 
 /**
  * Returns a launcher that runs `command`, the command line of this program. The nodes do not

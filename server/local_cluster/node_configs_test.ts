@@ -52,7 +52,7 @@ Deno.test("nodeConfigs() keeps common settings, and adjusts directories and addr
   assertEquals(second["cordoned.log.dirs"], "*");
   assertEquals(second["num.partitions"], "7");
   assertEquals(second["takhin.http.address"], "127.0.0.1:8090");
-  assertEquals(second["takhin.grpc.address"], "https://127.0.0.1:8093");
+  assertEquals(second["takhin.grpc.address"], "https://127.0.0.1:8094");
   assertEquals(second["takhin.health.address"], "");
   assertEquals(second["takhin.audit.log"], "/var/log/node-2/audit.log");
   assertEquals(

@@ -3,6 +3,7 @@ import { isActive, NO_LEADER } from "../../cluster/image/metadata_image.ts";
 import { isDiskFailure } from "../../lib/fs/files.ts";
 import { VERSION } from "../../lib/version.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
+import { connectFacts, connectWithoutNames } from "./connect_health.ts";
 import { countLedPartitions } from "./leader_partitions.ts";
 import type { NodeView } from "./node_view.ts";
 import { tieringFacts, tieringWithoutNames } from "./tiering_health.ts";
@@ -92,6 +93,7 @@ export function* healthFacts(view: NodeView) {
     missingKeys: [...logs.logEnvironment.cipher?.missing ?? []],
     internalTopics: view.internalTopics.problems(),
     deadLetters: deadLetterFacts(view),
+    connect: connectFacts(view.connect.localTasks()),
     toRecover: state.name === "recovering"
       ? Array.from(state.toRecover, ([path, left]) => ({ path, ...left }))
       : [],
@@ -109,5 +111,6 @@ export function withoutNames(facts: HealthFacts): HealthFacts {
   );
   const tieredStorage = facts.tieredStorage && tieringWithoutNames(facts.tieredStorage);
   const deadLetters = facts.deadLetters && { ...facts.deadLetters, cause: "see the node's log" };
-  return { ...facts, directories, tieredStorage, deadLetters };
+  const connect = facts.connect && connectWithoutNames(facts.connect);
+  return { ...facts, directories, tieredStorage, deadLetters, connect };
 }

@@ -1,6 +1,7 @@
 /** Derives a node's problems and their remedies from its health facts. */
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { NO_LEADER } from "../../cluster/image/metadata_image.ts";
+import { connectProblems } from "./connect_health.ts";
 import type { HealthFacts } from "./health_facts.ts";
 import type { Problem } from "../../services/host.ts";
 import { tieringProblems } from "./tiering_health.ts";
@@ -20,6 +21,7 @@ export function findHealthProblems(facts: HealthFacts): Problem[] {
     ...controllerProblems(facts),
     ...partitionProblems(facts),
     ...deadLetterProblems(facts),
+    ...facts.connect === null ? [] : connectProblems(facts.connect),
     ...loadProblems(facts),
   ];
 }

@@ -6,6 +6,7 @@ import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { NodeHttp } from "../http/node_http.ts";
 import { EventLoopMonitor } from "./event_loop_monitor.ts";
 import { MetadataMonitor } from "./metadata_monitor.ts";
+import type { NodeView } from "./node_view.ts";
 import { NodeCounters } from "../../broker/metrics/node_counters.ts";
 import type { Server } from "../../broker/network/server.ts";
 import type { NodeSecurity } from "../node_security.ts";
@@ -29,6 +30,7 @@ export interface MonitoredComponents {
   readonly loader: MetadataLoader;
   readonly serviceHost: NodeServiceHost;
   readonly serviceRunner: ServiceRunner;
+  readonly connect: NodeView["connect"];
   /** The number of HTTP connections that the file descriptor budget allows. */
   readonly httpConnections: number;
   /** The hostnames of the advertised listeners. */
@@ -69,6 +71,7 @@ export class Monitoring {
         security,
         internalTopics,
         serviceRunner,
+        connect: components.connect,
         tiering: components.tiering,
         state,
         eventLoop,

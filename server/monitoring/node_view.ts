@@ -3,6 +3,7 @@ import type { TieringView } from "../../cluster/tiering/tiering.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import type { Server } from "../../broker/network/server.ts";
+import type { NodeConnect } from "../connect/node_connect.ts";
 import type { NodeSecurity } from "../node_security.ts";
 import type { NodeState } from "../../broker/lifecycle/node_state.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
@@ -20,6 +21,7 @@ export interface NodeView {
   readonly security: NodeSecurity;
   readonly internalTopics: Pick<InternalTopicMonitor, "problems">;
   readonly serviceRunner: { readonly failures: number; readonly status: ProcessStatus | null };
+  readonly connect: Pick<NodeConnect, "localTasks" | "localWorkers">;
   /** Null without an object store, and until the broker has opened it. */
   readonly tiering: () => TieringView | null;
   readonly state: NodeState;

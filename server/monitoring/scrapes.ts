@@ -10,6 +10,7 @@ import {
   quorumFamilies,
   replicaFamilies,
 } from "./families/cluster.ts";
+import { connectFamilies } from "./families/connect.ts";
 import { connectionFamilies } from "./families/connections.ts";
 import { groupFamilies } from "./families/groups.ts";
 import { groupTypeFamilies } from "./families/group_types.ts";
@@ -118,6 +119,7 @@ export class Scrapes {
         ...quorumFamilies(view),
         ...await pacer.run(replicaFamilies(view)),
         ...await groupTypeFamilies(view),
+        ...connectFamilies(view, selection),
       );
     }
     if (isSelected(topic, group)) {

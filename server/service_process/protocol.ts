@@ -14,6 +14,7 @@ import type {
   Caller,
   CallerAudit,
   ClusterReports,
+  ClusterTaskReports,
   ClusterTieringReport,
   IsolatedLeaders,
   ReportKind,
@@ -147,6 +148,11 @@ export interface NodeCalls {
   tieringReport(): Promise<ClusterTieringReport>;
   callerReport(caller: CallerRef, report: CallerReport): Promise<unknown>;
   isolatedLeaders(): Promise<IsolatedLeaders>;
+
+  createConnectTopics(): Promise<void>;
+  runConnectJob(caller: CallerRef, job: unknown): Promise<unknown>;
+  fenceConnectTasks(connector: string, taskCount: number): Promise<void>;
+  connectTaskReports(): Promise<ClusterTaskReports>;
 
   /** Returns the next chunk, or null at the end. */
   readRequest(exchange: number): Promise<Uint8Array | null>;

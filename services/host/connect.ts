@@ -1,17 +1,7 @@
 /** What a node's Kafka Connect runtime offers to its services. */
 import type { TaskProgress } from "../../connect/plugins/plugin.ts";
+import type { TaskCounters } from "../../connect/tasks/counters.ts";
 import type { Caller } from "./caller.ts";
-
-/** Totals since the task was assigned to its node. */
-export interface TaskCounters {
-  /** Records from the source system or, for a sink, from Kafka. */
-  readonly recordsRead: number;
-  /** Records committed to Kafka or, for a sink, passed to the connector. */
-  readonly recordsWritten: number;
-  /** Bad records that `errors.tolerance=all` skipped, including dead letters. */
-  readonly recordsSkipped: number;
-  readonly deadLetters: number;
-}
 
 /** The live state of a task, which exists only in the memory of its node. */
 export interface TaskReport {
@@ -19,11 +9,12 @@ export interface TaskReport {
   readonly task: number;
   readonly nodeId: number;
   readonly state: "UNASSIGNED" | "RUNNING" | "PAUSED" | "FAILED" | "RESTARTING";
+  /** Totals since the task was assigned to its node, reconfigured, or restarted on request. */
   readonly counters: TaskCounters;
   /** A sink's consumer lag in records. Null if it is unknown, and for a source. */
   readonly lag: number | null;
   readonly progress: TaskProgress;
-  /** The number of automatic restarts since the task was assigned to its node. */
+  /** The number of automatic restarts in the same period as `counters`. */
   readonly restarts: number;
   /** The Unix time in milliseconds of the next automatic restart, or null if none is scheduled. */
   readonly nextAttemptMs: number | null;
@@ -47,7 +38,7 @@ export interface ConnectHost {
    */
   runJob(caller: Caller, job: unknown): Promise<unknown>;
   /** Fences the producers of a source connector's tasks, and aborts their open transactions. */
-  fenceTasks(connector: string): Promise<void>;
+  fenceTasks(connector: string, taskCount: number): Promise<void>;
   /** Returns the tasks of all brokers. */
   taskReports(): Promise<ClusterTaskReports>;
 }

@@ -1,6 +1,7 @@
 /** Reports on state that exists only in the memory of each node (ADR 23). */
 import type { TopicImage } from "../../cluster/image/metadata_image.ts";
 import type { Caller } from "./caller.ts";
+import type { TaskReport } from "./connect.ts";
 
 /** Traffic in one direction, summed over a client's open connections. */
 export interface FlowReport {
@@ -84,6 +85,7 @@ export interface Reports {
   readonly traffic: readonly TrafficSample[];
   readonly problems: readonly Problem[];
   readonly tiering: TieringReport;
+  readonly connect: readonly TaskReport[];
 }
 
 export type ReportKind = keyof Reports;

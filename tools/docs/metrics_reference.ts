@@ -23,6 +23,7 @@ import { TELEMETRY_METRICS } from "../../server/monitoring/families/telemetry.ts
 import { TIERING_METRICS } from "../../server/monitoring/families/tiering.ts";
 import { TOPIC_METRICS } from "../../server/monitoring/families/topics.ts";
 import { SERVICE_PROCESS_METRICS } from "../../server/monitoring/families/service_process.ts";
+import { CONNECT_METRICS } from "../../server/monitoring/families/connect.ts";
 import { SCRAPE_METRICS } from "../../server/monitoring/scrapes.ts";
 import { code, escapeText, sectionsWithContents, table } from "./markdown.ts";
 
@@ -45,6 +46,11 @@ const CATEGORIES: readonly MetricCategory[] = [
     note:
       "CPU time and memory are 0 unless the console, registry and proxy run in a child process.",
     metrics: Object.values(SERVICE_PROCESS_METRICS),
+  },
+  {
+    title: "Kafka Connect",
+    note: "Each broker reports the tasks that it runs. A figure that is unknown is omitted.",
+    metrics: CONNECT_METRICS,
   },
   { title: "Log directories", metrics: Object.values(DIRECTORY_METRICS) },
   { title: "Requests", metrics: Object.values(REQUEST_METRICS) },

@@ -24,7 +24,7 @@ const FAILURE_CHARS_MAX = 1_000;
 const LOGGED_FAILURES_MAX = 10;
 
 /** As in Kafka, an internal topic uses this broker's configs, not the controller's. */
-function autoTopic(name: string, config: BrokerConfig): CreatableTopic {
+export function autoTopic(name: string, config: BrokerConfig): CreatableTopic {
   const internal = findInternalTopic(name, config);
   const defaults = internal?.defaults(config);
   const configs = internal && { [CLEANUP_POLICY]: internal.cleanupPolicy, ...defaults?.configs };

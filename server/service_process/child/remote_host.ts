@@ -5,11 +5,13 @@ import { afterIoPoll, type Clock } from "../../../lib/async/clock.ts";
 import { Pacer } from "../../../lib/async/pacer.ts";
 import { type Channel, ignoreClosed } from "../../../lib/ipc/channel.ts";
 import type { LogFields, LogOutput } from "../../../lib/logging/log_output.ts";
+import { ChannelConnection } from "../../../peers/channel_connection.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type {
   Caller,
   CallerAudit,
   ClusterReports,
+  ConnectHost,
   IsolatedLeaders,
   RetainedCaller,
   ServiceHost,
@@ -18,7 +20,6 @@ import type {
 import { describeFilter, permits } from "../../host/describe_filter.ts";
 import { LOCAL_BOOTSTRAP } from "../../host/local_address.ts";
 import type { CallerReport, ConnectionIdentity, NodeCalls, NodeSettings } from "../protocol.ts";
-import { ChannelConnection } from "./channel_connection.ts";
 import { CredentialHandles } from "./credentials.ts";
 import { MirroredState } from "./mirrored_state.ts";
 
@@ -53,6 +54,15 @@ function remoteReports(channel: Channel<NodeCalls>, handles: CredentialHandles):
   };
 }
 
+function remoteConnect(channel: Channel<NodeCalls>, handles: CredentialHandles): ConnectHost {
+  return {
+    createTopics: () => channel.call("createConnectTopics"),
+    runJob: (caller, job) => channel.call("runConnectJob", handles.refOf(caller), job),
+    fenceTasks: (connector, taskCount) => channel.call("fenceConnectTasks", connector, taskCount),
+    taskReports: () => channel.call("connectTaskReports"),
+  };
+}
+
 export class RemoteHost implements ServiceHost {
   readonly nodeId: number;
   readonly clusterId: string;
@@ -60,6 +70,7 @@ export class RemoteHost implements ServiceHost {
   readonly pacer: Pacer;
   readonly logger: LogOutput;
   readonly reports: ClusterReports;
+  readonly connect: ConnectHost;
   recordsWritten = 0;
   readonly state: MirroredState;
   readonly credentials: CredentialHandles;
@@ -80,6 +91,7 @@ export class RemoteHost implements ServiceHost {
     this.logger = remoteLogger(channel);
     this.credentials = new CredentialHandles(channel);
     this.reports = remoteReports(channel, this.credentials);
+    this.connect = remoteConnect(channel, this.credentials);
   }
 
   get topics(): ReadonlyMap<string, TopicImage> {
@@ -149,11 +161,16 @@ export class RemoteHost implements ServiceHost {
       const id = ++this.lastId;
       channel.notify("connect", id, { host, port }, identity);
       const connection = new ChannelConnection({
-        channel,
-        id,
         clientId,
-        onRecordsWritten: (count) => this.recordsWritten = count,
-        onClosed: () => connections.delete(id),
+        exchange: async (frame) => {
+          const [recordsWritten, response] = await channel.call("request", id, frame);
+          this.recordsWritten = recordsWritten;
+          return response;
+        },
+        onClosed: () => {
+          channel.notify("disconnect", id);
+          connections.delete(id);
+        },
       });
       connections.set(id, connection);
       return Promise.resolve(connection);

@@ -78,6 +78,10 @@ export class Session {
       callerReport: (caller, [name, ...args]) =>
         Reflect.apply(host.reports[name], host.reports, [credentials.callerOf(caller), ...args]),
       isolatedLeaders: () => host.isolatedLeaders(),
+      createConnectTopics: () => host.connect.createTopics(),
+      runConnectJob: (caller, job) => host.connect.runJob(credentials.callerOf(caller), job),
+      fenceConnectTasks: (connector, taskCount) => host.connect.fenceTasks(connector, taskCount),
+      connectTaskReports: () => host.connect.taskReports(),
       readRequest: (id) => exchanges.readRequest(id),
       cancelRequest: (id) => exchanges.cancelRequest(id),
       socketSend: async (id, text) => await exchanges.socket(id)?.send(text),

@@ -1,0 +1,18 @@
+/** Connects a worker process to its node over stdin and stdout. */
+import { systemClock } from "../../lib/async/clock.ts";
+import { attachToParent } from "../../lib/ipc/parent_pipe.ts";
+
+/** These select the trusted CAs and the time zone. The runtime has read the others by now. */
+const RETAINED_VARIABLES = ["DENO_CERT", "DENO_TLS_CA_STORE", "NODE_EXTRA_CA_CERTS", "TZ"];
+
+/** Exits when the node closes stdin. */
+export async function runWorkerProcess(): Promise<never> {
+  const pipe = attachToParent();
+  // Libraries take defaults from variables such as HOME, so they load only after this.
+  for (const name of Object.keys(Deno.env.toObject())) {
+    if (!RETAINED_VARIABLES.includes(name)) Deno.env.delete(name);
+  }
+  const { serveNode } = await import("./serve_node.ts");
+  await serveNode(pipe, systemClock);
+  Deno.exit();
+}

@@ -1,0 +1,123 @@
+/** The calls between a node and a worker process, which runs the tasks of one connector, or one job. */
+import type { Address } from "../../client/address.ts";
+import type { ErrorCodec } from "../../lib/ipc/channel.ts";
+import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
+import { ConnectionError } from "../../peers/connection.ts";
+import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
+import type { RawConfig } from "../config/config_def.ts";
+import { ConfigError, FatalError, RetriableError } from "../data/errors.ts";
+import type { SourceOffset } from "../data/record.ts";
+import type { TaskProgress } from "../plugins/plugin.ts";
+import type { TaskCounters } from "../tasks/counters.ts";
+import type { TaskFailure } from "../tasks/failure.ts";
+
+/** The argument that makes the program run as a worker process. */
+export const WORKER_FLAG = "--connect-worker";
+
+export interface WorkerSettings {
+  /** An upgrade may have replaced the program on disk. Every version must accept and check this. */
+  readonly version: string;
+  readonly fileDirectories: readonly string[];
+  readonly pluginDirectories: readonly string[];
+  /** The environment variables that plugins may read. */
+  readonly variables: ReadonlyMap<string, string>;
+}
+
+export interface TaskSpec {
+  readonly connectorName: string;
+  readonly type: "source" | "sink";
+  readonly taskId: number;
+  readonly taskCount: number;
+  /** With its variables resolved. */
+  readonly config: RawConfig;
+  readonly isPaused: boolean;
+}
+
+export interface TaskSample {
+  readonly counters: TaskCounters;
+  readonly lag: number | null;
+  readonly progress: TaskProgress;
+}
+
+export interface TaskOutcome {
+  /** Null if the task was stopped. */
+  readonly failure: TaskFailure | null;
+  readonly sample: TaskSample;
+}
+
+export interface Heartbeat {
+  readonly cpuSeconds: number;
+  readonly residentBytes: number;
+  /** By run. */
+  readonly samples: ReadonlyMap<number, TaskSample>;
+}
+
+export interface RegistryResponse {
+  readonly status: number;
+  readonly body: string;
+}
+
+/** What a worker serves. A run is one start of a task, and the node numbers it. */
+export interface WorkerCalls {
+  start(settings: WorkerSettings): void;
+  runJob(job: unknown): Promise<unknown>;
+  /** Resolves when the task has ended. */
+  runTask(run: number, spec: TaskSpec): Promise<TaskOutcome>;
+  setPaused(run: number, isPaused: boolean): void;
+  resetTopics(run: number): void;
+  stopTask(run: number): void;
+  heartbeat(): Heartbeat;
+  /** The node has dropped a Kafka connection. */
+  disconnected(connection: number): void;
+}
+
+/** What the node serves. It decides as whom the requests are sent. */
+export interface NodeCalls {
+  log(level: keyof LogOutput, message: string, fields: LogFields): void;
+
+  connect(connection: number, address: Address, clientId: string): void;
+  /** Takes a request with its size prefix, and returns the response without one. */
+  request(connection: number, frame: Uint8Array): Promise<Uint8Array>;
+  disconnect(connection: number): void;
+
+  /** Sends an HTTP request to the schema registry: a POST if it has a body, and otherwise a GET. */
+  requestRegistry(path: string, body: string | null): Promise<RegistryResponse>;
+  resolveConfig(config: RawConfig): Promise<RawConfig>;
+
+  taskState(run: number, state: "RUNNING" | "PAUSED"): void;
+  taskTopic(run: number, topic: string): void;
+  confirmOwnership(run: number): Promise<void>;
+  readOffsets(run: number): Promise<SourceOffset[]>;
+}
+
+type EncodedError =
+  | { readonly kind: "kafka"; readonly errorName: ErrorName; readonly message: string | null }
+  | { readonly kind: "config"; readonly key: string; readonly message: string }
+  | { readonly kind: keyof typeof ERROR_CLASSES; readonly message: string };
+
+/** The first class that matches applies. */
+const ERROR_CLASSES = {
+  connection: ConnectionError,
+  retriable: RetriableError,
+  fatal: FatalError,
+  other: Error,
+};
+
+/** Keeps the classes that decide whether a task is restarted. */
+export const WORKER_ERRORS: ErrorCodec = {
+  encode(error): EncodedError {
+    if (!(error instanceof Error)) return { kind: "other", message: String(error) };
+    const { message } = error;
+    if (error instanceof ConfigError) return { kind: "config", key: error.key, message };
+    if (error instanceof KafkaError) {
+      return { kind: "kafka", errorName: error.errorName, message: error.detail };
+    }
+    const kinds = Object.keys(ERROR_CLASSES) as (keyof typeof ERROR_CLASSES)[];
+    return { kind: kinds.find((kind) => error instanceof ERROR_CLASSES[kind])!, message };
+  },
+  decode(encoded: EncodedError): Error {
+    if (encoded.kind === "config") return new ConfigError(encoded.key, encoded.message);
+    if (encoded.kind !== "kafka") return new ERROR_CLASSES[encoded.kind](encoded.message);
+    return new KafkaError(encoded.errorName, encoded.message ?? undefined);
+  },
+};

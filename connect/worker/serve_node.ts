@@ -1,0 +1,74 @@
+/** Serves a node's calls in a worker process. */
+import process from "node:process";
+import type { Clock } from "../../lib/async/clock.ts";
+import { Channel } from "../../lib/ipc/channel.ts";
+import type { Pipe } from "../../lib/ipc/pipe.ts";
+import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
+import { VERSION } from "../../lib/version.ts";
+import { FatalError } from "../data/errors.ts";
+import type { JobEnvironment } from "../plugins/job_environment.ts";
+import { NodeConnections } from "./node_connections.ts";
+import {
+  type NodeCalls,
+  WORKER_ERRORS,
+  type WorkerCalls,
+  type WorkerSettings,
+} from "./protocol.ts";
+import { RegistryClient } from "./registry_client.ts";
+import { TaskRuns } from "./task_runs.ts";
+
+function remoteLogger(channel: Channel<NodeCalls>): LogOutput {
+  const at = (level: keyof LogOutput) => (message: string, fields: LogFields = {}) =>
+    channel.notify("log", level, message, fields);
+  return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
+}
+
+function environmentOf(
+  { fileDirectories, pluginDirectories }: WorkerSettings,
+  channel: Channel<NodeCalls>,
+  clock: Clock,
+): JobEnvironment {
+  const registry = new RegistryClient((path, body) => channel.call("requestRegistry", path, body));
+  return {
+    context: { clock, logger: remoteLogger(channel), fileDirectories, registry },
+    pluginDirectories,
+    resolve: (config) => channel.call("resolveConfig", config),
+  };
+}
+
+/** Resolves when the node has closed the pipe. */
+export async function serveNode(pipe: Pipe, clock: Clock): Promise<void> {
+  const channel = new Channel<NodeCalls>(pipe, WORKER_ERRORS);
+  const connections = new NodeConnections(channel, clock);
+  // The node makes no other call than `heartbeat` until `start` has succeeded.
+  let environment!: JobEnvironment;
+  let tasks!: TaskRuns;
+  await channel.serve<WorkerCalls>({
+    start(settings) {
+      if (settings.version !== VERSION) {
+        throw new FatalError(`The installed version is now ${VERSION}. Restart the node.`);
+      }
+      for (const [name, value] of settings.variables) Deno.env.set(name, value);
+      environment = environmentOf(settings, channel, clock);
+      tasks = new TaskRuns(channel, connections, environment);
+    },
+    async runJob(job) {
+      const { runPluginJob } = await import("../validation/plugin_jobs.ts");
+      return await runPluginJob(job, environment);
+    },
+    runTask: (run, spec) => tasks.run(run, spec),
+    setPaused: (run, isPaused) => tasks.setPaused(run, isPaused),
+    resetTopics: (run) => tasks.resetTopics(run),
+    stopTask: (run) => tasks.stop(run),
+    heartbeat() {
+      const { user, system } = process.cpuUsage();
+      const residentBytes = Deno.memoryUsage().rss;
+      return {
+        cpuSeconds: (user + system) / 1e6,
+        residentBytes,
+        samples: tasks?.samples() ?? new Map(),
+      };
+    },
+    disconnected: (id) => connections.close(id),
+  });
+}

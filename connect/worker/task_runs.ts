@@ -1,0 +1,140 @@
+/** The tasks that run in a worker process. */
+import { CONNECT_OFFSETS_TOPIC, connectTransactionalId } from "../../config/internal_topics.ts";
+import type { Channel } from "../../lib/ipc/channel.ts";
+import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
+import { type Catalog, kindOf } from "../plugins/catalog.ts";
+import type { JobEnvironment } from "../plugins/job_environment.ts";
+import { openCatalog } from "../plugins/open_catalog.ts";
+import type { TaskProgress } from "../plugins/plugin.ts";
+import { canonicalJson, offsetRecord } from "../store/offset_records.ts";
+import { newCounters } from "../tasks/counters.ts";
+import { classifyFailure } from "../tasks/failure.ts";
+import type { RunningTask, SourceOffsetStore, TaskOptions } from "../tasks/task.ts";
+import type { NodeConnections } from "./node_connections.ts";
+import type { NodeCalls, TaskOutcome, TaskSample, TaskSpec } from "./protocol.ts";
+
+const encoder = new TextEncoder();
+
+interface Run {
+  /** Null while its modules are loading. */
+  task: RunningTask | null;
+  isPaused: boolean;
+  isStopped: boolean;
+  progress: TaskProgress;
+}
+
+function sampleOf({ task, progress }: Run): TaskSample {
+  return { counters: task?.counters ?? newCounters(), lag: task?.lag() ?? null, progress };
+}
+
+function withFields(logger: LogOutput, context: LogFields): LogOutput {
+  const at = (level: keyof LogOutput) => (message: string, fields?: LogFields) =>
+    logger[level](message, { ...fields, ...context });
+  return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
+}
+
+export class TaskRuns {
+  private readonly runs = new Map<number, Run>();
+
+  constructor(
+    private readonly channel: Channel<NodeCalls>,
+    private readonly connections: NodeConnections,
+    private readonly environment: JobEnvironment,
+  ) {}
+
+  /** Resolves when the task has ended. */
+  async run(id: number, spec: TaskSpec): Promise<TaskOutcome> {
+    const run: Run = { task: null, isPaused: spec.isPaused, isStopped: false, progress: {} };
+    this.runs.set(id, run);
+    try {
+      const start = await this.load(id, spec, run);
+      if (!run.isStopped) run.task = start();
+      return { failure: await run.task?.ended ?? null, sample: sampleOf(run) };
+    } catch (error) {
+      return { failure: classifyFailure(error), sample: sampleOf(run) };
+    } finally {
+      this.runs.delete(id);
+    }
+  }
+
+  private async load(id: number, spec: TaskSpec, run: Run): Promise<() => RunningTask> {
+    const { context: { fileDirectories }, pluginDirectories } = this.environment;
+    const catalog = await openCatalog({ fileDirectories, pluginDirectories });
+    const options = () => this.optionsOf(id, spec, run, catalog);
+    if (spec.type === "sink") {
+      const { startSinkTask } = await import("../tasks/sink/sink_task.ts");
+      return () => startSinkTask(options());
+    }
+    const { startSourceTask } = await import("../tasks/source/source_task.ts");
+    return () =>
+      startSourceTask({
+        ...options(),
+        transactionalId: connectTransactionalId(spec.connectorName, spec.taskId),
+        offsets: this.offsetStore(id, spec.connectorName),
+        confirmOwnership: () => this.channel.call("confirmOwnership", id),
+      });
+  }
+
+  private optionsOf(id: number, spec: TaskSpec, run: Run, catalog: Catalog): TaskOptions {
+    const { channel, environment: { context } } = this;
+    const { connectorName, taskId, taskCount, config, type } = spec;
+    // These are the client IDs of Kafka Connect, for which quotas may exist.
+    const role = type === "source" ? "producer" : "consumer";
+    return {
+      ...{ connectorName, taskId, taskCount, config, isPaused: run.isPaused },
+      client: this.connections.clientOptions(`connector-${role}-${connectorName}-${taskId}`),
+      findPlugin(name, type) {
+        const entry = catalog.find(kindOf({ type }), name);
+        return entry?.type === type ? entry : null;
+      },
+      context: { ...context, logger: withFields(context.logger, { task: taskId }) },
+      listener: {
+        onState: (state) => channel.notify("taskState", id, state),
+        onTopic: (topic) => channel.notify("taskTopic", id, topic),
+        onProgress: (progress) => run.progress = progress,
+      },
+    };
+  }
+
+  private offsetStore(id: number, connector: string): SourceOffsetStore {
+    return {
+      topic: CONNECT_OFFSETS_TOPIC,
+      encode(offset) {
+        const { key, value } = offsetRecord(connector, offset);
+        return {
+          key: encoder.encode(key),
+          value: value === null ? null : encoder.encode(value),
+          partition: 0,
+        };
+      },
+      read: async () => {
+        const stored = await this.channel.call("readOffsets", id);
+        const offsets = new Map(stored.map((each) => [canonicalJson(each.partition), each.offset]));
+        return (partition) => offsets.get(canonicalJson(partition)) ?? null;
+      },
+    };
+  }
+
+  setPaused(id: number, isPaused: boolean): void {
+    const run = this.runs.get(id);
+    if (run === undefined) return;
+    run.isPaused = isPaused;
+    if (isPaused) run.task?.pause();
+    else run.task?.resume();
+  }
+
+  resetTopics(id: number): void {
+    this.runs.get(id)?.task?.resetTopics();
+  }
+
+  stop(id: number): void {
+    const run = this.runs.get(id);
+    if (run === undefined) return;
+    run.isStopped = true;
+    void run.task?.stop();
+  }
+
+  samples(): Map<number, TaskSample> {
+    return new Map(Array.from(this.runs, ([id, run]) => [id, sampleOf(run)]));
+  }
+}

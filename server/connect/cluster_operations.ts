@@ -1,0 +1,68 @@
+/** The requests that Connect sends as the node: creating its topics, and fencing the producers of tasks. */
+import { autoTopic } from "../../broker/handlers/shared/auto_topic_creation.ts";
+import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
+import { CONNECT_TOPICS, connectTransactionalId } from "../../config/internal_topics.ts";
+import { sleep } from "../../lib/async/clock.ts";
+import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
+import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
+import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
+import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
+import { type NodeParts, RUNTIME_CLIENT_ID } from "./node_parts.ts";
+
+/** How long topic creation is retried, for example while too few brokers are available. */
+const CREATE_MS_MAX = 15_000;
+const CREATE_BACKOFF_MS = 250;
+const METADATA_POLL_MS = 10;
+
+/** FindCoordinator's key type for transactional IDs. */
+const TRANSACTION_KEY = 1;
+/** The fencing producer starts no transaction, so any timeout that the broker accepts will do. */
+const TRANSACTION_TIMEOUT_MS = 1;
+
+export async function createConnectTopics({ services, host }: NodeParts): Promise<void> {
+  const { clock, config } = services;
+  const missing = () => CONNECT_TOPICS.filter((name) => !services.image.topicsByName.has(name));
+  const deadlineMs = clock.monotonic() + CREATE_MS_MAX;
+  using client = host.internalClient(RUNTIME_CLIENT_ID);
+  while (missing().length > 0) {
+    const topics = missing().map((name) => autoTopic(name, config));
+    const response = await client.request(CreateTopics, { topics, timeoutMs: CREATE_MS_MAX });
+    const failed = response.topics.find(({ errorCode }) =>
+      errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS
+    );
+    if (failed?.errorCode === ErrorCode.POLICY_VIOLATION || clock.monotonic() >= deadlineMs) {
+      const reason = failed?.errorMessage ?? "this node's metadata does not have it yet";
+      const message = `Failed to create topic ${failed?.name ?? topics[0].name}: ${reason}`;
+      requireNoError(failed?.errorCode ?? ErrorCode.REQUEST_TIMED_OUT, message);
+    }
+    await sleep(clock, failed === undefined ? METADATA_POLL_MS : CREATE_BACKOFF_MS);
+  }
+}
+
+async function fenceProducer(client: ClusterClient, transactionalId: string): Promise<void> {
+  const { coordinators: [{ errorCode, errorMessage, nodeId: id, host, port }] } = await client
+    .request(FindCoordinator, { keyType: TRANSACTION_KEY, coordinatorKeys: [transactionalId] });
+  requireNoError(errorCode, errorMessage);
+  const response = await client.sendToNode({ id, host, port }, InitProducerId, {
+    transactionalId,
+    transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
+  });
+  // The coordinator is still aborting the open transaction.
+  if (response.errorCode === ErrorCode.CONCURRENT_TRANSACTIONS) {
+    throw new KafkaError("COORDINATOR_LOAD_IN_PROGRESS", `${transactionalId} is being fenced`);
+  }
+  requireNoError(response.errorCode);
+}
+
+/** Fences the producers of the tasks from `first` up to `end`, which is exclusive, and aborts their transactions. */
+export async function fenceTasks(
+  { host }: NodeParts,
+  connector: string,
+  first: number,
+  end: number,
+): Promise<void> {
+  using client = host.internalClient(RUNTIME_CLIENT_ID);
+  for (let task = first; task < end; task++) {
+    await client.withRetries(() => fenceProducer(client, connectTransactionalId(connector, task)));
+  }
+}

@@ -1,0 +1,72 @@
+/** A node's Kafka Connect runtime. It loads nothing but this file until Connect is used in the cluster. */
+import type { MetadataLoader } from "../../cluster/metadata/metadata_loader.ts";
+import { CONNECT_CONFIGS_TOPIC } from "../../config/internal_topics.ts";
+import type { Caller, ClusterTaskReports, ConnectHost, TaskReport } from "../../services/host.ts";
+import type { Jobs } from "./jobs.ts";
+import type { NodeParts } from "./node_parts.ts";
+import type { Supervisor } from "./supervisor.ts";
+import type { WorkerReport } from "./worker_pool.ts";
+
+export class NodeConnect implements ConnectHost {
+  private supervisor: Supervisor | null = null;
+  private jobs: Jobs | null = null;
+  private isLoading = false;
+  private isClosed = false;
+
+  constructor(private readonly node: NodeParts) {}
+
+  /** Starts the supervisor as soon as the config topic exists. Call it once the node serves clients. */
+  start(loader: Pick<MetadataLoader, "onImage">): void {
+    loader.onImage(() => this.onImage());
+    this.onImage();
+  }
+
+  private onImage(): void {
+    this.supervisor?.checkSoon();
+    const { services: { image }, logger } = this.node;
+    if (this.isLoading || !image.topicsByName.has(CONNECT_CONFIGS_TOPIC)) return;
+    this.isLoading = true;
+    import("./supervisor.ts").then(({ Supervisor }) => {
+      if (!this.isClosed) this.supervisor = new Supervisor(this.node);
+    }).catch((error) => logger.error("failed to start Kafka Connect", { error: String(error) }));
+  }
+
+  async createTopics(): Promise<void> {
+    await (await import("./cluster_operations.ts")).createConnectTopics(this.node);
+  }
+
+  async runJob(caller: Caller, job: unknown): Promise<unknown> {
+    const { Jobs } = await import("./jobs.ts");
+    this.jobs ??= new Jobs(this.node);
+    if (this.isClosed) await this.jobs.close();
+    return await this.jobs.run(caller, job);
+  }
+
+  async fenceTasks(connector: string, taskCount: number): Promise<void> {
+    await (await import("./cluster_operations.ts")).fenceTasks(this.node, connector, 0, taskCount);
+  }
+
+  taskReports(): Promise<ClusterTaskReports> {
+    return this.node.host.reports.connectTasks();
+  }
+
+  localTasks(): TaskReport[] {
+    return this.supervisor?.reports() ?? [];
+  }
+
+  localWorkers(): WorkerReport[] {
+    return this.supervisor?.workers.reports() ?? [];
+  }
+
+  /** Stops the tasks gracefully. The node must still be serving. */
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await Promise.all([this.supervisor?.close(), this.jobs?.close()]);
+  }
+
+  abandon(): void {
+    this.isClosed = true;
+    void this.supervisor?.abandon();
+    void this.jobs?.close();
+  }
+}

@@ -1,0 +1,15 @@
+/** The parts of a node that the Connect runtime uses. */
+import type { Services } from "../../broker/dispatch/services.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import type { NodeServiceHost } from "../service_host.ts";
+import type { ServiceRunner } from "../service_process/service_runner.ts";
+
+export interface NodeParts {
+  readonly services: Services;
+  readonly host: NodeServiceHost;
+  readonly serviceRunner: Pick<ServiceRunner, "handle">;
+  readonly logger: LogOutput;
+}
+
+/** The client ID of the node's own requests for Connect. */
+export const RUNTIME_CLIENT_ID = "connect-runtime";

@@ -1,0 +1,218 @@
+/** Runs one generation of a task on this node, and restarts it with backoff after a retriable failure. */
+import type { SourceOffset } from "../../connect/data/record.ts";
+import type { StoredConnector } from "../../connect/store/connector.ts";
+import { classifyFailure, type TaskFailure } from "../../connect/tasks/failure.ts";
+import { STOP_TIMEOUT_MS } from "../../connect/tasks/task.ts";
+import { awaitWithTimeout } from "../../lib/async/clock.ts";
+import type { TaskReport } from "../../services/host.ts";
+import { DELAY_MS_MAX, RestartBackoff } from "../local_cluster/restart_backoff.ts";
+import type { NodeParts } from "./node_parts.ts";
+import { fenceEarlierTasks, fencePredecessor } from "./source_fencing.ts";
+import type { StatusTopic } from "./status_topic.ts";
+import { TaskPublisher } from "./task_publisher.ts";
+import { LocalTaskState } from "./task_state.ts";
+import type { WorkerLease, WorkerPool } from "./worker_pool.ts";
+import type { RunHandler, TaskRun } from "./worker_process.ts";
+
+/** The worker is killed if a task has not stopped by then, because its event loop is blocked. */
+const KILL_AFTER_MS = STOP_TIMEOUT_MS + 2_000;
+const SLOT_POLL_MS = 500;
+/** How long a shutdown waits for the last status. */
+const LAST_STATUS_MS_MAX = 1_000;
+
+const NO_SLOT = "The task waits for a free worker process. Increase takhin.connect.workers.max.";
+
+/** What all tasks of a node share. */
+export interface TaskRuntime {
+  readonly node: NodeParts;
+  readonly statuses: StatusTopic;
+  readonly workers: WorkerPool;
+  /** Applies all config changes so far, which stops the tasks that they replace. */
+  catchUp(): Promise<void>;
+  readOffsets(connector: string): Promise<SourceOffset[]>;
+}
+
+export class SupervisedTask {
+  /** Resolves after `stop`, once this task and its predecessor have ended. */
+  readonly ended: Promise<void>;
+  private readonly stopping = new AbortController();
+  private readonly state: LocalTaskState;
+  private readonly publisher: TaskPublisher;
+  private current: { readonly run: TaskRun; readonly lease: WorkerLease } | null = null;
+
+  /** @param predecessor Resolves when the task's previous generation on this node has ended. */
+  constructor(
+    private readonly runtime: TaskRuntime,
+    private connector: StoredConnector,
+    private readonly task: number,
+    predecessor?: Promise<void>,
+  ) {
+    this.state = new LocalTaskState(connector.tasks[task].isRestart ? "RESTARTING" : "UNASSIGNED");
+    this.publisher = new TaskPublisher({
+      ...{ node: runtime.node, statuses: runtime.statuses, task, state: this.state },
+      connector: () => this.connector,
+      signal: this.stopping.signal,
+    });
+    this.ended = Promise.resolve(predecessor).then(() => this.supervise());
+  }
+
+  get isStopped(): boolean {
+    return this.stopping.signal.aborted;
+  }
+
+  /** Whether the connector has the same generation of this task. */
+  matches({ id, tasks }: StoredConnector): boolean {
+    return id === this.connector.id &&
+      tasks[this.task].generation === this.connector.tasks[this.task].generation;
+  }
+
+  /** Takes a connector that `matches`. Must also be called periodically. */
+  update(connector: StoredConnector): void {
+    const { targetState, topicsEpoch } = this.connector;
+    this.connector = connector;
+    const run = this.current?.run;
+    if (connector.targetState !== targetState) run?.setPaused(connector.targetState === "PAUSED");
+    if (connector.topicsEpoch !== topicsEpoch) run?.resetTopics();
+    void this.publisher.flush();
+  }
+
+  /** Lets the task commit its work. It writes no status afterward. */
+  stop(): void {
+    if (this.isStopped) return;
+    this.stopping.abort();
+    if (this.current === null) return;
+    const { run, lease: { worker } } = this.current;
+    run.stop();
+    const kill = () => worker.kill(`task ${this.task} did not stop within ${KILL_AFTER_MS} ms`);
+    const timer = this.runtime.node.services.clock.schedule(KILL_AFTER_MS, kill);
+    void this.ended.then(() => timer.cancel());
+  }
+
+  /** Stops the task for a shutdown of the node, and marks it as unassigned. */
+  async resign(): Promise<void> {
+    const { logger, services: { clock } } = this.runtime.node;
+    const ownsStatus = !this.isStopped;
+    this.stop();
+    await this.ended;
+    if (!ownsStatus || this.state.state === "FAILED") return;
+    this.state.enter("UNASSIGNED");
+    const deadline = new AbortController();
+    const written = this.publisher.write(deadline.signal).catch((error) => {
+      logger.debug("failed to write the last status of a task", { error: String(error) });
+    });
+    await awaitWithTimeout(clock, LAST_STATUS_MS_MAX, written);
+    deadline.abort();
+  }
+
+  report(): TaskReport {
+    const { nodeId } = this.runtime.node.services;
+    return { connector: this.connector.name, task: this.task, nodeId, ...this.state.report() };
+  }
+
+  private async supervise(): Promise<void> {
+    const { logger, services: { clock } } = this.runtime.node;
+    const backoff = new RestartBackoff();
+    const fields = { connector: this.connector.name, task: this.task };
+    while (!this.isStopped) {
+      const startMs = clock.monotonic();
+      const failure = await this.attempt().catch(classifyFailure);
+      if (failure === null || this.isStopped) return;
+      const restartDelayMs = failure.isRetriable
+        ? backoff.delayAfter(clock.monotonic() - startMs) ?? DELAY_MS_MAX
+        : null;
+      this.state.fail(failure, restartDelayMs === null ? null : clock.now() + restartDelayMs);
+      this.publisher.publish();
+      const error = failure.message;
+      if (restartDelayMs === null) return logger.error("task failed", { ...fields, error });
+      logger.warn("task failed and will be restarted", { ...fields, error, restartDelayMs });
+      await this.delay(restartDelayMs);
+      this.state.restarts++;
+      this.state.retryAtMs = undefined;
+    }
+  }
+
+  /** Returns null if the task was stopped. */
+  private async attempt(): Promise<TaskFailure | null> {
+    await this.unlessStopped(this.claim());
+    const lease = await this.leaseWorker();
+    const { worker, started } = lease;
+    try {
+      await this.unlessStopped(started);
+      const config = await this.unlessStopped(worker.secrets.resolve(this.connector.config));
+      this.stopping.signal.throwIfAborted();
+      const { name: connectorName, type, tasks: { length: taskCount }, targetState } =
+        this.connector;
+      const isPaused = targetState === "PAUSED";
+      const spec = { connectorName, type, taskId: this.task, taskCount, config, isPaused };
+      const run = worker.runTask(spec, this.handler(lease));
+      this.current = { run, lease };
+      const { failure, sample } = await run.outcome;
+      this.state.onSample(sample);
+      return worker.secrets.redactValue(failure, ["message", "trace"]);
+    } catch (error) {
+      return worker.secrets.redactValue(classifyFailure(error), ["message", "trace"]);
+    } finally {
+      this.current = null;
+      this.state.onRunEnded();
+      lease.release();
+    }
+  }
+
+  /** A node that has lost the task fails here, before its producer would fence the new owner's. */
+  private async claim(): Promise<void> {
+    await this.runtime.catchUp();
+    this.stopping.signal.throwIfAborted();
+    await fencePredecessor(this.runtime.node, this.connector, this.task);
+    await this.publisher.write();
+  }
+
+  private async leaseWorker(): Promise<WorkerLease> {
+    for (;;) {
+      this.stopping.signal.throwIfAborted();
+      const lease = this.runtime.workers.lease(this.connector);
+      if (lease !== null) return lease;
+      if (this.state.trace !== NO_SLOT) {
+        this.state.enter("UNASSIGNED", NO_SLOT);
+        this.publisher.publish();
+      }
+      await this.delay(SLOT_POLL_MS);
+    }
+  }
+
+  private handler({ worker }: WorkerLease): RunHandler {
+    const { runtime, publisher, state, stopping: { signal } } = this;
+    return {
+      onState(next) {
+        state.enter(next);
+        publisher.publish();
+      },
+      onTopic: (topic) => publisher.addTopic(topic),
+      onSample: (sample) => state.onSample(worker.secrets.redactValue(sample)),
+      confirmOwnership: async () => {
+        // A task that starts after the REST API has fenced it must see that it was stopped.
+        await runtime.catchUp();
+        await publisher.write();
+        await fenceEarlierTasks(runtime.node, runtime.statuses, () => this.connector, signal);
+      },
+      readOffsets: () => runtime.readOffsets(this.connector.name),
+    };
+  }
+
+  /** Ends early if the task is stopped. */
+  private delay(ms: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = this.runtime.node.services.clock.schedule(ms, resolve);
+    return this.unlessStopped(promise).catch(() => timer.cancel());
+  }
+
+  /** Settles as `work` does, but rejects as soon as the task is stopped. */
+  private unlessStopped<T>(work: Promise<T>): Promise<T> {
+    const { signal } = this.stopping;
+    return new Promise((resolve, reject) => {
+      const abort = () => reject(signal.reason);
+      if (signal.aborted) abort();
+      signal.addEventListener("abort", abort);
+      work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+    });
+  }
+}

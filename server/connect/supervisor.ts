@@ -1,0 +1,158 @@
+/** Follows the config topic, and runs the tasks whose status partition this node leads. */
+import type { ClusterClient } from "../../client/cluster.ts";
+import { CONNECT_CONFIGS_TOPIC, CONNECT_OFFSETS_TOPIC } from "../../config/internal_topics.ts";
+import type { SourceOffset } from "../../connect/data/record.ts";
+import { ConfigStore } from "../../connect/store/config_store.ts";
+import { activeTasks, type StoredConnector } from "../../connect/store/connector.ts";
+import { OffsetPartition } from "../../connect/store/offset_records.ts";
+import { PartitionReplay } from "../../connect/store/partition_replay.ts";
+import { every, type Timer } from "../../lib/async/clock.ts";
+import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
+import type { TaskReport } from "../../services/host.ts";
+import { type NodeParts, RUNTIME_CLIENT_ID } from "./node_parts.ts";
+import { StatusTopic } from "./status_topic.ts";
+import { SupervisedTask, type TaskRuntime } from "./supervised_task.ts";
+import { WorkerPool } from "./worker_pool.ts";
+
+/** Retries failed reads and writes, and notices that the node is isolated, which no metadata change reports. */
+const CHECK_INTERVAL_MS = 1_000;
+
+export class Supervisor implements TaskRuntime {
+  readonly statuses: StatusTopic;
+  readonly workers: WorkerPool;
+  private readonly cluster: ClusterClient;
+  private readonly configs: ConfigStore;
+  private readonly offsets: PartitionReplay<OffsetPartition>;
+  /** By task ID and connector name. A stopped task stays until it has ended. */
+  private readonly tasks = new Map<string, SupervisedTask>();
+  /** The led partitions that have no obsolete records. */
+  private readonly swept = new Set<number>();
+  /** The ID of the config topic, once it has been read to the end. */
+  private loadedTopicId: string | undefined;
+  private isRefreshing = false;
+  private pendingCheck: Timer | null = null;
+  private readonly timer: Timer;
+  private readonly failure: RateLimitedWarning;
+  private isClosed = false;
+
+  constructor(readonly node: NodeParts) {
+    const { host, logger, services: { clock, pacer, config } } = node;
+    const connect = () => host.internalClient(RUNTIME_CLIENT_ID);
+    const cluster = this.cluster = connect();
+    const replicationFactor = config.number("offsets.topic.replication.factor");
+    this.configs = new ConfigStore({ connect, clock, pacer, logger, replicationFactor });
+    this.statuses = new StatusTopic(node, cluster);
+    this.workers = new WorkerPool(node);
+    this.offsets = new PartitionReplay(
+      { cluster, logger, topic: CONNECT_OFFSETS_TOPIC, partition: 0 },
+      () => new OffsetPartition(),
+    );
+    this.failure = new RateLimitedWarning("failed to read Connect's state topics", logger, clock);
+    this.configs.onChange.add(() => {
+      this.swept.clear();
+      this.checkSoon();
+    });
+    this.timer = every(clock, CHECK_INTERVAL_MS, () => this.check());
+    this.checkSoon();
+  }
+
+  /** Must be called after each metadata change. A burst of calls causes one check. */
+  checkSoon(): void {
+    this.pendingCheck ??= this.node.services.clock.schedule(0, () => {
+      this.pendingCheck = null;
+      this.check();
+    });
+  }
+
+  async catchUp(): Promise<void> {
+    const topicId = this.configTopicId;
+    await this.configs.catchUp();
+    this.loadedTopicId = topicId;
+    this.assignTasks();
+  }
+
+  async readOffsets(connector: string): Promise<SourceOffset[]> {
+    return (await this.offsets.read()).offsets(connector);
+  }
+
+  reports(): TaskReport[] {
+    return [...this.tasks.values()].filter((task) => !task.isStopped).map((task) => task.report());
+  }
+
+  private get configTopicId(): string | undefined {
+    return this.node.services.image.topicsByName.get(CONNECT_CONFIGS_TOPIC)?.id;
+  }
+
+  private check(): void {
+    if (this.isClosed) return;
+    this.assignTasks();
+    if (this.isRefreshing) return;
+    this.isRefreshing = true;
+    this.refresh().catch((error) => {
+      if (!this.isClosed) this.failure.log({ error: String(error) });
+    }).finally(() => this.isRefreshing = false);
+  }
+
+  /** Loads the configs if necessary, and deletes the statuses of tasks that no longer exist. */
+  private async refresh(): Promise<void> {
+    const led = this.statuses.ledPartitions();
+    for (const partition of this.swept.difference(led)) this.swept.delete(partition);
+    const due = led.difference(this.swept);
+    if (due.size === 0 && this.loadedTopicId === this.configTopicId) return;
+    await this.catchUp();
+    for (const partition of due) {
+      // A config change during the deletion removes the partition again.
+      this.swept.add(partition);
+      await this.statuses.deleteObsolete(partition, this.configs.connectors).catch((error) => {
+        this.swept.delete(partition);
+        throw error;
+      });
+    }
+  }
+
+  private ownedTasks(): Map<string, [StoredConnector, number]> {
+    const owned = new Map<string, [StoredConnector, number]>();
+    if (this.loadedTopicId !== this.configTopicId) return owned;
+    const led = this.statuses.ledPartitions();
+    for (const connector of this.configs.connectors.values()) {
+      for (const [id, { partition }] of activeTasks(connector).entries()) {
+        if (led.has(partition)) owned.set(`${id}:${connector.name}`, [connector, id]);
+      }
+    }
+    return owned;
+  }
+
+  private assignTasks(): void {
+    if (this.isClosed) return;
+    const owned = this.ownedTasks();
+    for (const [key, task] of this.tasks) {
+      const [connector] = owned.get(key) ?? [];
+      if (task.isStopped || (connector !== undefined && task.matches(connector))) continue;
+      task.stop();
+      void task.ended.then(() => this.tasks.get(key) === task && this.tasks.delete(key));
+    }
+    for (const [key, [connector, id]] of owned) {
+      const task = this.tasks.get(key);
+      if (task?.isStopped === false) task.update(connector);
+      else this.tasks.set(key, new SupervisedTask(this, connector, id, task?.ended));
+    }
+  }
+
+  /** Lets the tasks commit their work. The node must still be serving. */
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await Promise.all([...this.tasks.values()].map((task) => task.resign()));
+    await this.abandon();
+  }
+
+  /** Kills the workers immediately, and resolves once they have exited. */
+  abandon(): Promise<void> {
+    this.isClosed = true;
+    this.timer.cancel();
+    this.pendingCheck?.cancel();
+    for (const task of this.tasks.values()) task.stop();
+    this.configs.close();
+    this.cluster.close();
+    return this.workers.killAll();
+  }
+}

@@ -1,0 +1,65 @@
+/** The state of a task on its node, from which its status record and its report are built. */
+import type { TaskState } from "../../connect/store/status_records.ts";
+import { newCounters, type TaskCounters } from "../../connect/tasks/counters.ts";
+import type { TaskFailure } from "../../connect/tasks/failure.ts";
+import type { TaskSample } from "../../connect/worker/protocol.ts";
+import type { TaskReport } from "../../services/host.ts";
+
+const ERROR_LENGTH_MAX = 500;
+
+function addCounters(earlier: TaskCounters, later: TaskCounters): TaskCounters {
+  const { lastCommitMs, lastErrorMs, ...totals } = later;
+  for (const name of Object.keys(totals) as (keyof typeof totals)[]) totals[name] += earlier[name];
+  return {
+    ...totals,
+    lastCommitMs: lastCommitMs ?? earlier.lastCommitMs,
+    lastErrorMs: lastErrorMs ?? earlier.lastErrorMs,
+  };
+}
+
+export class LocalTaskState {
+  /** The reason why the task is not running. */
+  trace: string | undefined;
+  restarts = 0;
+  /** Unix time in milliseconds. */
+  retryAtMs: number | undefined;
+  private lastError: string | null = null;
+  private endedRuns = newCounters();
+  private sample: TaskSample | null = null;
+
+  constructor(public state: TaskState) {}
+
+  enter(state: TaskState, trace?: string): void {
+    this.state = state;
+    this.trace = trace;
+    this.retryAtMs = undefined;
+    if (trace !== undefined) this.lastError = trace.split("\n", 1)[0].slice(0, ERROR_LENGTH_MAX);
+  }
+
+  /** `retryAtMs` is null if the task stays failed. */
+  fail({ trace }: TaskFailure, retryAtMs: number | null): void {
+    this.enter(retryAtMs === null ? "FAILED" : "RESTARTING", trace);
+    this.retryAtMs = retryAtMs ?? undefined;
+  }
+
+  onSample(sample: TaskSample): void {
+    this.sample = sample;
+  }
+
+  /** Lag and progress are unknown while the task does not run. */
+  onRunEnded(): void {
+    this.endedRuns = this.counters;
+    this.sample = null;
+  }
+
+  private get counters(): TaskCounters {
+    return addCounters(this.endedRuns, this.sample?.counters ?? newCounters());
+  }
+
+  report(): Omit<TaskReport, "connector" | "task" | "nodeId"> {
+    const { state, counters, restarts, lastError, sample } = this;
+    const [lag, progress] = [sample?.lag ?? null, sample?.progress ?? {}];
+    const nextAttemptMs = this.retryAtMs ?? null;
+    return { state, counters, lag, progress, restarts, nextAttemptMs, lastError };
+  }
+}

@@ -1,0 +1,74 @@
+/** The worker processes of a node's tasks. Tasks with the same config and owner share one, until the last has ended. */
+import type { StoredConnector } from "../../connect/store/connector.ts";
+import { connectorAccess } from "./connector_access.ts";
+import type { NodeParts } from "./node_parts.ts";
+import { WorkerProcess } from "./worker_process.ts";
+
+export interface WorkerLease {
+  readonly worker: WorkerProcess;
+  /** Rejects if the worker fails to start. */
+  readonly started: Promise<void>;
+  release(): void;
+}
+
+export interface WorkerReport {
+  readonly connector: string;
+  readonly cpuSeconds: number;
+  readonly residentBytes: number;
+}
+
+interface Entry {
+  readonly connector: string;
+  readonly key: string;
+  readonly worker: WorkerProcess;
+  readonly started: Promise<void>;
+  leases: number;
+}
+
+export class WorkerPool {
+  /** Includes the processes that are exiting. */
+  private readonly entries = new Set<Entry>();
+
+  constructor(private readonly node: NodeParts) {}
+
+  /** Returns null if the node has no free slot. Throws if the process cannot be created. */
+  lease(connector: StoredConnector): WorkerLease | null {
+    const key = JSON.stringify([connector.id, connector.owner, connector.config]);
+    const entry = this.entries.values().find((each) => each.key === key && each.worker.isAlive) ??
+      this.spawn(connector, key);
+    if (entry === null) return null;
+    const { worker, started } = entry;
+    entry.leases++;
+    const release = () => {
+      if (--entry.leases === 0) worker.kill("it has no tasks");
+    };
+    return { worker, started, release };
+  }
+
+  private spawn({ name, owner }: StoredConnector, key: string): Entry | null {
+    const { logger, services: { config } } = this.node;
+    const alive = [...this.entries].filter(({ worker }) => worker.isAlive);
+    if (alive.length >= config.number("takhin.connect.workers.max")) return null;
+    const caller = { ...owner, role: "admin" as const, port: 0, clientId: `connector-${name}` };
+    const identity = { caller, connector: connectorAccess(name) };
+    const worker = new WorkerProcess(this.node, identity, { connector: name });
+    const entry = { connector: name, key, worker, started: worker.start(), leases: 0 };
+    this.entries.add(entry);
+    void worker.exited.then(() => this.entries.delete(entry));
+    logger.info("started a Connect worker", { connector: name, pid: worker.pid });
+    return entry;
+  }
+
+  /** Returns the newest process of each connector. */
+  reports(): WorkerReport[] {
+    const reports = [...this.entries]
+      .flatMap(({ connector, worker: { usage } }) => usage ? { connector, ...usage } : []);
+    return [...new Map(reports.map((report) => [report.connector, report])).values()];
+  }
+
+  async killAll(): Promise<void> {
+    const workers = [...this.entries].map(({ worker }) => worker);
+    for (const worker of workers) worker.kill("the node is shutting down");
+    await Promise.all(workers.map(({ exited }) => exited));
+  }
+}

@@ -1,0 +1,206 @@
+/** The node's side of one worker process: it starts it, serves its calls, and kills it if it hangs or grows too large. */
+import { FatalError, RetriableError } from "../../connect/data/errors.ts";
+import type { SourceOffset } from "../../connect/data/record.ts";
+import { pluginVariables } from "../../connect/plugins/typescript/discovery.ts";
+import {
+  type Heartbeat,
+  type NodeCalls,
+  type TaskOutcome,
+  type TaskSample,
+  type TaskSpec,
+  WORKER_ERRORS,
+  WORKER_FLAG,
+  type WorkerCalls,
+} from "../../connect/worker/protocol.ts";
+import { every } from "../../lib/async/clock.ts";
+import { Channel, ChannelClosedError } from "../../lib/ipc/channel.ts";
+import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
+import { residentBytesOf } from "../../lib/os/process_usage.ts";
+import { VERSION } from "../../lib/version.ts";
+import { type Child, spawnChild } from "../child_process/spawn.ts";
+import type { NodeParts } from "./node_parts.ts";
+import { Secrets } from "./secrets.ts";
+import { workerLog } from "./worker_log.ts";
+import { type WorkerIdentity, WorkerRequests } from "./worker_requests.ts";
+
+const ENTRY = new URL("../../connect/worker/entry.ts", import.meta.url);
+
+/** The worker is killed after this many heartbeats without a response. Counting ignores a suspended machine. */
+export const HEARTBEAT_INTERVAL_MS = 1_000;
+const MISSED_HEARTBEATS_MAX = 60;
+
+const MEMORY_KEY = "takhin.connect.worker.memory.bytes";
+const HEAP_SHARE = 0.5;
+
+const PROXY_VARIABLES = ["HTTPS_PROXY", "ALL_PROXY", "NO_PROXY"]
+  .flatMap((name) => [name, name.toLowerCase()]);
+
+/** The node's side of one start of a task. */
+export interface RunHandler {
+  onState(state: "RUNNING" | "PAUSED"): void;
+  onTopic(topic: string): void;
+  onSample(sample: TaskSample): void;
+  confirmOwnership(): Promise<void>;
+  readOffsets(): Promise<SourceOffset[]>;
+}
+
+export interface TaskRun {
+  /** Rejects with `RetriableError` if the process exits. */
+  readonly outcome: Promise<TaskOutcome>;
+  setPaused(isPaused: boolean): void;
+  resetTopics(): void;
+  stop(): void;
+}
+
+function spawnWorker(memoryBytes: number, logger: LogOutput): Child {
+  const child = spawnChild({
+    name: "the Connect worker",
+    entry: ENTRY,
+    flag: WORKER_FLAG,
+    heapMb: Math.round(memoryBytes * HEAP_SHARE / 2 ** 20),
+    withheldPermissions: /^--allow-run\b/,
+    variables: { TZ: "UTC" },
+    logger,
+  });
+  if (child !== null) return child;
+  throw new FatalError(
+    "Kafka Connect needs worker processes, which this program cannot start. Run the node with " +
+      '"takhin start", or grant --allow-run and --allow-env.',
+  );
+}
+
+export class WorkerProcess {
+  readonly secrets: Secrets;
+  /** Resolves with the cause once the process has exited. */
+  readonly exited: Promise<string>;
+  /** As of the last heartbeat. */
+  usage: Pick<Heartbeat, "cpuSeconds" | "residentBytes"> | null = null;
+  private readonly child: Child;
+  private readonly channel: Channel<WorkerCalls>;
+  private readonly requests: WorkerRequests;
+  private readonly runs = new Map<number, RunHandler>();
+  private lastRun = 0;
+  private missedHeartbeats = 0;
+  private killCause: string | null = null;
+
+  /** Throws if the process cannot be created. `logFields` are added to its log lines. */
+  constructor(private readonly node: NodeParts, identity: WorkerIdentity, logFields: LogFields) {
+    const { config, clock } = node.services;
+    this.secrets = new Secrets(config);
+    const logger = workerLog({ logger: node.logger, clock }, this.secrets, logFields);
+    const { pipe } = this.child = spawnWorker(config.number(MEMORY_KEY), logger);
+    const onBroken = (id: number) => this.channel.notify("disconnected", id);
+    this.requests = new WorkerRequests(node, identity, onBroken);
+    const incoming = this.requests.throttle(pipe.incoming);
+    this.channel = new Channel({ ...pipe, incoming }, WORKER_ERRORS);
+    this.exited = this.supervise(this.channel.serve(this.calls(logger), { isPaced: true }));
+  }
+
+  get pid(): number {
+    return this.child.pid;
+  }
+
+  get isAlive(): boolean {
+    return !this.channel.isClosed;
+  }
+
+  /** Must resolve before any other call. Rejects like `TaskRun.outcome`. */
+  async start(): Promise<void> {
+    const { config } = this.node.services;
+    const pluginDirectories = config.list("takhin.connect.plugin.dirs");
+    const names = [...PROXY_VARIABLES, ...await pluginVariables(pluginDirectories)];
+    await this.orExit(this.channel.call("start", {
+      version: VERSION,
+      fileDirectories: config.list("takhin.connect.file.dirs"),
+      pluginDirectories,
+      variables: new Map(
+        Object.entries(Deno.env.toObject()).filter(([name]) => names.includes(name)),
+      ),
+    }));
+  }
+
+  runJob(job: unknown): Promise<unknown> {
+    return this.orExit(this.channel.call("runJob", job));
+  }
+
+  runTask(spec: TaskSpec, handler: RunHandler): TaskRun {
+    const { channel, runs } = this;
+    const run = ++this.lastRun;
+    runs.set(run, handler);
+    return {
+      outcome: this.orExit(channel.call("runTask", run, spec)).finally(() => runs.delete(run)),
+      setPaused: (isPaused) => channel.notify("setPaused", run, isPaused),
+      resetTopics: () => channel.notify("resetTopics", run),
+      stop: () => channel.notify("stopTask", run),
+    };
+  }
+
+  /** `cause` completes "The worker process stopped: ". */
+  kill(cause: string): void {
+    this.killCause ??= cause;
+    this.channel.close();
+    this.requests.close();
+    this.child.kill();
+  }
+
+  private async orExit<T>(call: Promise<T>): Promise<T> {
+    try {
+      return await call;
+    } catch (error) {
+      if (!(error instanceof ChannelClosedError)) throw error;
+      throw new RetriableError(`The worker process stopped: ${await this.exited}.`);
+    }
+  }
+
+  private calls(logger: LogOutput): NodeCalls {
+    const { requests, runs } = this;
+    const handlerOf = (run: number) => {
+      if (!runs.has(run)) throw new RetriableError("The task has ended.");
+      return runs.get(run)!;
+    };
+    return {
+      log: (level, message, fields) => logger[level](message, fields),
+      connect: (id, address, clientId) => requests.connect(id, address, clientId),
+      request: (id, frame) => requests.request(id, frame),
+      disconnect: (id) => requests.disconnect(id),
+      requestRegistry: (path, body) => requests.requestRegistry(path, body),
+      resolveConfig: (config) => this.secrets.resolve(config),
+      taskState: (run, state) => runs.get(run)?.onState(state),
+      taskTopic: (run, topic) => runs.get(run)?.onTopic(topic),
+      confirmOwnership: (run) => handlerOf(run).confirmOwnership(),
+      readOffsets: (run) => handlerOf(run).readOffsets(),
+    };
+  }
+
+  private async supervise(served: Promise<void>): Promise<string> {
+    const timer = every(this.node.services.clock, HEARTBEAT_INTERVAL_MS, () => this.check());
+    // A process that closed the channel is exiting with its own status. The heartbeats still bound the wait.
+    await served.catch((error) => this.kill(`its channel failed: ${error.message}`));
+    this.requests.close();
+    const exit = await this.child.exited;
+    timer.cancel();
+    const cause = this.killCause ?? exit;
+    return cause.includes("out of memory") ? `${cause}; increase ${MEMORY_KEY}` : cause;
+  }
+
+  private check(): void {
+    const bytesMax = this.node.services.config.number(MEMORY_KEY);
+    // The operating system also knows the size of a worker whose event loop is blocked.
+    const bytes = residentBytesOf(this.pid) ?? this.usage?.residentBytes ?? 0;
+    if (bytes > bytesMax) return this.kill(`it ran out of memory at ${bytes} bytes`);
+    // The response cannot arrive while the node does not read.
+    if (this.requests.isFull) return;
+    if (this.missedHeartbeats === MISSED_HEARTBEATS_MAX) {
+      const seconds = MISSED_HEARTBEATS_MAX * HEARTBEAT_INTERVAL_MS / 1000;
+      return this.kill(`it did not respond for ${seconds} s`);
+    }
+    if (this.missedHeartbeats++ > 0) return;
+    this.channel.call("heartbeat").then(({ samples, ...usage }) => {
+      this.missedHeartbeats = 0;
+      this.usage = usage;
+      for (const [run, sample] of samples) this.runs.get(run)?.onSample(sample);
+    }).catch((error) => {
+      if (this.isAlive) this.kill(`its heartbeat failed: ${error.message}`);
+    });
+  }
+}

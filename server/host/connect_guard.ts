@@ -1,0 +1,52 @@
+/**
+ * Keeps callers away from Connect's internal topics, with or without an authorizer. The configs contain
+ * passwords, and a forged one would run as any principal.
+ */
+import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
+import { CONNECT_CONFIGS_TOPIC, CONNECT_TOPICS } from "../../config/internal_topics.ts";
+import { Produce } from "../../protocol/messages/00_produce.ts";
+import { Fetch } from "../../protocol/messages/01_fetch.ts";
+import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
+import type { Api, Draft } from "../../protocol/schema/schema.ts";
+import type { Grant } from "../../security/authorizer.ts";
+
+/** What a connector's worker may do in addition to its principal's ACLs. */
+export interface ConnectorAccess {
+  readonly grant: Grant;
+  /** Whether it may append these batches to one of Connect's topics. */
+  mayProduce(topic: string, batches: Uint8Array): boolean;
+}
+
+export interface DeniedAccess {
+  readonly operation: "READ" | "WRITE";
+  readonly topic: string;
+}
+
+/** Returns the access that the request must not have, or null if it may be sent. */
+export function deniedConnectAccess(
+  { key }: Api,
+  body: object,
+  image: MetadataImage,
+  connector?: ConnectorAccess,
+): DeniedAccess | null {
+  // The version decides whether the name or the ID is sent, so both are checked.
+  const namesOf = (name = "", id = "") => [name, image.topicsById.get(id)?.name ?? ""];
+  if (key === Fetch.key || key === ShareFetch.key) {
+    const { topics = [] } = body as Draft<typeof Fetch.request>;
+    const isRead = topics.some(({ topic, topicId }) =>
+      namesOf(topic, topicId).includes(CONNECT_CONFIGS_TOPIC)
+    );
+    return isRead ? { operation: "READ", topic: CONNECT_CONFIGS_TOPIC } : null;
+  }
+  if (key !== Produce.key) return null;
+  const { topicData = [] } = body as Draft<typeof Produce.request>;
+  for (const { name, topicId, partitionData = [] } of topicData) {
+    const topic = namesOf(name, topicId).find((each) => CONNECT_TOPICS.includes(each));
+    if (topic === undefined) continue;
+    const isAllowed = partitionData.every(({ records }) =>
+      records instanceof Uint8Array && connector?.mayProduce(topic, records)
+    );
+    if (!isAllowed) return { operation: "WRITE", topic };
+  }
+  return null;
+}

@@ -1,0 +1,89 @@
+/** The health of the Kafka Connect tasks on this node. */
+import { pluralize } from "../../lib/text/pluralize.ts";
+import type { Problem, TaskReport } from "../../services/host.ts";
+
+/** A source for which its system retains more than this, such as WAL, is reported. */
+const RETAINED_BYTES_MAX = 1024 * 1024 * 1024;
+
+/** Some tasks that have the same problem. */
+interface AffectedTasks {
+  readonly tasks: number;
+  /** Describes the first of them. */
+  readonly example: string;
+}
+
+export interface ConnectFacts {
+  readonly tasks: number;
+  readonly failed: AffectedTasks | null;
+  readonly restarting: AffectedTasks | null;
+  readonly unassigned: AffectedTasks | null;
+  readonly retaining: AffectedTasks | null;
+}
+
+/** Returns null if the node has no tasks. */
+export function connectFacts(all: readonly TaskReport[]): ConnectFacts | null {
+  if (all.length === 0) return null;
+  const affected = (tasks: readonly TaskReport[], detail: (task: TaskReport) => string | null) => {
+    if (tasks.length === 0) return null;
+    const [{ task, connector }] = tasks;
+    return { tasks: tasks.length, example: `task ${task} of ${connector}: ${detail(tasks[0])}` };
+  };
+  // A task that is only starting has no error.
+  const inState = (state: TaskReport["state"]) =>
+    affected(
+      all.filter((task) => task.state === state && task.lastError !== null),
+      ({ lastError }) => lastError,
+    );
+  return {
+    tasks: all.length,
+    failed: inState("FAILED"),
+    restarting: inState("RESTARTING"),
+    unassigned: inState("UNASSIGNED"),
+    retaining: affected(
+      all.filter(({ progress }) => (progress.retainedBytes ?? 0) > RETAINED_BYTES_MAX),
+      ({ progress }) => `${progress.retainedBytes} bytes`,
+    ),
+  };
+}
+
+export function connectWithoutNames({ tasks, ...problems }: ConnectFacts): ConnectFacts {
+  const entries = Object.entries(problems)
+    .map(([name, each]) => [name, each && { ...each, example: "see the connectors' statuses" }]);
+  return { tasks, ...Object.fromEntries(entries) };
+}
+
+const WAL_WARNING = "A PostgreSQL source retains WAL on the database's disk until it runs again.";
+
+const PROBLEMS = {
+  failed: {
+    code: "connectTaskFailed",
+    verbs: ["has failed", "have failed"],
+    remedy: `Fix the cause in the task's status, then restart the task. ${WAL_WARNING}`,
+  },
+  restarting: {
+    code: "connectTaskRestarting",
+    verbs: ["is restarting after a failure", "are restarting after a failure"],
+    remedy: `Check the cause in the task's status. Restarts are automatic. ${WAL_WARNING}`,
+  },
+  unassigned: {
+    code: "connectTaskUnassigned",
+    verbs: ["has no worker process", "have no worker process"],
+    remedy: "Increase takhin.connect.workers.max, add a broker, or stop a connector.",
+  },
+  retaining: {
+    code: "connectWalRetained",
+    verbs: ["retains over 1 GiB in its database", "retain over 1 GiB in their databases"],
+    remedy: "Resume the connector if it is paused, and end long transactions in the database. " +
+      "Set max_slot_wal_keep_size in PostgreSQL to protect its disk.",
+  },
+} as const;
+
+export function* connectProblems(facts: ConnectFacts): Iterable<Problem> {
+  for (const [name, { code, verbs: [one, many], remedy }] of Object.entries(PROBLEMS)) {
+    const affected = facts[name as keyof typeof PROBLEMS];
+    if (affected === null) continue;
+    const { tasks, example } = affected;
+    const subject = pluralize(tasks, `connector task ${one}`, `connector tasks ${many}`);
+    yield { code, values: { tasks }, problem: `${subject} (${example}).`, remedy };
+  }
+}
