@@ -35,7 +35,6 @@ export interface TaskSpec {
 
 export interface TaskSample {
   readonly counters: TaskCounters;
-  readonly lag: number | null;
   readonly progress: TaskProgress;
 }
 

@@ -2,7 +2,8 @@
 import { CONNECT_OFFSETS_TOPIC, connectTransactionalId } from "../../config/internal_topics.ts";
 import type { Channel } from "../../lib/ipc/channel.ts";
 import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
-import { type Catalog, kindOf } from "../plugins/catalog.ts";
+import { ConfigError } from "../data/errors.ts";
+import { type Catalog, kindOf, PluginNotFoundError, type PluginOf } from "../plugins/catalog.ts";
 import type { JobEnvironment } from "../plugins/job_environment.ts";
 import { openCatalog } from "../plugins/open_catalog.ts";
 import type { TaskProgress } from "../plugins/plugin.ts";
@@ -12,6 +13,8 @@ import { classifyFailure } from "../tasks/failure.ts";
 import type { RunningTask, SourceOffsetStore, TaskOptions } from "../tasks/task.ts";
 import type { NodeConnections } from "./node_connections.ts";
 import type { NodeCalls, TaskOutcome, TaskSample, TaskSpec } from "./protocol.ts";
+
+const CLASS_KEY = "connector.class";
 
 const encoder = new TextEncoder();
 
@@ -24,13 +27,25 @@ interface Run {
 }
 
 function sampleOf({ task, progress }: Run): TaskSample {
-  return { counters: task?.counters ?? newCounters(), lag: task?.lag() ?? null, progress };
+  return { counters: task?.counters ?? newCounters(), progress };
 }
 
 function withFields(logger: LogOutput, context: LogFields): LogOutput {
   const at = (level: keyof LogOutput) => (message: string, fields?: LogFields) =>
     logger[level](message, { ...fields, ...context });
   return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
+}
+
+/** This node may lack a plugin that the validating node had. */
+async function loadConnector(catalog: Catalog, spec: TaskSpec): Promise<PluginOf<"connector">> {
+  const name = spec.config[CLASS_KEY].trim();
+  try {
+    const entry = catalog.require("connector", name);
+    if (entry.type === spec.type) return await entry.load();
+  } catch (error) {
+    throw error instanceof PluginNotFoundError ? new ConfigError(CLASS_KEY, error.message) : error;
+  }
+  throw new ConfigError(CLASS_KEY, `${name} is not a ${spec.type} connector on this node`);
 }
 
 export class TaskRuns {
@@ -61,13 +76,14 @@ export class TaskRuns {
     const { context: { fileDirectories }, pluginDirectories } = this.environment;
     const catalog = await openCatalog({ fileDirectories, pluginDirectories });
     const options = () => this.optionsOf(id, spec, run, catalog);
-    if (spec.type === "sink") {
-      const { startSinkTask } = await import("../tasks/sink/sink_task.ts");
-      return () => startSinkTask(options());
+    const connector = await loadConnector(catalog, spec);
+    if (connector.type === "sink") {
+      const { startSinkTask } = await import("../tasks/sink_task.ts");
+      return () => startSinkTask(connector, options());
     }
-    const { startSourceTask } = await import("../tasks/source/source_task.ts");
+    const { startSourceTask } = await import("../tasks/source_task.ts");
     return () =>
-      startSourceTask({
+      startSourceTask(connector, {
         ...options(),
         transactionalId: connectTransactionalId(spec.connectorName, spec.taskId),
         offsets: this.offsetStore(id, spec.connectorName),

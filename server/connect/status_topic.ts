@@ -5,7 +5,6 @@
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import type { TextRecord } from "../../client/sequenced_topic.ts";
 import { CONNECT_STATUS_PARTITIONS, CONNECT_STATUS_TOPIC } from "../../config/internal_topics.ts";
-import type { Connectors } from "../../connect/store/connector.ts";
 import { PartitionReplay } from "../../connect/store/partition_replay.ts";
 import { StatusPartition } from "../../connect/store/status_records.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
@@ -55,10 +54,10 @@ export class StatusTopic {
     return this.cluster.withRetries(() => queue.run(() => this.produce(partition, records())));
   }
 
-  /** Deletes the records of removed tasks. `all` must have caught up since this node became the leader. */
-  deleteObsolete(partition: number, all: Connectors): Promise<void> {
+  /** Writes the records that `compute` derives from the partition's state, with no other write in between. */
+  update(partition: number, compute: (state: StatusPartition) => TextRecord[]): Promise<void> {
     const { queue, replay } = this.partitions[partition];
-    return queue.run(async () => this.produce(partition, (await replay.read()).tombstones(all)));
+    return queue.run(async () => this.produce(partition, compute(await replay.read())));
   }
 
   private async produce(index: number, all: readonly TextRecord[]): Promise<void> {

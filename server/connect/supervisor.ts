@@ -1,11 +1,13 @@
 /** Follows the config topic, and runs the tasks whose status partition this node leads. */
 import type { ClusterClient } from "../../client/cluster.ts";
+import type { TextRecord } from "../../client/sequenced_topic.ts";
 import { CONNECT_CONFIGS_TOPIC, CONNECT_OFFSETS_TOPIC } from "../../config/internal_topics.ts";
 import type { SourceOffset } from "../../connect/data/record.ts";
 import { ConfigStore } from "../../connect/store/config_store.ts";
 import { activeTasks, type StoredConnector } from "../../connect/store/connector.ts";
 import { OffsetPartition } from "../../connect/store/offset_records.ts";
 import { PartitionReplay } from "../../connect/store/partition_replay.ts";
+import type { StatusPartition } from "../../connect/store/status_records.ts";
 import { every, type Timer } from "../../lib/async/clock.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import type { TaskReport } from "../../services/host.ts";
@@ -29,7 +31,9 @@ export class Supervisor implements TaskRuntime {
   private readonly swept = new Set<number>();
   /** The ID of the config topic, once it has been read to the end. */
   private loadedTopicId: string | undefined;
+  private stoppingTasks = 0;
   private isRefreshing = false;
+  private isRefreshDue = false;
   private pendingCheck: Timer | null = null;
   private readonly timer: Timer;
   private readonly failure: RateLimitedWarning;
@@ -86,11 +90,15 @@ export class Supervisor implements TaskRuntime {
   private check(): void {
     if (this.isClosed) return;
     this.assignTasks();
+    this.isRefreshDue = this.isRefreshing;
     if (this.isRefreshing) return;
     this.isRefreshing = true;
     this.refresh().catch((error) => {
       if (!this.isClosed) this.failure.log({ error: String(error) });
-    }).finally(() => this.isRefreshing = false);
+    }).finally(() => {
+      this.isRefreshing = false;
+      if (this.isRefreshDue) this.checkSoon();
+    });
   }
 
   /** Loads the configs if necessary, and deletes the statuses of tasks that no longer exist. */
@@ -101,13 +109,28 @@ export class Supervisor implements TaskRuntime {
     if (due.size === 0 && this.loadedTopicId === this.configTopicId) return;
     await this.catchUp();
     for (const partition of due) {
-      // A config change during the deletion removes the partition again.
-      this.swept.add(partition);
-      await this.statuses.deleteObsolete(partition, this.configs.connectors).catch((error) => {
+      await this.statuses.update(partition, (state) => this.sweep(state)).catch((error) => {
         this.swept.delete(partition);
         throw error;
       });
     }
+  }
+
+  /** A status is deleted only after its task has ended, because the REST API waits for that. */
+  private sweep(state: StatusPartition): TextRecord[] {
+    this.assignTasks();
+    if (this.stoppingTasks > 0) return [];
+    this.swept.add(state.partition);
+    return state.tombstones(this.configs.connectors);
+  }
+
+  private async stopTask(key: string, task: SupervisedTask): Promise<void> {
+    this.stoppingTasks++;
+    task.stop();
+    await task.ended;
+    this.stoppingTasks--;
+    if (this.tasks.get(key) === task) this.tasks.delete(key);
+    this.checkSoon();
   }
 
   private ownedTasks(): Map<string, [StoredConnector, number]> {
@@ -128,8 +151,7 @@ export class Supervisor implements TaskRuntime {
     for (const [key, task] of this.tasks) {
       const [connector] = owned.get(key) ?? [];
       if (task.isStopped || (connector !== undefined && task.matches(connector))) continue;
-      task.stop();
-      void task.ended.then(() => this.tasks.get(key) === task && this.tasks.delete(key));
+      void this.stopTask(key, task);
     }
     for (const [key, [connector, id]] of owned) {
       const task = this.tasks.get(key);

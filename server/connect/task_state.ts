@@ -8,10 +8,11 @@ import type { TaskReport } from "../../services/host.ts";
 const ERROR_LENGTH_MAX = 500;
 
 function addCounters(earlier: TaskCounters, later: TaskCounters): TaskCounters {
-  const { lastCommitMs, lastErrorMs, ...totals } = later;
+  const { lastCommitMs, lastErrorMs, lagRecords, ...totals } = later;
   for (const name of Object.keys(totals) as (keyof typeof totals)[]) totals[name] += earlier[name];
   return {
     ...totals,
+    lagRecords,
     lastCommitMs: lastCommitMs ?? earlier.lastCommitMs,
     lastErrorMs: lastErrorMs ?? earlier.lastErrorMs,
   };
@@ -58,7 +59,7 @@ export class LocalTaskState {
 
   report(): Omit<TaskReport, "connector" | "task" | "nodeId"> {
     const { state, counters, restarts, lastError, sample } = this;
-    const [lag, progress] = [sample?.lag ?? null, sample?.progress ?? {}];
+    const [lag, progress] = [counters.lagRecords, sample?.progress ?? {}];
     const nextAttemptMs = this.retryAtMs ?? null;
     return { state, counters, lag, progress, restarts, nextAttemptMs, lastError };
   }
