@@ -93,7 +93,9 @@ export class ConfigCheck {
   addValueProblems(problems: readonly ConfigProblem[]): void {
     for (const problem of problems) {
       const { key } = problem;
-      if (this.raw[key] === this.resolved[key]) this.add(problem);
+      const inheritsVariable = VARIABLE.test(this.definitions.get(key)?.default ?? "") &&
+        !Object.hasOwn(this.raw, key);
+      if (this.raw[key] === this.resolved[key] && !inheritsVariable) this.add(problem);
       else {
         const message = `Invalid value for configuration ${key}: Its variable resolves to an ` +
           "invalid value. The details are omitted, because the value may be a secret.";

@@ -3,7 +3,11 @@ import { customKey, key } from "../config/config_def.ts";
 import { ConfigError } from "../data/errors.ts";
 import type { Catalog, PluginKind, PluginOf } from "../plugins/catalog.ts";
 import type { PluginContext } from "../plugins/plugin.ts";
-import { TRANSFORM_CONFIG } from "../tasks/config/connector_config.ts";
+import {
+  COMMON_CONFIG,
+  DEFAULT_CONVERTERS,
+  TRANSFORM_CONFIG,
+} from "../tasks/config/connector_config.ts";
 import type { ConfigCheck } from "./config_check.ts";
 
 const ALIASES_MAX = 256;
@@ -30,9 +34,10 @@ async function loadPlugin<K extends PluginKind>(
   { check, catalog }: Validation,
   kind: K,
   classKey: string,
+  defaultClass?: string,
 ): Promise<PluginOf<K> | null> {
-  if (!Object.hasOwn(check.raw, classKey) || check.hasError(classKey)) return null;
-  const name = check.resolved[classKey].trim();
+  const name = check.resolved[classKey]?.trim() || (defaultClass ?? check.resolved[classKey]);
+  if (name === undefined || check.hasError(classKey)) return null;
   const entry = catalog.find(kind, name);
   if (entry === null) {
     const shown = check.raw[classKey];
@@ -62,12 +67,22 @@ async function checkCreation(
   }
 }
 
+function recommendConverters({ check, catalog }: Validation): void {
+  const choices = catalog.ofKind("converter").map(({ className }) => className);
+  for (const name of ["key.converter", "value.converter", "header.converter"] as const) {
+    check.define({ [name]: { ...COMMON_CONFIG[name], choices } });
+  }
+}
+
 export async function checkConverters(validation: Validation): Promise<void> {
   const { check, context } = validation;
+  recommendConverters(validation);
   for (const part of ["header", "key", "value"] as const) {
     const classKey = `${part}.converter`;
     const prefix = `${classKey}.`;
-    const plugin = await loadPlugin(validation, "converter", classKey);
+    const isConfigured = Object.keys(check.raw).some((name) => `${name}.`.startsWith(prefix));
+    if (!isConfigured) continue;
+    const plugin = await loadPlugin(validation, "converter", classKey, DEFAULT_CONVERTERS[part]);
     if (plugin === null) continue;
     if (!plugin.roles.includes(part === "header" ? "header_converter" : "converter")) {
       const shown = check.raw[classKey];

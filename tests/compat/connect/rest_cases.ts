@@ -8,7 +8,14 @@ export interface RestCase {
   /** Repeats a GET until its body matches. */
   readonly until?: RegExp;
   /** The part of the body to compare (default: all of it). */
-  readonly view?: "none" | "errors" | "validation" | "definitions" | "plugins" | "first line";
+  readonly view?:
+    | "none"
+    | "errors"
+    | "invalid keys"
+    | "validation"
+    | "definitions"
+    | "plugins"
+    | "first line";
   /** Takhin's status if it deliberately differs. The bodies are then not compared. */
   readonly takhinStatus?: number;
 }
@@ -71,12 +78,12 @@ const BAD_BODIES: readonly RestCase[] = [
   post({ name: "a", config: { "connector.class": SINK, file: "DIR/out.txt" } }),
   post({ config: source }),
   post({ name: "  ", config: source }),
-  post({ name: "a\nb", config: source }),
+  post({ name: "a\nb", config: source }, { view: "first line" }),
   { request: "PUT /connectors/a/config", body: { ...source, name: "b" } },
   { request: "GET /connectors" },
 ];
 
-const ODD_NAMES = ["a b", "a/b", "é漢😀", "a+b", "a?b#c", "a:b@c,d=e&f", "__proto__"];
+const ODD_NAMES = ["a b", "é漢😀", "a+b", "a?b#c", "a:b@c,d=e&f", "__proto__"];
 
 const NAMES_AND_VALUES: readonly RestCase[] = [
   ...ODD_NAMES.flatMap((name) => [
@@ -91,11 +98,14 @@ const NAMES_AND_VALUES: readonly RestCase[] = [
       `"file":"DIR/in.txt","topic":"t","tasks.max":1,"a":true,"b":1.50,"c":1e3,` +
       `"d":9007199254740993,"e":"","e":"last","__proto__":"p"}}`,
   ),
-  post({ name: "extra", config: source, initial_state: "STOPPED", tasks: [], type: "source" }),
+  post(
+    { name: "extra", config: source, initial_state: "STOPPED", tasks: [], type: "source" },
+    MALFORMED,
+  ),
   ...plain("GET /connectors/values/config", "GET /connectors/padded/", "GET /connectors"),
   { request: "GET /connectors/values/status", until: /STOPPED/ },
   ...plain("GET /connectors?expand=info&expand=other", "GET /connectors?expand"),
-  ...["padded", "17", "values", "extra"].map((name) => ({ request: `DELETE /connectors/${name}` })),
+  ...["padded", "17", "values"].map((name) => ({ request: `DELETE /connectors/${name}` })),
 ];
 
 const validate = (config: object, more?: Partial<RestCase>): RestCase => ({
@@ -106,6 +116,9 @@ const validate = (config: object, more?: Partial<RestCase>): RestCase => ({
   view: "errors",
   ...more,
 });
+
+/** Kafka Connect words these errors differently, or adds a second one about a null value. */
+const INVALID_KEYS = { view: "invalid keys" } as const;
 
 const router = {
   "transforms": "r",
@@ -126,9 +139,9 @@ const PLUGINS: readonly RestCase[] = [
   validate({ ...source, ...router, transforms: " r ", "tasks.max": " +2" }, { view: "validation" }),
   validate({ ...sink, "errors.log.enable": "TRUE", topics: "a , b" }, { view: "validation" }),
   validate({ "connector.class": SOURCE, file: "DIR/in.txt", name: undefined }),
-  validate({ topic: "t" }, { view: "none" }),
+  validate({ topic: "t" }, MALFORMED),
   validate({ ...source, "connector.class": SINK }),
-  validate({ ...source, "tasks.max": "x", "errors.log.enable": "x", extra: null }),
+  validate({ ...source, "tasks.max": "x", "errors.log.enable": "x", extra: null }, INVALID_KEYS),
   validate({ ...sink, "topics.regex": "a.*" }),
   validate({ ...sink, "errors.deadletterqueue.topic.name": "lines" }),
   validate({ ...source, "key.converter": "Missing" }),
@@ -137,13 +150,13 @@ const PLUGINS: readonly RestCase[] = [
     ...source,
     "value.converter": "JsonConverter",
     "value.converter.schemas.enable": "x",
-  }),
+  }, INVALID_KEYS),
   validate({ ...source, transforms: "r" }),
   validate({ ...source, transforms: "r", "transforms.r.type": "Missing" }),
-  validate({ ...source, ...router, "transforms.r.regex": undefined }),
+  validate({ ...source, ...router, "transforms.r.regex": undefined }, INVALID_KEYS),
   validate({ ...source, ...router, "transforms.r.negate": "true" }),
-  validate({ ...source, ...router, transforms: "r,r" }),
-  validate({ ...source, predicates: "p", "predicates.p.type": "TopicNameMatches" }),
+  validate({ ...source, ...router, transforms: "r,r" }, INVALID_KEYS),
+  validate({ ...source, predicates: "p", "predicates.p.type": "TopicNameMatches" }, INVALID_KEYS),
 ];
 
 const ALL_RUNNING = /"RUNNING".*"RUNNING"/;

@@ -49,6 +49,8 @@ const VIEWS: Readonly<Record<NonNullable<RestCase["view"]>, (body: Body) => unkn
     configs: comparedConfigs(body)
       .map(({ value }: Body) => `${value.name}=${value.value} ${Object.keys(value)}`),
   }),
+  "invalid keys": (body) =>
+    body.configs.flatMap(({ value }: Body) => value.errors.length > 0 ? value.name : []),
   "errors": (body) =>
     body.configs === undefined ? body : {
       name: body.name,
