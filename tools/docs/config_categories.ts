@@ -1,6 +1,7 @@
 /** Assigns each broker config to a section of the configuration reference. */
 import { AUTHORIZER_CONFIGS } from "../../config/broker/authorizer.ts";
 import { CLEANER_CONFIGS } from "../../config/broker/cleaner.ts";
+import { CONNECT_CONFIGS } from "../../config/broker/connect.ts";
 import { DEAD_LETTER_BROKER_CONFIGS } from "../../config/broker/dead_letters.ts";
 import { ENCRYPTION_CONFIGS } from "../../config/broker/encryption.ts";
 import { FETCH_CONFIGS } from "../../config/broker/fetch.ts";
@@ -76,6 +77,7 @@ export const CATEGORIES: readonly ConfigCategory[] = [
   },
   { title: "Encryption at rest", declarations: [ENCRYPTION_CONFIGS] },
   { title: "Console and HTTP services", declarations: [TAKHIN_CONFIGS, HTTP_PROXY_CONFIGS] },
+  { title: "Kafka Connect", declarations: [CONNECT_CONFIGS] },
   {
     title: "Logging, metrics and health checks",
     declarations: [TELEMETRY_METRICS_CONFIGS],
