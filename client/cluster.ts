@@ -424,6 +424,10 @@ export class ClusterClient {
     this.coordinators.clear();
   }
 
+  get isClosed(): boolean {
+    return this.closed;
+  }
+
   close(): void {
     this.closed = true;
     for (const { connection } of this.brokers.values()) connection.close();

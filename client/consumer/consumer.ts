@@ -298,7 +298,7 @@ export class Consumer implements AsyncDisposable {
 
   /** Sends heartbeats until the session is replaced or closed. */
   private async sendHeartbeats(session: Session): Promise<void> {
-    while (this.session === session) {
+    while (this.session === session && !this.options.cluster.isClosed) {
       let waitMs = RETRY_BACKOFF_MS;
       try {
         waitMs = Math.min(await session.exchange(), this.options.heartbeatMsMax ?? Infinity);

@@ -68,6 +68,8 @@ export class ConsumerSession implements Session {
   /** Whether the next heartbeat must include the subscription or the owned partitions. */
   private mustSendTopics = false;
   private mustSendOwned = false;
+  /** The latest assignment, until the names of all its topics are known. */
+  private unresolved: OwnedPartitions[] | null = null;
   private hasJoined = false;
 
   constructor(private readonly options: SessionOptions) {}
@@ -128,23 +130,29 @@ export class ConsumerSession implements Session {
     if (errorCode !== 0) {
       this.epoch = JOIN_EPOCH;
       this.owned = [];
+      this.unresolved = null;
       await this.options.onAssignment(NO_PARTITIONS, true);
       return 0;
     }
     this.epoch = memberEpoch;
     this.hasJoined = true;
-    if (assignment === null) return heartbeatIntervalMs;
-    await this.options.onAssignment(await this.resolveTopicNames(assignment.topicPartitions));
-    this.owned = assignment.topicPartitions;
+    const target = this.unresolved = assignment?.topicPartitions ?? this.unresolved;
+    if (target === null) return heartbeatIntervalMs;
+    const assigned = await this.resolveTopicNames(target);
+    await this.options.onAssignment(assigned);
+    if (assigned.size === target.length) this.unresolved = null;
+    if (target === this.owned) return heartbeatIntervalMs;
+    this.owned = target;
     this.mustSendOwned = true;
     return 0;
   }
 
   private async resolveTopicNames(owned: readonly OwnedPartitions[]): Promise<Assigned> {
     if (owned.length === 0) return NO_PARTITIONS;
-    const { topics } = await this.options.cluster.metadata(this.topics);
+    const { cluster } = this.options;
+    const { topics } = await cluster.withRetries(() => cluster.metadata(this.topics));
     const names = new Map(topics.map(({ topicId, name }) => [topicId, name!]));
-    // Skip topics that have been deleted.
+    // A topic is missing if it was deleted, or if this broker has not learned of it yet.
     return new Map(
       owned.filter(({ topicId }) => names.has(topicId))
         .map(({ topicId, partitions }) => [names.get(topicId)!, partitions]),

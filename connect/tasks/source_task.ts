@@ -77,8 +77,7 @@ class SourceRunner {
       fail(error);
     }
     control.interrupt();
-    await batches?.return?.().catch(fail);
-    await this.transforms.close();
+    await Promise.all([batches?.return?.().catch(fail), this.transforms.close().catch(fail)]);
   }
 
   private async createWriter(): Promise<SourceWriter> {

@@ -1,6 +1,6 @@
 /** Makes sure that a source task's topics exist before it writes to them. */
 import { createTopicIfMissing } from "../../client/admin/create_topic.ts";
-import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
+import { type ClusterClient, isRetriableError, requireNoError } from "../../client/cluster.ts";
 import { codeOf, ErrorCode, errorMessage } from "../../protocol/errors.ts";
 import type { RawConfig } from "../config/config_def.ts";
 import { RetriableError } from "../data/errors.ts";
@@ -28,6 +28,19 @@ export class SourceTopics {
     else await createTopicIfMissing(this.cluster, topic, settings);
     if (this.known.size >= KNOWN_TOPICS_MAX) this.known.clear();
     this.known.add(topic);
+  }
+
+  /** Creates the topics again if they were deleted. */
+  async restore(topics: Iterable<string>): Promise<void> {
+    try {
+      for (const topic of topics) {
+        this.known.delete(topic);
+        await this.ensure(topic);
+      }
+    } catch (error) {
+      // During an outage, the producer's own timeout decides when the task fails.
+      if (!isRetriableError(error)) throw error;
+    }
   }
 
   private async autoCreate(topic: string): Promise<void> {

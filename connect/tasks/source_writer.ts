@@ -8,6 +8,7 @@ import {
   type TransactionalProducer,
   TransactionError,
 } from "../../client/producer/transactional_producer.ts";
+import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import type { KafkaError } from "../../protocol/errors.ts";
 import { DataError } from "../data/errors.ts";
 import type { SourceBatch } from "../plugins/plugin.ts";
@@ -21,6 +22,9 @@ const BUFFER_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The approximate memory that a buffered record, offset or batch needs besides its bytes. */
 const OBJECT_OVERHEAD_BYTES = 256;
+
+/** If a write takes this long, its topics may have been deleted. */
+const STALL_MS = 1_000;
 
 export const PRODUCE_STAGE: Stage = {
   name: "KAFKA_PRODUCE",
@@ -87,19 +91,26 @@ export class SourceWriter {
 
   /** If the broker rejects a record that is not tolerated, this commits the batches before it and throws. */
   private async commit(batches: readonly EncodedBatch[]): Promise<void> {
-    const { control, errors, producer, topics, offsets } = this.options;
+    const { control, errors, producer, topics } = this.options;
     const records = batches.flatMap((batch) => batch.records);
     const names = new Set<string>();
     for (const { topic } of records) names.add(topic);
     for (const topic of names) await topics.ensure(topic);
     const rejected = new Map<ProducerRecord, KafkaError>();
     try {
-      await producer.send([...records, ...this.offsetRecords(batches)], (record, error) => {
-        if (record.topic === offsets.topic) throw error;
-        rejected.set(record, error);
-      });
-      if (rejected.size === 0 || errors.toleratesErrors) await producer.commit();
-      else await producer.abort();
+      const sent = producer.send(records, (record, error) => rejected.set(record, error)).then(() =>
+        true
+      );
+      while (await awaitWithTimeout(control.clock, STALL_MS, sent) === null) {
+        await topics.restore(names);
+      }
+      if (rejected.size > 0 && !errors.toleratesErrors) await producer.abort();
+      else {
+        // All connectors share the offset topic, and an open transaction in it delays their starts. So the
+        // offsets are written last.
+        await producer.send(this.offsetRecords(batches));
+        await producer.commit();
+      }
     } catch (error) {
       control.fail(error);
       // Otherwise read_committed consumers would wait until the transaction times out.

@@ -48,7 +48,8 @@ export class TransformChain {
       const { className, instance } = await loadPlugin(
         options,
         { type: "transformation", classKey: `${label}.type`, prefix: `${label}.` },
-        (plugin, own) => plugin.create(own, options.context),
+        (plugin, { type: _, predicate: _predicate, negate: _negate, ...own }) =>
+          plugin.create(own, options.context),
       );
       const stage = { name: "TRANSFORMATION", className, label } as const;
       this.steps.push({ stage, transformation: instance, appliesTo });
