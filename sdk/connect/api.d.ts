@@ -260,7 +260,7 @@ export interface SourceTestResult {
 }
 
 export interface RejectedRecord {
-  readonly record: ConnectRecord;
+  readonly record: SinkRecord;
   readonly error: Error;
 }
 

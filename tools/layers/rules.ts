@@ -85,6 +85,7 @@ export const LAYERS: readonly Layer[] = [
   { path: "mod.ts", imports: ["lib", "config", "broker", "server"] },
   { path: "main.ts", imports: ["lib", "cli"] },
   { path: "npm", imports: ["lib", "mod.ts"] },
+  { path: "examples", imports: [], isDevelopment: true },
   { path: "tools", imports: [], isDevelopment: true },
   { path: "tests", imports: [], isDevelopment: true },
   { path: "bench", imports: [], isDevelopment: true },
