@@ -50,7 +50,9 @@ function readNumber(text: string, { letter }: DateField): Match | null {
   const value = Number(match[1]);
   if (value !== (value | 0)) return null;
   const isZero = (letter === "k" && value === 24) || (letter === "h" && value === 12);
-  if (letter === "u") return [floorMod(value, 7), match[0].length];
+  // Java reads a weekday outside 1 to 7 in the numbering that starts with Sunday.
+  const isIsoWeekday = value >= 1 && value <= 7;
+  if (letter === "u") return [floorMod(isIsoWeekday ? value : value - 1, 7), match[0].length];
   return [isZero ? 0 : value, match[0].length];
 }
 

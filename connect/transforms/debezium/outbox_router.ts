@@ -88,11 +88,13 @@ class OutboxRouter {
     }
     const key = this.#column(row, "table.field.event.key");
     const { schema, value } = this.#value(row, route);
-    const partition = this.#placed(row, "partition").at(-1);
+    const partitions = this.#placed(row, "partition").map(({ column }) =>
+      typedField(row, column, "int32")
+    );
     return {
       ...record,
       topic: this.#route(route) ?? route,
-      partition: partition === undefined ? null : typedField(row, partition.column, "int32"),
+      partition: partitions.at(-1) ?? null,
       keySchema: key.schema,
       key: key.value,
       valueSchema: schema,

@@ -85,7 +85,9 @@ function topicNameMatches(random: RandomData): TransformCase {
 
 function dateFormat(random: RandomData, fields: readonly string[]): string {
   if (random.chance(0.4)) return random.pick(DATE_FORMATS);
-  return random.repeat(1, 5, () => random.pick(fields)).join(
+  const chosen = random.repeat(1, 5, () => random.pick(fields));
+  const zone = chosen.findIndex((field) => /[zZX]/.test(field));
+  return chosen.filter((field, index) => index === zone || !/[zZX]/.test(field)).join(
     random.pick(["-", " ", "/", "'T'", "''"]),
   );
 }
