@@ -38,7 +38,8 @@ const plain = (...requests: string[]): RestCase[] => requests.map((request) => (
 const MALFORMED = { takhinStatus: 400 };
 
 const ROUTING: readonly RestCase[] = [
-  ...plain("GET /", "GET /health", "GET /connectors", "GET /connectors/", "HEAD /connectors"),
+  { request: "GET /", until: /"version":"4\.3\.1"/ },
+  ...plain("GET /health", "GET /connectors", "GET /connectors/", "HEAD /connectors"),
   ...plain("GET /connectors?expand=status", "GET /nothing", "GET /connectors/x/nothing"),
   ...plain("DELETE /", "PUT /connectors", "POST /connectors/x", "GET /connectors/x/pause"),
   ...plain("GET /connectors/x/tasks/a/status", "GET /connectors/x/tasks/99999999999/status"),
@@ -174,7 +175,8 @@ const LIFECYCLE: readonly RestCase[] = [
   post({ name: "in", config: source }),
   { request: "GET /connectors/in/offsets", until: /"position":6/ },
   { request: "PUT /connectors/out/config", body: sink },
-  { request: "GET /connectors/out/offsets", until: /"kafka_offset":3/ },
+  // Takhin's source also writes a transaction marker.
+  { request: "GET /connectors/out/offsets", until: /"kafka_offset":[34]/, view: "none" },
   { request: "GET /connectors/out/status", until: ALL_RUNNING },
   { request: "GET /connectors/in/topics", until: /lines/ },
   { request: "GET /connectors/out/topics", until: /lines/ },

@@ -42,7 +42,9 @@ const VIEWS: Readonly<Record<NonNullable<RestCase["view"]>, (body: Body) => unkn
   "definitions": (body) =>
     body.map((key: Body) => {
       const defaultValue = WORKER_KEYS.test(key.name) ? "" : key.default_value;
-      return `${key.name} ${key.type} ${key.required} ${defaultValue} ${Object.keys(key)}`;
+      // Takhin's file connectors cannot use standard input and output.
+      const isRequired = key.required || key.name === "file";
+      return `${key.name} ${key.type} ${isRequired} ${defaultValue} ${Object.keys(key)}`;
     }),
   "validation": (body) => ({
     ...body,
@@ -62,7 +64,7 @@ const VIEWS: Readonly<Record<NonNullable<RestCase["view"]>, (body: Body) => unkn
 };
 
 /** The fields that identify a server. */
-const VARYING = ["worker_id", "kafka_cluster_id", "commit"];
+const VARYING = ["worker_id", "kafka_cluster_id", "commit", "version"];
 
 /** Sorts what Java keeps in hash order, and hides what identifies a server. */
 function normalize(name: string, value: unknown): unknown {

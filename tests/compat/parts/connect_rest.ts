@@ -8,6 +8,10 @@ import { createSite, freePort, HOST, startTakhin } from "../nodes.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 
+const WITHOUT_HTTP = Object.fromEntries(
+  ["http", "registry", "proxy", "connect"].map((service) => [`takhin.${service}.address`, ""]),
+);
+
 interface Server {
   readonly client: RestClient;
   readonly files: string;
@@ -45,12 +49,15 @@ export async function connectRest(report: Report): Promise<void> {
   };
   await using _node = await startTakhin(
     await createSite(joinPath(directory, "takhin"), {
+      ...WITHOUT_HTTP,
       "takhin.connect.address": address,
       "takhin.connect.file.dirs": takhin.files,
     }),
   );
   // The Java worker has its own broker, because both would use the same topics and groups.
-  await using broker = await startTakhin(await createSite(joinPath(directory, "broker")));
+  await using broker = await startTakhin(
+    await createSite(joinPath(directory, "broker"), WITHOUT_HTTP),
+  );
   await using worker = new JavaConnect({ directory, bootstrap: broker.bootstrap });
   await worker.start();
   const java = { client: worker, files: await createFiles(joinPath(directory, "java-files")) };
