@@ -2,7 +2,7 @@
  * A group consumer. It reads the partitions that the coordinator or the caller assigns, and commits
  * offsets.
  */
-import { type Clock, sleep, systemClock } from "../../lib/async/clock.ts";
+import { type Clock, sleep } from "../../lib/async/clock.ts";
 import { ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import type { Record } from "../../protocol/records/read.ts";
 import type { ClusterClient } from "../cluster.ts";
@@ -147,7 +147,7 @@ export class Consumer implements AsyncDisposable {
   private readonly clock: Clock;
 
   constructor(private readonly options: ConsumerOptions) {
-    const { cluster, clock = systemClock, isolation, includeAborted, shouldRetry } = options;
+    const { cluster, clock = cluster.clock, isolation, includeAborted, shouldRetry } = options;
     this.clock = clock;
     this.fetcher = new Fetcher({
       cluster: options.fetchCluster ?? cluster,

@@ -32,6 +32,7 @@ import { streamsGroups } from "./parts/streams_groups.ts";
 import { tiered } from "./parts/tiered.ts";
 import { tools } from "./parts/tools.ts";
 import { topicSnapshots } from "./parts/topic_snapshots.ts";
+import { transactionalProducer } from "./parts/transactional_producer.ts";
 import { transactions } from "./parts/transactions.ts";
 import type { Report } from "./report.ts";
 
@@ -149,6 +150,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
     lane: "parallel",
     seconds: { small: 0, full: 150 },
     protects: ["sdk/", "client/share/", "npm/", "package.json", "tests/compat/queue/"],
+  },
+  "transactional-producer": {
+    run: transactionalProducer,
+    lane: "parallel",
+    seconds: { small: 0, full: 30 },
+    protects: ["client/producer/", "client/consumer/"],
   },
   executable: {
     run: executable,

@@ -1,0 +1,18 @@
+/** `transactional-producer`: runs the cases of Takhin's own transactional producer against Apache Kafka. */
+import { transactionalProducerCases } from "../../support/transactional_producer_cases.ts";
+import { createSite, startKafka } from "../nodes.ts";
+import { dataDirectory, emptyDirectory } from "../paths.ts";
+import type { Report } from "../report.ts";
+
+export async function transactionalProducer(report: Report): Promise<void> {
+  // The system tests run the same cases against Takhin.
+  if (report.isSmall) return report.notRun("the transactional producer with Kafka");
+  const directory = await emptyDirectory(dataDirectory("transactional-producer"));
+  await using kafka = await startKafka(await createSite(directory));
+  for (const isLegacy of [false, true]) {
+    const cases = transactionalProducerCases({ bootstrapServers: kafka.bootstrap }, isLegacy);
+    for (const { title, run } of cases) {
+      await report.check(`version ${isLegacy ? 1 : 2}: ${title}`, run);
+    }
+  }
+}
