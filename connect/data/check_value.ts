@@ -85,7 +85,7 @@ export function mismatch(schema: Schema, value: Value, field: string | null): Da
     found === (schema.type === "int64" ? "bigint" : "number");
   const problem = isOutOfRange
     ? "the number is out of range or not an integer"
-    : found === schema.type
+    : found === "struct" && schema.type === "struct"
     ? "the struct has other fields"
     : `found ${found}`;
   return new DataError(`Invalid ${location} for schema${name} with type ${type}: ${problem}`);

@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { asBuffer, plainBytes } from "../../../lib/bytes.ts";
 import { isDecimalSchema, scaleOf, typeTest } from "../../data/check_value.ts";
 import { Decimal } from "../../data/decimal.ts";
-import { doubleToString } from "../../data/java_numbers.ts";
+import { doubleToString, floatToString } from "../../data/java_numbers.ts";
 import type { MapSchema, Schema } from "../../data/schema.ts";
 import { Struct, type Value } from "../../data/value.ts";
 import { type JsonNode, JsonNumber } from "../json/json_parser.ts";
@@ -20,15 +20,12 @@ export function isAvroMap({ keys }: MapSchema, options: AvroOptions): boolean {
   return keys.type === "string" && (!keys.optional || options["allow.optional.map.keys"]);
 }
 
-/** `formatFloat` exists because Java widens a float in a field's default, but not in `connect.default`. */
 export function defaultToJson(
   schema: Schema,
   value: Value,
   options: AvroOptions,
-  formatFloat: (value: number) => string,
 ): JsonNode {
-  const convert = (schema: Schema, value: Value) =>
-    defaultToJson(schema, value, options, formatFloat);
+  const convert = (schema: Schema, value: Value) => defaultToJson(schema, value, options);
   if (value === null || typeof value === "string" || typeof value === "boolean") return value;
   if (schema.type === "array") return (value as Value[]).map((item) => convert(schema.items, item));
   if (schema.type === "map") {
@@ -50,9 +47,7 @@ export function defaultToJson(
   if (!schema.type.startsWith("float")) return integerNode(value as number | bigint);
   const number = value as number;
   if (!Number.isFinite(number)) return String(number);
-  const text = schema.type === "float32"
-    ? formatFloat(Math.fround(number))
-    : doubleToString(number);
+  const text = schema.type === "float32" ? floatToString(number) : doubleToString(number);
   return new JsonNumber(text, false);
 }
 

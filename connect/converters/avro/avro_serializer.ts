@@ -1,6 +1,6 @@
 /** Writes records in the schema registry's wire format: a zero byte, the schema ID in 4 bytes, and the value. */
 import { LRUCache } from "lru-cache";
-import { mismatch, typeTest } from "../../data/check_value.ts";
+import { mismatch } from "../../data/check_value.ts";
 import { DataError } from "../../data/errors.ts";
 import type { Schema } from "../../data/schema.ts";
 import type { Value } from "../../data/value.ts";
@@ -76,7 +76,6 @@ export class AvroSerializer {
     const writers = this.writersByTopic.get(encoder)!;
     const write = writers.get(topic);
     if (write !== undefined) return write(value);
-    if (schema !== null && !typeTest(schema)(value)) throw mismatch(schema, value, null);
     return this.resolve(topic, schema, encoder).then((write) => {
       if (writers.size >= CACHED_SCHEMAS_MAX) writers.clear();
       writers.set(topic, write);

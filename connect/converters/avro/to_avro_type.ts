@@ -1,7 +1,6 @@
 /** Maps a Connect schema to the Avro schema that Confluent's converter registers for it. */
 import { isDecimalSchema, scaleOf } from "../../data/check_value.ts";
 import { DataError } from "../../data/errors.ts";
-import { doubleToString, floatToString } from "../../data/java_numbers.ts";
 import { LogicalType, type MapSchema, type Schema, type StructSchema } from "../../data/schema.ts";
 import { Struct } from "../../data/value.ts";
 import type { JsonNode } from "../json/json_parser.ts";
@@ -125,7 +124,7 @@ class Mapper {
     if (version !== undefined) properties.set("connect.version", integerNode(version));
     if (parameters.size > 0) properties.set("connect.parameters", parameters);
     if (defaultValue !== undefined && !schema.parameters?.has(Parameter.isFieldDefault)) {
-      const node = defaultToJson(schema, defaultValue, this.options, floatToString);
+      const node = defaultToJson(schema, defaultValue, this.options);
       properties.set("connect.default", node);
     }
     if (name !== undefined) properties.set("connect.name", name);
@@ -205,7 +204,7 @@ class Mapper {
     const isRepeated = schema.name !== undefined && fieldTypeNames.has(schema.name);
     if (schema.name !== undefined) fieldTypeNames.add(schema.name);
     const type = this.type(schema);
-    const node = defaultToJson(schema, schema.defaultValue ?? null, options, doubleToString);
+    const node = defaultToJson(schema, schema.defaultValue ?? null, options);
     // A reference to a named type cannot have properties, so its parameters go on the field.
     const parameters = parametersOf(schema);
     const hasParameters = options["connect.meta.data"] && isRepeated && parameters.size > 0 &&

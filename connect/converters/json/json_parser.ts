@@ -6,8 +6,8 @@ export const DEPTH_MAX = 1000;
 const NUMBER_CHARACTERS_MAX = 1000;
 
 /** Java's JsonConverter accepts leading zeros. */
-const NUMBER = /-?\d+(\.\d+)?([eE][+-]?\d+)?/y;
-const LITERALS = [["null", null], ["true", true], ["false", false]] as const;
+const INTEGER = /-?\d+/y;
+const FRACTION_AND_EXPONENT = /(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 
 export class JsonNumber {
   /** `isInteger` is set if the text has no fraction and no exponent. */
@@ -51,12 +51,10 @@ export class JsonParser {
       return code === 0x7b ? this.object(depth + 1) : this.array(depth + 1);
     }
     if (code <= 0x39) return this.number();
-    for (const [word, value] of LITERALS) {
-      if (!this.text.startsWith(word, this.position)) continue;
-      this.position += word.length;
-      return value;
-    }
-    throw this.invalid("a value");
+    const word = code === 0x6e ? "null" : code === 0x74 ? "true" : "false";
+    if (!this.text.startsWith(word, this.position)) throw this.invalid("a value");
+    this.position += word.length;
+    return word === "null" ? null : word === "true";
   }
 
   private invalid(expected: string): DataError {
@@ -72,14 +70,17 @@ export class JsonParser {
   }
 
   private number(): JsonNumber {
-    NUMBER.lastIndex = this.position;
-    const match = NUMBER.exec(this.text);
-    if (match === null) throw this.invalid("a value");
-    if (match[0].length > NUMBER_CHARACTERS_MAX) {
+    const { text, position: start } = this;
+    INTEGER.lastIndex = start;
+    if (!INTEGER.test(text)) throw this.invalid("a value");
+    FRACTION_AND_EXPONENT.lastIndex = INTEGER.lastIndex;
+    FRACTION_AND_EXPONENT.test(text);
+    const end = FRACTION_AND_EXPONENT.lastIndex;
+    if (end - start > NUMBER_CHARACTERS_MAX) {
       throw this.invalid(`a number of at most ${NUMBER_CHARACTERS_MAX} characters`);
     }
-    this.position = NUMBER.lastIndex;
-    return new JsonNumber(match[0], match[1] === undefined && match[2] === undefined);
+    this.position = end;
+    return new JsonNumber(text.slice(start, end), end === INTEGER.lastIndex);
   }
 
   private string(): string {

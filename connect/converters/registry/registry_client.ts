@@ -11,6 +11,9 @@ export interface RegistryResponse {
 const REFERENCES_MAX = 1_000;
 const MESSAGE_CHARACTERS_MAX = 2_000;
 
+/** An incompatible schema (two codes), an invalid schema, an invalid subject, and a schema that is too large. */
+const SCHEMA_ERROR_CODES: readonly unknown[] = [409, 40901, 42201, 42208, 42209];
+
 interface ErrorBody {
   readonly error_code?: unknown;
   readonly message?: unknown;
@@ -49,8 +52,7 @@ function errorOf(path: string, response: RegistryResponse): Error {
     : "the response is not from a schema registry. Check schema.registry.url.";
   const text = `The schema registry responded to ${path} with ${status}: ${reason}`;
   if (status >= 500 || status === 408 || status === 429) return new RetriableError(text);
-  const isAboutSchema = code === 409 || code === 40901 || code === 42201 || code === 42208 ||
-    isNotFound(response);
+  const isAboutSchema = SCHEMA_ERROR_CODES.includes(code) || isNotFound(response);
   return isAboutSchema ? new DataError(text) : new FatalError(text);
 }
 
