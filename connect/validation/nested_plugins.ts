@@ -89,7 +89,13 @@ export async function checkConverters(validation: Validation): Promise<void> {
       const reason = `Class ${shown} cannot convert record ${part}s.`;
       check.addError(classKey, `Invalid value ${shown} for configuration ${classKey}: ${reason}`);
     } else if (check.checkKeys(plugin.config, prefix)) {
-      const create = () => plugin.create(check.configOf(prefix), part, context);
+      const create = async () => {
+        const config = check.configOf(prefix);
+        plugin.create(config, part, context);
+        for (const problem of await plugin.validate?.(config, part) ?? []) {
+          check.add({ ...problem, key: prefix + problem.key });
+        }
+      };
       await checkCreation(check, { classKey, prefix }, create);
     }
   }

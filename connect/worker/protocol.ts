@@ -1,4 +1,5 @@
 /** The calls between a node and a worker process, which runs the tasks of one connector, or one job. */
+import type { RegistryResponse } from "../converters/registry/registry_client.ts";
 import type { Address } from "../../client/address.ts";
 import type { ErrorCodec } from "../../lib/ipc/channel.ts";
 import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
@@ -49,11 +50,6 @@ export interface Heartbeat {
   readonly residentBytes: number;
   /** By run. */
   readonly samples: ReadonlyMap<number, TaskSample>;
-}
-
-export interface RegistryResponse {
-  readonly status: number;
-  readonly body: string;
 }
 
 /** What a worker serves. A run is one start of a task, and the node numbers it. */

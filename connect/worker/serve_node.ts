@@ -5,6 +5,7 @@ import { Channel } from "../../lib/ipc/channel.ts";
 import type { Pipe } from "../../lib/ipc/pipe.ts";
 import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
 import { VERSION } from "../../lib/version.ts";
+import { RegistryClient } from "../converters/registry/registry_client.ts";
 import { FatalError } from "../data/errors.ts";
 import type { JobEnvironment } from "../plugins/job_environment.ts";
 import { NodeConnections } from "./node_connections.ts";
@@ -14,7 +15,6 @@ import {
   type WorkerCalls,
   type WorkerSettings,
 } from "./protocol.ts";
-import { RegistryClient } from "./registry_client.ts";
 import { TaskRuns } from "./task_runs.ts";
 
 function remoteLogger(channel: Channel<NodeCalls>): LogOutput {

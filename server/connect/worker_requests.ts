@@ -1,6 +1,6 @@
 /** Serves a worker's requests to Kafka and to the schema registry, as the worker's principal. */
 import type { Address } from "../../client/address.ts";
-import type { RegistryResponse } from "../../connect/worker/protocol.ts";
+import type { RegistryResponse } from "../../connect/converters/registry/registry_client.ts";
 import { handOver } from "../../lib/ipc/pipe.ts";
 import { ConnectionError } from "../../peers/connection.ts";
 import type { Caller } from "../../services/host.ts";

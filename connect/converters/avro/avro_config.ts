@@ -40,7 +40,7 @@ export const AVRO_CONFIG = {
   }),
   "use.latest.version": key.boolean({
     doc: "Read records as the subject's latest version. If auto.register.schemas is false, write " +
-      "them with it too. The version is looked up once per task start.",
+      "them with it too. Restart the task to use a newer version.",
     default: "false",
   }),
   "latest.compatibility.strict": key.boolean({
