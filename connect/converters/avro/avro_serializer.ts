@@ -97,11 +97,10 @@ export class AvroSerializer {
     }
     const hasId = config["use.schema.id"] >= 0;
     if (config["auto.register.schemas"] || !hasId && !config["use.latest.version"]) {
-      return recordWriter(
-        await this.idOf(subject, encoder.schemaText),
-        encoder.type,
-        encoder.write,
-      );
+      const id = await this.idOf(subject, encoder.schemaText).catch((error) => {
+        throw this.withNameAdvice(error, schema, encoder);
+      });
+      return recordWriter(id, encoder.type, encoder.write);
     }
     const registered = await this.pinnedSchema(subject);
     const type = typeOf(registered);
@@ -113,6 +112,17 @@ export class AvroSerializer {
     }
     const isLenient = !config[hasId ? "id.compatibility.strict" : "latest.compatibility.strict"];
     return recordWriter(registered.id, type, compileWriter(schema, type, { ...config, isLenient }));
+  }
+
+  /** A registry may reject names that Java accepts, such as the namespace of the topic prefix `my-db`. */
+  private withNameAdvice(error: unknown, schema: Schema | null, encoder: AvroEncoder): unknown {
+    if (!(error instanceof DataError)) return error;
+    const scrubbed = compileAvro(schema, { ...this.config, "scrub.invalid.names": true });
+    if (scrubbed.schemaText === encoder.schemaText) return error;
+    const key = `${this.part}.converter.scrub.invalid.names`;
+    return new DataError(
+      `${error.message}. To replace invalid characters in names, set ${key}=true.`,
+    );
   }
 
   private async idOf(subject: string, text: string): Promise<number> {

@@ -3,7 +3,7 @@ import type { RawConfig } from "../../../connect/config/config_def.ts";
 import { avroConverter } from "../../../connect/converters/avro/avro_converter.ts";
 import { DataError, FatalError, RetriableError } from "../../../connect/data/errors.ts";
 import { STRING } from "../../../connect/data/schema.ts";
-import type { Struct } from "../../../connect/data/value.ts";
+import { Struct } from "../../../connect/data/value.ts";
 import type { PluginContext } from "../../../connect/plugins/plugin.ts";
 import { assertEquals, assertRejects, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { REGISTRY } from "../../../services/registry/mount.ts";
@@ -34,6 +34,12 @@ Deno.test("AvroConverter: registers, looks up and resolves references over the R
   await assertRejects(incompatible, DataError, "incompatible");
   const unknown = async () => await open(url).decode("t", Uint8Array.of(0, 0, 0, 9, 9));
   await assertRejects(unknown, DataError, "schema 2313 not found");
+
+  const dashed = { type: "struct", optional: false, name: "my-db.Value", fields: [] } as const;
+  const encodeDashed = async (config: RawConfig) =>
+    await open(url, config).encode("dashed", dashed, new Struct(dashed, []));
+  await assertRejects(() => encodeDashed({}), DataError, "scrub.invalid.names=true");
+  await encodeDashed({ "scrub.invalid.names": "true" });
 
   const register = async (name: string, type: string, references: object[]) => {
     const schema = JSON.stringify({ type: "record", name, fields: [{ name: "f", type }] });
