@@ -7,6 +7,7 @@ import type { Duplex } from "node:stream";
 // @ts-types="./pg_types.d.ts"
 import { Client, DatabaseError } from "pg";
 import { awaitWithTimeout, type Clock } from "../../../lib/async/clock.ts";
+import { asBuffer } from "../../../lib/bytes.ts";
 import type { Socket } from "../../../lib/net/sockets.ts";
 import { streamOver } from "../../../lib/tls/tls_stream.ts";
 import { FatalError, RetriableError } from "../../data/errors.ts";
@@ -35,6 +36,8 @@ export interface ConnectionSettings extends ServerAddress {
   readonly applicationName: string;
   /** Opens a logical replication connection, whose queries cannot have parameters. */
   readonly replication?: boolean;
+  /** Statements to run first. They cannot override the settings that determine the text of values. */
+  readonly initialStatements?: readonly string[];
   /** Covers TCP, TLS and authentication (default: 30 seconds). */
   readonly connectTimeoutMs?: number;
   /** Closes the connection if a `query` takes longer (default: no limit). */
@@ -148,6 +151,7 @@ export class PostgresConnection implements AsyncDisposable {
     try {
       signal.throwIfAborted();
       await connection.client.connect();
+      for (const statement of settings.initialStatements ?? []) await connection.query(statement);
       await connection.query(SESSION_SETTINGS);
       return connection;
     } catch (error) {
@@ -180,7 +184,7 @@ export class PostgresConnection implements AsyncDisposable {
     const copy = new CopyStream({
       pause: () => this.stream.pause(),
       resume: () => this.stream.resume(),
-      send: (message) => this.client.connection.sendCopyFromChunk(message),
+      send: (message) => this.client.connection.sendCopyFromChunk(asBuffer(message)),
     });
     this.client.query({
       submit: (connection) => connection.query(sql),

@@ -27,7 +27,7 @@ export interface Submittable {
 
 export class Client {
   constructor(options: ClientOptions);
-  readonly connection: { sendCopyFromChunk(chunk: Uint8Array): void };
+  readonly connection: { sendCopyFromChunk(chunk: Buffer): void };
   getStartupConf(): Record<string, string>;
   on(event: "error", listener: (error: Error) => void): void;
   connect(): Promise<unknown>;

@@ -5,6 +5,7 @@ import {
   CREATE_TYPES,
   DEFAULTS,
   NUMBERS,
+  OMITTED_ARRAYS,
   OTHERS,
   TEMPORALS,
   type TypeCase,
@@ -50,6 +51,7 @@ function typeCase(name: string, types: readonly TypeCase[], config = {}): CdcCas
 
 const TYPE_CASES = [
   typeCase("others", OTHERS),
+  typeCase("omitted", [...UNKNOWNS, ...OMITTED_ARRAYS]),
   typeCase("unknown", UNKNOWNS, { "include.unknown.datatypes": "true" }),
   ...["precise", "double", "string"].map((mode) =>
     typeCase(`decimal_${mode}`, NUMBERS, { "decimal.handling.mode": mode })
@@ -92,7 +94,7 @@ const itemCase = (name: string, config: CdcCase["config"], setup = ""): CdcCase 
 });
 const FULL = "ALTER TABLE items REPLICA IDENTITY FULL";
 
-const NOT_NULL_TYPES = [...NUMBERS, ...TEMPORALS, ...BINARIES, ...OTHERS];
+const ALL_TYPES = [...NUMBERS, ...TEMPORALS, ...BINARIES, ...OTHERS];
 const INSERT_DEFAULTS = `INSERT INTO t DEFAULT VALUES;
   INSERT INTO clocks VALUES (DEFAULT, '2024-01-01', '2024-01-01', '2024-01-01', '2024-01-01', NULL)`;
 const PARTITIONS = `CREATE TABLE p (id int PRIMARY KEY, v text) PARTITION BY RANGE (id);
@@ -119,7 +121,7 @@ const TABLE_CASES: readonly CdcCase[] = [
   itemCase("heartbeats", { "heartbeat.interval.ms": "3600000" }),
   itemCase("custom_key", {
     "message.key.columns": "public.items:name,id",
-    "column.exclude.list": "public.items.id",
+    "column.exclude.list": "public.items.note",
     "topic.delimiter": "_",
   }, FULL),
   itemCase("column_mappers", {
@@ -128,11 +130,22 @@ const TABLE_CASES: readonly CdcCase[] = [
     "column.propagate.source.type": ".*\\.id",
   }),
   {
+    name: "hashes",
+    config: {
+      "column.mask.hash.SHA-256.with.salt.pepper": "public.t.(a|b)",
+      "column.mask.hash.v2.MD5.with.salt.pepper": "public.t.c",
+      "column.truncate.to.2.chars": "public.t.(d|e|f)",
+    },
+    setup: `CREATE TABLE t (a text, b varchar(9), c text, d text, e bytea, f char(2));
+      INSERT INTO t VALUES ('é😀', 'b', 'é😀', 'abc', 'abc', 'a'), (NULL, NULL, NULL, NULL, NULL, NULL)`,
+    changes: [],
+  },
+  {
     name: "source_types",
     config: { "datatype.propagate.source.type": ".*" },
     setup: `CREATE TABLE t (id serial PRIMARY KEY, b bigserial, ${
-      [...NUMBERS, ...TEMPORALS, ...BINARIES, ...OTHERS].map(([type], i) => `c${i} ${type}`)
-    }); INSERT INTO t DEFAULT VALUES`,
+      ALL_TYPES.map(([type], i) => `c${i} ${type}`)
+    }, d time(1), e timestamptz(1), f interval(3), g interval hour to minute)`,
     changes: ["INSERT INTO t DEFAULT VALUES"],
   },
   {
@@ -158,8 +171,8 @@ const TABLE_CASES: readonly CdcCase[] = [
     name: "not_null",
     config: { "snapshot.mode": "no_data" },
     setup: `CREATE TABLE t (id int PRIMARY KEY, d int NOT NULL DEFAULT 5, ${
-      NOT_NULL_TYPES.map(([type], i) => `c${i} ${type} NOT NULL`)
-    }); INSERT INTO t VALUES (1, 1, ${NOT_NULL_TYPES.map(([, value]) => quoteLiteral(value))})`,
+      ALL_TYPES.map(([type], i) => `c${i} ${type} NOT NULL`)
+    }); INSERT INTO t VALUES (1, 1, ${ALL_TYPES.map(([, value]) => quoteLiteral(value))})`,
     changes: ["DELETE FROM t"],
   },
   {

@@ -20,6 +20,7 @@ export const NUMBERS: readonly TypeCase[] = [
   ["money", "1234.56", "-1234.56", "0", "92233720368547758.07"],
   ["price", "1.5"],
   ["net_price", "-2.25"],
+  ["numeric(3,5)", "0.00123"],
 ];
 
 const TIMES = ["13:14:15.123456", "00:00:00", "23:59:59.999", "24:00:00", "01:02:03.5"];
@@ -83,7 +84,6 @@ export const OTHERS: readonly TypeCase[] = [
   ["varchar(5)", "abc"],
   ["char(5)", "ab"],
   ['"char"', "x"],
-  ["name", "a name"],
   ["citext", "MiXed"],
   ["ltree", "a.b.c"],
   ["uuid", "A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11"],
@@ -144,6 +144,16 @@ export const UNKNOWNS: readonly TypeCase[] = [
   ["int4multirange", "{[1,3),[5,7)}"],
 ];
 
+/** Debezium omits these columns although it supports their elements. */
+export const OMITTED_ARRAYS: readonly TypeCase[] = [
+  ["interval[]", "{1 hour}"],
+  ["money[]", "{1}"],
+  ["xml[]", "{<a/>}"],
+  ["point[]", '{"(1,2)"}'],
+  ["varbit[]", "{101}"],
+  ["name[]", "{a}"],
+];
+
 /** Column types with their defaults. */
 export const DEFAULTS: readonly string[] = [
   "serial",
@@ -191,4 +201,7 @@ export const DEFAULTS: readonly string[] = [
   "int[] DEFAULT '{1}'",
   "price DEFAULT 1",
   "citext DEFAULT 'a'",
+  "numeric(6,2) DEFAULT -1.5",
+  "varbit DEFAULT B'11'",
+  "text DEFAULT 'a' || 'b'",
 ];

@@ -1,6 +1,6 @@
 /** Stores Debezium's records for the CDC cases in a form that is the same in every run. */
 
-const FILE = new URL(
+export const RECORDING = new URL(
   "../../../../connect/connectors/postgres/source/testdata/debezium.json",
   import.meta.url,
 );
@@ -54,12 +54,12 @@ export async function writeRecording(cases: ReadonlyMap<string, EncodedRecord[]>
     `"${name}":[\n${lines(records.map((record) => mapTexts(normalize(record), extractSchema)))}]`
   );
   const text = `{"cases":{\n${entries.join(",\n")}},\n"schemas":[\n${lines(schemas)}]}\n`;
-  await Deno.writeTextFile(FILE, text);
+  await Deno.writeTextFile(RECORDING, text);
 }
 
 /** Returns the normalized records of each case. */
 export async function readRecording(): Promise<ReadonlyMap<string, readonly EncodedRecord[]>> {
-  const { schemas, cases }: Recording = JSON.parse(await Deno.readTextFile(FILE));
+  const { schemas, cases }: Recording = JSON.parse(await Deno.readTextFile(RECORDING));
   const insertSchema = (text: string) =>
     text.replace(/^(\d+) /, (_, index) => `{"schema":${schemas[index]},"payload":`);
   const entries = Object.entries(cases).map(([name, records]) =>

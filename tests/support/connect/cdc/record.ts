@@ -2,13 +2,13 @@
  * Records Debezium's events for `CDC_CASES`. The directory has the jars of debezium-connector-postgres
  * 3.7.1.Final and connect-runtime 4.3.1, with their dependencies.
  *
- * Usage: deno run --allow-all tests/compat/connect/debezium/record.ts DIRECTORY
+ * Usage: deno run --allow-all tests/support/connect/cdc/record.ts DIRECTORY
  */
 import { fileURLToPath } from "node:url";
-import { caseConfig, CDC_CASES, END_SQL } from "../../../support/connect/cdc/cases.ts";
-import { connectionConfig, createCaseDatabases } from "../../../support/connect/cdc/databases.ts";
-import { type EncodedRecord, writeRecording } from "../../../support/connect/cdc/recording.ts";
-import { PostgresServer } from "../../../support/connect/postgres.ts";
+import { caseConfig, CDC_CASES, END_SQL } from "./cases.ts";
+import { connectionConfig, createCaseDatabases } from "./databases.ts";
+import { type EncodedRecord, RECORDING, writeRecording } from "./recording.ts";
+import { PostgresServer } from "../postgres.ts";
 
 await using server = await PostgresServer.start();
 await createCaseDatabases(server);
@@ -24,7 +24,7 @@ const cases = CDC_CASES.map((testCase) => ({
 }));
 const flags = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m", "-Duser.timezone=UTC"];
 const logging = "-Dorg.slf4j.simpleLogger.defaultLogLevel=error";
-const program = fileURLToPath(new URL("./Record.java", import.meta.url));
+const program = fileURLToPath(new URL("RecordEvents.java", RECORDING));
 const args = [...flags, logging, "-cp", `${Deno.args[0]}/*`, program];
 const java = new Deno.Command("java", { args, stdin: "piped", stdout: "piped" }).spawn();
 await new Blob([JSON.stringify(cases)]).stream().pipeTo(java.stdin);

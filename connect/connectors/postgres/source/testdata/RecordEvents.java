@@ -11,7 +11,7 @@ import org.apache.kafka.connect.source.*;
 import org.apache.kafka.connect.storage.OffsetStorageReader;
 
 /** Runs Debezium's task on the cases from standard input, and prints each record as a line of JSON. */
-public class Record {
+public class RecordEvents {
   static final ObjectMapper JSON = new ObjectMapper();
   static final JsonConverter CONVERTER = new JsonConverter();
   static final long CASE_TIMEOUT_MS = 60_000;

@@ -1,0 +1,15 @@
+/** Change data capture from PostgreSQL, with the config keys and events of Debezium. */
+import type { SourceConnector } from "../../../plugins/plugin.ts";
+import { SOURCE_KEYS } from "./config/keys.ts";
+import { checkOffsets } from "./offset.ts";
+import { readChanges } from "./task.ts";
+import { validate } from "./validation.ts";
+
+export const postgresSource: SourceConnector = {
+  type: "source",
+  config: SOURCE_KEYS,
+  tasksMax: 1,
+  validate,
+  checkOffsets,
+  read: readChanges,
+};

@@ -1,0 +1,148 @@
+/** Reads tables, columns and types from PostgreSQL's catalog. */
+import type { PostgresConnection } from "../../connection.ts";
+import type { TableName } from "../config/source_config.ts";
+
+/** A column's type, with domains resolved. */
+export interface SqlType {
+  /** The declared type, which may be a domain. */
+  readonly name: string;
+  /** The base type, such as `int4` or `hstore`. It is empty for enums, arrays and user-defined composites and ranges. */
+  readonly base: string;
+  /** The `atttypmod` that has the length or precision, or -1. */
+  readonly modifier: number;
+  readonly labels: readonly string[] | null;
+  readonly element: SqlType | null;
+}
+
+export interface CatalogColumn {
+  readonly name: string;
+  readonly typeOid: number;
+  readonly modifier: number;
+  readonly isOptional: boolean;
+  readonly defaultExpression: string | null;
+  readonly isGenerated: boolean;
+}
+
+export interface CatalogTable extends TableName {
+  readonly oid: number;
+  readonly columns: readonly CatalogColumn[];
+  /** The primary key, or else the first unique index on plain columns. */
+  readonly keyColumns: readonly string[];
+  /** The columns that PostgreSQL logs for a deleted row, or null for all (`FULL`). */
+  readonly identityColumns: readonly string[] | null;
+  /** The SQL after `REPLICA IDENTITY`, with an index's name in quotes. */
+  readonly identityClause: string;
+  readonly isReadable: boolean;
+}
+
+export interface ListedTable extends TableName {
+  readonly oid: number;
+  readonly isLogged: boolean;
+  readonly isPartitioned: boolean;
+}
+
+interface CatalogType {
+  readonly oid: number;
+  readonly name: string;
+  readonly isBase: boolean;
+  readonly domainOf: number;
+  readonly arrayOf: number;
+  readonly modifier: number;
+  readonly labels: readonly string[] | null;
+}
+
+const LIST_TABLES = `
+  SELECT c.oid::int8, n.nspname AS schema, c.relname AS name,
+    c.relpersistence = 'p' AS "isLogged", c.relkind = 'p' AS "isPartitioned"
+  FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+  WHERE c.relkind IN ('r', 'p') AND n.nspname !~ '^(pg_|information_schema$)'`;
+
+const indexColumns = (condition: string) => `
+  ARRAY(SELECT a.attname FROM (
+      SELECT i.indkey, i.indnkeyatts FROM pg_index i JOIN pg_class ic ON ic.oid = i.indexrelid
+      WHERE i.indrelid = c.oid AND ${condition} ORDER BY i.indisprimary DESC, ic.relname LIMIT 1
+    ) i, unnest(i.indkey::int2[]) WITH ORDINALITY k(attnum, position), pg_attribute a
+    WHERE a.attrelid = c.oid AND a.attnum = k.attnum AND k.position <= i.indnkeyatts
+    ORDER BY k.position)`;
+
+const DESCRIBE_TABLES = `
+  SELECT c.oid::int8, n.nspname AS schema, c.relname AS name,
+    ARRAY(SELECT json_build_object(
+        'name', a.attname, 'typeOid', a.atttypid::int8, 'modifier', a.atttypmod,
+        'isOptional', NOT (a.attnotnull OR t.typnotnull), 'isGenerated', a.attgenerated <> '',
+        'defaultExpression', pg_get_expr(d.adbin, d.adrelid))
+      FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
+        LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
+      WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum
+    ) AS columns,
+    ${indexColumns("i.indisunique AND i.indexprs IS NULL")} AS "keyColumns",
+    CASE WHEN c.relreplident <> 'f' THEN ${
+  indexColumns(`i.indimmediate AND CASE c.relreplident
+      WHEN 'd' THEN i.indisprimary WHEN 'i' THEN i.indisreplident ELSE false END`)
+} END AS "identityColumns",
+    CASE c.relreplident WHEN 'd' THEN 'DEFAULT' WHEN 'f' THEN 'FULL' ELSE coalesce(
+      (SELECT 'USING INDEX "' || ic.relname || '"' FROM pg_index i JOIN pg_class ic
+        ON ic.oid = i.indexrelid WHERE i.indrelid = c.oid AND i.indisreplident), 'NOTHING')
+    END AS "identityClause",
+    has_schema_privilege(n.oid, 'USAGE') AND has_any_column_privilege(c.oid, 'SELECT')
+      AS "isReadable"
+  FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = ANY ($1::oid[])`;
+
+const DESCRIBE_TYPES = `
+  WITH RECURSIVE needed(oid) AS (
+    SELECT unnest($1::oid[])
+    UNION SELECT unnest(ARRAY[t.typbasetype, t.typelem]) FROM pg_type t JOIN needed USING (oid))
+  SELECT t.oid::int8, t.typname AS name, t.typtypmod AS modifier, t.typbasetype::int8 AS "domainOf",
+    t.typtype = 'b' OR t.typnamespace = 'pg_catalog'::regnamespace AS "isBase",
+    CASE WHEN t.typinput = 'array_in'::regproc THEN t.typelem::int8 ELSE 0 END AS "arrayOf",
+    CASE WHEN t.typtype = 'e' THEN
+      ARRAY(SELECT enumlabel FROM pg_enum WHERE enumtypid = t.oid ORDER BY enumsortorder)
+    END AS labels
+  FROM pg_type t JOIN needed USING (oid)`;
+
+/** Returns rows with JSON's types. Their numbers must be safe integers. */
+export async function queryJson<T>(
+  connection: PostgresConnection,
+  sql: string,
+  ...parameters: (string | readonly string[])[]
+): Promise<T[]> {
+  const query = `SELECT row_to_json(q) AS json FROM (${sql}) q`;
+  const { rows } = await connection.query<{ json: string }>(query, parameters);
+  return rows.map(({ json }) => JSON.parse(json));
+}
+
+/** Lists all tables except those of the system. */
+export function listTables(connection: PostgresConnection): Promise<ListedTable[]> {
+  return queryJson(connection, LIST_TABLES);
+}
+
+/** Omits tables that no longer exist. */
+export function describeTables(
+  connection: PostgresConnection,
+  tables: readonly { readonly oid: number }[],
+): Promise<CatalogTable[]> {
+  return queryJson(connection, DESCRIBE_TABLES, tables.map(({ oid }) => String(oid)));
+}
+
+export type TypeResolver = (typeOid: number, modifier: number) => SqlType;
+
+/** A type that has since been dropped resolves to `text`, which preserves its values. */
+export async function loadTypes(
+  connection: PostgresConnection,
+  columns: readonly { readonly typeOid: number }[],
+): Promise<TypeResolver> {
+  const oids = [...new Set(columns.map(({ typeOid }) => String(typeOid)))];
+  const rows = await queryJson<CatalogType>(connection, DESCRIBE_TYPES, oids);
+  const types = new Map(rows.map((type) => [type.oid, type]));
+  const resolve: TypeResolver = (oid, modifier) => {
+    const type = types.get(oid);
+    if (type === undefined) {
+      return { name: "text", base: "text", modifier: -1, labels: null, element: null };
+    }
+    const { name, labels, domainOf, arrayOf } = type;
+    if (domainOf !== 0) return { ...resolve(domainOf, type.modifier), name };
+    const element = arrayOf === 0 ? null : resolve(arrayOf, modifier);
+    return { name, base: type.isBase && element === null ? name : "", modifier, labels, element };
+  };
+  return resolve;
+}

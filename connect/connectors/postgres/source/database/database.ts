@@ -1,0 +1,97 @@
+/** Opens the source's connections. */
+import type { PluginContext } from "../../../../plugins/plugin.ts";
+import {
+  type ConnectionContext,
+  type ConnectionSettings,
+  PostgresConnection,
+} from "../../connection.ts";
+import { readTlsFiles } from "../../tls_files.ts";
+import type { SourceConfig } from "../config/source_config.ts";
+
+/**
+ * A snapshot may take hours and wait for Kafka, so the role's timeouts must not end it. In the C
+ * locale, the digits of `money` are its stored integer.
+ */
+const READER_SETTINGS = `
+  SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('statement_timeout',
+    'idle_in_transaction_session_timeout', 'idle_session_timeout', 'transaction_timeout');
+  SET lc_monetary = 'C'`;
+
+/** Splits at semicolons, except for `;;`, which is a semicolon within a statement. */
+function splitStatements(text: string): string[] {
+  const statements = text.match(/(?:;;|[^;])+/g) ?? [];
+  return statements.map((statement) => statement.replaceAll(";;", ";").trim()).filter(Boolean);
+}
+
+export class Database {
+  private constructor(
+    private readonly settings: ConnectionSettings,
+    private readonly context: ConnectionContext,
+  ) {}
+
+  /** Throws `ConfigError` if a certificate or key is invalid. */
+  static async of(
+    config: SourceConfig,
+    context: PluginContext & ConnectionContext,
+    overrides: Partial<ConnectionSettings> = {},
+  ): Promise<Database> {
+    const values = {
+      sslrootcert: config["database.sslrootcert"],
+      sslcert: config["database.sslcert"],
+      sslkey: config["database.sslkey"],
+      sslpassword: config["database.sslpassword"],
+    };
+    const sslMode = config["database.sslmode"];
+    return new Database({
+      host: config["database.hostname"],
+      port: config["database.port"],
+      database: config["database.dbname"],
+      user: config["database.user"],
+      password: config["database.password"],
+      sslMode,
+      ...sslMode === "disable"
+        ? {}
+        : await readTlsFiles(values, "database.", context.fileDirectories),
+      applicationName: `Takhin CDC ${config["slot.name"]}`,
+      initialStatements: splitStatements(config["database.initial.statements"]),
+      queryTimeoutMs: config["database.query.timeout.ms"],
+      ...overrides,
+    }, context);
+  }
+
+  /** Opens a connection for queries of the catalog. */
+  connect(): Promise<PostgresConnection> {
+    return PostgresConnection.open(this.settings, this.context);
+  }
+
+  /** Opens a connection that reads rows. */
+  async connectReader(purpose: "snapshot" | "replication"): Promise<PostgresConnection> {
+    const replication = { ...this.settings, replication: true, initialStatements: [] };
+    const settings = purpose === "replication" ? replication : this.settings;
+    const connection = await PostgresConnection.open(settings, this.context);
+    try {
+      await connection.query(READER_SETTINGS);
+      return connection;
+    } catch (error) {
+      connection.destroy();
+      throw error;
+    }
+  }
+}
+
+export interface ServerFacts {
+  readonly version: number;
+  readonly walLevel: string;
+  readonly isStandby: boolean;
+  readonly moneyScale: number;
+  readonly canCreateInDatabase: boolean;
+}
+
+export async function readServerFacts(connection: PostgresConnection): Promise<ServerFacts> {
+  const { rows } = await connection.query(`
+    SELECT json_build_object('version', current_setting('server_version_num')::int,
+      'walLevel', current_setting('wal_level'), 'isStandby', pg_is_in_recovery(),
+      'moneyScale', scale(0::money::numeric),
+      'canCreateInDatabase', has_database_privilege(current_database(), 'CREATE')) AS json`);
+  return JSON.parse(rows[0].json!);
+}

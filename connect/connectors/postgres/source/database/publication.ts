@@ -1,0 +1,142 @@
+/** Creates and updates the publication and the replica identities of its tables. */
+import { ConfigError, FatalError } from "../../../../data/errors.ts";
+import { type PostgresConnection, PostgresError, quoteIdentifier } from "../../connection.ts";
+import type { Operation } from "../config/keys.ts";
+import { isCaptured, qualifiedName, type SourceConfig } from "../config/source_config.ts";
+import { describeTables, type ListedTable, queryJson } from "./catalog.ts";
+
+const MODE = "publication.autocreate.mode";
+const INSUFFICIENT_PRIVILEGE = "42501";
+/** Another connector created the same publication concurrently. */
+const ALREADY_EXISTS = ["42710", "23505"];
+
+export const OPERATION_NAMES: ReadonlyMap<Operation, string> = new Map([
+  ["c", "insert"],
+  ["u", "update"],
+  ["d", "delete"],
+  ["t", "truncate"],
+]);
+
+export interface Publication {
+  readonly isForAllTables: boolean;
+  readonly operations: Readonly<Record<Operation, boolean>>;
+  /** The OIDs of the tables that were added by name. */
+  readonly listedTables: readonly number[];
+  /** The OIDs of the tables under which changes are reported. */
+  readonly publishedTables: readonly number[];
+}
+
+const FIND_PUBLICATION = `
+  SELECT puballtables AS "isForAllTables",
+    json_build_object('c', pubinsert, 'u', pubupdate, 'd', pubdelete, 't', pubtruncate) AS operations,
+    ARRAY(SELECT prrelid::int8 FROM pg_publication_rel WHERE prpubid = p.oid) AS "listedTables",
+    ARRAY(SELECT relid::int8 FROM pg_get_publication_tables(p.pubname::text)) AS "publishedTables"
+  FROM pg_publication p WHERE pubname = $1`;
+
+export async function findPublication(
+  connection: PostgresConnection,
+  config: SourceConfig,
+): Promise<Publication | null> {
+  const rows = await queryJson<Publication>(
+    connection,
+    FIND_PUBLICATION,
+    config["publication.name"],
+  );
+  return rows[0] ?? null;
+}
+
+function tableList(tables: readonly ListedTable[]): string {
+  if (tables.length === 0) {
+    throw new ConfigError(MODE, `No table matches the filters, which ${MODE}=filtered requires`);
+  }
+  return tables.map(({ schema, name }) => `ONLY ${quoteIdentifier(schema, name)}`).join(", ");
+}
+
+/** Truncates are always published, so that `skipped.operations` can include them later. */
+export function publishedOperations(config: SourceConfig): Operation[] {
+  const skipped = config["skipped.operations"];
+  return [...OPERATION_NAMES.keys()].filter((op) => op === "t" || !skipped.has(op));
+}
+
+function createStatement(config: SourceConfig, captured: readonly ListedTable[]): string {
+  const name = config["publication.name"];
+  const mode = config[MODE];
+  if (mode === "disabled") {
+    const message = `The publication ${name} does not exist. Create it, or change ${MODE}`;
+    throw new ConfigError("publication.name", message);
+  }
+  const tables = mode === "filtered"
+    ? `FOR TABLE ${tableList(captured)}`
+    : mode === "all_tables"
+    ? "FOR ALL TABLES"
+    : "";
+  const operations = publishedOperations(config).map((op) => OPERATION_NAMES.get(op));
+  const viaRoot = config["publish.via.partition.root"] ? ", publish_via_partition_root" : "";
+  return `CREATE PUBLICATION ${quoteIdentifier(name)} ${tables} ` +
+    `WITH (publish = '${operations}'${viaRoot})`;
+}
+
+/** Returns the statement that the config requires, or null if there is none. Throws `ConfigError`. */
+export function publicationStatement(
+  config: SourceConfig,
+  publication: Publication | null,
+  tables: readonly ListedTable[],
+): string | null {
+  const captured = tables.filter((table) => table.isLogged && isCaptured(config, table));
+  if (publication === null) return createStatement(config, captured);
+  if (config[MODE] !== "filtered") return null;
+  const name = config["publication.name"];
+  if (publication.isForAllTables) {
+    const message = `The publication ${name} is for all tables, so it cannot be filtered. ` +
+      `Set another publication.name, or ${MODE}=all_tables`;
+    throw new ConfigError(MODE, message);
+  }
+  const wanted = new Set(captured.map(({ oid }) => oid));
+  const isCurrent = [publication.listedTables, publication.publishedTables]
+    .some((oids) => new Set(oids).symmetricDifference(wanted).size === 0);
+  if (isCurrent || captured.length === 0) return null;
+  return `ALTER PUBLICATION ${quoteIdentifier(name)} SET TABLE ${tableList(captured)}`;
+}
+
+export async function runPublicationStatement(
+  connection: PostgresConnection,
+  statement: string,
+): Promise<void> {
+  try {
+    await connection.query(statement);
+  } catch (error) {
+    if (!(error instanceof PostgresError)) throw error;
+    if (ALREADY_EXISTS.includes(error.code)) return;
+    if (error.code !== INSUFFICIENT_PRIVILEGE) throw error;
+    throw new FatalError(
+      `failed to set up the publication: ${error.message}. Run this as a superuser: ${statement}`,
+    );
+  }
+}
+
+/** Returns the clause that `replica.identity.autoset.values` has for a table. Throws `ConfigError`. */
+export function configuredIdentity(config: SourceConfig, table: ListedTable): string | null {
+  const key = "replica.identity.autoset.values";
+  if (!isCaptured(config, table)) return null;
+  const rules = config[key].filter(({ tables }) => tables.matches(qualifiedName(table)));
+  if (rules.length <= 1) return rules[0]?.clause ?? null;
+  throw new ConfigError(key, `More than one rule in ${key} matches ${qualifiedName(table)}`);
+}
+
+export async function setReplicaIdentities(
+  connection: PostgresConnection,
+  config: SourceConfig,
+  tables: readonly ListedTable[],
+): Promise<void> {
+  const clauses = new Map(tables.map((table) => [table.oid, configuredIdentity(config, table)]));
+  const configured = tables.filter(({ oid }) => clauses.get(oid) !== null);
+  for (
+    const { oid, schema, name, identityClause } of await describeTables(connection, configured)
+  ) {
+    const clause = clauses.get(oid);
+    if (clause === identityClause) continue;
+    await connection.query(
+      `ALTER TABLE ${quoteIdentifier(schema, name)} REPLICA IDENTITY ${clause}`,
+    );
+  }
+}

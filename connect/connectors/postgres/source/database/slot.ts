@@ -1,0 +1,115 @@
+/** Inspects and creates replication slots. */
+import { type Clock, sleep } from "../../../../../lib/async/clock.ts";
+import { FatalError, RetriableError } from "../../../../data/errors.ts";
+import { type PostgresConnection, quoteIdentifier } from "../../connection.ts";
+import type { SourceConfig } from "../config/source_config.ts";
+import { queryJson } from "./catalog.ts";
+import { parseLsn } from "./lsn.ts";
+
+/** The server releases a slot shortly after its previous connection closes. */
+const RELEASE_TIMEOUT_MS = 5_000;
+const RELEASE_POLL_MS = 20;
+
+export interface Slot {
+  readonly activePid: number | null;
+  /** Whether the server has removed WAL or rows that the slot needs. */
+  readonly isInvalidated: boolean;
+  readonly confirmedLsn: bigint;
+  readonly restartLsn: bigint | null;
+  /** The end of the server's WAL. */
+  readonly serverLsn: bigint;
+}
+
+/** The columns of `pg_replication_slots`, some of which older versions lack. */
+interface SlotRow {
+  readonly plugin: string | null;
+  readonly database: string | null;
+  readonly active_pid: number | null;
+  readonly confirmed_flush_lsn: string | null;
+  readonly restart_lsn: string | null;
+  readonly wal_status?: string | null;
+  readonly conflicting?: boolean | null;
+  readonly invalidation_reason?: string | null;
+  readonly server_lsn: string;
+}
+
+/** Returns null if there is no such slot. Throws `FatalError` if it serves another purpose. */
+export async function findSlot(
+  connection: PostgresConnection,
+  config: SourceConfig,
+): Promise<Slot | null> {
+  const name = config["slot.name"];
+  const sql = `
+    SELECT *, CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()
+      ELSE pg_current_wal_flush_lsn() END AS server_lsn
+    FROM pg_replication_slots WHERE slot_name = $1`;
+  const [row] = await queryJson<SlotRow>(connection, sql, name);
+  if (row === undefined) return null;
+  if (row.plugin !== "pgoutput" || row.database !== config["database.dbname"]) {
+    const purpose = row.plugin === null
+      ? "is a physical slot"
+      : `uses the plugin ${row.plugin} in the database ${row.database}`;
+    throw new FatalError(`the replication slot ${name} ${purpose}; set another slot.name`);
+  }
+  return {
+    activePid: row.active_pid,
+    isInvalidated: row.wal_status === "lost" || Boolean(row.conflicting || row.invalidation_reason),
+    confirmedLsn: parseLsn(row.confirmed_flush_lsn ?? "0/0"),
+    restartLsn: row.restart_lsn === null ? null : parseLsn(row.restart_lsn),
+    serverLsn: parseLsn(row.server_lsn),
+  };
+}
+
+/** Like `findSlot`, but waits until the slot is not in use. Throws `RetriableError` if it stays so. */
+export async function findIdleSlot(
+  connection: PostgresConnection,
+  config: SourceConfig,
+  clock: Clock,
+): Promise<Slot | null> {
+  const deadline = clock.monotonic() + RELEASE_TIMEOUT_MS;
+  for (;;) {
+    const slot = await findSlot(connection, config);
+    if (slot === null || slot.activePid === null) return slot;
+    if (clock.monotonic() >= deadline) {
+      throw new RetriableError(
+        `the replication slot ${config["slot.name"]} is in use by the server process ` +
+          `${slot.activePid}; each connector needs its own slot.name`,
+      );
+    }
+    await sleep(clock, RELEASE_POLL_MS);
+  }
+}
+
+/** A snapshot that has exactly the transactions that committed before `lsn`. */
+export interface ExportedSnapshot {
+  readonly lsn: bigint;
+  /** It can be imported until the next command on the exporting connection. */
+  readonly name: string;
+}
+
+/** Creation waits for the transactions that are in progress. */
+async function create(replication: PostgresConnection, command: string): Promise<ExportedSnapshot> {
+  const { rows: [row] } = await replication.query(`CREATE_REPLICATION_SLOT ${command}`);
+  return { lsn: parseLsn(row.consistent_point!), name: row.snapshot_name! };
+}
+
+export function createSlot(
+  replication: PostgresConnection,
+  config: SourceConfig,
+): Promise<ExportedSnapshot> {
+  const options = config["slot.failover"] ? "(SNAPSHOT 'export', FAILOVER)" : "EXPORT_SNAPSHOT";
+  return create(replication, `${quoteIdentifier(config["slot.name"])} LOGICAL pgoutput ${options}`);
+}
+
+/** Only a new slot can export a snapshot. The server drops this one when the connection closes. */
+export function createTemporarySlot(replication: PostgresConnection): Promise<ExportedSnapshot> {
+  const name = `takhin_snapshot_${crypto.randomUUID().replaceAll("-", "")}`;
+  return create(replication, `${name} TEMPORARY LOGICAL pgoutput EXPORT_SNAPSHOT`);
+}
+
+export async function dropSlot(
+  connection: PostgresConnection,
+  config: SourceConfig,
+): Promise<void> {
+  await connection.query("SELECT pg_drop_replication_slot($1)", [config["slot.name"]]);
+}

@@ -1,0 +1,191 @@
+import { assert, assertEquals, assertRejects } from "../../../../lib/testing/assert.ts";
+import { CdcDatabase, field, summary } from "../../../../tests/support/connect/cdc/cdc_database.ts";
+import { postgresTest } from "../../../../tests/support/connect/postgres.ts";
+import { Committed } from "../../../../tests/support/connect/cdc/source_run.ts";
+import { FatalError, RetriableError } from "../../../data/errors.ts";
+
+const range = (from: number, to: number) =>
+  Array.from({ length: to - from + 1 }, (_, i) => from + i);
+const copyRows = (from: number, to: number) =>
+  `COPY t (id) FROM PROGRAM '/usr/bin/seq ${from} ${to}'`;
+const CONFIRMED = "SELECT confirmed_flush_lsn - '0/0' FROM pg_replication_slots";
+
+/** Restarts the source after each committed batch, and drops a further batch that it has read. */
+async function readWithRestarts(db: CdcDatabase, committed: Committed, count: number, config = {}) {
+  let restarts = 0;
+  for (; committed.records.length < count; restarts++) {
+    await using run = db.run(config, committed);
+    await run.untilCount(committed.records.length + 1);
+    if (committed.records.length < count) await run.next();
+  }
+  return restarts;
+}
+
+async function interleavedTransactions(db: CdcDatabase): Promise<void> {
+  const committed = await db.initialize();
+  await using early = await db.server.connect();
+  await early.query(`BEGIN; ${copyRows(1, 1500)}; SAVEPOINT s; INSERT INTO t VALUES (0)`);
+  await db.sql(copyRows(2001, 3500));
+  await early.query("ROLLBACK TO s; INSERT INTO t VALUES (1501); COMMIT");
+  assert(await readWithRestarts(db, committed, 3001) >= 3);
+  const ids = committed.records.map((record) => field(record, "after.id"));
+  assertEquals(ids, [...range(2001, 3500), ...range(1, 1501)]);
+  const lsns = committed.records.map((record) => field(record, "source.lsn") as bigint);
+  assert(new Set(lsns).size < 100 && lsns[1500] < lsns[0], "the LSNs are unique or ordered");
+}
+
+async function transactionMetadata(db: CdcDatabase): Promise<void> {
+  const config = { "provide.transaction.metadata": "true" };
+  const committed = await db.initialize(config);
+  await db.sql(copyRows(1, 1500));
+  assert(await readWithRestarts(db, committed, 1502, config) >= 2);
+  const [begin, ...changes] = committed.records;
+  const end = changes.pop()!;
+  assertEquals([field(begin, "status"), field(end, "event_count")], ["BEGIN", 1500n]);
+  const orders = changes.map((record) => Number(field(record, "transaction.total_order")));
+  assertEquals(orders, range(1, 1500));
+}
+
+async function confirmsOnlyCommitted(db: CdcDatabase): Promise<void> {
+  await using run = db.run({ "status.update.interval.ms": "10" });
+  await run.untilStreaming();
+  await db.sql("INSERT INTO t VALUES (1)");
+  let batch = await run.next();
+  while (batch!.records.length === 0) batch = await run.next();
+  const [now] = await db.sql("SELECT now()");
+  await db.until(`SELECT reply_time > '${now}' FROM pg_stat_replication`);
+  assertEquals(Number(await db.sql(CONFIRMED)), run.committed.offset!.lsn);
+  run.commit(batch!);
+  const lsn = Number(field(batch!.records[0], "source.lsn"));
+  await run.until(({ offset }) => Number(offset!.lsn) > lsn);
+  await db.until(`SELECT (${CONFIRMED}) > ${lsn}`);
+}
+
+async function serverCrash(db: CdcDatabase): Promise<void> {
+  const committed = await db.initialize();
+  {
+    await using run = db.run({}, committed);
+    await db.sql("INSERT INTO t VALUES (1)");
+    await run.until(({ records, offset }) => records.length === 1 && "lsn_commit" in offset!);
+    await db.until(`SELECT (${CONFIRMED}) = ${committed.offset!.lsn}`);
+    await db.server.crash();
+    await assertRejects(() => run.untilCount(2), RetriableError);
+  }
+  await db.restart();
+  assert(Number(await db.sql(CONFIRMED)) < Number(committed.offset!.lsn), "the slot stayed");
+  await db.sql("INSERT INTO t VALUES (2)");
+  await using run = db.run({}, committed);
+  await run.untilCount(2);
+  assertEquals(committed.records.map(summary), ["c 1", "c 2"]);
+}
+
+async function serverShutdown(db: CdcDatabase): Promise<void> {
+  await using run = db.run({
+    "table.include.list": "public.none",
+    "status.update.interval.ms": "9999999",
+  });
+  await run.untilStreaming();
+  const failure = assertRejects(() => run.untilCount(1), RetriableError);
+  await db.until("SELECT state = 'streaming' FROM pg_stat_replication");
+  await db.sql("INSERT INTO t VALUES (1)");
+  await Promise.all([db.server.stop(), failure]);
+  await db.restart();
+}
+
+async function lostPosition(db: CdcDatabase): Promise<void> {
+  const committed = await db.initialize();
+  const rejects = async (message: string, state = committed) => {
+    await using run = db.run({}, state);
+    await assertRejects(() => run.next(), FatalError, message);
+  };
+  await rejects("WAL ends at", Object.assign(new Committed(), { offset: { lsn: 2n ** 60n } }));
+  await db.sql("DROP PUBLICATION dbz_publication");
+  await rejects("the publication dbz_publication does not exist");
+  await db.sql("CREATE PUBLICATION dbz_publication FOR ALL TABLES; INSERT INTO t VALUES (1)");
+  await db.sql("SELECT pg_replication_slot_advance('debezium', pg_current_wal_lsn())");
+  await rejects("ahead of the stored offset");
+  {
+    await using run = db.run({ "offset.mismatch.strategy": "trust_slot" }, committed);
+    await db.sql("INSERT INTO t VALUES (2)");
+    await run.untilCount(1);
+  }
+  await db.untilSlotsAreIdle();
+  await db.sql("SELECT pg_drop_replication_slot('debezium')");
+  await rejects("the replication slot debezium does not exist");
+  await using run = db.run({ "snapshot.mode": "when_needed" }, committed);
+  await run.untilCount(3);
+  assertEquals(committed.records.map(summary), ["c 2", "r 1", "r 2"]);
+}
+
+async function writesDuringSnapshot(db: CdcDatabase): Promise<void> {
+  await db.sql("CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (1), (2)");
+  await db.sql("INSERT INTO t VALUES (1, 'old'), (2, 'old')");
+  await using run = db.run();
+  await run.untilCount(1);
+  assertEquals(run.progress.phase, "snapshot");
+  await db.sql("UPDATE t SET v = 'new' WHERE id = 1; DELETE FROM t WHERE id = 2");
+  await assertRejects(() => db.sql("SET LOCAL lock_timeout = 1; TRUNCATE t"), RetriableError);
+  await run.untilCount(7);
+  const expected = ["r 1", "r 2", "r 1 old", "r 2 old", "u 1 new", "d 2", "tombstone"];
+  assertEquals(run.committed.records.map(summary), expected);
+}
+
+async function interruptedSnapshot(db: CdcDatabase): Promise<void> {
+  await db.sql("INSERT INTO t VALUES (1), (2)");
+  const committed = new Committed();
+  {
+    await using run = db.run({}, committed);
+    await run.untilCount(1);
+  }
+  await db.sql("DELETE FROM t WHERE id = 1");
+  await using run = db.run({}, committed);
+  await run.untilStreaming();
+  await db.sql("INSERT INTO t VALUES (3)");
+  await run.untilCount(5);
+  assertEquals(committed.records.map(summary), ["r 1", "d 1", "tombstone", "r 2", "c 3"]);
+  await db.until("SELECT count(*) = 1 FROM pg_replication_slots");
+}
+
+async function snapshotModes(db: CdcDatabase): Promise<void> {
+  await db.sql("INSERT INTO t VALUES (1, 'a'), (2, 'b')");
+  const once = {
+    "snapshot.mode": "initial_only",
+    "snapshot.select.statement.overrides": "public.t",
+    "snapshot.select.statement.overrides.public.t": "SELECT v, id FROM t WHERE id > 1;",
+  };
+  const done = await db.initialize(once);
+  assertEquals(done.records.map(summary), ["r 2 b"]);
+  await using again = db.run(once, done);
+  assertEquals([await again.next(), await db.sql(CONFIRMED)], [null, []]);
+
+  const committed = await db.initialize({ "snapshot.mode": "never" });
+  await db.sql("DELETE FROM t WHERE id = 2");
+  {
+    await using run = db.run({ "snapshot.mode": "always" }, committed);
+    await run.untilCount(3);
+    assertEquals(committed.records.map(summary), ["d 2", "tombstone", "r 1 a"]);
+  }
+  await db.sql("INSERT INTO t VALUES (3)");
+  await using reset = db.run();
+  await reset.untilStreaming();
+  await db.sql("INSERT INTO t VALUES (4)");
+  await reset.untilCount(3);
+  assertEquals(reset.committed.records.map(summary), ["r 1 a", "r 3", "c 4"]);
+}
+
+postgresTest("PostgreSQL source: delivery", async (t) => {
+  await using db = await CdcDatabase.start();
+  const steps = {
+    "restarts within interleaved COPY transactions lose and repeat nothing":
+      interleavedTransactions,
+    "a restart within a transaction continues its event numbers": transactionMetadata,
+    "the slot advances only after a commit": confirmsOnlyCommitted,
+    "a slot that a crash moves back repeats nothing": serverCrash,
+    "an idle source lets the server shut down": serverShutdown,
+    "a missing or advanced slot fails the task, unless the config allows it": lostPosition,
+    "writes during the snapshot are streamed after it, once": writesDuringSnapshot,
+    "an interrupted snapshot first streams the deletes that it would miss": interruptedSnapshot,
+    "initial_only, never, always and reset offsets read the expected rows": snapshotModes,
+  };
+  for (const [name, step] of Object.entries(steps)) await db.step(t, name, () => step(db));
+});

@@ -1,0 +1,68 @@
+/** The state that the snapshot and the stream of one task run share. */
+import { RateLimitedWarning } from "../../../../lib/logging/rate_limited_warning.ts";
+import { DataError } from "../../../data/errors.ts";
+import type { SourceBatch, SourceTaskContext } from "../../../plugins/plugin.ts";
+import type { PostgresConnection } from "../connection.ts";
+import type { SourceConfig } from "./config/source_config.ts";
+import type { Database, ServerFacts } from "./database/database.ts";
+import { EventWriter } from "./events/event_writer.ts";
+import { type FormatSettings, type TableDefinition, TableFormat } from "./events/table_format.ts";
+import { type Position, sourcePartition, toOffset } from "./offset.ts";
+
+/** A batch also ends with each read from the socket, which bounds its bytes. */
+export const BATCH_RECORDS_MAX = 1024;
+
+export class Session implements FormatSettings {
+  readonly writer: EventWriter;
+  readonly moneyScale: number;
+  /** The LSN of the last committed offset. Nothing later is ever confirmed to the server. */
+  committedLsn = 0n;
+  /** Called when `committedLsn` advances. */
+  onCommitted: (() => void) | null = null;
+  phase: "snapshot" | "streaming" = "streaming";
+  /** The age of the last transaction when it was read. It is 0 when idle, and null if unknown. */
+  lagMs: number | null = null;
+  private readonly lostValue: RateLimitedWarning;
+
+  constructor(
+    readonly config: SourceConfig,
+    readonly context: SourceTaskContext,
+    readonly database: Database,
+    /** For short queries, since the other connections are busy with rows. */
+    readonly catalog: PostgresConnection,
+    readonly server: ServerFacts,
+  ) {
+    this.writer = new EventWriter(config, context.clock);
+    this.moneyScale = server.moneyScale;
+    const message =
+      "a record lacks a value; event.converting.failure.handling.mode=fail would stop the task";
+    this.lostValue = new RateLimitedWarning(message, context.logger, context.clock);
+  }
+
+  /** Returns the pending records, with the position after them. */
+  takeBatch(position: Position): SourceBatch {
+    const partition = sourcePartition(this.config["topic.prefix"]);
+    const onCommit = () => {
+      if (position.lsn <= this.committedLsn) return;
+      this.committedLsn = position.lsn;
+      this.onCommitted?.();
+    };
+    return {
+      records: this.writer.take(),
+      offsets: [{ partition, offset: toOffset(position) }],
+      onCommit,
+    };
+  }
+
+  compile(table: TableDefinition): TableFormat {
+    const format = new TableFormat(table, this);
+    for (const { message } of format.warnings) this.context.logger.warn(message);
+    return format;
+  }
+
+  onLostValue(problem: string): void {
+    const mode = this.config["event.converting.failure.handling.mode"];
+    if (mode === "fail") throw new DataError(problem);
+    if (mode === "warn") this.lostValue.log({ problem });
+  }
+}

@@ -1,0 +1,210 @@
+/** Reads the existing rows of the captured tables in one transaction. */
+import { FatalError, RetriableError } from "../../../data/errors.ts";
+import type { Struct } from "../../../data/value.ts";
+import type { SourceBatch } from "../../../plugins/plugin.ts";
+import {
+  type PostgresConnection,
+  PostgresError,
+  quoteIdentifier,
+  quoteLiteral,
+} from "../connection.ts";
+import {
+  isCaptured,
+  matchesAny,
+  qualifiedName,
+  type SourceConfig,
+} from "./config/source_config.ts";
+import { describeTables, listTables, loadTypes } from "./database/catalog.ts";
+import { currentTime, type EventOrigin } from "./events/event_writer.ts";
+import type { SnapshotMarker } from "./events/schemas.ts";
+import {
+  definitionOf,
+  type TableDefinition,
+  type TableFormat,
+  type Tuple,
+} from "./events/table_format.ts";
+import type { Position } from "./offset.ts";
+import { BATCH_RECORDS_MAX, type Session } from "./session.ts";
+
+/** The table, one of its columns or its schema was dropped or renamed. */
+const CHANGED_CONCURRENTLY = ["42P01", "42703", "3F000"];
+
+/** Finds a locked table that was rewritten after the snapshot was taken, and would appear empty. */
+const FIND_REWRITTEN = `
+  SELECT c.relname FROM pg_class c JOIN pg_locks l ON l.relation = c.oid
+  WHERE l.pid = pg_backend_pid() AND c.relkind = 'r' AND c.relfilenode <> 0
+    AND c.relfilenode <> pg_relation_filenode(c.oid) LIMIT 1`;
+
+const ESCAPES: Readonly<Record<string, string>> = {
+  b: "\b",
+  f: "\f",
+  n: "\n",
+  r: "\r",
+  t: "\t",
+  v: "\v",
+};
+
+interface SnapshotTable {
+  readonly format: TableFormat;
+  readonly select: string;
+}
+
+/** Parses a line of `COPY`'s text format. */
+function parseLine(line: string): Tuple {
+  const fields: Tuple = line.split("\t");
+  if (!line.includes("\\")) return fields;
+  for (let i = 0; i < fields.length; i++) {
+    const field = fields[i] as string;
+    if (field === "\\N") fields[i] = null;
+    else if (field.includes("\\")) fields[i] = field.replace(/\\(.)/gs, (_, c) => ESCAPES[c] ?? c);
+  }
+  return fields;
+}
+
+/** Sorts by the first matching pattern of `table.include.list`, and then by name. */
+function inSnapshotOrder(
+  tables: readonly TableDefinition[],
+  config: SourceConfig,
+): TableDefinition[] {
+  const ranked = tables.map((table) => {
+    const name = qualifiedName(table);
+    return { table, name, rank: config["table.include.list"].findIndex((p) => p.matches(name)) };
+  });
+  return ranked.sort((a, b) => a.rank - b.rank || (a.name < b.name ? -1 : 1)).map(({ table }) =>
+    table
+  );
+}
+
+/** Columns that no record needs are not read, so the role needs no privilege on them. */
+function selectStatement(
+  table: TableDefinition,
+  format: TableFormat,
+  config: SourceConfig,
+): string {
+  const needed = new Set([...format.keyColumns, ...format.valueColumns].map((c) => c.definition));
+  const columns = table.columns.map((c) => needed.has(c) ? quoteIdentifier(c.name) : "NULL");
+  const override = config.selectOverrides.get(format.qualifiedName);
+  const from = override ? `(${override}\n) AS selected` : quoteIdentifier(table.schema, table.name);
+  return `SELECT ${columns.join(", ")} FROM ${from}`;
+}
+
+async function lockTable(
+  connection: PostgresConnection,
+  table: SnapshotTable,
+  isOverridden: boolean,
+) {
+  try {
+    await connection.query(`${table.select} LIMIT 0`);
+  } catch (error) {
+    if (!(error instanceof PostgresError)) throw error;
+    const message = `failed to snapshot ${table.format.qualifiedName}: ${error.message}`;
+    const isRetriable = !isOverridden && CHANGED_CONCURRENTLY.includes(error.code);
+    throw isRetriable ? new RetriableError(message) : new FatalError(message);
+  }
+}
+
+export class Snapshot {
+  /** The last row that was read. Its marker depends on whether and where another row follows. */
+  private held: { table: TableFormat; tuple: Tuple; isFirstInTable: boolean } | null = null;
+  /** The `source` field that all rows of the held table share, except the first and last. */
+  private commonSource: Struct | null = null;
+
+  private constructor(
+    private readonly session: Session,
+    private readonly connection: PostgresConnection,
+    private readonly tables: readonly SnapshotTable[],
+    private readonly xid: bigint,
+    readonly lsn: bigint,
+  ) {}
+
+  /**
+   * Starts the transaction, in the exported snapshot if there is one, and locks the tables against
+   * `TRUNCATE` and `ALTER TABLE`, which are not MVCC-safe.
+   */
+  static async begin(
+    session: Session,
+    connection: PostgresConnection,
+    { name, lsn }: { readonly name: string | null; readonly lsn: bigint },
+  ): Promise<Snapshot> {
+    const { config } = session;
+    const { rows: [{ xid }] } = await connection.query(`
+      BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
+      ${name === null ? "" : `SET TRANSACTION SNAPSHOT ${quoteLiteral(name)};`}
+      SELECT txid_snapshot_xmax(txid_current_snapshot()) AS xid`);
+    const only = config["snapshot.include.collection.list"];
+    const listed = (await listTables(connection)).filter((table) =>
+      isCaptured(config, table) && (only.length === 0 || matchesAny(only, qualifiedName(table)))
+    );
+    const described = await describeTables(connection, listed);
+    const resolveType = await loadTypes(connection, described.flatMap(({ columns }) => columns));
+    const definitions = described.map((table) => definitionOf(table, resolveType));
+    const tables = inSnapshotOrder(definitions, config).map((table) => {
+      const format = session.compile(table);
+      return { format, select: selectStatement(table, format, config) };
+    });
+    for (const table of tables) {
+      await lockTable(connection, table, config.selectOverrides.has(table.format.qualifiedName));
+    }
+    const { rows: [rewritten] } = await connection.query(FIND_REWRITTEN);
+    if (rewritten !== undefined) {
+      throw new RetriableError(
+        `the table ${rewritten.relname} was rewritten as the snapshot started`,
+      );
+    }
+    return new Snapshot(session, connection, tables, BigInt(xid!), lsn);
+  }
+
+  /** The last batch has the last row, and the offset that marks the snapshot as complete. */
+  async *read(start: Position): AsyncGenerator<SourceBatch, Position> {
+    const { session } = this;
+    const { lastCommitLsn } = start;
+    const time = currentTime(session.context.clock);
+    const origin = { time, xid: this.xid, lastCommitLsn, upstream: null, metadata: null };
+    const pending = { lsn: this.lsn, lastCommitLsn, partial: null, isSnapshotPending: true };
+    for (const { format, select } of this.tables) {
+      const copy = this.connection.copyOut(`COPY (${select}) TO STDOUT`);
+      for (let messages; (messages = await copy.read()) !== null;) {
+        const { bytes, ends } = messages;
+        for (let first = 0; first < ends.length; first += BATCH_RECORDS_MAX) {
+          const last = Math.min(first + BATCH_RECORDS_MAX, ends.length) - 1;
+          const text = bytes.toString("utf8", first === 0 ? 0 : ends[first - 1], ends[last] - 1);
+          for (const line of text.split("\n")) this.hold(format, parseLine(line), origin);
+          if (session.writer.count > 0) yield session.takeBatch(pending);
+        }
+      }
+    }
+    this.release("last", origin);
+    const complete = { ...pending, isSnapshotPending: false };
+    await this.connection.close();
+    yield session.takeBatch(complete);
+    return complete;
+  }
+
+  private hold(table: TableFormat, tuple: Tuple, origin: EventOrigin): void {
+    const { held } = this;
+    if (held === null || held.table !== table) {
+      this.release(this.isFirstRow() ? "first" : "last_in_data_collection", origin);
+      this.held = { table, tuple, isFirstInTable: true };
+      this.commonSource = this.session.writer.source(table, origin, this.lsn, "true");
+      return;
+    }
+    if (held.isFirstInTable) {
+      this.release(this.isFirstRow() ? "first" : "first_in_data_collection", origin);
+    } else this.session.writer.snapshotRow(table, held.tuple, this.commonSource!);
+    held.tuple = tuple;
+    held.isFirstInTable = false;
+  }
+
+  /** Whether the held row is the first one of the first table. */
+  private isFirstRow(): boolean {
+    return this.held !== null && this.held.isFirstInTable &&
+      this.held.table === this.tables[0].format;
+  }
+
+  private release(marker: SnapshotMarker, origin: EventOrigin): void {
+    if (this.held === null) return;
+    const { table, tuple } = this.held;
+    const { writer } = this.session;
+    writer.snapshotRow(table, tuple, writer.source(table, origin, this.lsn, marker));
+  }
+}
