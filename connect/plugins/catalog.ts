@@ -2,6 +2,7 @@
 import { FILE_ENTRIES } from "../connectors/file/entries.ts";
 import { HTTP_ENTRIES } from "../connectors/http/entries.ts";
 import { POSTGRES_SINK_ENTRIES } from "../connectors/postgres/sink/entries.ts";
+import { POSTGRES_SOURCE_ENTRIES } from "../connectors/postgres/source/entries.ts";
 import { S3_ENTRIES } from "../connectors/s3/entries.ts";
 import { CONVERTER_ENTRIES } from "../converters/entries.ts";
 import { TRANSFORM_ENTRIES } from "../transforms/entries.ts";
@@ -12,6 +13,7 @@ export const BUILT_IN_PLUGINS: readonly PluginEntry[] = [
   ...FILE_ENTRIES,
   ...HTTP_ENTRIES,
   ...POSTGRES_SINK_ENTRIES,
+  ...POSTGRES_SOURCE_ENTRIES,
   ...S3_ENTRIES,
   ...TRANSFORM_ENTRIES,
 ];
