@@ -20,6 +20,14 @@ import type { TaskControl } from "./task_control.ts";
 /** The task stops reading when this much awaits the next transaction. As much again can be in flight. */
 const BUFFER_BYTES_MAX = 4 * 1024 * 1024;
 
+/**
+ * The limit starts here, doubles after a fast transaction and halves after a slow one. Under a low quota, a
+ * transaction of the maximum size would exceed its timeout on every attempt.
+ */
+const BUFFER_BYTES_MIN = 128 * 1024;
+const FAST_TRANSACTION_MS = 1_000;
+const SLOW_TRANSACTION_MS = 5_000;
+
 /** The approximate memory that a buffered record, offset or batch needs besides its bytes. */
 const OBJECT_OVERHEAD_BYTES = 256;
 
@@ -50,12 +58,13 @@ export interface SourceWriterOptions {
 export class SourceWriter {
   private pending: EncodedBatch[] = [];
   private pendingBytes = 0;
+  private bytesMax = BUFFER_BYTES_MIN;
   private startedMs = -Infinity;
 
   constructor(private readonly options: SourceWriterOptions) {}
 
   get isFull(): boolean {
-    return this.pendingBytes >= BUFFER_BYTES_MAX;
+    return this.pendingBytes >= this.bytesMax;
   }
 
   add(batch: EncodedBatch): void {
@@ -80,12 +89,21 @@ export class SourceWriter {
         await control.changed(delayMs);
         continue;
       }
-      const batches = this.pending;
+      const { pending: batches, isFull } = this;
       this.pending = [];
       this.pendingBytes = 0;
       this.startedMs = control.clock.monotonic();
       control.notify();
       await this.commit(batches);
+      this.adjustLimit(control.clock.monotonic() - this.startedMs, isFull);
+    }
+  }
+
+  private adjustLimit(durationMs: number, wasFull: boolean): void {
+    if (durationMs >= SLOW_TRANSACTION_MS) {
+      this.bytesMax = Math.max(BUFFER_BYTES_MIN, this.bytesMax / 2);
+    } else if (wasFull && durationMs < FAST_TRANSACTION_MS) {
+      this.bytesMax = Math.min(BUFFER_BYTES_MAX, this.bytesMax * 2);
     }
   }
 

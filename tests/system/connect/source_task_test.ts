@@ -103,14 +103,14 @@ const CASES: Record<string, (f: TaskFixture) => Promise<void>> = {
       if (api === "Produce") await release.promise;
       return await send();
     });
-    const values = numbers(60).map((value) => value.padEnd(250_000));
+    const values = numbers(20).map((value) => value.padEnd(250_000));
     const task = await f.startSource(textSource(f, ...values), {}, { client });
-    await f.until(task, () => isBlocked && task.counters.recordsRead >= 17);
+    await f.until(task, () => isBlocked && task.counters.recordsRead >= 2);
     // These round trips give a task without backpressure the time to read everything.
     for (let i = 0; i < 20; i++) await f.values();
-    assert(task.counters.recordsRead <= 35, `${task.counters.recordsRead} records were read`);
+    assert(task.counters.recordsRead <= 3, `${task.counters.recordsRead} records were read`);
     release.resolve();
-    await f.until(task, () => task.counters.recordsWritten === 60);
+    await f.until(task, () => task.counters.recordsWritten === 20);
   },
 
   async "a paused task commits nothing until it is resumed"(f) {
