@@ -3,6 +3,7 @@ import type { ClusterClient } from "../../client/cluster.ts";
 import { fetchBatches } from "../../client/consumer/fetch.ts";
 import { decodeRecords, EARLIEST, LATEST, listOffset } from "../../client/consumer/reader.ts";
 import type { TextRecord } from "../../client/sequenced_topic.ts";
+import { sleep } from "../../lib/async/clock.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -12,6 +13,8 @@ import { UnreadableRecordError } from "./versioned_json.ts";
 const STATE_AGE_MS_MAX = 60 * 60 * 1000;
 const READ_MS_MAX = 30_000;
 const FETCH_WAIT_MS = 250;
+/** A response is applied without yielding, also on a broker's event loop. */
+const FETCH_BYTES_MAX = 128 * 1024;
 
 export interface Fold {
   /** Throws `UnreadableRecordError`. */
@@ -55,6 +58,7 @@ export class PartitionReplay<S extends Fold> {
           throw new KafkaError("REQUEST_TIMED_OUT", `Timed out reading ${topic}-${partition}`);
         }
         await this.readNext(progress);
+        if (progress.position < end) await sleep(cluster.clock, 0);
       }
       progress.readAtMs = cluster.clock.monotonic();
       return progress.state;
@@ -76,7 +80,11 @@ export class PartitionReplay<S extends Fold> {
     const { cluster, logger, topic, partition } = this.options;
     const offsets = new Map([[partition, progress.position]]);
     const fetched = await cluster.withRetries(() =>
-      fetchBatches(cluster, topic, offsets, { isolation: "committed", maxWaitMs: FETCH_WAIT_MS })
+      fetchBatches(cluster, topic, offsets, {
+        isolation: "committed",
+        maxWaitMs: FETCH_WAIT_MS,
+        bytesMax: FETCH_BYTES_MAX,
+      })
     ).catch((error) => {
       // The position may be out of range, so the next read starts over.
       this.progress = null;

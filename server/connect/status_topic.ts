@@ -32,16 +32,21 @@ export class StatusTopic {
     }));
   }
 
-  /** The partitions whose tasks belong on this node. */
-  ledPartitions(): Set<number> {
+  /**
+   * The partitions whose tasks belong on this node, with their terms. A term changes if another node may
+   * have written to the partition, even if this node did not notice that it had lost it.
+   */
+  ledPartitions(): Map<number, string> {
     const { image, nodeId, replicas } = this.node.services;
-    const partitions = image.topicsByName.get(CONNECT_STATUS_TOPIC)?.partitions ?? [];
-    return new Set(
-      this.partitions.keys().filter((index) =>
-        partitions[index]?.leader === nodeId &&
-        !replicas.isIsolatedLeader(CONNECT_STATUS_TOPIC, index)
-      ),
-    );
+    const topic = image.topicsByName.get(CONNECT_STATUS_TOPIC);
+    const led = new Map<number, string>();
+    for (const index of this.partitions.keys()) {
+      const partition = topic?.partitions[index];
+      if (partition?.leader !== nodeId) continue;
+      if (replicas.isIsolatedLeader(CONNECT_STATUS_TOPIC, index)) continue;
+      led.set(index, `${topic!.id}:${partition.leaderEpoch}`);
+    }
+    return led;
   }
 
   read(partition: number): Promise<StatusPartition> {

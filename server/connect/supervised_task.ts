@@ -1,9 +1,10 @@
 /** Runs one generation of a task on this node, and restarts it with backoff after a retriable failure. */
 import type { SourceOffset } from "../../connect/data/record.ts";
-import type { StoredConnector } from "../../connect/store/connector.ts";
+import type { Owner, StoredConnector } from "../../connect/store/connector.ts";
 import { classifyFailure, type TaskFailure } from "../../connect/tasks/failure.ts";
 import { STOP_TIMEOUT_MS } from "../../connect/tasks/task.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
+import { principalText } from "../../security/principal.ts";
 import type { TaskReport } from "../../services/host.ts";
 import { DELAY_MS_MAX, RestartBackoff } from "../local_cluster/restart_backoff.ts";
 import type { NodeParts } from "./node_parts.ts";
@@ -32,12 +33,22 @@ export interface TaskRuntime {
   readOffsets(connector: string): Promise<SourceOffset[]>;
 }
 
+/** Kafka's authorization errors do not say whose ACLs are missing. */
+function withPrincipal(failure: TaskFailure, { principal }: Owner): TaskFailure {
+  const hint = `The task runs as ${principalText(principal)}; add the ACL, and restart the task.`;
+  const explain = (text: string) =>
+    text.replace(/(?:Topic|Group) authorization failed\./, (error) => `${error} ${hint}`);
+  return { ...failure, message: explain(failure.message), trace: explain(failure.trace) };
+}
+
 export class SupervisedTask {
   /** Resolves after `stop`, once this task and its predecessor have ended. */
   readonly ended: Promise<void>;
   private readonly stopping = new AbortController();
   private readonly state: LocalTaskState;
   private readonly publisher: TaskPublisher;
+  private hasClaimed = false;
+  private term: string | null = null;
   private current: { readonly run: TaskRun; readonly lease: WorkerLease } | null = null;
 
   /** @param predecessor Resolves when the task's previous generation on this node has ended. */
@@ -66,13 +77,15 @@ export class SupervisedTask {
       tasks[this.task].generation === this.connector.tasks[this.task].generation;
   }
 
-  /** Takes a connector that `matches`. Must also be called periodically. */
-  update(connector: StoredConnector): void {
+  /** Takes a connector that `matches`, and the term of the status partition. Must also be called periodically. */
+  update(connector: StoredConnector, term: string): void {
     const { targetState, topicsEpoch } = this.connector;
     this.connector = connector;
     const run = this.current?.run;
     if (connector.targetState !== targetState) run?.setPaused(connector.targetState === "PAUSED");
     if (connector.topicsEpoch !== topicsEpoch) run?.resetTopics();
+    if (this.hasClaimed && this.term !== term) this.publisher.publish();
+    this.term = term;
     void this.publisher.flush();
   }
 
@@ -148,7 +161,8 @@ export class SupervisedTask {
       this.current = { run, lease };
       const { failure, sample } = await run.outcome;
       this.state.onSample(sample);
-      return worker.secrets.redactValue(failure, ["message", "trace"]);
+      const explained = failure && withPrincipal(failure, this.connector.owner);
+      return worker.secrets.redactValue(explained, ["message", "trace"]);
     } catch (error) {
       return worker.secrets.redactValue(classifyFailure(error), ["message", "trace"]);
     } finally {
@@ -163,6 +177,7 @@ export class SupervisedTask {
     await this.runtime.catchUp();
     this.stopping.signal.throwIfAborted();
     await fencePredecessor(this.runtime.node, this.connector, this.task);
+    this.hasClaimed = true;
     await this.publisher.write();
   }
 

@@ -19,6 +19,13 @@ import { WorkerPool } from "./worker_pool.ts";
 /** Retries failed reads and writes, and notices that the node is isolated, which no metadata change reports. */
 const CHECK_INTERVAL_MS = 1_000;
 
+interface OwnedTask {
+  readonly connector: StoredConnector;
+  readonly id: number;
+  /** The term of its status partition. */
+  readonly term: string;
+}
+
 export class Supervisor implements TaskRuntime {
   readonly statuses: StatusTopic;
   readonly workers: WorkerPool;
@@ -27,8 +34,8 @@ export class Supervisor implements TaskRuntime {
   private readonly offsets: PartitionReplay<OffsetPartition>;
   /** By task ID and connector name. A stopped task stays until it has ended. */
   private readonly tasks = new Map<string, SupervisedTask>();
-  /** The led partitions that have no obsolete records. */
-  private readonly swept = new Set<number>();
+  /** The partitions that have no obsolete records, with the term in which they were checked. */
+  private readonly swept = new Map<number, string>();
   /** The ID of the config topic, once it has been read to the end. */
   private loadedTopicId: string | undefined;
   private stoppingTasks = 0;
@@ -103,13 +110,12 @@ export class Supervisor implements TaskRuntime {
 
   /** Loads the configs if necessary, and deletes the statuses of tasks that no longer exist. */
   private async refresh(): Promise<void> {
-    const led = this.statuses.ledPartitions();
-    for (const partition of this.swept.difference(led)) this.swept.delete(partition);
-    const due = led.difference(this.swept);
-    if (due.size === 0 && this.loadedTopicId === this.configTopicId) return;
+    const due = [...this.statuses.ledPartitions()]
+      .filter(([partition, term]) => this.swept.get(partition) !== term);
+    if (due.length === 0 && this.loadedTopicId === this.configTopicId) return;
     await this.catchUp();
-    for (const partition of due) {
-      await this.statuses.update(partition, (state) => this.sweep(state)).catch((error) => {
+    for (const [partition, term] of due) {
+      await this.statuses.update(partition, (state) => this.sweep(state, term)).catch((error) => {
         this.swept.delete(partition);
         throw error;
       });
@@ -117,10 +123,10 @@ export class Supervisor implements TaskRuntime {
   }
 
   /** A status is deleted only after its task has ended, because the REST API waits for that. */
-  private sweep(state: StatusPartition): TextRecord[] {
+  private sweep(state: StatusPartition, term: string): TextRecord[] {
     this.assignTasks();
     if (this.stoppingTasks > 0) return [];
-    this.swept.add(state.partition);
+    this.swept.set(state.partition, term);
     return state.tombstones(this.configs.connectors);
   }
 
@@ -133,13 +139,14 @@ export class Supervisor implements TaskRuntime {
     this.checkSoon();
   }
 
-  private ownedTasks(): Map<string, [StoredConnector, number]> {
-    const owned = new Map<string, [StoredConnector, number]>();
+  private ownedTasks(): Map<string, OwnedTask> {
+    const owned = new Map<string, OwnedTask>();
     if (this.loadedTopicId !== this.configTopicId) return owned;
     const led = this.statuses.ledPartitions();
     for (const connector of this.configs.connectors.values()) {
       for (const [id, { partition }] of activeTasks(connector).entries()) {
-        if (led.has(partition)) owned.set(`${id}:${connector.name}`, [connector, id]);
+        const term = led.get(partition);
+        if (term !== undefined) owned.set(`${id}:${connector.name}`, { connector, id, term });
       }
     }
     return owned;
@@ -149,14 +156,16 @@ export class Supervisor implements TaskRuntime {
     if (this.isClosed) return;
     const owned = this.ownedTasks();
     for (const [key, task] of this.tasks) {
-      const [connector] = owned.get(key) ?? [];
+      const connector = owned.get(key)?.connector;
       if (task.isStopped || (connector !== undefined && task.matches(connector))) continue;
       void this.stopTask(key, task);
     }
-    for (const [key, [connector, id]] of owned) {
-      const task = this.tasks.get(key);
-      if (task?.isStopped === false) task.update(connector);
-      else this.tasks.set(key, new SupervisedTask(this, connector, id, task?.ended));
+    for (const [key, { connector, id, term }] of owned) {
+      let task = this.tasks.get(key);
+      if (task === undefined || task.isStopped) {
+        this.tasks.set(key, task = new SupervisedTask(this, connector, id, task?.ended));
+      }
+      task.update(connector, term);
     }
   }
 

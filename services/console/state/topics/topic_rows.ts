@@ -7,7 +7,11 @@ import {
   type ServiceHost,
   type TopicImage,
 } from "../../../host.ts";
-import { CLEANUP_POLICY, SCHEMAS_TOPIC } from "../../../../config/internal_topics.ts";
+import {
+  CLEANUP_POLICY,
+  CONNECT_TOPICS,
+  SCHEMAS_TOPIC,
+} from "../../../../config/internal_topics.ts";
 import { TopicConfig } from "../../../../config/topic/topic_config.ts";
 import { mapInSteps, type Steps } from "../../../../lib/async/pacer.ts";
 import type { SortOrder } from "../../api/common.ts";
@@ -161,7 +165,7 @@ export async function topicRows(
       return {
         name,
         id,
-        isInternal: isInternalTopic(name),
+        isInternal: holdsInternalState(name),
         partitions: partitions.length,
         replicationFactor: replicationFactorOf(topic),
         cleanupPolicy: configs === undefined
@@ -259,6 +263,10 @@ export interface TopicListOptions {
   readonly after?: string;
 }
 
+function holdsInternalState(topic: string): boolean {
+  return isInternalTopic(topic) || CONNECT_TOPICS.includes(topic);
+}
+
 function* visibleTopics(
   { topics }: ServiceHost,
   { q = "", internal = false, schemas = true, health }: TopicListOptions,
@@ -270,7 +278,7 @@ function* visibleTopics(
     yield;
     const { name } = topic;
     const isListed = health === undefined
-      ? internal || (name === SCHEMAS_TOPIC ? schemas : !isInternalTopic(name))
+      ? internal || (name === SCHEMAS_TOPIC ? schemas : !holdsInternalState(name))
       : topic.partitions.some(HAS_HEALTH[health]);
     if (!isListed) continue;
     if (name.toLowerCase().includes(text) && canDescribe(name)) visible.push(topic);

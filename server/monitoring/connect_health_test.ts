@@ -1,0 +1,33 @@
+import { newCounters } from "../../connect/tasks/counters.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import type { TaskReport } from "../../services/host.ts";
+import { connectFacts, connectProblems, connectWithoutNames } from "./connect_health.ts";
+
+const HEALTHY: TaskReport = {
+  ...{ connector: "orders", task: 0, nodeId: 1, state: "RUNNING", counters: newCounters() },
+  ...{ lag: null, progress: {}, restarts: 0, nextAttemptMs: null, lastError: null },
+};
+
+Deno.test("connect health: starting and recovered tasks have no problems", () => {
+  const facts = connectFacts([
+    { ...HEALTHY, state: "UNASSIGNED" },
+    { ...HEALTHY, state: "RESTARTING" },
+    { ...HEALTHY, lastError: "earlier", progress: { retainedBytes: 2 ** 30 } },
+  ])!;
+  assertEquals([...connectProblems(facts)], []);
+});
+
+Deno.test("connect health: failures and retained WAL are reported, with or without names", () => {
+  const facts = connectFacts([
+    { ...HEALTHY, task: 1, state: "RESTARTING", lastError: "no route" },
+    { ...HEALTHY, task: 2, state: "RESTARTING", lastError: "no route" },
+    { ...HEALTHY, progress: { retainedBytes: 2 ** 31 } },
+  ])!;
+  assertEquals(Array.from(connectProblems(facts), ({ problem }) => problem), [
+    "2 connector tasks are restarting after a failure (task 1 of orders: no route).",
+    "1 connector task retains over 1 GiB in its database (task 0 of orders: 2147483648 bytes).",
+  ]);
+  const hidden = connectWithoutNames(facts);
+  assertEquals(/orders|no route/.test(JSON.stringify(hidden)), false);
+  assertEquals([...connectProblems(hidden)].length, 2);
+});
