@@ -184,3 +184,19 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} cannot write dead letters, so share groups will stall."
           action: "The node's /health has the cause. Fix the dead-letter topic, or remove it from the group's config."
+
+      - alert: TakhinConnectTaskFailed
+        expr: takhin_connect_tasks{state="FAILED"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A connector task on {{ $labels.instance }} has failed and will not restart automatically."
+          action: "The node's /health has the cause. Fix it and restart the task. A PostgreSQL source retains WAL until then."
+
+      - alert: TakhinConnectTaskRestarting
+        expr: increase(takhin_connect_task_restarts_total[5m]) > 2
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Task {{ $labels.task }} of connector {{ $labels.connector }} keeps restarting."
+          action: "The task's status has the cause. Check that its external system is available."

@@ -2,10 +2,10 @@
 import type { MetadataLoader } from "../../cluster/metadata/metadata_loader.ts";
 import { CONNECT_CONFIGS_TOPIC } from "../../config/internal_topics.ts";
 import type { Caller, ClusterTaskReports, ConnectHost, TaskReport } from "../../services/host.ts";
+import type { WorkerReport } from "../monitoring/node_view.ts";
 import type { Jobs } from "./jobs.ts";
 import type { NodeParts } from "./node_parts.ts";
 import type { Supervisor } from "./supervisor.ts";
-import type { WorkerReport } from "./worker_pool.ts";
 
 export class NodeConnect implements ConnectHost {
   private supervisor: Supervisor | null = null;

@@ -1,5 +1,6 @@
 /** The worker processes of a node's tasks. Tasks with the same config and owner share one, until the last has ended. */
 import type { StoredConnector } from "../../connect/store/connector.ts";
+import type { WorkerReport } from "../monitoring/node_view.ts";
 import { connectorAccess } from "./connector_access.ts";
 import type { NodeParts } from "./node_parts.ts";
 import { WorkerProcess } from "./worker_process.ts";
@@ -9,12 +10,6 @@ export interface WorkerLease {
   /** Rejects if the worker fails to start. */
   readonly started: Promise<void>;
   release(): void;
-}
-
-export interface WorkerReport {
-  readonly connector: string;
-  readonly cpuSeconds: number;
-  readonly residentBytes: number;
 }
 
 interface Entry {

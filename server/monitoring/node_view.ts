@@ -3,7 +3,7 @@ import type { TieringView } from "../../cluster/tiering/tiering.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import type { Server } from "../../broker/network/server.ts";
-import type { NodeConnect } from "../connect/node_connect.ts";
+import type { TaskReport } from "../../services/host.ts";
 import type { NodeSecurity } from "../node_security.ts";
 import type { NodeState } from "../../broker/lifecycle/node_state.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
@@ -11,6 +11,13 @@ import type { ProcessStatus } from "../service_process/protocol.ts";
 import type { EventLoopMonitor } from "./event_loop_monitor.ts";
 import type { MetadataMonitor } from "./metadata_monitor.ts";
 import type { InternalTopicMonitor } from "../internal_topic_monitor.ts";
+
+/** The resource usage of a connector's worker process. */
+export interface WorkerReport {
+  readonly connector: string;
+  readonly cpuSeconds: number;
+  readonly residentBytes: number;
+}
 
 export interface NodeView {
   readonly services: Services;
@@ -21,7 +28,7 @@ export interface NodeView {
   readonly security: NodeSecurity;
   readonly internalTopics: Pick<InternalTopicMonitor, "problems">;
   readonly serviceRunner: { readonly failures: number; readonly status: ProcessStatus | null };
-  readonly connect: Pick<NodeConnect, "localTasks" | "localWorkers">;
+  readonly connect: { localTasks(): TaskReport[]; localWorkers(): WorkerReport[] };
   /** Null without an object store, and until the broker has opened it. */
   readonly tiering: () => TieringView | null;
   readonly state: NodeState;

@@ -5,6 +5,13 @@
  *     TEST_PROGRAM=/absolute/path/to/takhin deno task test tests/executable/smoke.ts
  */
 import { assert, assertEquals, assertGreater, assertLess } from "../../lib/testing/assert.ts";
+import { ConnectApi } from "../support/connect/connect_api.ts";
+import {
+  appendLines,
+  fileSink,
+  fileSource,
+  waitForLines,
+} from "../support/connect/connect_node.ts";
 import { NodeProcess } from "../support/node_process.ts";
 import { sleep } from "../support/sleep.ts";
 import { runProgram } from "../support/program.ts";
@@ -171,6 +178,38 @@ Deno.test("the HTTP server loads its assets, the search worker and the schema ty
       assertGreater((await (await request(url, { schemaType, schema })).json()).id, 0);
     }
   });
+});
+
+Deno.test("a Connect worker loads every connector, and runs Avro and a TypeScript plugin", async () => {
+  await using directory = await TemporaryDirectory.create();
+  const plugin = directory.join("plugins", "upper");
+  await Deno.mkdir(plugin, { recursive: true });
+  const manifest = { name: "upper", version: "1", type: "transform" };
+  await Deno.writeTextFile(`${plugin}/plugin.json`, JSON.stringify(manifest));
+  await Deno.writeTextFile(
+    `${plugin}/plugin.js`,
+    'export default { type: "transform", create: () => (r) => ({ ...r, value: r.value.toUpperCase() }) };',
+  );
+  await using node = await startNode(directory, {
+    "takhin.http.address": "127.0.0.1:0",
+    "takhin.connect.file.dirs": directory.path,
+    "takhin.connect.plugin.dirs": directory.join("plugins"),
+  });
+  const origin = new URL((await node.logged("takhin is ready")).http as string).origin;
+  const api = new ConnectApi(`${origin}/connect`);
+  for (const each of await api.call<{ class: string }[]>("GET", "/connector-plugins")) {
+    await api.call("GET", `/connector-plugins/${each.class}/config`);
+  }
+  const [input, output] = [directory.join("in"), directory.join("out")];
+  const avro = { "value.converter": "AvroConverter" };
+  await appendLines(input, "a", "b");
+  await api.put("source", { ...fileSource(input, "lines"), ...avro });
+  await api.waitForTask("source", "RUNNING");
+  const upper = { "transforms": "upper", "transforms.upper.type": "upper" };
+  await api.put("sink", { ...fileSink(output, "lines"), ...avro, ...upper });
+  await api.waitForTask("sink", "RUNNING");
+  assertEquals(await waitForLines(output, (lines) => lines.length >= 2), ["A", "B"]);
+  assertEquals(await node.stop(), 0);
 });
 
 Deno.test("start --nodes 3 runs three processes that replicate a topic", async () => {
