@@ -9,6 +9,7 @@ import { Buffer } from "node:buffer";
 export interface PayloadMetadata {
   readonly entrypoint_key: string;
   readonly v8_flags: readonly string[];
+  readonly unstable_config: { readonly features: readonly string[] };
   /** `allow_read` and so on: an empty list grants the permission without restriction. */
   readonly permissions: Readonly<Record<string, unknown>>;
   readonly code_cache_key: number | null;

@@ -40,6 +40,7 @@ Deno.execPath = () => ${JSON.stringify(launcher)};
     ...["--cached-only", "--no-remote", "--no-code-cache"],
     // An executable loads a dynamically imported module only when the import runs.
     "--unstable-lazy-dynamic-imports",
+    ...payload.metadata.unstable_config.features.map((feature) => `--unstable-${feature}`),
     ...[`--preload=${preload}`, `--v8-flags=${v8Flags.join(",")}`, ...permissionFlags(payload)],
     join(root, entryPoint),
   ];

@@ -142,3 +142,13 @@ TakhinDeadLettersBlocked:
     'takhin_share_dead_letter_blocked_partitions{instance="a"}': "1x20"
   silent:
     'takhin_share_dead_letter_blocked_partitions{instance="a"}': "1x2 0x18"
+
+TakhinConnectTaskFailed:
+  fires: { 'takhin_connect_tasks{instance="a",state="FAILED"}': "0 1x3" }
+  silent:
+    'takhin_connect_tasks{instance="a",state="FAILED"}': "0 1 0x3"
+    'takhin_connect_tasks{instance="a",state="RUNNING"}': "1x4"
+
+TakhinConnectTaskRestarting:
+  fires: { 'takhin_connect_task_restarts_total{instance="a",connector="c",task="0"}': "0+2x20" }
+  silent: { 'takhin_connect_task_restarts_total{instance="a",connector="c",task="0"}': "0 5x20" }
