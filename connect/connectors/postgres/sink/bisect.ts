@@ -3,7 +3,7 @@ import type { DataError } from "../../../data/errors.ts";
 import type { SinkRecord } from "../../../data/record.ts";
 import type { PostgresConnection, PostgresError } from "../connection.ts";
 import type { InsertMode } from "./config/settings.ts";
-import { plan, planInOrder, type Step } from "./plan.ts";
+import { plan, planInOrder, type Step, withoutSupersededFirst } from "./plan.ts";
 import type { RowChange } from "./rows.ts";
 import {
   isDataError,
@@ -12,6 +12,9 @@ import {
   toDataError,
 } from "./sql_errors.ts";
 import type { StepWriter } from "./step_writer.ts";
+
+/** After this many rounds, a violation is a bad record without waiting for other partitions. */
+const ROUNDS_MAX = 200;
 
 export interface BisectOptions {
   readonly database: PostgresConnection;
@@ -73,22 +76,32 @@ async function bisect(
   }
 }
 
+/** Removes one waiting change: preferably one that a later change supersedes, or else a bad one. */
+async function unblock(queues: RowChange[][], options: BisectOptions): Promise<RowChange[]> {
+  for (const [index, queue] of options.insertMode === "insert" ? [] : queues.entries()) {
+    const rest = withoutSupersededFirst(queue);
+    if (rest !== null) return queues.with(index, rest).flat();
+  }
+  const [first, ...rest] = queues.flat();
+  await bisect([first], null, options);
+  return rest;
+}
+
 /**
  * Kafka does not order records across partitions, so a row can precede the row that it refers to.
  * After such a violation, the rest of the partition waits until the other partitions have advanced.
- * Each round but the last completes at least one change.
  */
 export async function writeBisecting(
   changes: readonly RowChange[],
   options: BisectOptions,
 ): Promise<void> {
   let pending = changes;
-  while (new Set(pending.map(partitionOf)).size > 1) {
+  for (let round = 0; round < ROUNDS_MAX && pending.length > 0; round++) {
     const postponed: Postponed = new Map();
     await bisect(pending, postponed, options);
-    const remaining = [...postponed.values()].flat();
-    if (remaining.length === pending.length) break;
-    pending = remaining;
+    const queues = [...postponed.values()];
+    const isBlocked = queues.flat().length === pending.length;
+    pending = isBlocked ? await unblock(queues, options) : queues.flat();
   }
   await bisect(pending, null, options);
 }

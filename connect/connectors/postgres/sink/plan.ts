@@ -53,6 +53,14 @@ function overlay(earlier: RowChange, later: RowChange): RowChange {
   return { ...later, cells, unavailable, oldKey: earlier.oldKey ?? later.oldKey };
 }
 
+/** Merges the first change into the next one of its row. Returns null if it is not a write or has none. */
+export function withoutSupersededFirst([first, ...rest]: readonly RowChange[]): RowChange[] | null {
+  const id = idOf(first);
+  const index = first.kind === "write" ? rest.findIndex((change) => idOf(change) === id) : -1;
+  if (index < 0 || isBarrier(rest[index])) return null;
+  return rest[index].kind === "delete" ? rest : rest.with(index, overlay(first, rest[index]));
+}
+
 /** Keeps the last state of each row of one table. Deletes come first, because they free unique values. */
 function planMerged(changes: readonly RowChange[]): Step[] {
   const steps: Step[] = [];

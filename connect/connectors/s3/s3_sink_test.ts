@@ -1,0 +1,157 @@
+import avro from "avsc";
+import { Buffer } from "node:buffer";
+import { crc32 } from "node:zlib";
+import { gunzip } from "../../../lib/compression/gzip.ts";
+import { snappyUncompress } from "../../../lib/compression/snappy.ts";
+import { listPages } from "../../../lib/object_store/object_store.ts";
+import { S3Store } from "../../../lib/object_store/s3/s3_store.ts";
+import { assertEquals, assertRejects, assertStringIncludes } from "../../../lib/testing/assert.ts";
+import {
+  jsonDecoder,
+  type RecordParts,
+  schemaless,
+  sinkRecord,
+  TestSinkContext,
+} from "../../../tests/support/connect/sink_context.ts";
+import { type S3Server, s3Test, startS3Server } from "../../../tests/support/s3_server.ts";
+import type { RawConfig } from "../../config/config_def.ts";
+import { FatalError } from "../../data/errors.ts";
+import type { SinkPosition } from "../../plugins/plugin.ts";
+import { s3Sink } from "./s3_sink.ts";
+
+const FORMATS = "io.confluent.connect.s3.format";
+const START: SinkPosition = { topic: "t", partition: 0, offset: -1 };
+const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
+
+function configOf(server: S3Server, extra: RawConfig): RawConfig {
+  return {
+    "store.url": server.endpoint,
+    "s3.bucket.name": server.bucket,
+    "s3.region": "us-east-1",
+    "aws.access.key.id": server.accessKeyId,
+    "aws.secret.access.key": server.secretAccessKey,
+    "format.class": `${FORMATS}.json.JsonFormat`,
+    "flush.size": "2",
+    ...extra,
+  };
+}
+
+/** Returns the objects below `topics.dir`. */
+async function objectsOf(server: S3Server, directory: string): Promise<Map<string, Uint8Array>> {
+  const location = { ...server, prefix: `${directory}/`, region: null };
+  const store = new S3Store(location, { env: (name) => server.env[name] });
+  try {
+    const objects = new Map<string, Uint8Array>();
+    for await (const page of listPages(store, "")) {
+      for (const { key } of page.objects) objects.set(key, (await store.get(key))!.bytes);
+    }
+    return objects;
+  } finally {
+    store.close();
+  }
+}
+
+async function write(server: S3Server, config: RawConfig, values: RecordParts["value"][]) {
+  const task = await s3Sink.open(configOf(server, config), new TestSinkContext());
+  try {
+    await task.assigned!([START]);
+    await task.put(values.map((value, offset) => sinkRecord(offset, { value })));
+  } finally {
+    await task.close();
+  }
+  return await objectsOf(server, config["topics.dir"]);
+}
+
+function readAvro(bytes: Uint8Array): Promise<unknown[]> {
+  const snappy = (block: Buffer, done: (error: Error | null, data?: Buffer) => void) => {
+    const data = snappyUncompress(block.subarray(0, -4));
+    const isIntact = crc32(data) === block.readUInt32BE(block.length - 4);
+    done(isIntact ? null : new Error("checksum mismatch"), Buffer.from(data));
+  };
+  const codecs = { ...avro.streams.BlockDecoder.defaultCodecs(), snappy };
+  const decoder = new avro.streams.BlockDecoder({ codecs });
+  decoder.end(Buffer.from(bytes));
+  return Array.fromAsync(decoder, (record) => ({ ...record }));
+}
+
+const CASES: Record<string, (server: S3Server) => Promise<void>> = {
+  async "JSON lines and gzipped bytes get Confluent's names"(server) {
+    const json = await write(
+      server,
+      { "topics.dir": "json" },
+      [{ a: 1 }, "é\n", 3].map(schemaless),
+    );
+    assertEquals([...json].map(([key, bytes]) => [key, text(bytes)]), [
+      ["t/partition=0/t+0+0000000000.json", '{"a":1}\n"é\\n"\n'],
+    ]);
+    const objects = await write(server, {
+      "topics.dir": "bytes",
+      "format.class": `${FORMATS}.bytearray.ByteArrayFormat`,
+      "format.bytearray.separator": "\t",
+      "s3.compression.type": "gzip",
+    }, [97, 98].map((byte) => ({ schema: null, value: Uint8Array.of(byte) })));
+    assertEquals(text(gunzip(objects.get("t/partition=0/t+0+0000000000.bin.gz")!, 100)), "a\tb\t");
+  },
+
+  async "Avro objects are readable with each codec, and a new schema starts a new object"(server) {
+    const decode = jsonDecoder({});
+    const struct = (field: string, value: string) => {
+      const schema = { type: "struct", fields: [{ field, type: "string" }] };
+      return decode(JSON.stringify({ schema, payload: { [field]: value } }));
+    };
+    const strings = ["x", "y", "z"].map((letter) => letter.repeat(40_000));
+    const values = [...strings.map((value) => struct("a", value)), struct("b", "")];
+    for (const codec of ["null", "deflate", "snappy"]) {
+      const format = { "format.class": `${FORMATS}.avro.AvroFormat`, "avro.codec": codec };
+      const objects = await write(
+        server,
+        { "topics.dir": codec, "flush.size": "9", ...format },
+        values,
+      );
+      const records = await readAvro(objects.get("t/partition=0/t+0+0000000000.avro")!);
+      assertEquals(records, strings.map((a) => ({ a })));
+    }
+  },
+
+  async "a repeated upload keeps the object if retention has removed its first record"(server) {
+    const config = configOf(server, { "topics.dir": "again" });
+    const records = [0, 1].map((offset) => sinkRecord(offset, { value: schemaless(offset) }));
+    const context = new TestSinkContext();
+    for (const available of [records, records.slice(1)]) {
+      const task = await s3Sink.open(config, context);
+      await task.assigned!([context.commits[0] ?? START]);
+      await task.put(available);
+      await task.close();
+    }
+    assertEquals(context.commits.map(({ offset }) => offset), [0, 2, 2]);
+    assertEquals([...(await objectsOf(server, "again")).values()].map(text), ["0\n1\n"]);
+  },
+
+  async "invalid configs and credentials are reported by key"(server) {
+    const context = new TestSinkContext();
+    const validate = (extra: RawConfig) => s3Sink.validate!(configOf(server, extra), context);
+    assertEquals(await validate({}), []);
+    const invalid = {
+      "aws.access.key.id": "",
+      "topics.dir": "../other",
+      "s3.bucket.name": "a/b",
+      "file.delim": "",
+      "timezone": "Mars",
+      "s3.ssea.name": "AES256",
+      "behavior.on.null.values": "write",
+      "format.class": `${FORMATS}.parquet.ParquetFormat`,
+    };
+    for (const [key, value] of Object.entries(invalid)) {
+      const [problem] = await validate({ [key]: value });
+      assertEquals([problem.key, problem.severity], [key, "error"]);
+    }
+    assertStringIncludes((await validate({ "s3.bucket.name": "none" }))[0].message, "not exist");
+    const config = configOf(server, { "aws.secret.access.key": "incorrect" });
+    await assertRejects(() => s3Sink.open(config, context), FatalError, "aws.secret.access.key");
+  },
+};
+
+s3Test("S3 sink", async (test) => {
+  await using server = await startS3Server();
+  for (const [name, run] of Object.entries(CASES)) await test.step(name, () => run(server));
+});

@@ -1,0 +1,175 @@
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { ManualClock } from "../../../lib/testing/manual_clock.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
+import {
+  schemaless,
+  sinkRecord,
+  TestSinkContext,
+} from "../../../tests/support/connect/sink_context.ts";
+import type { RawConfig } from "../../config/config_def.ts";
+import type { SinkRecord } from "../../data/record.ts";
+import type { SinkPosition } from "../../plugins/plugin.ts";
+import { pathFormatter } from "./path_format.ts";
+import { createParts } from "./s3_sink.ts";
+import { S3SinkTask } from "./s3_task.ts";
+
+const PARTITIONERS = "io.confluent.connect.storage.partitioner";
+const BY_FIELD = {
+  "partitioner.class": `${PARTITIONERS}.FieldPartitioner`,
+  "partition.field.name": "f",
+};
+const HOURLY = { "partitioner.class": `${PARTITIONERS}.HourlyPartitioner` };
+const MINUTE_MS = 60_000;
+
+class Crash extends Error {}
+
+/** A bucket and a consumer group in memory. `step` runs before and after each of their writes. */
+class World {
+  readonly clock = new ManualClock(Date.parse("2024-03-10T06:50:00Z"));
+  readonly objects = new Map<string, string>();
+  readonly committed: SinkPosition[] = [0, 1].map((partition) => (
+    { topic: "t", partition, offset: 0 }
+  ));
+  readonly context = new TestSinkContext(true, this.clock);
+  step = () => {};
+
+  start(config: RawConfig): S3SinkTask {
+    const parts = createParts({
+      "store.url": "http://unused.invalid",
+      "s3.bucket.name": "unused",
+      "aws.access.key.id": "unused",
+      "aws.secret.access.key": "unused",
+      "format.class": "io.confluent.connect.s3.format.json.JsonFormat",
+      "flush.size": "1000",
+      "filename.offset.zero.pad.width": "0",
+      ...config,
+    }, this.clock);
+    parts.bucket.close();
+    const put = (key: string, bytes: Uint8Array) =>
+      this.write(() => this.objects.set(key, new TextDecoder().decode(bytes)));
+    this.context.commit = (position) =>
+      this.write(() => this.committed[position.partition] = position);
+    const task = new S3SinkTask({ ...parts, bucket: { put, close() {} } }, this.context);
+    task.assigned([...this.committed]);
+    return task;
+  }
+
+  private async write(change: () => void): Promise<void> {
+    await Promise.resolve(this.step());
+    change();
+    this.step();
+  }
+}
+
+const recordOf = (offset: number, json: unknown, timestamp = 0, partition = 0): SinkRecord =>
+  sinkRecord(offset, { value: schemaless(json), timestamp, partition });
+
+async function keysOf(config: RawConfig, records: SinkRecord[]): Promise<string[]> {
+  const world = new World();
+  await world.start({ "flush.size": String(records.length), ...config }).put(records);
+  return [...world.objects.keys()].map((key) => key.replace("topics/t/", "")).sort();
+}
+
+Deno.test("S3 sink: the partitioners select Confluent's directories", async () => {
+  const fields = { ...BY_FIELD, "partition.field.name": "a,b.c" };
+  const values = [{ a: "x", b: { c: 1 } }, { a: true }, { a: "x", b: { c: 1 } }];
+  assertEquals(await keysOf(fields, values.map((value, offset) => recordOf(offset, value))), [
+    "a=true/b.c=null/t+0+1.json",
+    "a=x/b.c=1/t+0+0.json",
+  ]);
+  const times = ["2024-03-10T06:59:59Z", "2024-03-10T07:00:00", Date.parse("2024-03-10T07:30Z")];
+  const newYork = { ...HOURLY, timezone: "America/New_York", "timestamp.extractor": "RecordField" };
+  assertEquals(await keysOf(newYork, times.map((timestamp, i) => recordOf(i, { timestamp }))), [
+    "year=2024/month=03/day=10/hour=01/t+0+0.json",
+    "year=2024/month=03/day=10/hour=03/t+0+1.json",
+  ]);
+  const quarterHours = {
+    "partitioner.class": `${PARTITIONERS}.TimeBasedPartitioner`,
+    "partition.duration.ms": "900000",
+    "path.format": "'at'=HH-mm/",
+    "timezone": "Asia/Kolkata",
+    "timestamp.extractor": "Record",
+  };
+  assertEquals(await keysOf(quarterHours, [recordOf(0, 0, 20 * MINUTE_MS)]), [
+    "at=05-45/t+0+0.json",
+  ]);
+  const format = pathFormatter("YYYY xxxx-ww-e DDD MMM EEEE hh a", "en-US");
+  assertEquals(format(Date.parse("2024-12-30T00:00Z")), "2024 2025-01-1 365 Dec Monday 12 AM");
+});
+
+Deno.test("S3 sink: tombstones and field values that leave their directory are bad records", async () => {
+  const values = [{ f: "a/../../b" }, { f: "a//b" }, { f: "x".repeat(1024) }, { f: {} }, null];
+  const records = [...values, { f: "a" }].map((value, offset) => recordOf(offset, value));
+  const ignoring = { "behavior.on.null.values": "ignore", "report.null.values.to.dlq": "false" };
+  for (const [config, count] of [[{}, 5], [ignoring, 4]] as const) {
+    const world = new World();
+    world.step = () => assertEquals(world.context.rejected.length, count);
+    await world.start({ ...BY_FIELD, ...config, "flush.size": "1" }).put(records);
+    assertEquals([...world.objects.keys()], ["topics/t/f=a/t+0+5.json"]);
+  }
+});
+
+Deno.test("S3 sink: a quiet partition is uploaded by age or on schedule, and not earlier", async () => {
+  const scheduled = { "rotate.schedule.interval.ms": "3600000", "rotate.max.age.ms": "-1" };
+  for (const [config, delayMs] of [[{}, 5 * MINUTE_MS], [scheduled, 10 * MINUTE_MS]] as const) {
+    const world = new World();
+    const task = world.start(config);
+    await task.put([recordOf(3, "a")]);
+    world.clock.advance(delayMs - 1);
+    assertEquals(await task.flush(), [{ topic: "t", partition: 0, offset: 3 }]);
+    world.clock.advance(1);
+    assertEquals([await task.flush(), world.objects.size, world.committed[0].offset], [[], 1, 4]);
+  }
+});
+
+Deno.test("S3 sink: record time and the byte budget rotate objects", async () => {
+  const interval = { "rotate.interval.ms": "10", "timestamp.extractor": "Record" };
+  const records = [0, 9, 10, 19, 20].map((timeMs, offset) => recordOf(offset, 0, timeMs));
+  assertEquals(await keysOf(interval, records), [
+    "partition=0/t+0+0.json",
+    "partition=0/t+0+2.json",
+  ]);
+  const sizes = [recordOf(0, "x".repeat(60_000), 0, 1), recordOf(0, "x".repeat(50_000))];
+  assertEquals(await keysOf({ "buffer.max.bytes": "100000" }, sizes), ["partition=1/t+1+0.json"]);
+});
+
+/** Reads from the committed offsets as the runtime does, until the task crashes or all is uploaded. */
+async function run(world: World, config: RawConfig, log: SinkRecord[], random: SeededRandom) {
+  const task = world.start(config);
+  const unread = log.filter(({ origin }) =>
+    origin.offset >= world.committed[origin.partition].offset
+  );
+  for (let positions = await task.flush(); unread.length + positions.length > 0;) {
+    await task.put(unread.splice(0, random.below(8)));
+    world.clock.advance(random.below(20 * MINUTE_MS));
+    positions = await task.flush();
+    for (const position of positions) await world.context.commit(position);
+  }
+}
+
+Deno.test("S3 sink: each record is stored once, whenever the task crashes", async () => {
+  for (let seed = 0; seed < 30; seed++) {
+    const random = new SeededRandom(seed);
+    const world = new World();
+    const layout = [{}, BY_FIELD, HOURLY][seed % 3];
+    const log = Array.from({ length: 80 }, (_, id) => (
+      recordOf(id, { id, f: random.below(3) }, 0, random.below(2))
+    ));
+    let crashes = 0;
+    world.step = () => {
+      if (random.below(15) === 0) throw new Crash();
+    };
+    for (let isDone = false; !isDone;) {
+      const limits = { "flush.size": `${2 + random.below(9)}`, "buffer.max.bytes": "9000" };
+      isDone = await run(world, { ...layout, ...limits }, log, random).then(() => true, (error) => {
+        if (!(error instanceof Crash)) throw error;
+        crashes++;
+        return false;
+      });
+    }
+    const lines = [...world.objects.values()].join("").trim().split("\n");
+    const ids = lines.map((line) => JSON.parse(line).id).sort((a, b) => a - b);
+    assertEquals(ids, log.map((_, id) => id), `seed ${seed}`);
+    assert(crashes > 0);
+  }
+});

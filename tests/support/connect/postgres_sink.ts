@@ -1,0 +1,63 @@
+/** Gives each test of the PostgreSQL sink an empty schema on a shared server. */
+import type { RawConfig } from "../../../connect/config/config_def.ts";
+import type { PostgresConnection } from "../../../connect/connectors/postgres/connection.ts";
+import { debeziumSink } from "../../../connect/connectors/postgres/sink/connectors.ts";
+import type { SinkConnector } from "../../../connect/plugins/plugin.ts";
+import type { PostgresServer } from "./postgres.ts";
+import { type RecordParts, sinkRecord, TestSinkContext } from "./sink_context.ts";
+
+export const UPSERT: RawConfig = {
+  "insert.mode": "upsert",
+  "primary.key.mode": "record_key",
+  "delete.enabled": "true",
+};
+
+export interface WriteOptions {
+  readonly connector?: SinkConnector;
+  readonly context?: TestSinkContext;
+}
+
+export class SinkDatabase {
+  constructor(readonly server: PostgresServer, readonly connection: PostgresConnection) {}
+
+  /** Drops the tables of the previous test. */
+  async reset(sql = ""): Promise<void> {
+    await this.connection.query(`DROP SCHEMA public CASCADE; CREATE SCHEMA public; ${sql}`);
+  }
+
+  config(extra: RawConfig): RawConfig {
+    const { host, port, user, password } = this.server;
+    return {
+      "connection.url": `jdbc:postgresql://${host}:${port}/postgres?sslmode=disable`,
+      "connection.username": user,
+      "connection.password": password,
+      ...extra,
+    };
+  }
+
+  /** Runs one task over the batches. Offsets count the records from 0. */
+  async write(
+    config: RawConfig,
+    batches: readonly (readonly RecordParts[])[],
+    { connector = debeziumSink, context = new TestSinkContext() }: WriteOptions = {},
+  ): Promise<TestSinkContext> {
+    const { "connection.username": user, ...rest } = this.config(config);
+    const userKey = connector === debeziumSink ? "connection.username" : "connection.user";
+    const task = await connector.open({ ...rest, [userKey]: user }, context);
+    try {
+      let offset = 0;
+      for (const batch of batches) {
+        await task.put(batch.map((parts) => sinkRecord(offset++, parts)));
+      }
+      return context;
+    } finally {
+      await task.close();
+    }
+  }
+
+  /** Returns the rows of a table or subquery as sorted row literals, such as `(1,a,)`. */
+  async rows(source = "t"): Promise<string[]> {
+    const { rows } = await this.connection.query(`SELECT ROW(r.*) AS row FROM ${source} r`);
+    return rows.map(({ row }) => row!).sort();
+  }
+}

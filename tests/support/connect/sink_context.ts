@@ -1,0 +1,76 @@
+/** Runs a sink connector without a node. */
+import type { RawConfig } from "../../../connect/config/config_def.ts";
+import { jsonConverter } from "../../../connect/converters/json/json_converter.ts";
+import type { SchemaAndValue, SinkRecord } from "../../../connect/data/record.ts";
+import type {
+  SchemaRegistry,
+  SinkPosition,
+  SinkTaskContext,
+} from "../../../connect/plugins/plugin.ts";
+import { type Clock, systemClock } from "../../../lib/async/clock.ts";
+import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
+
+const noRegistry = () => Promise.reject(new Error("the test has no schema registry"));
+const REGISTRY = new Proxy({} as SchemaRegistry, { get: () => noRegistry });
+
+export class TestSinkContext implements SinkTaskContext {
+  readonly connectorName = "test";
+  readonly taskId = 0;
+  readonly taskCount = 1;
+  readonly signal: AbortSignal = new AbortController().signal;
+  readonly logger: LogRecorder = new LogRecorder();
+  readonly fileDirectories: readonly string[] = [];
+  readonly registry: SchemaRegistry = REGISTRY;
+  readonly rejected: { readonly offset: number; readonly message: string }[] = [];
+  readonly commits: SinkPosition[] = [];
+
+  constructor(readonly toleratesErrors = false, readonly clock: Clock = systemClock) {}
+
+  report(): void {}
+
+  reject(record: SinkRecord, error: Error): Promise<void> {
+    if (!this.toleratesErrors) return Promise.reject(error);
+    this.rejected.push({ offset: record.origin.offset, message: error.message });
+    return Promise.resolve();
+  }
+
+  commit(position: SinkPosition): Promise<void> {
+    this.commits.push(position);
+    return Promise.resolve();
+  }
+}
+
+/** Returns a function that decodes text as JsonConverter does. */
+export function jsonDecoder(config: RawConfig): (text: string | null) => SchemaAndValue {
+  const converter = jsonConverter.create(config, "value", new TestSinkContext());
+  return (text) =>
+    converter.decode("", text === null ? null : new TextEncoder().encode(text)) as SchemaAndValue;
+}
+
+const decodeSchemaless = jsonDecoder({ "schemas.enable": "false" });
+
+/** Converts a plain object to what JsonConverter returns for it without schemas. */
+export function schemaless(json: unknown): SchemaAndValue {
+  return decodeSchemaless(json === null ? null : JSON.stringify(json));
+}
+
+export interface RecordParts extends Partial<Pick<SinkRecord, "topic" | "timestamp" | "headers">> {
+  readonly partition?: number;
+  readonly key?: SchemaAndValue;
+  readonly value: SchemaAndValue;
+}
+
+export function sinkRecord(offset: number, parts: RecordParts): SinkRecord {
+  const { topic = "t", partition = 0, timestamp = null, headers = [], key, value } = parts;
+  return {
+    topic,
+    partition,
+    keySchema: key?.schema ?? null,
+    key: key?.value ?? null,
+    valueSchema: value.schema,
+    value: value.value,
+    timestamp,
+    headers,
+    origin: { topic, partition, offset },
+  };
+}
