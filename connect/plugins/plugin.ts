@@ -89,8 +89,8 @@ export interface SinkTaskContext extends TaskContext {
    * topic or skipped, and rejects with the error, which `put` must pass on, unless errors are tolerated.
    */
   reject(record: SinkRecord, error: Error): Promise<void>;
-  /** Commits a position with metadata now, as a write-ahead note. Rejects if the task lost the partition. */
-  commit(position: SinkPosition): Promise<void>;
+  /** Commits positions with metadata now, as write-ahead notes. Rejects if the task lost a partition. */
+  commit(...positions: readonly SinkPosition[]): Promise<void>;
 }
 
 export type SinkPartition = Omit<RecordOrigin, "offset">;

@@ -115,7 +115,7 @@ class SinkRunner {
       ...control.context,
       toleratesErrors,
       reject: (record, error) => this.delivery.reject(record, error),
-      commit: (position) => this.commitNow(position),
+      commit: (...positions) => this.commitNow(positions),
     });
     await this.consume().catch(fail);
     await this.call((task) => this.revoke(task, new Map(), false));
@@ -243,12 +243,13 @@ class SinkRunner {
   }
 
   /** Implements `SinkTaskContext.commit`. The sink calls it during another call, so it bypasses the queue. */
-  private async commitNow(position: SinkPosition): Promise<void> {
-    if (this.task === null || !this.offsets.has(position)) {
-      const name = partitionName(position.topic, position.partition);
+  private async commitNow(positions: readonly SinkPosition[]): Promise<void> {
+    const lost = positions.find((position) => this.task === null || !this.offsets.has(position));
+    if (lost !== undefined) {
+      const name = partitionName(lost.topic, lost.partition);
       throw new RetriableError(`cannot commit ${name}: the task no longer owns the partition`);
     }
-    await this.commitPositions([position]);
+    await this.commitPositions(positions);
   }
 
   private async commitPositions(positions: readonly SinkPosition[]): Promise<void> {

@@ -25,9 +25,22 @@ const PROBE_PREFIX = "takhin-connect-probe/";
 function translated(error: unknown): unknown {
   if (!(error instanceof StoreError)) return error;
   let message = error.message.replace(/ \(for a private CA.*\)$/, "")
-    .replace("s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket", "s3:PutObject");
+    .replace("s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket", "s3:PutObject")
+    .replace("; it must support conditional writes", "");
   for (const [variable, key] of KEYS_BY_VARIABLE) message = message.replaceAll(variable, key);
   return error.failure === "misconfigured" ? new FatalError(message) : new RetriableError(message);
+}
+
+function putHeadersOf(config: S3Config): Record<string, string> {
+  if (config["s3.sse.kms.key.id"] !== "" && !config["s3.ssea.name"].startsWith("aws:kms")) {
+    throw new ConfigError("s3.sse.kms.key.id", "s3.sse.kms.key.id requires s3.ssea.name=aws:kms.");
+  }
+  const headers = [
+    ["x-amz-server-side-encryption", config["s3.ssea.name"]],
+    ["x-amz-server-side-encryption-aws-kms-key-id", config["s3.sse.kms.key.id"]],
+    ["x-amz-acl", config["s3.acl.canned"]],
+  ];
+  return Object.fromEntries(headers.filter(([, value]) => value !== ""));
 }
 
 /** The methods reject with `RetriableError` or `FatalError`. */
@@ -49,8 +62,9 @@ export class Bucket {
       endpoint: config["store.url"] || null,
       region: config["s3.region"],
     };
+    const putHeaders = putHeadersOf(config);
     try {
-      this.store = new S3Store(location, { clock, env: (name) => variables.get(name) });
+      this.store = new S3Store(location, { clock, putHeaders, env: (name) => variables.get(name) });
     } catch (error) {
       throw error instanceof StoreError
         ? new ConfigError("aws.access.key.id", error.message)

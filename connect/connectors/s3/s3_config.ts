@@ -69,6 +69,25 @@ const STORE_KEYS = {
   }),
   "aws.secret.access.key": key.password({ doc: "Secret access key.", importance: "HIGH" }),
   "aws.session.token": key.password({ doc: "Token of temporary credentials.", default: "" }),
+  "s3.ssea.name": key.oneOf(["", "AES256", "aws:kms", "aws:kms:dsse"], {
+    doc: "Server-side encryption of the objects (default: that of the bucket).",
+    default: "",
+  }),
+  "s3.sse.kms.key.id": customKey(
+    "STRING",
+    { doc: "ID or ARN of the key for aws:kms.", default: "" },
+    checkedBy((text) => /^[!-~]*$/.test(text) ? null : "expected a key ID or an ARN"),
+  ),
+  "s3.acl.canned": key.oneOf([
+    "",
+    "private",
+    "public-read",
+    "public-read-write",
+    "aws-exec-read",
+    "authenticated-read",
+    "bucket-owner-read",
+    "bucket-owner-full-control",
+  ], { doc: "Canned ACL of the objects.", default: "" }),
   "enable.conditional.writes": key.boolean({
     doc: "Keep an existing object if some of its records are no longer in Kafka after a restart.",
     default: "true",
@@ -194,8 +213,6 @@ const ROTATION_KEYS = {
   }),
 };
 
-const USE_BUCKET_ENCRYPTION = key.unsupported("Configure default encryption on the bucket.");
-
 const UNSUPPORTED_KEYS = {
   "storage.class": key.unsupported("Remove it.", "io.confluent.connect.s3.storage.S3Storage"),
   "s3.credentials.provider.class": key.unsupported(
@@ -203,10 +220,7 @@ const UNSUPPORTED_KEYS = {
     "com.amazonaws.auth.DefaultAWSCredentialsProviderChain",
     "software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider",
   ),
-  "s3.ssea.name": USE_BUCKET_ENCRYPTION,
-  "s3.sse.kms.key.id": USE_BUCKET_ENCRYPTION,
-  "s3.sse.customer.key": { ...USE_BUCKET_ENCRYPTION, type: "PASSWORD" as const },
-  "s3.acl.canned": key.unsupported("Use a bucket policy."),
+  "s3.sse.customer.key": { ...key.unsupported("Use s3.ssea.name."), type: "PASSWORD" as const },
   "s3.object.tagging": key.unsupported("Objects are not tagged.", "false"),
   "s3.proxy.url": key.unsupported("Connections cannot use a proxy."),
   "s3.schema.partition.affix.type": key.unsupported("Use a routing transform.", "NONE"),

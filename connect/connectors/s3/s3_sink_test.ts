@@ -127,6 +127,14 @@ const CASES: Record<string, (server: S3Server) => Promise<void>> = {
     assertEquals([...(await objectsOf(server, "again")).values()].map(text), ["0\n1\n"]);
   },
 
+  async "encryption is requested, so a server without a key service rejects the upload"(server) {
+    const values = [1, 2].map(schemaless);
+    const config = { "topics.dir": "encrypted", "s3.acl.canned": "private" };
+    const encrypted = { ...config, "s3.ssea.name": "AES256" };
+    await assertRejects(() => write(server, encrypted, values), FatalError, "KMS");
+    assertEquals((await write(server, config, values)).size, 1);
+  },
+
   async "invalid configs and credentials are reported by key"(server) {
     const context = new TestSinkContext();
     const validate = (extra: RawConfig) => s3Sink.validate!(configOf(server, extra), context);
@@ -137,7 +145,8 @@ const CASES: Record<string, (server: S3Server) => Promise<void>> = {
       "s3.bucket.name": "a/b",
       "file.delim": "",
       "timezone": "Mars",
-      "s3.ssea.name": "AES256",
+      "s3.sse.kms.key.id": "without-ssea-name",
+      "store.kafka.keys": "true",
       "behavior.on.null.values": "write",
       "format.class": `${FORMATS}.parquet.ParquetFormat`,
     };

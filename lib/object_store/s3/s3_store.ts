@@ -23,6 +23,8 @@ import { elements, escapeXml, textOf } from "./xml.ts";
 
 export interface S3StoreOptions extends S3ClientOptions {
   readonly pageItemsMax?: number;
+  /** Added to every write, such as `x-amz-server-side-encryption`. The names are lowercase. */
+  readonly putHeaders?: Readonly<Record<string, string>>;
 }
 
 /** Enough for a page of keys of the maximum length, 1,024 bytes, even if they are escaped. */
@@ -48,12 +50,14 @@ export class S3Store implements ObjectStore {
   private readonly client: S3Client;
   private readonly prefix: string;
   private readonly pageItemsMax: number;
+  private readonly putHeaders: Readonly<Record<string, string>>;
 
   /** Sends no request. Throws "misconfigured" if the location or the environment is invalid. */
   constructor(location: BucketLocation, options: S3StoreOptions = {}) {
     this.client = new S3Client(location, options);
     this.prefix = location.prefix;
     this.pageItemsMax = options.pageItemsMax ?? PAGE_ITEMS_MAX;
+    this.putHeaders = options.putHeaders ?? {};
   }
 
   async put(
@@ -62,7 +66,10 @@ export class S3Store implements ObjectStore {
     { condition, storageClass }: PutOptions = {},
   ): Promise<string> {
     const crc = body instanceof Uint8Array ? crc32c(body) : body.crc32c;
-    const headers: Record<string, string> = { "x-amz-checksum-crc32c": checksumHeader(crc) };
+    const headers: Record<string, string> = {
+      ...this.putHeaders,
+      "x-amz-checksum-crc32c": checksumHeader(crc),
+    };
     if (storageClass !== undefined) headers["x-amz-storage-class"] = storageClass;
     if (condition?.version === null) headers["if-none-match"] = "*";
     else if (condition !== undefined) headers["if-match"] = condition.version;

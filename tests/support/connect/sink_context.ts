@@ -34,8 +34,8 @@ export class TestSinkContext implements SinkTaskContext {
     return Promise.resolve();
   }
 
-  commit(position: SinkPosition): Promise<void> {
-    this.commits.push(position);
+  commit(...positions: readonly SinkPosition[]): Promise<void> {
+    this.commits.push(...positions);
     return Promise.resolve();
   }
 }

@@ -4,7 +4,8 @@ import type { SinkRecord } from "../../../data/record.ts";
 import { type Schema, STRING } from "../../../data/schema.ts";
 import { Struct, type Value } from "../../../data/value.ts";
 import type { SinkSettings } from "./config/settings.ts";
-import { type LiteralInput, memberOf } from "./values/literals.ts";
+import type { LiteralInput } from "./values/literals.ts";
+import { memberOf } from "./values/members.ts";
 
 export type ChangeKind = "write" | "delete" | "truncate";
 

@@ -77,7 +77,7 @@ export class Destinations {
     if (field.schema === null) {
       throw new DataError(`the field ${field.name} has no schema, so create its column yourself`);
     }
-    const definition = columnDefinition(field.schema, isKey);
+    const definition = columnDefinition(field.schema, field.value, isKey);
     return `${this.columnName(field)} ${definition}${isRequired ? " NOT NULL" : ""}`;
   }
 

@@ -4,7 +4,8 @@ import type { SinkRecord } from "../../../data/record.ts";
 import type { Change, ChangeKind, FieldValue } from "./changes.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import { type Column, findColumn, type Table } from "./table.ts";
-import { memberOf, toLiteral } from "./values/literals.ts";
+import { toLiteral } from "./values/literals.ts";
+import { memberOf } from "./values/members.ts";
 import type { Placeholder } from "./values/placeholder.ts";
 
 /** Undefined leaves the column unchanged, or at its default in a new row. */

@@ -1,11 +1,17 @@
 /** The task of the PostgreSQL sink. It writes each batch in one transaction, and buffers nothing. */
 import { sleep } from "../../../../lib/async/clock.ts";
-import { DataError } from "../../../data/errors.ts";
+import { DataError, RetriableError } from "../../../data/errors.ts";
 import type { SinkRecord } from "../../../data/record.ts";
-import type { SinkTask, SinkTaskContext } from "../../../plugins/plugin.ts";
+import type {
+  SinkPartition,
+  SinkPosition,
+  SinkTask,
+  SinkTaskContext,
+} from "../../../plugins/plugin.ts";
 import { type ConnectionContext, PostgresConnection, quoteIdentifier } from "../connection.ts";
 import { type BisectOptions, writeBisecting } from "./bisect.ts";
 import { toChange } from "./changes.ts";
+import { CommitNotes } from "./commit_notes.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import { Destinations } from "./destinations.ts";
 import { KeyChanges } from "./key_changes.ts";
@@ -21,13 +27,16 @@ const BACKOFF_MS = 50;
 const DURABLE_COMMITS = `SELECT set_config('synchronous_commit', 'local', false)
   WHERE current_setting('synchronous_commit') = 'off'`;
 
+/** The open transaction of a node that lost power would otherwise block the next task for hours. */
+const IDLE_LIMIT = "SET idle_in_transaction_session_timeout = '2min'";
+
 export async function connect(
   { connection, searchPath }: SinkSettings,
   context: ConnectionContext,
 ): Promise<PostgresConnection> {
   const database = await PostgresConnection.open(connection, context);
   try {
-    await database.query(DURABLE_COMMITS);
+    await database.query(`${DURABLE_COMMITS}; ${IDLE_LIMIT}`);
     const schemas = searchPath?.map((name) => quoteIdentifier(name)).join(", ");
     if (schemas !== undefined) await database.query(`SET search_path = ${schemas}`);
     return database;
@@ -41,6 +50,7 @@ export class PostgresSinkTask implements SinkTask {
   private readonly placeholder: Placeholder;
   private readonly keyChanges: KeyChanges;
   private readonly writer: StepWriter;
+  private readonly notes: CommitNotes;
 
   constructor(
     private readonly database: PostgresConnection,
@@ -50,9 +60,39 @@ export class PostgresSinkTask implements SinkTask {
     this.placeholder = new Placeholder(settings.placeholder);
     this.keyChanges = new KeyChanges(database, settings.insertMode === "upsert");
     this.writer = new StepWriter(database, settings, this.keyChanges, context.logger);
+    this.notes = new CommitNotes(database, context);
+  }
+
+  assigned(positions: readonly SinkPosition[]): Promise<void> {
+    return this.notes.assigned(positions);
+  }
+
+  revoked(partitions: readonly SinkPartition[]): void {
+    this.notes.revoked(partitions);
   }
 
   async put(records: readonly SinkRecord[]): Promise<void> {
+    try {
+      await this.writeWithRetries(this.notes.unwritten(records));
+    } catch (error) {
+      if (error instanceof RetriableError) {
+        await this.notes.commitOffsets().catch(({ message }) =>
+          this.context.logger.warn("failed to commit sink offsets", { error: message })
+        );
+      }
+      throw error;
+    }
+  }
+
+  flush(): Promise<readonly SinkPosition[]> {
+    return Promise.resolve(this.notes.positions);
+  }
+
+  close(): Promise<void> {
+    return this.database.close();
+  }
+
+  private async writeWithRetries(records: readonly SinkRecord[]): Promise<void> {
     for (let attempt = 1;; attempt++) {
       try {
         return await this.write(records);
@@ -62,10 +102,6 @@ export class PostgresSinkTask implements SinkTask {
       await this.database.query("ROLLBACK");
       await sleep(this.context.clock, BACKOFF_MS * attempt);
     }
-  }
-
-  close(): Promise<void> {
-    return this.database.close();
   }
 
   /** If a bad record stops the task, no row of the batch is committed, so a restart repeats none. */
@@ -80,12 +116,13 @@ export class PostgresSinkTask implements SinkTask {
     if (changes.length > 0) {
       await database.query("BEGIN");
       await writeBisecting(changes, { database, writer, insertMode, onBadRecord });
-      await database.query("COMMIT");
-      this.keyChanges.committed();
     }
-    // Dead letters are written last, so that a repeated attempt does not duplicate them.
+    // A committed batch is not delivered again, so its dead letters must be written first.
     const bad = records.filter((record) => errors.has(record));
     await Promise.all(bad.map((record) => context.reject(record, errors.get(record)!)));
+    if (changes.length === 0) return;
+    await this.notes.commit(records);
+    this.keyChanges.committed();
   }
 
   private async toRowChanges(

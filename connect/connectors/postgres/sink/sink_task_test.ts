@@ -5,6 +5,7 @@ import {
   assertStringIncludes,
 } from "../../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
+import { waitUntil } from "../../../../lib/testing/wait.ts";
 import { PostgresServer, postgresTest } from "../../../../tests/support/connect/postgres.ts";
 import { SinkDatabase, UPSERT } from "../../../../tests/support/connect/postgres_sink.ts";
 import {
@@ -263,9 +264,11 @@ const FAILURES: Cases = {
     await db.reset(SIMPLE);
     const context = new TestSinkContext(true);
     const task = await debeziumSink.open(db.config({}), context);
+    await task.put([sinkRecord(0, row(0, {}))]);
     await db.connection.query(`SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity
       WHERE application_name = 'Takhin sink'`);
-    await assertRejects(() => task.put([sinkRecord(0, row(1, {}))]), RetriableError);
+    await assertRejects(() => task.put([sinkRecord(1, row(1, {}))]), RetriableError);
+    assertEquals(context.commits.at(-1), { topic: "t", partition: 0, offset: 1 });
     await task.close();
     assertEquals(await debeziumSink.validate!(db.config({}), context), []);
     const config = db.config({ "connection.password": "incorrect" });
@@ -277,11 +280,73 @@ const FAILURES: Cases = {
   },
 };
 
+const LOG = "CREATE TABLE t (id int)";
+const numbered = (...offsets: number[]) => offsets.map((id) => sinkRecord(id, row(id, {})));
+
+/** Delivers the batches to a new task, which starts at the last position in `previous`. */
+async function resume(db: SinkDatabase, previous: TestSinkContext, ...batches: number[][]) {
+  const task = await debeziumSink.open(db.config({}), new TestSinkContext());
+  try {
+    await task.assigned!(previous.commits.slice(-1));
+    const flushed = [];
+    for (const batch of batches) {
+      await task.put(numbered(...batch));
+      flushed.push(await task.flush!());
+    }
+    return flushed;
+  } finally {
+    await task.close();
+  }
+}
+
+const RESTARTS: Cases = {
+  async "a committed batch is skipped, and its note stays until it has been read again"(db) {
+    await db.reset(LOG);
+    const first = await db.write({}, [[row(0, {}), row(1, {})]]);
+    assertEquals(await resume(db, first, [0], [1, 2]), [first.commits, []]);
+    assertEquals(await db.rows(), ["(0)", "(1)", "(2)"]);
+  },
+  async "a batch is written again if its task failed after storing the note"(db) {
+    await db.reset(LOG);
+    const context = new TestSinkContext();
+    context.commit = (note) => Promise.reject(new Error(`fenced ${context.commits.push(note)}`));
+    await assertRejects(() => db.write({}, [[row(0, {})]], { context }), Error, "fenced");
+    assertEquals(await db.rows(), []);
+    await resume(db, context, [0]);
+    assertEquals(await db.rows(), ["(0)"]);
+  },
+  async "a new owner waits for the open transaction of the previous one"(db) {
+    await db.reset(LOG);
+    const context = new TestSinkContext();
+    let resumed: Promise<unknown> | undefined;
+    const hasPolled = async () =>
+      (await db.rows("(SELECT 1 FROM pg_stat_activity WHERE query LIKE 'SELECT CASE%')")).length >
+        0;
+    context.commit = (note) => {
+      context.commits.push(note);
+      resumed = resume(db, context, [0]);
+      return waitUntil(hasPolled, "the new owner's query");
+    };
+    await db.write({}, [[row(0, {})]], { context });
+    await resumed;
+    assertEquals(await db.rows(), ["(0)"]);
+  },
+  async "a note is not trusted once the server may have reused its transaction ID"(db) {
+    await db.reset(LOG);
+    const first = await db.write({}, [[row(0, {})]]);
+    await db.connection.query("TRUNCATE t; SELECT pg_stat_reset_shared('bgwriter')");
+    await resume(db, first, [0]);
+    assertEquals(await db.rows(), ["(0)"]);
+  },
+};
+
 postgresTest("PostgreSQL sink", async (test) => {
   await using server = await PostgresServer.start();
   await using connection = await server.connect();
   const db = new SinkDatabase(server, connection);
-  for (const [name, run] of [MODES, TOAST_CASES, ORDER, FAILURES].flatMap(Object.entries)) {
+  for (
+    const [name, run] of [MODES, TOAST_CASES, ORDER, FAILURES, RESTARTS].flatMap(Object.entries)
+  ) {
     await test.step(name, () => run(db));
   }
 });

@@ -8,8 +8,13 @@ import { PostgresError } from "../connection.ts";
  */
 const DATA_ERROR = /^(?:22|23|21000|44000|5400[01])/;
 
+/** The parsers of hstore, ltree and tsvector report a syntax error, as the SQL parser does. */
+function isInvalidText({ code, message }: PostgresError): boolean {
+  return code === "42601" && /\b(?:hstore|ltree|lquery|tsvector|tsquery|jsonpath)\b/.test(message);
+}
+
 export function isDataError(error: unknown): error is PostgresError {
-  return error instanceof PostgresError && DATA_ERROR.test(error.code);
+  return error instanceof PostgresError && (DATA_ERROR.test(error.code) || isInvalidText(error));
 }
 
 export function isUniqueViolation({ code }: PostgresError): boolean {
@@ -28,7 +33,7 @@ export function isTransient(error: unknown): boolean {
 
 /** Data exceptions quote the value, which must not reach statuses and logs. */
 export function toDataError(error: PostgresError, table: string): DataError {
-  const message = error.code.startsWith("22")
+  const message = error.code.startsWith("22") || isInvalidText(error)
     ? error.message.replace(/".*"/s, "[value]")
     : error.message;
   return new DataError(`failed to write to ${table}: ${message}`);

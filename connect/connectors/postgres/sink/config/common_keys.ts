@@ -1,13 +1,15 @@
 /** The config keys and checks that both connector classes of the PostgreSQL sink share. */
 import {
+  type ConfigDef,
   type ConfigKey,
   customKey,
   InvalidValue,
   key,
   type Parsed,
+  type RawConfig,
 } from "../../../../config/config_def.ts";
 import { ConfigError } from "../../../../data/errors.ts";
-import { parseConnection } from "./jdbc_url.ts";
+import { type DriverProperty, parseConnection } from "./jdbc_url.ts";
 import type { SinkSettings } from "./settings.ts";
 
 function pemKey(doc: string): ConfigKey<string | null> {
@@ -39,7 +41,7 @@ export const COMMON_KEYS = {
   "connection.sslcert": pemKey("Client certificate chain, as PEM."),
   "connection.sslkey": pemKey("Unencrypted private key of the client certificate, as PEM."),
   "insert.mode": key.oneOf(["insert", "upsert", "update"], {
-    doc: "How rows are written. With insert, a restart can write a record twice.",
+    doc: "Statement that writes a row. With update, a record without a row is skipped.",
     default: "insert",
     importance: "HIGH",
   }),
@@ -53,14 +55,29 @@ export const COMMON_KEYS = {
   }),
 };
 
+/** The Java connectors pass the other keys with a prefix to the driver, so those must not be ignored. */
+export function driverProperties(
+  config: RawConfig,
+  prefix: string,
+  declared: ConfigDef,
+): DriverProperty[] {
+  return Object.entries(config)
+    .filter(([key]) => key.startsWith(prefix) && !Object.hasOwn(declared, key))
+    .map(([key, value]) => ({ key, name: key.slice(prefix.length), value }))
+    // No property of the driver has a dot or one of these names.
+    .filter(({ name }) => !/\.|^(?:attempts|username|url|provider_class)$/.test(name));
+}
+
 export function commonSettings(
   values: Parsed<typeof COMMON_KEYS>,
   userKey: string,
   user: string | null,
+  properties: readonly DriverProperty[],
 ): Pick<SinkSettings, "connection" | "searchPath" | "insertMode" | "placeholder"> {
   const connection = parseConnection({
     url: values["connection.url"],
     user,
+    properties,
     password: values["connection.password"],
     authorities: values["connection.sslrootcert"],
     certificate: values["connection.sslcert"],

@@ -1,6 +1,6 @@
 /** The config keys of Confluent's JDBC sink. Its keys for retries, logging and table types are ignored. */
 import { key, parseConfig, type RawConfig } from "../../../../config/config_def.ts";
-import { checked, COMMON_KEYS, commonSettings, UTC_ONLY } from "./common_keys.ts";
+import { checked, COMMON_KEYS, commonSettings, driverProperties, UTC_ONLY } from "./common_keys.ts";
 import type { KeyNames, SinkSettings } from "./settings.ts";
 
 export const CONFLUENT_KEYS = {
@@ -60,26 +60,14 @@ const KEY_NAMES: KeyNames = {
   addColumns: "auto.evolve=true",
 };
 
-/** The Java connector passes other `connection.*` keys to the driver, so they must not be ignored. */
-function urlWithProperties(config: RawConfig, url: string): string {
-  const ignored = ["connection.attempts", "connection.backoff.ms"];
-  const properties = Object.entries(config)
-    .filter(([name]) => name.startsWith("connection."))
-    .filter(([name]) => !(name in CONFLUENT_KEYS) && !ignored.includes(name))
-    .map(([name, value]) => [name.slice("connection.".length), value].map(encodeURIComponent))
-    .map((pair) => pair.join("="));
-  const [base, ...query] = url.split("?");
-  return `${base}?${[...properties, query.join("?")].join("&")}`;
-}
-
 /** Throws `ConfigError`. */
 export function confluentSettings(config: RawConfig): SinkSettings {
   const values = parseConfig(CONFLUENT_KEYS, config);
-  const url = urlWithProperties(config, values["connection.url"]);
+  const properties = driverProperties(config, "connection.", CONFLUENT_KEYS);
   const included = new Set(values["fields.whitelist"]);
   const user = values["connection.user"];
   return checked({
-    ...commonSettings({ ...values, "connection.url": url }, "connection.user", user),
+    ...commonSettings(values, "connection.user", user, properties),
     keyMode: values["pk.mode"],
     keyFields: values["pk.fields"],
     deletes: values["delete.enabled"] ? "apply" : "reject",

@@ -1,7 +1,7 @@
 /** The config keys of Debezium's JDBC sink. Its keys for connection pools, buffers and retries are ignored. */
 import { key, parseConfig, type RawConfig } from "../../../../config/config_def.ts";
 import { ConfigError } from "../../../../data/errors.ts";
-import { checked, COMMON_KEYS, commonSettings, UTC_ONLY } from "./common_keys.ts";
+import { checked, COMMON_KEYS, commonSettings, driverProperties, UTC_ONLY } from "./common_keys.ts";
 import type { KeyNames, SinkSettings } from "./settings.ts";
 
 const TABLE_NAMING = key.unsupported(
@@ -101,8 +101,9 @@ export function debeziumSettings(config: RawConfig): SinkSettings {
   const values = parseConfig(DEBEZIUM_KEYS, config);
   const evolves = values["schema.evolution"] === "basic";
   const formerFormat = "collection.name.format" in config ? null : values["table.name.format"];
+  const properties = driverProperties(config, "hibernate.connection.", DEBEZIUM_KEYS);
   return checked({
-    ...commonSettings(values, "connection.username", values["connection.username"]),
+    ...commonSettings(values, "connection.username", values["connection.username"], properties),
     keyMode: values["primary.key.mode"],
     keyFields: values["primary.key.fields"],
     deletes: values["delete.enabled"] ? "apply" : "skip",

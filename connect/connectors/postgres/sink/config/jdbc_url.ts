@@ -38,9 +38,17 @@ const FIXED: ReadonlyMap<string, readonly string[]> = new Map([
   ["readOnly", ["false"]],
 ]);
 
+/** A parameter of the driver that is set by the config key `key`. */
+export interface DriverProperty {
+  readonly key: string;
+  readonly name: string;
+  readonly value: string;
+}
+
 /** The config keys that supplement the URL. */
 export interface ConnectionKeys {
   readonly url: string;
+  readonly properties: readonly DriverProperty[];
   readonly user: string | null;
   readonly password: string | null;
   readonly authorities: string | null;
@@ -60,22 +68,26 @@ function decode(text: string): string {
   }
 }
 
-function parseParameters(query: string): ReadonlyMap<string, string> {
-  const parameters = new Map<string, string>();
-  for (const pair of query.split("&").filter((pair) => pair !== "")) {
+function parseQuery(query: string): DriverProperty[] {
+  return query.split("&").filter((pair) => pair !== "").map((pair) => {
     const [name, ...rest] = pair.split("=");
-    const value = decode(rest.join("="));
-    parameters.set(name, value);
+    // Text without "=" may be the rest of a password that contains "&".
+    if (rest.length === 0 && name !== "ssl") throw invalid("it has a parameter without a value.");
+    return { key: "connection.url", name, value: decode(rest.join("=")) };
+  });
+}
+
+function checkedParameters(properties: readonly DriverProperty[]): ReadonlyMap<string, string> {
+  for (const { key, name, value } of properties) {
     if (HONORED.includes(name) || IGNORED.includes(name)) continue;
     if (FIXED.get(name)?.includes(value)) continue;
-    // Text without "=" may be the rest of a password that contains "&".
-    const subject = rest.length > 0 ? `the parameter ${name}` : "a parameter without a value";
     const advice = /^ssl(rootcert|cert|key)$/.test(name)
       ? `Set connection.${name} to the PEM text instead of a file name.`
       : `The supported parameters are ${HONORED.join(", ")}.`;
-    throw invalid(`Takhin does not support ${subject}. ${advice}`);
+    const message = `Invalid ${key}: Takhin does not support the parameter ${name}. ${advice}`;
+    throw new ConfigError(key, message);
   }
-  return parameters;
+  return new Map(properties.map(({ name, value }) => [name, value]));
 }
 
 function parseAddress(text: string): { host: string; port: number } {
@@ -128,7 +140,7 @@ export function parseConnection(
     throw invalid("expected jdbc:postgresql://HOST:PORT/DATABASE. Only PostgreSQL is supported.");
   }
   const [, address = "", database, query = ""] = match;
-  const parameters = parseParameters(query);
+  const parameters = checkedParameters([...keys.properties, ...parseQuery(query)]);
   const user = parameters.get("user") || keys.user;
   if (!user) throw new ConfigError(userKey, `Set ${userKey} to the name of a database user.`);
   const connection: ConnectionSettings = {

@@ -23,7 +23,11 @@ Deno.test("PostgreSQL sink config: the URL's address and parameters are honored"
   );
   const short = withUrl("jdbc:postgresql:shop").connection;
   assertEquals([short.host, short.port, short.sslMode], ["localhost", 5432, "prefer"]);
-  assertEquals(confluent({ "connection.sslmode": "require" }).connection.sslMode, "require");
+  assertEquals(
+    confluent({ "connection.sslmode": "require", "connection.ds.pool.size": "5" }).connection
+      .sslMode,
+    "require",
+  );
 });
 
 Deno.test("PostgreSQL sink config: an unsupported URL is rejected without revealing its password", () => {
@@ -53,7 +57,8 @@ Deno.test("PostgreSQL sink config: invalid combinations and unsupported keys are
     [debezium, { "connection.username": "" }, "connection.username"],
     [confluent, { "pk.mode": "kafka", "pk.fields": "a,b" }, "pk.fields"],
     [confluent, { "timestamp.fields.list": "a" }, "timestamp.fields.list"],
-    [confluent, { "connection.sslfactory": "x" }, "connection.url"],
+    [confluent, { "connection.sslfactory": "x" }, "connection.sslfactory"],
+    [debezium, { "hibernate.connection.options": "x" }, "hibernate.connection.options"],
   ];
   for (const [parse, config, key] of cases) {
     assertEquals(assertThrows(() => parse(config), ConfigError).key, key);

@@ -1,7 +1,9 @@
 /** Selects the type and default of a new column from the schema of its field. */
 import { LogicalType, type Schema } from "../../../../data/schema.ts";
+import type { Value } from "../../../../data/value.ts";
 import { quoteLiteral } from "../../connection.ts";
 import { BIT_LENGTH_MAX, type ColumnType, toLiteral } from "./literals.ts";
+import { memberOf } from "./members.ts";
 import { TEMPORAL_TYPES } from "./temporal.ts";
 
 const BY_TYPE: Readonly<Record<Exclude<Schema["type"], "array">, string>> = {
@@ -27,6 +29,8 @@ const BY_NAME: ReadonlyMap<string, string> = new Map([
   ["io.debezium.data.Tsvector", "tsvector"],
   ["io.debezium.data.Bits", "varbit"],
   ["io.debezium.data.geometry.Point", "point"],
+  ["io.debezium.data.geometry.Circle", "circle"],
+  ["io.debezium.data.geometry.Line", "line"],
   ["io.debezium.time.ZonedTimestamp", "timestamptz"],
   ["io.debezium.time.ZonedTime", "timetz"],
   ["io.debezium.time.Interval", "interval"],
@@ -36,8 +40,9 @@ const BY_NAME: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** The built-in types that `column.propagate.source.type` may name, if the schema alone is ambiguous. */
-const PROPAGATED_TYPE =
-  /^(?:varchar|jsonb|money|numeric|inet|cidr|macaddr8?|varbit|bit|(?:int[48]|num|ts|tstz|date)range)$/;
+const PROPAGATED_TYPES: readonly string[] = `varchar jsonb money numeric inet cidr macaddr macaddr8
+  bit varbit int4range int8range numrange tsrange tstzrange daterange box lseg path polygon`
+  .split(/\s+/);
 
 const NUMERIC_PRECISION_MAX = 1000;
 
@@ -46,10 +51,18 @@ function integerParameter(schema: Schema, name: string): number {
   return /^\d{1,10}$/.test(text) ? Number(text) : NaN;
 }
 
-function typeOf(schema: Schema, isKey: boolean): ColumnType {
-  if (schema.type === "array") return { ...typeOf(schema.items, isKey), isArray: true };
-  const propagated = schema.parameters?.get("__debezium.source.column.type")?.toLowerCase() ?? "";
-  let name = PROPAGATED_TYPE.test(propagated)
+/** Boxes, segments, paths and polygons share a schema, but their values name their type. */
+function sourceTypeOf(schema: Schema, sample: Value): string {
+  const isGeometry = schema.name === "io.debezium.data.geometry.Geometry";
+  const name = schema.parameters?.get("__debezium.source.column.type") ??
+    (isGeometry ? memberOf(memberOf(sample, "extensions"), "type") : null);
+  return typeof name === "string" ? name.toLowerCase() : "";
+}
+
+function typeOf(schema: Schema, sample: Value, isKey: boolean): ColumnType {
+  if (schema.type === "array") return { ...typeOf(schema.items, null, isKey), isArray: true };
+  const propagated = sourceTypeOf(schema, sample);
+  let name = PROPAGATED_TYPES.includes(propagated)
     ? propagated
     : TEMPORAL_TYPES.get(schema.name ?? "")?.kind ?? BY_NAME.get(schema.name ?? "") ??
       BY_TYPE[schema.type];
@@ -72,8 +85,8 @@ function modifierText(schema: Schema, type: ColumnType): string {
 }
 
 /** Returns the part of a column definition that has its type and default. Throws `DataError`. */
-export function columnDefinition(schema: Schema, isKey: boolean): string {
-  const type = typeOf(schema, isKey);
+export function columnDefinition(schema: Schema, sample: Value, isKey: boolean): string {
+  const type = typeOf(schema, sample, isKey);
   const sql = `${type.name}${modifierText(schema, type)}${type.isArray ? "[]" : ""}`;
   const value = isKey ? null : schema.defaultValue ?? null;
   const literal = toLiteral({ schema, value, isFromEvent: false }, type);

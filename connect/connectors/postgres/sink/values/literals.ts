@@ -1,9 +1,12 @@
 /** Converts Connect values to the text that PostgreSQL parses for a column. */
 import { Decimal } from "../../../../data/decimal.ts";
 import { DataError } from "../../../../data/errors.ts";
-import { fieldIndex, LogicalType, type Schema } from "../../../../data/schema.ts";
-import { Struct, type Value } from "../../../../data/value.ts";
+import { floatToString } from "../../../../data/java_numbers.ts";
+import { LogicalType, type Schema } from "../../../../data/schema.ts";
+import type { Value } from "../../../../data/value.ts";
+import { GEOMETRY_TEXTS } from "./geometry.ts";
 import { jsonText } from "./json_text.ts";
+import { bytesOf, memberOf } from "./members.ts";
 import { fromIsoText, TEMPORAL_TYPES, temporalText, type TemporalType } from "./temporal.ts";
 
 /** The type of a column, with domains resolved. */
@@ -42,22 +45,6 @@ function mismatch(what: string, type: ColumnType, advice = ""): DataError {
   return new DataError(`${what} cannot be written as ${type.name}${advice && `; ${advice}`}`);
 }
 
-/** Returns a field of a struct or of a JSON object, or undefined if it has no such field. */
-export function memberOf(value: Value | undefined, name: string): Value | undefined {
-  if (value instanceof Struct) return value.values[fieldIndex(value.schema, name)];
-  return value instanceof Map ? value.get(name) : undefined;
-}
-
-/** JSON without a schema has bytes in base64. */
-function bytesOf(value: Value | undefined): Uint8Array {
-  if (value instanceof Uint8Array) return value;
-  try {
-    return Uint8Array.fromBase64(value as string);
-  } catch {
-    throw new DataError("expected bytes or base64 text");
-  }
-}
-
 /** Debezium sends a bit string as a little-endian number, so a `varbit` has lost its leading zeros. */
 function bitsText(bytes: Uint8Array, schema: Schema | null, type: ColumnType): string {
   const digits = bytes.length === 0 ? "" : BigInt(`0x${bytes.toReversed().toHex()}`).toString(2);
@@ -81,8 +68,12 @@ function impliedTemporalType({ name, modifier }: ColumnType): TemporalType | und
 function numberText(value: number | bigint, input: LiteralInput, type: ColumnType): string {
   const { schema, isFromEvent } = input;
   let temporal = schema?.name === undefined ? undefined : TEMPORAL_TYPES.get(schema.name);
-  if (NUMERIC_COLUMN.test(type.name)) return Object.is(value, -0) ? "-0" : String(value);
-  if (temporal === undefined && !TEMPORAL_COLUMN.test(type.name)) return String(value);
+  const isPlain = temporal === undefined && !TEMPORAL_COLUMN.test(type.name);
+  if (isPlain || NUMERIC_COLUMN.test(type.name)) {
+    // A float32 has more digits as a double, such as 1.100000023841858.
+    if (schema?.type === "float32" && !Number.isInteger(value)) return floatToString(Number(value));
+    return Object.is(value, -0) ? "-0" : String(value);
+  }
   if (schema === null && isFromEvent) temporal = impliedTemporalType(type);
   if (temporal === undefined || (typeof value === "number" && !Number.isInteger(value))) {
     throw mismatch("a number without a unit", type, "use the TimestampConverter transform");
@@ -95,7 +86,12 @@ function stringText(value: string, input: LiteralInput, type: ColumnType): strin
   const { schema, isFromEvent } = input;
   if (type.name === "text") return value;
   if (TEMPORAL_COLUMN.test(type.name)) return fromIsoText(value);
-  if (NUMERIC_COLUMN.test(type.name)) return INFINITIES.get(value) ?? value;
+  if (NUMERIC_COLUMN.test(type.name)) {
+    if (schema === null && isFromEvent && /^[\w+/]+=+$/.test(value)) {
+      throw mismatch("a decimal in base64", type, "set decimal.format=NUMERIC on the source");
+    }
+    return INFINITIES.get(value) ?? value;
+  }
   if (type.name === "hstore") return hstoreFromText(value);
   if (type.name === "bytea" && !value.startsWith("\\x")) {
     if (schema === null) return `\\x${bytesOf(value).toHex()}`;
@@ -131,17 +127,12 @@ function utf8Text(bytes: Uint8Array, type: ColumnType): string {
 }
 
 function objectText(value: Value, schema: Schema | null, type: ColumnType): string {
-  const [scale, wkb, x, y] = ["scale", "wkb", "x", "y"].map((name) => memberOf(value, name));
+  const scale = memberOf(value, "scale");
   const isDecimal = schema?.name === "io.debezium.data.VariableScaleDecimal" ||
     (NUMERIC_COLUMN.test(type.name) && scale !== undefined);
   if (isDecimal) return String(Decimal.fromBytes(bytesOf(memberOf(value, "value")), Number(scale)));
-  if (type.name === "point" && x !== undefined && y !== undefined) {
-    return `(${[x, y].map((part) => Object.is(part, -0) ? "-0" : String(part)).join(",")})`;
-  }
-  if (/^geo(?:metry|graphy)$/.test(type.name) && wkb !== undefined) {
-    const srid = memberOf(value, "srid") ?? null;
-    return `${srid === null ? "" : `SRID=${srid};`}${bytesOf(wkb).toHex()}`;
-  }
+  const geometryText = GEOMETRY_TEXTS.get(type.name);
+  if (geometryText !== undefined) return geometryText(value);
   return type.name === "hstore" && value instanceof Map ? hstoreText(value) : jsonText(value);
 }
 

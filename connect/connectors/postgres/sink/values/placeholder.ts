@@ -1,21 +1,30 @@
-/** Recognizes the values that Debezium sends instead of an unchanged TOAST value. */
-import { createHash } from "node:crypto";
-import type { Schema } from "../../../../data/schema.ts";
-import { Struct, type Value } from "../../../../data/value.ts";
+/** Recognizes the values that the PostgreSQL source sends instead of an unchanged TOAST value. */
+import { isDeepStrictEqual } from "node:util";
+import { type Schema, STRING } from "../../../../data/schema.ts";
+import type { Value } from "../../../../data/value.ts";
+import { unavailableValue } from "../../unavailable_value.ts";
+import { memberOf } from "./members.ts";
 
-/** Like Java's `UUID.nameUUIDFromBytes`. */
-function nameUuid(bytes: Uint8Array): string {
-  const hash = Uint8Array.from(createHash("md5").update(bytes).digest());
-  hash[6] = hash[6] & 0x0f | 0x30;
-  hash[8] = hash[8] & 0x3f | 0x80;
-  return hash.toHex().replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+/** The element types of arrays whose placeholder is not an array of one string. */
+const ITEM_SCHEMAS: readonly Schema[] = [
+  { type: "int64", optional: false },
+  { type: "boolean", optional: false },
+  { ...STRING, name: "io.debezium.data.Uuid" },
+];
+
+/** Any other struct, such as one with only nulls, could equal its placeholder by chance. */
+function canBeUnavailable(schema: Schema): boolean {
+  if (schema.type === "array") return canBeUnavailable(schema.items);
+  return schema.type !== "struct" || schema.name?.startsWith("io.debezium.data.") === true;
 }
 
 export class Placeholder {
   private readonly bytes: Uint8Array;
   /** The placeholder as a string, as an hstore in JSON, and in the text encodings of bytes. */
   private readonly strings: readonly string[];
-  private readonly uuid: string;
+  /** Its other forms in JSON without a schema. */
+  private readonly schemaless: readonly Value[];
+  private readonly bySchema = new WeakMap<Schema, Value>();
 
   /** `setting` is text, or `hex:` followed by bytes. */
   constructor(setting: string) {
@@ -23,33 +32,30 @@ export class Placeholder {
     const bytes = hex === undefined ? new TextEncoder().encode(setting) : Uint8Array.fromHex(hex);
     const text = new TextDecoder().decode(bytes);
     const base64 = [bytes.toBase64(), bytes.toBase64({ alphabet: "base64url" })];
+    const arrays = ITEM_SCHEMAS
+      .map((items) => unavailableValue({ type: "array", optional: false, items }, bytes));
     this.bytes = bytes;
     this.strings = [text, JSON.stringify({ [text]: text }), bytes.toHex(), ...base64];
-    this.uuid = nameUuid(bytes);
+    this.schemaless = [...arrays, [...new Int8Array(bytes)], new Map([[text, text]])];
   }
 
-  matches(schema: Schema | null, value: Value): boolean {
+  matches(schema: Schema | null, value: Value | undefined): boolean {
     if (typeof value === "string") return this.strings.includes(value);
     if (typeof value !== "object" || value === null) return false;
-    if (value instanceof Uint8Array) return this.hasBytes(value);
-    if (Array.isArray(value)) {
-      if (value.length !== 1) return this.hasBytes(value);
-      return value[0] === this.uuid || this.matches(null, value[0]);
-    }
-    if (value instanceof Map) {
-      return value.size === 1 && value.get(this.strings[0]) === this.strings[0];
-    }
-    // Geometries and decimals of variable scale wrap their bytes in a struct.
-    return value instanceof Struct && schema?.name?.startsWith("io.debezium.data.") === true &&
-      value.values.some((part) => part instanceof Uint8Array && this.hasBytes(part));
+    if (Array.isArray(value) && value.length === 1 && this.matches(null, value[0])) return true;
+    if (schema !== null) return isDeepStrictEqual(value, this.formOf(schema));
+    // Geometries and decimals of variable scale wrap their bytes in an object.
+    const wrapped = memberOf(value, memberOf(value, "scale") === undefined ? "wkb" : "value");
+    return (typeof wrapped === "string" && this.strings.includes(wrapped)) ||
+      this.schemaless.some((form) => isDeepStrictEqual(value, form));
   }
 
-  /** An array of integers has one of Java's signed bytes in each element. */
-  private hasBytes(items: ArrayLike<Value>): boolean {
-    return items.length === this.bytes.length && this.bytes.every((byte, index) => {
-      const item = items[index];
-      if (typeof item !== "number" && typeof item !== "bigint") return false;
-      return Number(item) === byte || Number(item) === byte - 256;
-    });
+  private formOf(schema: Schema): Value {
+    let form = this.bySchema.get(schema);
+    if (form === undefined) {
+      form = canBeUnavailable(schema) ? unavailableValue(schema, this.bytes) : null;
+      this.bySchema.set(schema, form);
+    }
+    return form;
   }
 }
