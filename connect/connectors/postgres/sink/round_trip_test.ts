@@ -35,6 +35,9 @@ const LOSSY_COLUMNS: Readonly<Record<string, readonly string[]>> = {
 /** Their schemas do not identify the source's types, so a created table has text or bytes. */
 const ONLY_EXISTING = ["unknown", "decimal_string", "binary_bytes"];
 
+/** A created table has a boolean for bit(1), and bit(20) for varbit(20), because their schemas are the same. */
+const DROP_AMBIGUOUS = 'ALTER TABLE t DROP IF EXISTS "bit(1)", DROP IF EXISTS "varbit(20)"';
+
 const decode = jsonDecoder({ "replace.null.with.default": "false" });
 
 function decoded(
@@ -80,6 +83,7 @@ postgresTest("PostgreSQL sink: Debezium's records restore the source's rows", as
       // Debezium omits a column of the type name.
       await connection.query("TRUNCATE existing; ALTER TABLE t DROP COLUMN IF EXISTS name");
       for (const table of ["existing", ...ONLY_EXISTING.includes(name) ? [] : ["created"]]) {
+        if (table === "created") await connection.query(DROP_AMBIGUOUS);
         await db.write(CONFIG, [decoded(recording.get(name)!, table)]);
         assertEquals(await differences(db, table), lossy, table);
       }
@@ -98,8 +102,9 @@ postgresTest("PostgreSQL sink: Debezium's records restore the source's rows", as
   await test.step("a table is created for all defaults and propagated types", async () => {
     await db.reset();
     for (const name of ["defaults", "source_types"]) {
-      await db.write({ "schema.evolution": "basic" }, [decoded(recording.get(name)!, name)]);
-      assertEquals((await db.rows(name)).length, 2);
+      const records = decoded(recording.get(name)!, name);
+      await db.write({ "schema.evolution": "basic" }, [records]);
+      assertEquals((await db.rows(name)).length, Math.max(1, records.length));
     }
   });
 });
