@@ -53,7 +53,7 @@ function decoded(
 async function differences({ connection }: SinkDatabase, copy: string): Promise<string[]> {
   const { rows: columns } = await connection.query<{ name: string; type: string }>(
     `SELECT attname AS name, format_type(atttypid, atttypmod) AS type FROM pg_attribute
-     WHERE attrelid = 't'::regclass AND attnum > 0 ORDER BY attnum`,
+     WHERE attrelid = 't'::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum`,
   );
   const checks = columns.map(({ name, type }) => {
     const column = quoteIdentifier(name);
@@ -80,8 +80,7 @@ postgresTest("PostgreSQL sink: Debezium's records restore the source's rows", as
   for (const [name, lossy] of Object.entries(LOSSY_COLUMNS)) {
     await test.step(name, async () => {
       await runSource(db, caseOf(name));
-      // Debezium omits a column of the type name.
-      await connection.query("TRUNCATE existing; ALTER TABLE t DROP COLUMN IF EXISTS name");
+      await connection.query("TRUNCATE existing");
       for (const table of ["existing", ...ONLY_EXISTING.includes(name) ? [] : ["created"]]) {
         if (table === "created") await connection.query(DROP_AMBIGUOUS);
         await db.write(CONFIG, [decoded(recording.get(name)!, table)]);
