@@ -1,5 +1,5 @@
 /** `transactional-producer`: runs the cases of Takhin's own transactional producer against Apache Kafka. */
-import { transactionalProducerCases } from "../../support/transactional_producer_cases.ts";
+import { transactionalProducerCases } from "../../support/client/transactional_producer_cases.ts";
 import { createSite, startKafka } from "../nodes.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import type { Report } from "../report.ts";

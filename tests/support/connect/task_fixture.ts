@@ -25,7 +25,7 @@ import {
 import { systemClock } from "../../../lib/async/clock.ts";
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
-import { committedRecords, committedValues } from "../topic_contents.ts";
+import { committedRecords, committedValues } from "../client/topic_contents.ts";
 
 export const SMALL_INTERNAL_TOPICS = {
   "offsets.topic.num.partitions": "1",

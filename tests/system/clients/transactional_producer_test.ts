@@ -5,7 +5,7 @@ import { TransactionalProducer } from "../../../client/producer/transactional_pr
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 import { TestCluster } from "../../support/test_cluster.ts";
-import { transactionalProducerCases } from "../../support/transactional_producer_cases.ts";
+import { transactionalProducerCases } from "../../support/client/transactional_producer_cases.ts";
 
 const SMALL_INTERNAL_TOPICS = {
   "offsets.topic.num.partitions": "1",

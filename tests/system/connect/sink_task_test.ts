@@ -10,9 +10,9 @@ import {
   SMALL_INTERNAL_TOPICS,
   TaskFixture,
 } from "../../support/connect/task_fixture.ts";
-import { intercepted } from "../../support/intercepted_client.ts";
+import { intercepted } from "../../support/client/intercepted_client.ts";
 import { TestCluster } from "../../support/test_cluster.ts";
-import { committedRecords, produceValues } from "../../support/topic_contents.ts";
+import { committedRecords, produceValues } from "../../support/client/topic_contents.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 

@@ -13,9 +13,9 @@ import {
   TaskFixture,
   textRecord,
 } from "../../support/connect/task_fixture.ts";
-import { intercepted } from "../../support/intercepted_client.ts";
+import { intercepted } from "../../support/client/intercepted_client.ts";
 import { TestCluster } from "../../support/test_cluster.ts";
-import { committedRecords } from "../../support/topic_contents.ts";
+import { committedRecords } from "../../support/client/topic_contents.ts";
 
 const TRANSFORMS = "org.apache.kafka.connect.transforms";
 const TOO_LARGE = "x".repeat(1_200_000);

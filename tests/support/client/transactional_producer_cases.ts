@@ -1,18 +1,18 @@
 /** Cases for `TransactionalProducer` that hold for any cluster, including Apache Kafka. */
-import { createTopicIfMissing } from "../../client/admin/create_topic.ts";
-import { committedOffsets } from "../../client/admin/group_offsets.ts";
-import { ClusterClient, type ClusterOptions, ConnectionError } from "../../client/cluster.ts";
-import { Consumer } from "../../client/consumer/consumer.ts";
-import { partitionForKey } from "../../client/producer/partitioner.ts";
+import { createTopicIfMissing } from "../../../client/admin/create_topic.ts";
+import { committedOffsets } from "../../../client/admin/group_offsets.ts";
+import { ClusterClient, type ClusterOptions, ConnectionError } from "../../../client/cluster.ts";
+import { Consumer } from "../../../client/consumer/consumer.ts";
+import { partitionForKey } from "../../../client/producer/partitioner.ts";
 import {
   TransactionalProducer,
   TransactionError,
   type TransactionErrorKind,
-} from "../../client/producer/transactional_producer.ts";
-import { assert, assertEquals, assertRejects } from "../../lib/testing/assert.ts";
-import { waitUntil } from "../../lib/testing/wait.ts";
-import { intercepted } from "./intercepted_client.ts";
-import { committedRecords, committedValues } from "./topic_contents.ts";
+} from "../../../client/producer/transactional_producer.ts";
+import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
+import { intercepted } from "./client/intercepted_client.ts";
+import { committedRecords, committedValues } from "./client/topic_contents.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 

@@ -1,10 +1,10 @@
 /** Reads whole topics and writes text records through a `ClusterClient`. */
-import type { ClusterClient } from "../../client/cluster.ts";
-import { LATEST, listOffsets } from "../../client/consumer/reader.ts";
-import { waitUntil } from "../../lib/testing/wait.ts";
-import { Producer } from "../../client/producer/producer.ts";
-import { readCommitted } from "./committed_records.ts";
-import type { ReadRecord } from "./records.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { LATEST, listOffsets } from "../../../client/consumer/reader.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
+import { Producer } from "../../../client/producer/producer.ts";
+import { readCommitted } from "../committed_records.ts";
+import type { ReadRecord } from "../records.ts";
 
 const text = (base64: string | null) =>
   base64 === null ? null : new TextDecoder().decode(Uint8Array.fromBase64(base64));

@@ -1,7 +1,7 @@
 /** Client options that let a test observe, change, delay or lose requests and responses. */
-import type { ClusterOptions } from "../../client/cluster.ts";
-import { ClientConnection } from "../../peers/connection.ts";
-import type { PeerConnection } from "../../peers/peer_connections.ts";
+import type { ClusterOptions } from "../../../client/cluster.ts";
+import { ClientConnection } from "../../../peers/connection.ts";
+import type { PeerConnection } from "../../../peers/peer_connections.ts";
 
 /** `send` performs the request. */
 export type Interceptor = (
