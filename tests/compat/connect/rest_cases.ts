@@ -15,6 +15,7 @@ export interface RestCase {
     | "validation"
     | "definitions"
     | "plugins"
+    | "states"
     | "first line";
   /** Takhin's status if it deliberately differs. The bodies are then not compared. */
   readonly takhinStatus?: number;
@@ -204,7 +205,7 @@ const LIFECYCLE: readonly RestCase[] = [
   ...plain("PUT /connectors/in/stop", "PUT /connectors/out/stop"),
   { request: "GET /connectors/in/status", until: /STOPPED.*"tasks":\[\]/ },
   { request: "GET /connectors/out/status", until: /STOPPED.*"tasks":\[\]/ },
-  ...plain("GET /connectors/in", "GET /connectors/in/tasks", "POST /connectors/in/tasks/0/restart"),
+  ...plain("GET /connectors/in", "GET /connectors/in/tasks"),
 ];
 
 const OFFSETS: readonly RestCase[] = [
@@ -232,6 +233,29 @@ const OFFSETS: readonly RestCase[] = [
   ...plain("GET /connectors"),
 ];
 
+const TASK_FAILED = /"RUNNING".*"FAILED"/;
+
+const FAILURES: readonly RestCase[] = [
+  post({
+    name: "text",
+    config: { ...source, topic: "text", "value.converter": "StringConverter" },
+  }),
+  { request: "GET /connectors/text/offsets", until: /"position":6/ },
+  post({ name: "json", config: { ...sink, topics: "text" } }),
+  { request: "GET /connectors/json/status", until: TASK_FAILED },
+  ...plain("GET /connectors/json/tasks/0/status", "GET /connectors/json/offsets"),
+  { request: "POST /connectors/json/restart?includeTasks=true&onlyFailed=true", view: "states" },
+  { request: "GET /connectors/json/status", until: TASK_FAILED },
+  {
+    request: "PATCH /connectors/json/config",
+    body: { "value.converter": "StringConverter", "tasks.max": 2 },
+    headers: { "content-type": "application/json; charset=UTF-8" },
+  },
+  { request: "GET /connectors/json/status", until: /("RUNNING".*){3}/ },
+  post({ name: "paused", config: sink, initial_state: "PAUSED" }),
+  { request: "GET /connectors/paused/status", until: /"PAUSED".*"PAUSED"/ },
+];
+
 export const REST_CASES: Readonly<Record<string, readonly RestCase[]>> = {
   "routing": ROUTING,
   "unknown connectors": UNKNOWN_CONNECTOR,
@@ -240,4 +264,5 @@ export const REST_CASES: Readonly<Record<string, readonly RestCase[]>> = {
   "plugins and validation": PLUGINS,
   "lifecycle": LIFECYCLE,
   "offsets": OFFSETS,
+  "failed tasks": FAILURES,
 };

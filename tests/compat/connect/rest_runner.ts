@@ -35,6 +35,7 @@ const comparedConfigs = (body: Body) =>
 
 const VIEWS: Readonly<Record<NonNullable<RestCase["view"]>, (body: Body) => unknown>> = {
   "none": () => null,
+  "states": ({ connector, tasks }) => [connector, ...tasks].map(({ state }) => state).join(),
   "first line": ({ message }) => message.split(/, available|\n/)[0],
   "plugins": (body) =>
     body.filter((plugin: Body) => /^org\.apache\.kafka\.connect\.(?!mirror)/.test(plugin.class))
@@ -63,8 +64,8 @@ const VIEWS: Readonly<Record<NonNullable<RestCase["view"]>, (body: Body) => unkn
     },
 };
 
-/** The fields that identify a server. */
-const VARYING = ["worker_id", "kafka_cluster_id", "commit", "version"];
+/** The fields that identify a server or its code. */
+const VARYING = ["worker_id", "kafka_cluster_id", "commit", "version", "trace"];
 
 /** Sorts what Java keeps in hash order, and hides what identifies a server. */
 function normalize(name: string, value: unknown): unknown {
