@@ -34,6 +34,8 @@ export interface StoredConnector {
   readonly config: RawConfig;
   readonly owner: Owner;
   readonly targetState: TargetState;
+  /** Set if the connector was paused before it started, or after it stopped. It then has no tasks (KIP-980). */
+  readonly isIdle?: true;
   /** The highest generation that any task has had. */
   readonly generation: number;
   /** By task ID. A stopped connector keeps its assignments, but runs no tasks. */
@@ -53,8 +55,8 @@ export interface ConnectorSpec
 }
 
 /** The tasks that must be running or paused. */
-export function activeTasks({ targetState, tasks }: StoredConnector): readonly TaskAssignment[] {
-  return targetState === "STOPPED" ? [] : tasks;
+export function activeTasks(connector: StoredConnector): readonly TaskAssignment[] {
+  return connector.targetState === "STOPPED" || connector.isIdle ? [] : connector.tasks;
 }
 
 /** Keeps the partitions of existing tasks, and gives each new task the least used one. */
@@ -70,6 +72,8 @@ function placeTasks(all: Connectors, name: string, count: number): number[] {
   return partitions;
 }
 
+const idleIfPaused = (state: TargetState) => state === "PAUSED" ? { isIdle: true } as const : {};
+
 /** Creates the connector or replaces its config, which restarts all tasks. `initial` applies only to a new one. */
 export function withConfig(
   all: Connectors,
@@ -77,7 +81,13 @@ export function withConfig(
   initial: Pick<StoredConnector, "id" | "targetState">,
 ): StoredConnector {
   const previous = all.get(spec.name) ??
-    { ...initial, generation: 0, taskIdsUsed: 0, topicsEpoch: 0 };
+    {
+      ...initial,
+      ...idleIfPaused(initial.targetState),
+      generation: 0,
+      taskIdsUsed: 0,
+      topicsEpoch: 0,
+    };
   const generation = previous.generation + 1;
   return {
     ...previous,
@@ -106,10 +116,10 @@ export function withTargetState(
   targetState: TargetState,
 ): StoredConnector {
   if (connector.targetState === targetState) return connector;
-  const next = connector.targetState === "STOPPED"
-    ? withNewGeneration(connector, [...connector.tasks.keys()], false)
-    : connector;
-  return { ...next, targetState };
+  const { isIdle: _, ...next } = { ...connector, targetState };
+  if (connector.targetState !== "STOPPED") return next;
+  const started = withNewGeneration(next, [...next.tasks.keys()], false);
+  return { ...started, ...idleIfPaused(targetState) };
 }
 
 export function withRestart(

@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { connectorRecord, decodeConnector } from "./config_records.ts";
 import {
+  activeTasks,
   type StoredConnector,
   withConfig,
   withRestart,
@@ -50,6 +51,14 @@ Deno.test("generations: grow on a config change, a restart and a start after a s
   assertEquals(generationsOf(withTargetState(stopped, "PAUSED")), [4, 4]);
   all.set("a", stopped);
   assertEquals(configure(all, "a", 2).targetState, "STOPPED");
+});
+
+Deno.test("target state: a connector that is paused after a stop has no tasks until it resumes", () => {
+  const running = configure(new Map(), "a", 2);
+  assertEquals(activeTasks(withTargetState(running, "PAUSED")).length, 2);
+  const idle = withTargetState(withTargetState(running, "STOPPED"), "PAUSED");
+  assertEquals(activeTasks(idle).length, 0);
+  assertEquals(activeTasks(withTargetState(idle, "RUNNING")).length, 2);
 });
 
 Deno.test("config records: version 1 stays readable, and other records are rejected", () => {

@@ -29,9 +29,7 @@ export async function setTargetState(
   requirePermission(context, "AlterConfigs", name);
   await changeConnector(context, { operation: OPERATIONS[target], connector: name }, (current) => {
     if (current === undefined) throw notFound(`Unknown connector ${name}`);
-    // Pausing a stopped connector starts its tasks.
-    const startsWork = target === "RUNNING" || current.targetState === "STOPPED";
-    if (startsWork && target !== current.targetState) requireOwner(context, current);
+    if (target === "RUNNING" && current.targetState !== target) requireOwner(context, current);
     return withTargetState(current, target);
   });
 }

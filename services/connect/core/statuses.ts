@@ -1,6 +1,6 @@
 /** Derives the states of connectors and tasks from their configs and the status topic. */
 import { CONNECT_STATUS_PARTITIONS } from "../../../config/internal_topics.ts";
-import type { StoredConnector } from "../../../connect/store/connector.ts";
+import { activeTasks, type StoredConnector } from "../../../connect/store/connector.ts";
 import type { TaskState, TaskStatus } from "../../../connect/store/status_records.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import { requirePermission } from "./authorization.ts";
@@ -65,7 +65,7 @@ function describeTask(connector: StoredConnector, id: number, all: Statuses): Ta
   return { id, state, worker_id: partition.leaderAddress, version };
 }
 
-export function isActive({ state }: StateInfo): boolean {
+function isActive({ state }: StateInfo): boolean {
   return state === "RUNNING" || state === "PAUSED";
 }
 
@@ -77,7 +77,7 @@ export function statusOf(connector: StoredConnector, all: Statuses): ConnectorSt
   const isStopped = targetState === "STOPPED";
   const state = worker_id === "" && !isStopped ? "UNASSIGNED" : targetState;
   // The tasks of a stopped connector are listed until they have ended.
-  const listed = isStopped ? tasks.filter(isActive) : tasks;
+  const listed = activeTasks(connector).length === 0 ? tasks.filter(isActive) : tasks;
   return { name, connector: { state, worker_id, version }, tasks: listed, type };
 }
 

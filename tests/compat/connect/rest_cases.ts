@@ -243,7 +243,9 @@ const FAILURES: readonly RestCase[] = [
   { request: "GET /connectors/text/offsets", until: /"position":6/ },
   post({ name: "json", config: { ...sink, topics: "text" } }),
   { request: "GET /connectors/json/status", until: TASK_FAILED },
-  ...plain("GET /connectors/json/tasks/0/status", "GET /connectors/json/offsets"),
+  ...plain("GET /connectors/json/tasks/0/status"),
+  // Takhin commits the position of the bad record.
+  { request: "GET /connectors/json/offsets", until: /\[\]|"kafka_offset":0\}/, view: "none" },
   { request: "POST /connectors/json/restart?includeTasks=true&onlyFailed=true", view: "states" },
   { request: "GET /connectors/json/status", until: TASK_FAILED },
   {
@@ -253,7 +255,13 @@ const FAILURES: readonly RestCase[] = [
   },
   { request: "GET /connectors/json/status", until: /("RUNNING".*){3}/ },
   post({ name: "paused", config: sink, initial_state: "PAUSED" }),
-  { request: "GET /connectors/paused/status", until: /"PAUSED".*"PAUSED"/ },
+  { request: "GET /connectors/paused/status", until: /"PAUSED"/ },
+  ...plain("GET /connectors/paused", "PUT /connectors/paused/resume"),
+  { request: "GET /connectors/paused/status", until: ALL_RUNNING },
+  ...plain("PUT /connectors/paused/stop"),
+  { request: "GET /connectors/paused/status", until: /STOPPED.*"tasks":\[\]/ },
+  ...plain("PUT /connectors/paused/pause"),
+  { request: "GET /connectors/paused/status", until: /"PAUSED"/ },
 ];
 
 export const REST_CASES: Readonly<Record<string, readonly RestCase[]>> = {

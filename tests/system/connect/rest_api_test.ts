@@ -128,7 +128,7 @@ async function rolesGuardEveryRoute(fixture: Fixture): Promise<void> {
 
 async function onlyOwnerStartsWork({ alice, bob, broker }: Fixture): Promise<void> {
   await broker.allow({ user: "bob", type: "GROUP", name: "*", operation: "ALTER_CONFIGS" });
-  for (const request of ["PUT /resume", "PUT /pause", "POST /restart", "DELETE /offsets"]) {
+  for (const request of ["PUT /resume", "POST /restart", "DELETE /offsets"]) {
     const [method, path] = request.split(" ");
     const { status, body } = await bob.send<{ message: string }>(method, SOURCE + path);
     assertEquals(status, 403, request);
