@@ -11,8 +11,8 @@ import {
 } from "../../../client/producer/transactional_producer.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
-import { intercepted } from "./client/intercepted_client.ts";
-import { committedRecords, committedValues } from "./client/topic_contents.ts";
+import { intercepted } from "./intercepted_client.ts";
+import { committedRecords, committedValues } from "./topic_contents.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 
