@@ -23,6 +23,7 @@ async function checkConnection(
     await (await connect({ ...settings, connection }, context)).close();
     return [];
   } catch (error) {
+    if (error instanceof ConfigError) throw error;
     if (!(error instanceof FatalError || error instanceof RetriableError)) throw error;
     return [{ key: "connection.url", severity: "warning", message: error.message }];
   }

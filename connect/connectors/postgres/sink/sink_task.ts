@@ -3,12 +3,14 @@ import { sleep } from "../../../../lib/async/clock.ts";
 import { DataError, RetriableError } from "../../../data/errors.ts";
 import type { SinkRecord } from "../../../data/record.ts";
 import type {
+  PluginContext,
   SinkPartition,
   SinkPosition,
   SinkTask,
   SinkTaskContext,
 } from "../../../plugins/plugin.ts";
 import { type ConnectionContext, PostgresConnection, quoteIdentifier } from "../connection.ts";
+import { readTlsFiles } from "../tls_files.ts";
 import { type BisectOptions, writeBisecting } from "./bisect.ts";
 import { toChange } from "./changes.ts";
 import { CommitNotes } from "./commit_notes.ts";
@@ -31,10 +33,11 @@ const DURABLE_COMMITS = `SELECT set_config('synchronous_commit', 'local', false)
 const IDLE_LIMIT = "SET idle_in_transaction_session_timeout = '2min'";
 
 export async function connect(
-  { connection, searchPath }: SinkSettings,
-  context: ConnectionContext,
+  { connection, tls, searchPath }: SinkSettings,
+  context: ConnectionContext & PluginContext,
 ): Promise<PostgresConnection> {
-  const database = await PostgresConnection.open(connection, context);
+  const certificates = await readTlsFiles(tls, "connection.", context.fileDirectories);
+  const database = await PostgresConnection.open({ ...connection, ...certificates }, context);
   try {
     await database.query(`${DURABLE_COMMITS}; ${IDLE_LIMIT}`);
     const schemas = searchPath?.map((name) => quoteIdentifier(name)).join(", ");

@@ -14,6 +14,7 @@ import {
   sinkRecord,
   TestSinkContext,
 } from "../../../../tests/support/connect/sink_context.ts";
+import { TemporaryDirectory } from "../../../../tests/support/temporary_directory.ts";
 import { DataError, FatalError, RetriableError } from "../../../data/errors.ts";
 import type { SchemaAndValue } from "../../../data/record.ts";
 import { OPTIONAL_STRING, type Schema, STRING, type StructSchema } from "../../../data/schema.ts";
@@ -130,6 +131,13 @@ const MODES: Cases = {
     const expected = [1, 2, 3, 4, 5, 6, 7, 8].map((id) => `(${id},${id > 4 ? "x" : "it's"},)`);
     assertEquals(await db.rows(), expected);
   },
+  async "a partitioned table and a view are written like a table"(db) {
+    await db.reset(`${SIMPLE} PARTITION BY RANGE (id); CREATE VIEW v AS SELECT * FROM t;
+      CREATE TABLE low PARTITION OF t FOR VALUES FROM (0) TO (10)`);
+    const records = [row(1, { v: "a" }), row(99, {}), row(1, { v: "b" }, "v"), row(2, {}, "v")];
+    assertEquals(offsetsOf(await db.write(UPSERT, [records], tolerant())), [1]);
+    assertEquals(await db.rows(), ["(1,b)", "(2,)"]);
+  },
   async "JSON without a schema fills typed, generated and identity columns"(db) {
     await db.reset(`CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, j jsonb,
       a int[], at timestamptz, b bytea, twice int GENERATED ALWAYS AS (id * 2) STORED)`);
@@ -176,7 +184,7 @@ const TOAST_CASES: Cases = {
 };
 
 const FAMILY = `CREATE TABLE t (id int PRIMARY KEY);
-  CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES t ON UPDATE CASCADE)`;
+  CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES t ON UPDATE CASCADE DEFERRABLE)`;
 
 const ORDER: Cases = {
   async "random changes under a secondary unique index give the source's rows"(db) {
@@ -215,7 +223,10 @@ const ORDER: Cases = {
     const records = [row(2, { parent: 9 }, "child"), row(3, { parent: 4 }, "child"), row(4, {})];
     assertEquals(offsetsOf(await db.write(UPSERT, [records], tolerant())), [0]);
     const truncates = [event("t", 0), { ...event("t", 0), topic: "child" }];
-    await db.write({ ...UPSERT, "truncate.enabled": "true" }, [truncates]);
+    await db.write({ ...UPSERT, "truncate.enabled": "true" }, [[
+      row(5, { parent: 4 }, "child"),
+      ...truncates,
+    ]]);
     assertEquals(await db.rows(), []);
   },
   async "a trigger sees every change"(db) {
@@ -259,6 +270,16 @@ const FAILURES: Cases = {
     for (const [config, text] of cases) {
       await assertRejects(() => db.write(config, [[row(1, {})]], tolerant()), FatalError, text);
     }
+  },
+  async "a certificate file outside the allowed directories fails validation"(db) {
+    await using directory = await TemporaryDirectory.create();
+    const path = directory.join("ca.pem");
+    await Deno.writeTextFile(path, "");
+    const config = db.config({});
+    const withFile = { "connection.url": `${config["connection.url"]}&sslrootcert=${path}` };
+    const [problem] = await debeziumSink.validate!(db.config(withFile), new TestSinkContext());
+    assertEquals(problem.severity, "error");
+    assertStringIncludes(problem.message, "takhin.connect.file.dirs");
   },
   async "a lost connection is retriable, and validation warns about an incorrect password"(db) {
     await db.reset(SIMPLE);

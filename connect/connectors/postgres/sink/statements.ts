@@ -54,9 +54,13 @@ export function deleteStatement(rows: readonly RowChange[]): Statement {
   return { sql, parameters };
 }
 
-/** PostgreSQL does not truncate a table that a foreign key refers to, even from an empty table. */
+/**
+ * PostgreSQL does not truncate a table that a foreign key refers to, even from an empty table, or one
+ * with deferred checks that are still pending.
+ */
 export function truncateStatement({ sql, isReferenced }: Table): Statement {
-  return { sql: isReferenced ? `DELETE FROM ${sql}` : `TRUNCATE ${sql}`, parameters: [] };
+  const truncate = `SET CONSTRAINTS ALL IMMEDIATE; TRUNCATE ${sql}; SET CONSTRAINTS ALL DEFERRED`;
+  return { sql: isReferenced ? `DELETE FROM ${sql}` : truncate, parameters: [] };
 }
 
 /** Compares or assigns the key columns, with parameters that start after `skipped` others. */

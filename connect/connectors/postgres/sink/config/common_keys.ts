@@ -2,8 +2,6 @@
 import {
   type ConfigDef,
   type ConfigKey,
-  customKey,
-  InvalidValue,
   key,
   type Parsed,
   type RawConfig,
@@ -12,12 +10,7 @@ import { ConfigError } from "../../../../data/errors.ts";
 import { type DriverProperty, parseConnection } from "./jdbc_url.ts";
 import type { SinkSettings } from "./settings.ts";
 
-function pemKey(doc: string): ConfigKey<string | null> {
-  return customKey("PASSWORD", { doc, default: null }, (text) => {
-    if (text === "" || text.includes("-----BEGIN ")) return text;
-    throw new InvalidValue("Expected PEM text, not a file name");
-  });
-}
+const PEM_OR_FILE = "as PEM text or a file in takhin.connect.file.dirs";
 
 export const UTC_ONLY: ConfigKey<null> = key.unsupported(
   "Timestamps are written in UTC.",
@@ -37,9 +30,16 @@ export const COMMON_KEYS = {
     default: null,
     importance: "HIGH",
   }),
-  "connection.sslrootcert": pemKey("CA certificates to trust instead of the system's, as PEM."),
-  "connection.sslcert": pemKey("Client certificate chain, as PEM."),
-  "connection.sslkey": pemKey("Unencrypted private key of the client certificate, as PEM."),
+  "connection.sslrootcert": key.string({
+    doc: `Trusted CAs, ${PEM_OR_FILE} (default: the system's).`,
+    default: null,
+  }),
+  "connection.sslcert": key.string({ doc: `Client certificate, ${PEM_OR_FILE}.`, default: null }),
+  "connection.sslkey": key.password({
+    doc: `Client's private key, ${PEM_OR_FILE}.`,
+    default: null,
+  }),
+  "connection.sslpassword": key.password({ doc: "Password of the private key.", default: null }),
   "insert.mode": key.oneOf(["insert", "upsert", "update"], {
     doc: "Statement that writes a row. With update, a record without a row is skipped.",
     default: "insert",
@@ -73,15 +73,18 @@ export function commonSettings(
   userKey: string,
   user: string | null,
   properties: readonly DriverProperty[],
-): Pick<SinkSettings, "connection" | "searchPath" | "insertMode" | "placeholder"> {
+): Pick<SinkSettings, "connection" | "tls" | "searchPath" | "insertMode" | "placeholder"> {
   const connection = parseConnection({
     url: values["connection.url"],
     user,
     properties,
     password: values["connection.password"],
-    authorities: values["connection.sslrootcert"],
-    certificate: values["connection.sslcert"],
-    privateKey: values["connection.sslkey"],
+    tls: {
+      sslrootcert: values["connection.sslrootcert"],
+      sslcert: values["connection.sslcert"],
+      sslkey: values["connection.sslkey"],
+      sslpassword: values["connection.sslpassword"],
+    },
   }, userKey);
   const placeholder = values["unavailable.value.placeholder"];
   if (placeholder === "") {

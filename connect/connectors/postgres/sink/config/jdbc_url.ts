@@ -1,6 +1,7 @@
 /** Parses the URLs of PostgreSQL's JDBC driver. Errors never repeat a URL, which may contain a password. */
 import { ConfigError } from "../../../../data/errors.ts";
 import { type ConnectionSettings, SSL_MODES, type SslMode } from "../../connection.ts";
+import type { TlsValues } from "../../tls_files.ts";
 import type { SinkSettings } from "./settings.ts";
 
 const URL_SYNTAX = /^jdbc:postgresql:(?:\/\/([^/?]*)(?:\/|(?=\?|$)))?([^/?]*)(?:\?(.*))?$/;
@@ -15,6 +16,10 @@ const HONORED = [
   "password",
   "ssl",
   "sslmode",
+  "sslrootcert",
+  "sslcert",
+  "sslkey",
+  "sslpassword",
   "currentSchema",
   "ApplicationName",
   "connectTimeout",
@@ -51,9 +56,7 @@ export interface ConnectionKeys {
   readonly properties: readonly DriverProperty[];
   readonly user: string | null;
   readonly password: string | null;
-  readonly authorities: string | null;
-  readonly certificate: string | null;
-  readonly privateKey: string | null;
+  readonly tls: TlsValues;
 }
 
 function invalid(problem: string): ConfigError {
@@ -81,9 +84,7 @@ function checkedParameters(properties: readonly DriverProperty[]): ReadonlyMap<s
   for (const { key, name, value } of properties) {
     if (HONORED.includes(name) || IGNORED.includes(name)) continue;
     if (FIXED.get(name)?.includes(value)) continue;
-    const advice = /^ssl(rootcert|cert|key)$/.test(name)
-      ? `Set connection.${name} to the PEM text instead of a file name.`
-      : `The supported parameters are ${HONORED.join(", ")}.`;
+    const advice = `The supported parameters are ${HONORED.join(", ")}.`;
     const message = `Invalid ${key}: Takhin does not support the parameter ${name}. ${advice}`;
     throw new ConfigError(key, message);
   }
@@ -123,18 +124,11 @@ function parseSearchPath(text: string | undefined): string[] | null {
     .map((name) => /^"(.*)"$/.exec(name)?.[1].replaceAll('""', '"') ?? name.toLowerCase());
 }
 
-function identityOf({ certificate, privateKey }: ConnectionKeys): ConnectionSettings["identity"] {
-  if (certificate && privateKey) return { certificates: certificate, key: privateKey };
-  if (!certificate && !privateKey) return null;
-  const message = "Set both connection.sslcert and connection.sslkey, or neither.";
-  throw new ConfigError(certificate ? "connection.sslkey" : "connection.sslcert", message);
-}
-
 /** As in the driver, the URL's parameters override the other keys. Throws `ConfigError`. */
 export function parseConnection(
   keys: ConnectionKeys,
   userKey: string,
-): Pick<SinkSettings, "connection" | "searchPath"> {
+): Pick<SinkSettings, "connection" | "tls" | "searchPath"> {
   const match = URL_SYNTAX.exec(keys.url);
   if (match === null) {
     throw invalid("expected jdbc:postgresql://HOST:PORT/DATABASE. Only PostgreSQL is supported.");
@@ -150,11 +144,16 @@ export function parseConnection(
     password: parameters.get("password") ?? keys.password,
     applicationName: parameters.get("ApplicationName") ?? "Takhin sink",
     sslMode: parseSslMode(parameters),
-    authorities: keys.authorities || null,
-    identity: identityOf(keys),
     connectTimeoutMs: timeoutMs(parameters, "loginTimeout") ||
       timeoutMs(parameters, "connectTimeout") || undefined,
     queryTimeoutMs: timeoutMs(parameters, "socketTimeout") ?? DEFAULT_QUERY_TIMEOUT_MS,
   };
-  return { connection, searchPath: parseSearchPath(parameters.get("currentSchema")) };
+  const tlsValue = (name: keyof TlsValues) => parameters.get(name) ?? keys.tls[name];
+  const tls: TlsValues = {
+    sslrootcert: tlsValue("sslrootcert"),
+    sslcert: tlsValue("sslcert"),
+    sslkey: tlsValue("sslkey"),
+    sslpassword: tlsValue("sslpassword"),
+  };
+  return { connection, tls, searchPath: parseSearchPath(parameters.get("currentSchema")) };
 }

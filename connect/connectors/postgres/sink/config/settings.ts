@@ -1,5 +1,6 @@
 /** The behavior of the PostgreSQL sink, independent of which connector class configured it. */
 import type { ConnectionSettings } from "../../connection.ts";
+import type { TlsValues } from "../../tls_files.ts";
 
 export type InsertMode = "insert" | "upsert" | "update";
 export type KeyMode = "none" | "kafka" | "record_key" | "record_value" | "record_header";
@@ -19,6 +20,7 @@ export interface KeyNames {
 
 export interface SinkSettings {
   readonly connection: ConnectionSettings;
+  readonly tls: TlsValues;
   /** Replaces the role's `search_path`. */
   readonly searchPath: readonly string[] | null;
   readonly insertMode: InsertMode;

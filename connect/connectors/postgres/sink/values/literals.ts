@@ -129,7 +129,7 @@ function utf8Text(bytes: Uint8Array, type: ColumnType): string {
 function objectText(value: Value, schema: Schema | null, type: ColumnType): string {
   const scale = memberOf(value, "scale");
   const isDecimal = schema?.name === "io.debezium.data.VariableScaleDecimal" ||
-    (NUMERIC_COLUMN.test(type.name) && scale !== undefined);
+    (NUMERIC_COLUMN.test(type.name) && typeof scale === "bigint");
   if (isDecimal) return String(Decimal.fromBytes(bytesOf(memberOf(value, "value")), Number(scale)));
   const geometryText = GEOMETRY_TEXTS.get(type.name);
   if (geometryText !== undefined) return geometryText(value);
