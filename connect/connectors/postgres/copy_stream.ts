@@ -39,7 +39,9 @@ export class CopyStream {
     if (this.length === 0 && this.outcome === "complete") return null;
     const { bytes, ends } = this;
     this.bytes = this.spare;
-    this.spare = bytes.length === CAPACITY_BYTES ? bytes : Buffer.alloc(CAPACITY_BYTES);
+    // A buffer that has grown is reused for as long as the messages stay large.
+    const isOversized = bytes.length > 2 * (this.length + CAPACITY_BYTES);
+    this.spare = isOversized ? Buffer.alloc(CAPACITY_BYTES) : bytes;
     this.length = 0;
     this.ends = [];
     this.transport.resume();

@@ -1,0 +1,150 @@
+import { assert, assertEquals, assertThrows } from "../../../../lib/testing/assert.ts";
+import { CdcDatabase } from "../../../../tests/support/connect/cdc/cdc_database.ts";
+import { PLUGIN_CONTEXT } from "../../../../tests/support/connect/cdc/source_run.ts";
+import { postgresTest } from "../../../../tests/support/connect/postgres.ts";
+import type { RawConfig } from "../../../config/config_def.ts";
+import { ConfigError, DataError } from "../../../data/errors.ts";
+import { parseSourceConfig } from "./config/source_config.ts";
+import { checkOffsets, parseOffset, toOffset } from "./offset.ts";
+import { validate } from "./validation.ts";
+
+const ADDRESS = { "database.hostname": "127.0.0.1", "database.user": "u", "database.dbname": "d" };
+const MINIMAL = { ...ADDRESS, "topic.prefix": "shop" };
+
+Deno.test("PostgreSQL source: accepts the obsolete and tuning keys of typical configs", () => {
+  const config = parseSourceConfig({
+    ...MINIMAL,
+    "plugin.name": "pgoutput",
+    "database.server.name": "old",
+    "schema.history.internal.kafka.topic": "history",
+    "snapshot.mode": "never",
+    "max.batch.size": "1",
+    "slot.drop.on.stop": "false",
+  });
+  assertEquals([config["topic.prefix"], config["snapshot.mode"]], ["shop", "never"]);
+});
+
+Deno.test("PostgreSQL source: rejects an unsupported or invalid key by name", () => {
+  const invalid = {
+    "plugin.name": "decoderbufs",
+    "table.whitelist": "public.t",
+    "signal.data.collection": "public.signals",
+    "slot.drop.on.stop": "true",
+    "slot.name": "My-Slot",
+    "slot.stream.params": "binary=true",
+    "snapshot.mode": "custom",
+    "time.precision.mode": "structured",
+    "database.hostname": "/run/postgresql",
+    "database.sslfactory": "org.postgresql.ssl.NonValidatingFactory",
+    "driver.sslmode": "verify-full",
+    "column.mask.hash.MD2.with.salt.x": "public.t.v",
+    "message.key.columns": "id",
+    "skipped.operations": "x",
+    "table.exclude.list": "public.u",
+    "snapshot.select.statement.overrides": "public.t",
+  };
+  for (const [key, value] of Object.entries(invalid)) {
+    const config = { ...MINIMAL, "table.include.list": "public.t", [key]: value };
+    assertEquals(assertThrows(() => parseSourceConfig(config), ConfigError).key, key);
+  }
+  const legacy = { ...ADDRESS, "database.server.name": "old" };
+  assertThrows(() => parseSourceConfig(legacy), ConfigError, "Rename database.server.name");
+});
+
+Deno.test("PostgreSQL source: offsets keep 64 bits, accept Debezium's, and reject others", () => {
+  const partial = { commitLsn: 2n ** 63n + 9n, changeLsn: 5n, changeCount: 2 };
+  const position = { lsn: 2n ** 63n + 1n, lastCommitLsn: 7n, partial, isSnapshotPending: true };
+  assertEquals(parseOffset(toOffset(position)), position);
+  const debezium = { lsn: 10, lsn_proc: 10, lsn_commit: 20, txId: 1, messageType: "INSERT" };
+  assertEquals(parseOffset(debezium).lsn, 20n);
+  checkOffsets(MINIMAL, [{ partition: { server: "shop" }, offset: debezium }]);
+  checkOffsets(MINIMAL, [{ partition: { server: "former" }, offset: null }]);
+  assertThrows(
+    () => checkOffsets(MINIMAL, [{ partition: { server: "x" }, offset: debezium }]),
+    DataError,
+  );
+  for (const lsn of [null, -1, 1.5, "0/1"]) assertThrows(() => parseOffset({ lsn }), DataError);
+});
+
+postgresTest("PostgreSQL source: validation", async (t) => {
+  await using db = await CdcDatabase.start();
+  const expect = async (config: RawConfig, ...expected: RegExp[]) => {
+    const problems = await validate(db.config(config), PLUGIN_CONTEXT);
+    const lines = problems.map(({ severity, key, message }) => `${severity} ${key}: ${message}`);
+    const matches = lines.length === expected.length && expected.every((e, i) => e.test(lines[i]));
+    assert(matches, `unexpected problems:\n${lines.join("\n")}`);
+  };
+
+  await db.step(t, "a valid config has no problems, and changes nothing", async () => {
+    await expect({});
+    assertEquals(
+      await db.sql(
+        "SELECT pubname FROM pg_publication UNION SELECT slot_name FROM pg_replication_slots",
+      ),
+      [],
+    );
+  });
+
+  await db.step(t, "warns that publishing a table without a key blocks its updates", async () => {
+    await db.sql("CREATE TABLE keyless (v int UNIQUE)");
+    const onlyT = { "table.include.list": "public.t" };
+    await expect(onlyT, /^warning .*public\.keyless has no primary key/);
+    await expect({ ...onlyT, "publication.autocreate.mode": "filtered" });
+    await expect({ "replica.identity.autoset.values": "public.keyless:FULL" });
+    await expect({ "skipped.operations": "u,d" });
+  });
+
+  await db.step(t, "warns of everything that the records will lack", async () => {
+    await db.sql(`CREATE PUBLICATION dbz_publication WITH (publish = 'insert, update');
+      ALTER TABLE t ADD l pg_lsn, ADD g int GENERATED ALWAYS AS (id) STORED`);
+    await expect(
+      { "message.key.columns": "public.t:v", "column.mask.with.1.chars": "public.t.id" },
+      /^warning .*omits each delete/,
+      /^warning .*no changes under the name public\.t/,
+      /^warning .*public\.t\.id is not masked/,
+      /^warning .*generated column public\.t\.g/,
+      /^warning .*public\.t\.l is omitted/,
+      /^warning .*key column v is not in the replica identity/,
+    );
+  });
+
+  await db.step(t, "reports missing privileges, and accepts the least that suffice", async () => {
+    await db.sql("CREATE ROLE reader LOGIN PASSWORD 'p'");
+    const reader = { "database.user": "reader", "database.password": "p" };
+    await expect({ ...reader, "database.password": "x" }, /^error database\.hostname: .*28P01/);
+    await expect(
+      reader,
+      /^error database\.user: .*permission denied/,
+      /^error publication\.name: .*CREATE PUBLICATION/,
+      /^warning .*SELECT privilege on public\.t/,
+    );
+    await db.sql(`ALTER ROLE reader REPLICATION; GRANT USAGE ON SCHEMA public TO reader;
+      GRANT SELECT (id) ON t TO reader; CREATE PUBLICATION dbz_publication FOR TABLE t;
+      INSERT INTO t VALUES (1)`);
+    const config = { ...reader, "column.exclude.list": "public.t.v" };
+    await expect(config);
+    assertEquals((await db.initialize(config)).records.length, 1);
+  });
+
+  await db.step(t, "reports a publication or slot that does not match the config", async () => {
+    await expect(
+      { "publication.autocreate.mode": "disabled" },
+      /^error publication\.name: .*not exist/,
+    );
+    await db.sql("SELECT pg_create_physical_replication_slot('debezium')");
+    await db.sql("CREATE PUBLICATION dbz_publication FOR ALL TABLES");
+    await expect(
+      { "publication.autocreate.mode": "filtered" },
+      /^error slot\.name: .*physical slot/,
+      /^error publication\.autocreate\.mode: .*for all tables/,
+    );
+  });
+});
+
+postgresTest("PostgreSQL source: validation requires wal_level=logical to stream", async () => {
+  await using db = await CdcDatabase.start({ settings: { wal_level: "replica" } });
+  const errors = async (config: RawConfig) =>
+    (await validate(db.config(config), PLUGIN_CONTEXT)).filter((p) => p.severity === "error");
+  assert((await errors({}))[0].message.includes("wal_level is replica"));
+  assertEquals(await errors({ "snapshot.mode": "initial_only" }), []);
+});
