@@ -162,9 +162,14 @@ export class PostgresConnection implements AsyncDisposable {
     }
   }
 
+  /** Throws the failure that has ended the connection, if there is one. */
+  checkOpen(): void {
+    if (this.failure !== null) throw this.failure;
+  }
+
   /** Without parameters, `sql` may have several statements, and the result is the last one's. */
   async query<R = Row>(sql: string, parameters?: readonly Parameter[]): Promise<QueryResult<R>> {
-    if (this.failure !== null) throw this.failure;
+    this.checkOpen();
     const { queryTimeoutMs } = this.settings;
     const expire = () => this.destroy(new Error(`a query timed out after ${queryTimeoutMs} ms`));
     const timer = queryTimeoutMs ? this.context.clock.schedule(queryTimeoutMs, expire) : null;
@@ -180,7 +185,7 @@ export class PostgresConnection implements AsyncDisposable {
 
   /** Runs `COPY … TO STDOUT` or `START_REPLICATION`. The connection is busy until the stream ends. */
   copyOut(sql: string): CopyStream {
-    if (this.failure !== null) throw this.failure;
+    this.checkOpen();
     const copy = new CopyStream({
       pause: () => this.stream.pause(),
       resume: () => this.stream.resume(),

@@ -22,18 +22,12 @@ const HBA = `
   hostssl template1 all all cert
   host postgres all all scram-sha-256`;
 
-postgresTest("PostgresConnection", async (t) => {
-  await using server = await PostgresServer.start({
-    settings: { ssl: "on", ssl_ca_file: "ca.crt" },
-    files: {
-      "server.crt": SERVER.pem,
-      "server.key": SERVER.key,
-      "ca.crt": CA.pem,
-      "pg_hba.conf": HBA,
-    },
-  });
-  const open = (settings: Partial<ConnectionSettings>, signal?: AbortSignal) =>
-    PostgresConnection.open({ ...server.settings(), ...settings }, { clock: systemClock, signal });
+type Open = (
+  settings: Partial<ConnectionSettings>,
+  signal?: AbortSignal,
+) => Promise<PostgresConnection>;
+
+async function tlsSteps(t: Deno.TestContext, open: Open): Promise<void> {
   const usesTls = async (settings: Partial<ConnectionSettings>) => {
     await using connection = await open(settings);
     const { rows } = await connection.query(
@@ -85,6 +79,10 @@ postgresTest("PostgresConnection", async (t) => {
     assertEquals(await usesTls({ ...settings, sslMode: "require" }), true);
     assertEquals(await usesTls({ ...settings, sslMode: "verify-full", authorities: CA.pem }), true);
   });
+}
+
+async function querySteps(t: Deno.TestContext, open: Open): Promise<void> {
+  await using admin = await open({});
 
   await t.step("values are text, and quoted names and strings stay intact", async () => {
     const text = `a"'\\;`;
@@ -117,6 +115,22 @@ postgresTest("PostgresConnection", async (t) => {
       await assertRejects(() => pending, RetriableError, "stopping");
     },
   );
+}
+
+postgresTest("PostgresConnection", async (t) => {
+  await using server = await PostgresServer.start({
+    settings: { ssl: "on", ssl_ca_file: "ca.crt" },
+    files: {
+      "server.crt": SERVER.pem,
+      "server.key": SERVER.key,
+      "ca.crt": CA.pem,
+      "pg_hba.conf": HBA,
+    },
+  });
+  const open: Open = (settings, signal) =>
+    PostgresConnection.open({ ...server.settings(), ...settings }, { clock: systemClock, signal });
+  await tlsSteps(t, open);
+  await querySteps(t, open);
 });
 
 Deno.test("PostgresConnection: fails if the server is silent, or declines the TLS that is required", async () => {

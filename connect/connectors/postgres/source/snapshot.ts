@@ -15,6 +15,7 @@ import {
   type SourceConfig,
 } from "./config/source_config.ts";
 import { describeTables, listTables, loadTypes } from "./database/catalog.ts";
+import { RESTORE_SEARCH_PATH } from "./database/database.ts";
 import { currentTime, type EventOrigin } from "./events/event_writer.ts";
 import type { SnapshotMarker } from "./events/schemas.ts";
 import {
@@ -32,7 +33,7 @@ const CHANGED_CONCURRENTLY = ["42P01", "42703", "3F000"];
 /** Finds a locked table that was rewritten after the snapshot was taken, and would appear empty. */
 const FIND_REWRITTEN = `
   SELECT c.relname FROM pg_class c JOIN pg_locks l ON l.relation = c.oid
-  WHERE l.pid = pg_backend_pid() AND c.relkind = 'r' AND c.relfilenode <> 0
+  WHERE l.pid = pg_backend_pid() AND c.relkind = 'r' AND c.relfilenode <> '0'
     AND c.relfilenode <> pg_relation_filenode(c.oid) LIMIT 1`;
 
 const ESCAPES: Readonly<Record<string, string>> = {
@@ -142,6 +143,7 @@ export class Snapshot {
       const format = session.compile(table);
       return { format, select: selectStatement(table, format, config) };
     });
+    await connection.query(RESTORE_SEARCH_PATH);
     for (const table of tables) {
       await lockTable(connection, table, config.selectOverrides.has(table.format.qualifiedName));
     }

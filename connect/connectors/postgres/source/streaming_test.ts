@@ -7,7 +7,7 @@ import {
 import { CdcDatabase, field, summary } from "../../../../tests/support/connect/cdc/cdc_database.ts";
 import { postgresTest } from "../../../../tests/support/connect/postgres.ts";
 import { waitUntil } from "../../../../lib/testing/wait.ts";
-import { DataError } from "../../../data/errors.ts";
+import { DataError, RetriableError } from "../../../data/errors.ts";
 import type { Struct } from "../../../data/value.ts";
 import { BATCH_RECORDS_MAX } from "./session.ts";
 
@@ -186,6 +186,20 @@ async function publicationUpdates(db: CdcDatabase): Promise<void> {
   assertEquals(committed.records.slice(1).map(summary), ["c 1", "d 1", "tombstone"]);
 }
 
+async function shadowedFunction(db: CdcDatabase): Promise<void> {
+  await db.sql(`INSERT INTO t VALUES (1);
+    CREATE FUNCTION unnest(oid[]) RETURNS SETOF oid LANGUAGE plpgsql AS 'BEGIN RAISE ''shadowed''; END'`);
+  assertEquals((await db.initialize()).records.map(summary), ["r 1"]);
+}
+
+async function lostCatalogConnection(db: CdcDatabase): Promise<void> {
+  await using run = db.run({ ...OFTEN, "snapshot.mode": "no_data" });
+  await run.untilStreaming();
+  await db.sql(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+    WHERE application_name LIKE 'Takhin CDC%' AND backend_type = 'client backend'`);
+  await assertRejects(() => run.untilCount(1), RetriableError);
+}
+
 postgresTest("PostgreSQL source: streaming", async (t) => {
   await using db = await CdcDatabase.start();
   const steps = {
@@ -197,6 +211,8 @@ postgresTest("PostgreSQL source: streaming", async (t) => {
     "a new enum label updates the schema": newEnumLabel,
     "the role's output settings do not change values": roleSettings,
     "a value that a schema cannot hold is reported or fails the task": lostValues,
+    "a function in the public schema does not shadow one in a catalog query": shadowedFunction,
+    "the loss of the catalog connection restarts an idle task": lostCatalogConnection,
     "heartbeats repeat and run their query": heartbeats,
     "a filtered publication and replica identities follow the config": publicationUpdates,
   };

@@ -66,14 +66,16 @@ Deno.test("PostgreSQL source: offsets keep 64 bits, accept Debezium's, and rejec
   for (const lsn of [null, -1, 1.5, "0/1"]) assertThrows(() => parseOffset({ lsn }), DataError);
 });
 
+async function expectProblems(db: CdcDatabase, config: RawConfig, ...expected: RegExp[]) {
+  const problems = await validate(db.config(config), PLUGIN_CONTEXT);
+  const lines = problems.map(({ severity, key, message }) => `${severity} ${key}: ${message}`);
+  const matches = lines.length === expected.length && expected.every((e, i) => e.test(lines[i]));
+  assert(matches, `unexpected problems:\n${lines.join("\n")}`);
+}
+
 postgresTest("PostgreSQL source: validation", async (t) => {
   await using db = await CdcDatabase.start();
-  const expect = async (config: RawConfig, ...expected: RegExp[]) => {
-    const problems = await validate(db.config(config), PLUGIN_CONTEXT);
-    const lines = problems.map(({ severity, key, message }) => `${severity} ${key}: ${message}`);
-    const matches = lines.length === expected.length && expected.every((e, i) => e.test(lines[i]));
-    assert(matches, `unexpected problems:\n${lines.join("\n")}`);
-  };
+  const expect = expectProblems.bind(null, db);
 
   await db.step(t, "a valid config has no problems, and changes nothing", async () => {
     await expect({});

@@ -17,6 +17,15 @@ const READER_SETTINGS = `
     'idle_in_transaction_session_timeout', 'idle_session_timeout', 'transaction_timeout');
   SET lc_monetary = 'C'`;
 
+/** Another role's function or operator must not shadow one in a catalog query (CVE-2018-1058). */
+const RESTRICT_SEARCH_PATH = `
+  SELECT pg_catalog.set_config('takhin.search_path', pg_catalog.current_setting('search_path'), false);
+  SET search_path = pg_catalog`;
+
+/** Restores the role's `search_path` for the rest of a transaction that runs the user's SQL. */
+export const RESTORE_SEARCH_PATH =
+  "SELECT set_config('search_path', current_setting('takhin.search_path'), true)";
+
 /** Splits at semicolons, except for `;;`, which is a semicolon within a statement. */
 function splitStatements(text: string): string[] {
   const statements = text.match(/(?:;;|[^;])+/g) ?? [];
@@ -61,16 +70,20 @@ export class Database {
 
   /** Opens a connection for queries of the catalog. */
   connect(): Promise<PostgresConnection> {
-    return PostgresConnection.open(this.settings, this.context);
+    return this.open(this.settings, RESTRICT_SEARCH_PATH);
   }
 
   /** Opens a connection that reads rows. */
-  async connectReader(purpose: "snapshot" | "replication"): Promise<PostgresConnection> {
+  connectReader(purpose: "snapshot" | "replication"): Promise<PostgresConnection> {
     const replication = { ...this.settings, replication: true, initialStatements: [] };
     const settings = purpose === "replication" ? replication : this.settings;
+    return this.open(settings, `${RESTRICT_SEARCH_PATH}; ${READER_SETTINGS}`);
+  }
+
+  private async open(settings: ConnectionSettings, setup: string): Promise<PostgresConnection> {
     const connection = await PostgresConnection.open(settings, this.context);
     try {
-      await connection.query(READER_SETTINGS);
+      await connection.query(setup);
       return connection;
     } catch (error) {
       connection.destroy();

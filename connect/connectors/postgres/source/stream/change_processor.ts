@@ -10,7 +10,7 @@ import type { Begin, LogicalMessage, Message, Relation, RowChange } from "./pgou
 import { StreamedTable } from "./streamed_table.ts";
 
 /** The server never reports that a table was dropped, so only a new connection evicts it. */
-const TABLES_MAX = 20_000;
+const TABLES_MAX = 100_000;
 
 interface Transaction {
   readonly commitLsn: bigint;

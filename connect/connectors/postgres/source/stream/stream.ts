@@ -1,6 +1,7 @@
 /** Streams changes from the slot as batches. */
 import { every, type Timer } from "../../../../../lib/async/clock.ts";
 import type { SourceBatch } from "../../../../plugins/plugin.ts";
+import { RESTORE_SEARCH_PATH } from "../database/database.ts";
 import type { Position } from "../offset.ts";
 import { BATCH_RECORDS_MAX, type Session } from "../session.ts";
 import { ChangeProcessor } from "./change_processor.ts";
@@ -25,7 +26,7 @@ class Heartbeats implements Disposable {
     const { config, catalog, writer } = this.session;
     this.isDue = false;
     const query = config["heartbeat.action.query"];
-    if (query !== "") await catalog.query(query);
+    if (query !== "") await catalog.query(`${RESTORE_SEARCH_PATH}; ${query}`);
     writer.heartbeat();
   }
 
@@ -62,6 +63,8 @@ export async function* streamChanges(
       await heartbeats.write();
       yield takeBatch();
     }
+    // Restarting now restores the slot's metrics, instead of at the next change of a table's columns.
+    session.catalog.checkOpen();
     const { bytes, ends } = await link.read();
     const reader = new MessageReader(bytes);
     let isReplyDue = false;

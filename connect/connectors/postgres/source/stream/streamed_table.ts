@@ -2,10 +2,10 @@
  * A table as the stream describes it. Its columns and types come from the Relation message, which
  * matches the changes. Today's catalog adds only what that lacks: nullability, defaults and key order.
  */
-import type { Session } from "../session.ts";
 import { type CatalogTable, describeTables, loadTypes } from "../database/catalog.ts";
 import type { ColumnDefinition } from "../events/column_format.ts";
 import type { TableFormat, Tuple } from "../events/table_format.ts";
+import type { Session } from "../session.ts";
 import type { Relation, RowChange } from "./pgoutput.ts";
 
 function keyColumnsOf(relation: Relation, catalog: CatalogTable | undefined): readonly string[] {
