@@ -50,6 +50,8 @@ export interface Heartbeat {
   readonly residentBytes: number;
   /** By run. */
   readonly samples: ReadonlyMap<number, TaskSample>;
+  /** Set if a terminated plugin may still be running. Only killing the process stops it. */
+  readonly hasBlockedThread: boolean;
 }
 
 /** What a worker serves. A run is one start of a task, and the node numbers it. */

@@ -8,6 +8,8 @@ import { VERSION } from "../../lib/version.ts";
 import { RegistryClient } from "../converters/registry/registry_client.ts";
 import { FatalError } from "../data/errors.ts";
 import type { JobEnvironment } from "../plugins/job_environment.ts";
+import { hasBlockedThread } from "../plugins/typescript/blocked_threads.ts";
+import { STOP_TIMEOUT_MS } from "../tasks/task.ts";
 import { NodeConnections } from "./node_connections.ts";
 import {
   type NodeCalls,
@@ -67,6 +69,8 @@ export async function serveNode(pipe: Pipe, clock: Clock): Promise<void> {
         cpuSeconds: (user + system) / 1e6,
         residentBytes,
         samples: tasks?.samples() ?? new Map(),
+        // The delay lets the plugin's task report its failure first.
+        hasBlockedThread: hasBlockedThread(clock, STOP_TIMEOUT_MS),
       };
     },
     disconnected: (id) => connections.close(id),

@@ -195,7 +195,8 @@ export class WorkerProcess {
       return this.kill(`it did not respond for ${seconds} s`);
     }
     if (this.missedHeartbeats++ > 0) return;
-    this.channel.call("heartbeat").then(({ samples, ...usage }) => {
+    this.channel.call("heartbeat").then(({ samples, hasBlockedThread, ...usage }) => {
+      if (hasBlockedThread) return this.kill("a plugin blocked its thread");
       this.missedHeartbeats = 0;
       this.usage = usage;
       for (const [run, sample] of samples) this.runs.get(run)?.onSample(sample);

@@ -122,6 +122,11 @@ export const HTTP_KEYS = {
 export type HttpConfig = Config<typeof HTTP_KEYS>;
 type Errors = ConfigErrors<typeof HTTP_KEYS>;
 
+/** Returns the maximum number of records in a request. */
+export function batchSize(config: HttpConfig): number {
+  return config["batching.enabled"] ? config["batch.max.size"] : 1;
+}
+
 const HEADER_NAME = /^[\w!#$%&'*+.^`|~-]+$/;
 export const HEADER_VALUE = /^[\t\x20-\x7e]+$/;
 const INVALID_HEADER_VALUE = "A header value must be printable ASCII, and must not be empty";

@@ -3,6 +3,7 @@
  * certificate verification requires FFI (ADR 15).
  */
 import type { Clock } from "../../../lib/async/clock.ts";
+import { parseValues } from "../../../sdk/connect/config.ts";
 import { key, parseConfig } from "../../config/config_def.ts";
 import { JsonEncoder } from "../../converters/json/json_encoder.ts";
 import { DataError } from "../../data/errors.ts";
@@ -13,7 +14,8 @@ import {
   toConfigDef,
   validateDefinition,
 } from "../../plugins/typescript/adapters.ts";
-import { checkHttpConfig, HTTP_KEYS, type HttpConfig } from "./config.ts";
+import { batchSize, checkHttpConfig, HTTP_KEYS, type HttpConfig } from "./config.ts";
+import { putWithCommits } from "./progress.ts";
 import { httpSink, type SinkDependencies } from "./sink.ts";
 
 const USE_PEM = "Put the CA's certificate in http.ssl.truststore.certificates.";
@@ -71,6 +73,8 @@ export const HTTP_SINK: SinkConnector = {
       sleep: (ms) => sleepUntilAborted(clock, ms, signal),
       encodeJson: jsonEncoding(parsed),
     }));
-    return await openSink(sink, config, context);
+    const task = await openSink(sink, config, context);
+    const size = batchSize(parseValues(HTTP_KEYS, config));
+    return { ...task, put: (records) => putWithCommits(task, records, size, context) };
   },
 };

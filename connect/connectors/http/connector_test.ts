@@ -154,6 +154,15 @@ Deno.test("HTTP sink: temporary failures are retried after the backoff or a boun
   assertEquals([server.bodies().slice(6), server.task.rejected], [["b", "b"], []]);
 });
 
+Deno.test("HTTP sink: a slow or failing put commits the records that were delivered", async () => {
+  await using server = serve(({ body }): Response => {
+    if (body === "slow") server.clock.time += 1000;
+    return status(body === "limited" ? 429 : 200);
+  });
+  await assertRejects(() => server.put(["a", "slow", "b", "limited", "c"]), RetriableError);
+  assertEquals(server.task.committed, [2, 3]);
+});
+
 Deno.test("HTTP sink: a request times out, and stopping the task ends a backoff", async () => {
   const released = Promise.withResolvers<Response>();
   await using server = serve(({ body }) => body === "slow" ? released.promise : status(500));

@@ -8,7 +8,13 @@ import {
   type SinkRecord,
 } from "../../../sdk/connect/mod.ts";
 import { AccessToken } from "./access_token.ts";
-import { checkHttpConfig, configuredHeaders, HTTP_KEYS, type HttpConfig } from "./config.ts";
+import {
+  batchSize,
+  checkHttpConfig,
+  configuredHeaders,
+  HTTP_KEYS,
+  type HttpConfig,
+} from "./config.ts";
 import { Endpoint, type Timing } from "./endpoint.ts";
 
 export interface SinkDependencies extends Timing {
@@ -68,12 +74,12 @@ class HttpSinkTask {
 
   async put(records: readonly SinkRecord[]): Promise<void> {
     const { config, reject } = this.context;
-    const batchSize = config["batching.enabled"] ? config["batch.max.size"] : 1;
+    const size = batchSize(config);
     const batch: EncodedRecord[] = [];
     for (const record of records) {
       const body = this.encode(record);
       if (body instanceof Error) await reject(record, body);
-      else if (batch.push({ record, body }) === batchSize) await this.deliver(batch.splice(0));
+      else if (batch.push({ record, body }) === size) await this.deliver(batch.splice(0));
     }
     if (batch.length > 0) await this.deliver(batch);
   }

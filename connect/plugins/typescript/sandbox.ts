@@ -5,6 +5,7 @@
 import { awaitWithTimeout, type Clock, every, type Timer } from "../../../lib/async/clock.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { FatalError } from "../../data/errors.ts";
+import { reportBlockedThread } from "./blocked_threads.ts";
 import type { InstalledPlugin } from "./discovery.ts";
 import { decodeError } from "./plugin_errors.ts";
 import {
@@ -19,6 +20,9 @@ const PING_INTERVAL_MS = 1000;
 const MISSED_PINGS_MAX = 30;
 const LOAD_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 3000;
+
+/** Common libraries read these when they are loaded. */
+const SYSTEM_INFORMATION = ["hostname", "osRelease", "cpus", "systemMemoryInfo", "uid", "gid"];
 
 /** A plugin, with the code that was read when it was loaded. */
 export interface Bundle {
@@ -40,7 +44,7 @@ function permissionsOf({ hosts, directories, variables }: InstalledPlugin): Deno
     read: only([...directories.read, ...directories.write]),
     write: only(directories.write),
     env: only(variables),
-    sys: false,
+    sys: SYSTEM_INFORMATION,
     run: false,
     ffi: false,
     import: false,
@@ -107,6 +111,7 @@ export class Sandbox {
       this.call("ping").then(() => this.missedPings = 0, () => {});
     }
     if (this.missedPings <= MISSED_PINGS_MAX) return;
+    reportBlockedThread(this.host.clock);
     this.terminate(
       new FatalError(
         `the plugin ${this.bundle.plugin.name} was terminated, because it blocked its thread for ` +
@@ -122,6 +127,8 @@ export class Sandbox {
     this.stopTimer = this.host.clock.schedule(STOP_TIMEOUT_MS, () => {
       const fields = { plugin: this.bundle.plugin.name, timeoutMs: STOP_TIMEOUT_MS };
       this.host.logger.warn("terminating a plugin that did not stop in time", fields);
+      // One ping may simply be in flight.
+      if (this.missedPings > 1) reportBlockedThread(this.host.clock);
       this.terminate();
     });
   };

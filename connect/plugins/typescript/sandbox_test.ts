@@ -12,6 +12,7 @@ import { checkConfig } from "../../config/config_def.ts";
 import { DataError, FatalError, RetriableError } from "../../data/errors.ts";
 import type { Plugin } from "../plugin.ts";
 import { FakeTask, sinkRecords } from "../testing/fake_task.ts";
+import { hasBlockedThread } from "./blocked_threads.ts";
 import type { Manifest } from "./discovery.ts";
 import { loadSandboxedPlugin } from "./sandboxed_plugin.ts";
 
@@ -97,7 +98,8 @@ Deno.test("sandbox: a source that ignores its signal is terminated after the tas
   const next = source.read({}, task)[Symbol.asyncIterator]().next();
   await waitUntil(() => task.logger.of("waiting").length > 0);
   task.stop.abort();
-  clock.advance(3000);
+  clock.jump(3000);
+  clock.advance(0);
   assertEquals((await next).done, true);
   assertEquals(task.logger.of("terminating a plugin that did not stop in time").length, 1);
 });
@@ -159,7 +161,11 @@ Deno.test("sandbox: a plugin can use only the hosts, directories and variables o
     directories: { read: [read], write: [write] },
     variables: ["PLUGIN_LISTED"],
   });
-  await sink.run(...granted, "if (process.env.PLUGIN_UNLISTED !== undefined) fail('Set')");
+  await sink.run(
+    ...granted,
+    "require('os').hostname()",
+    "if (process.env.PLUGIN_UNLISTED !== undefined) fail('Set')",
+  );
   for (const script of denied) {
     await assertRejects(() => sink.run(script), FatalError, "plugin.json");
   }
@@ -214,18 +220,24 @@ Deno.test("sandbox: an uncaught error or an exit fails the task", async () => {
   }
 });
 
-Deno.test("sandbox: a busy loop is terminated, but a long wait is not", async () => {
+Deno.test("sandbox: a busy loop fails the task and is reported, but an idle plugin is not", async () => {
+  // The loop ends when this directory is deleted, because nothing else could stop it in this process.
+  await using directory = await TemporaryDirectory.create();
   const clock = new ManualClock();
   const task = new FakeTask(clock);
-  await using sink = await scriptedSink(task);
+  await using sink = await scriptedSink(task, {
+    directories: { read: [directory.path], write: [] },
+  });
   for (let seconds = 0; seconds < 40; seconds++) {
     clock.advance(1000);
     await sink.run("0");
   }
-  const busy = sink.run("log.info('looping'); while (true);");
+  assert(!hasBlockedThread(clock, 0));
+  const busy = sink.run(`log.info("looping"); while (fs.existsSync("${directory.path}"));`);
   await waitUntil(() => task.logger.of("looping").length > 0);
   clock.advance(31_000);
   await assertRejects(() => busy, FatalError, "endless loop");
+  assertEquals([hasBlockedThread(clock, 0), hasBlockedThread(clock, 1)], [true, false]);
 });
 
 Deno.test("sandbox: a broken bundle is rejected with the reason", async () => {

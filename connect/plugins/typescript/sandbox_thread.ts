@@ -53,10 +53,9 @@ const log: LogOutput = {
   error: logAt("error"),
 };
 
-/** An uncaught error cannot be attributed to a record, so it is never tolerated. */
-function crash(thrown: unknown): void {
-  const error = encodeError(thrown);
-  void host.call("crash", error.kind === "data" ? { ...error, kind: "fatal" } : error);
+/** An uncaught error belongs to no record or call, so it is neither tolerated nor retried. */
+function crash(error: unknown): void {
+  void host.call("crash", encodeError(error, "fatal"));
 }
 
 class PluginThread implements SandboxCalls {
@@ -113,7 +112,13 @@ class PluginThread implements SandboxCalls {
 
   committed(): Promise<void> {
     const callback = this.commitCallbacks.shift()!;
-    return this.commits.run(async () => void await callback()).catch(crash);
+    return this.commits.run(async () => {
+      try {
+        await callback();
+      } catch (error) {
+        await host.call("crash", encodeError(error));
+      }
+    });
   }
 
   async startSink(config: RawConfig, task: TaskIdentity): Promise<void> {

@@ -16,6 +16,7 @@ export const SYSTEM_TESTS = [
   "tests/system/storage/corruption_test.ts",
   "tests/system/clients/kafkajs_test.ts",
   "tests/system/replication/local_cluster_test.ts",
+  "tests/system/connect/plugin_test.ts",
 ];
 
 /** Returns the JavaScript examples on a page that are test files, with their file names. */
