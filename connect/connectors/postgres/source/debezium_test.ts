@@ -1,9 +1,12 @@
 import { assertEquals } from "../../../../lib/testing/assert.ts";
-import { caseConfig, CDC_CASES, END_SQL } from "../../../../tests/support/connect/cdc/cases.ts";
 import {
-  connectionConfig,
-  createCaseDatabases,
-} from "../../../../tests/support/connect/cdc/databases.ts";
+  caseConfig,
+  CDC_CASES,
+  END_SQL,
+  RESET_SQL,
+  TEMPLATE_SQL,
+} from "../../../../tests/support/connect/cdc/cases.ts";
+import { connectionConfig } from "../../../../tests/support/connect/cdc/connection_config.ts";
 import {
   type EncodedRecord,
   normalize,
@@ -46,14 +49,15 @@ const inPieces = ({ key, value, ...rest }: EncodedRecord) => ({
 
 postgresTest("PostgreSQL source: records equal Debezium's, byte for byte", async (t) => {
   await using server = await PostgresServer.start();
-  await createCaseDatabases(server);
+  await using sql = await server.connect();
+  await sql.query(TEMPLATE_SQL);
   const recording = await readRecording();
   const isEnd = ({ topic }: ConnectRecord) => topic.endsWith("the_end");
   for (const testCase of CDC_CASES) {
     await t.step(testCase.name, async () => {
+      await sql.query(RESET_SQL + testCase.setup);
       await using run = new SourceRun({ ...connectionConfig(server), ...caseConfig(testCase) });
       await run.untilStreaming();
-      await using sql = await server.connect(testCase.name);
       for (const change of [...testCase.changes, END_SQL]) await sql.query(change);
       await run.until(({ records }) => records.some(isEnd));
       const { records } = run.committed;

@@ -12,11 +12,11 @@ import {
   UNKNOWNS,
 } from "./columns.ts";
 
-/** Each case runs in its own database, which has the case's name and is a copy of `TEMPLATE_SQL`. */
+/** The cases run one after another in a database that `TEMPLATE_SQL` has prepared. */
 export interface CdcCase {
   readonly name: string;
   readonly config: Readonly<Record<string, string>>;
-  /** Runs before the connector starts. */
+  /** Runs after `RESET_SQL`, and before the connector starts. */
   readonly setup: string;
   /** Transactions that run once the connector streams. */
   readonly changes: readonly string[];
@@ -26,9 +26,19 @@ export interface CdcCase {
 export const TEMPLATE_SQL = `${CREATE_TYPES} CREATE TABLE the_end (id int PRIMARY KEY);`;
 export const END_SQL = "INSERT INTO the_end VALUES (1); DELETE FROM the_end";
 
-/** Returns a case's config without the address and credentials. */
+/** Removes the tables and the publication of the previous case. Its slot may stay. */
+export const RESET_SQL = `
+  DROP PUBLICATION IF EXISTS dbz_publication;
+  DO $$ DECLARE name text; BEGIN
+    FOR name IN SELECT format('%I.%I', schemaname, tablename) FROM pg_tables
+      WHERE schemaname !~ '^(pg_|information_schema)' AND tablename <> 'the_end'
+    LOOP EXECUTE 'DROP TABLE IF EXISTS ' || name; END LOOP;
+  END $$;
+  DROP SCHEMA IF EXISTS "My Schema";`;
+
+/** Returns a case's config without the keys of the connection. */
 export function caseConfig({ name, config }: CdcCase): Record<string, string> {
-  const names = { "database.dbname": name, "slot.name": name, "topic.prefix": "shop" };
+  const names = { "slot.name": name, "topic.prefix": "shop" };
   return { ...names, "plugin.name": "pgoutput", ...config };
 }
 

@@ -5,7 +5,7 @@ import type { ConnectRecord } from "../../../../connect/data/record.ts";
 import { Struct, type Value } from "../../../../connect/data/value.ts";
 import { waitUntil } from "../../../../lib/testing/wait.ts";
 import { type PostgresOptions, PostgresServer } from "../postgres.ts";
-import { connectionConfig } from "./databases.ts";
+import { connectionConfig } from "./connection_config.ts";
 import { type Committed, SourceRun } from "./source_run.ts";
 
 const RESET = `
@@ -47,8 +47,7 @@ export class CdcDatabase implements AsyncDisposable {
   }
 
   config(config: RawConfig = {}): RawConfig {
-    const names = { "database.dbname": "postgres", "topic.prefix": "shop" };
-    return { ...connectionConfig(this.server), ...names, ...config };
+    return { ...connectionConfig(this.server), "topic.prefix": "shop", ...config };
   }
 
   run(config?: RawConfig, committed?: Committed): SourceRun {

@@ -5,13 +5,14 @@
  * Usage: deno run --allow-all tests/support/connect/cdc/record.ts DIRECTORY
  */
 import { fileURLToPath } from "node:url";
-import { caseConfig, CDC_CASES, END_SQL } from "./cases.ts";
-import { connectionConfig, createCaseDatabases } from "./databases.ts";
+import { caseConfig, CDC_CASES, END_SQL, RESET_SQL, TEMPLATE_SQL } from "./cases.ts";
+import { connectionConfig } from "./connection_config.ts";
 import { type EncodedRecord, RECORDING, writeRecording } from "./recording.ts";
 import { PostgresServer } from "../postgres.ts";
 
 await using server = await PostgresServer.start();
-await createCaseDatabases(server);
+await using sql = await server.connect();
+await sql.query(TEMPLATE_SQL);
 const cases = CDC_CASES.map((testCase) => ({
   config: {
     ...connectionConfig(server),
@@ -20,6 +21,7 @@ const cases = CDC_CASES.map((testCase) => ({
     "name": "cdc",
     "poll.interval.ms": "10",
   },
+  setup: RESET_SQL + testCase.setup,
   changes: [...testCase.changes, END_SQL],
 }));
 const flags = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m", "-Duser.timezone=UTC"];

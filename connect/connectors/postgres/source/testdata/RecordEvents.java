@@ -44,12 +44,13 @@ public class RecordEvents {
   static void run(JsonNode testCase) throws Exception {
     Map<String, String> config = new HashMap<>();
     testCase.get("config").properties().forEach(e -> config.put(e.getKey(), e.getValue().asText()));
-    String name = config.get("database.dbname");
-    String url = "jdbc:postgresql://127.0.0.1:" + config.get("database.port") + "/" + name;
+    String name = config.get("slot.name");
+    String url = "jdbc:postgresql://127.0.0.1:" + config.get("database.port") + "/" + config.get("database.dbname");
     var task = new PostgresConnectorTask();
-    task.initialize(new Context(config));
-    task.start(config);
     try (var sql = DriverManager.getConnection(url, config.get("database.user"), config.get("database.password")).createStatement()) {
+      sql.execute(testCase.get("setup").asText());
+      task.initialize(new Context(config));
+      task.start(config);
       boolean isStreaming = false;
       for (long end = System.currentTimeMillis() + CASE_TIMEOUT_MS; System.currentTimeMillis() < end;) {
         for (var record : Objects.requireNonNullElse(task.poll(), List.<SourceRecord>of())) {
@@ -57,7 +58,7 @@ public class RecordEvents {
           print(name, record);
         }
         if (isStreaming) continue;
-        isStreaming = sql.executeQuery("SELECT FROM pg_stat_activity WHERE datname = current_database() AND query LIKE 'START_REPLICATION%'").next();
+        isStreaming = sql.executeQuery("SELECT FROM pg_stat_activity WHERE query LIKE 'START_REPLICATION SLOT \"" + name + "\"%'").next();
         if (isStreaming) for (var change : testCase.get("changes")) sql.execute(change.asText());
       }
       throw new IllegalStateException("case " + name + " timed out");
