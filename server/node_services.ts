@@ -70,13 +70,7 @@ export function nodeServices(parts: NodeComponents): Services {
   const validatedTopics = new ValidatedTopics({ config, clock, pacer, batchPool, open });
   loader.onImage((image, changes) => validatedTopics.onImage(image, changes));
   const services: Services = {
-    reports: {
-      localReport: async (kind) =>
-        // A node runs tasks even if it has no HTTP listener.
-        kind === "connect"
-          ? parts.connect().localTasks()
-          : await parts.serviceHost().reportCollector?.localReport(kind) ?? null,
-    },
+    reports: nodeReports(parts),
     nodeId,
     clusterId,
     config,
@@ -128,6 +122,16 @@ export function nodeServices(parts: NodeComponents): Services {
     advertisedApis,
   };
   return services;
+}
+
+function nodeReports({ connect, serviceHost }: NodeComponents): Services["reports"] {
+  return {
+    // A node runs tasks even if it has no HTTP listener.
+    localReport: async (kind) =>
+      kind === "connect"
+        ? connect().localTasks()
+        : await serviceHost().reportCollector?.localReport(kind) ?? null,
+  };
 }
 
 function createShareServices(

@@ -78,6 +78,7 @@ Deno.test("health: each problem is reported with a remedy", () => {
     missingKeys: [],
     internalTopics: [],
     deadLetters: null,
+    connect: null,
     toRecover: [],
     eventLoopDelayMs: 1,
   };

@@ -44,6 +44,29 @@ async function tryAsBob(secured: SecuredBroker, topic: string): Promise<number[]
   ];
 }
 
+async function checkWildcards(secured: SecuredBroker): Promise<void> {
+  const denied = new Array(3).fill(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+  for (const topic of CONNECT_TOPICS) assertEquals(await tryAsBob(secured, topic), denied);
+  assertEquals(await tryAsBob(secured, "masked"), [0, 0, 0]);
+  const { errorCode } = await (await secured.as("bob")).request(InitProducerId, 4, {
+    transactionalId: connectTransactionalId("source", 0),
+    transactionTimeoutMs: 1_000,
+  });
+  assertEquals(errorCode, ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+}
+
+async function checkDeniedTopics(admin: ConnectApi, file: string): Promise<void> {
+  const cases = [
+    [fileSink(file, "masked"), "masked fields"],
+    [fileSink(file, CONNECT_CONFIGS_TOPIC), "internal to Kafka Connect"],
+    [fileSource(file, CONNECT_CONFIGS_TOPIC), "internal to Kafka Connect"],
+  ] as const;
+  await Promise.all(cases.map(async ([config, error], i) => {
+    await admin.put(`denied-${i}`, config);
+    assertStringIncludes((await admin.waitForTask(`denied-${i}`, "FAILED")).trace!, error);
+  }));
+}
+
 Deno.test("connect authorization: tasks run with their owner's ACLs", async (t) => {
   await using files = await TemporaryDirectory.create();
   await using secured = await SecuredBroker.start({
@@ -95,39 +118,11 @@ Deno.test("connect authorization: tasks run with their owner's ACLs", async (t) 
   });
 
   await t.step(
-    "a sink cannot read masked fields or the configs, even as a super user",
-    async () => {
-      const admin = apiOf("admin");
-      await admin.put("masked", fileSink(output, "masked"));
-      assertStringIncludes((await admin.waitForTask("masked", "FAILED")).trace!, "masked fields");
-      await admin.put("configs", fileSink(output, CONNECT_CONFIGS_TOPIC));
-      assertStringIncludes(
-        (await admin.waitForTask("configs", "FAILED")).trace!,
-        "internal to Kafka",
-      );
-    },
+    "a super user's tasks reach neither masked fields nor the configs",
+    () => checkDeniedTopics(apiOf("admin"), input),
   );
-
-  await t.step("a source cannot write to the config topic, even as a super user", async () => {
-    const admin = apiOf("admin");
-    await admin.put("configs", fileSource(input, CONNECT_CONFIGS_TOPIC));
-    assertStringIncludes(
-      (await admin.waitForTask("configs", "FAILED")).trace!,
-      "internal to Kafka",
-    );
-  });
-
   await t.step(
-    "wildcard ACLs cover neither the internal topics nor the transactional IDs",
-    async () => {
-      const denied = new Array(3).fill(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
-      for (const topic of CONNECT_TOPICS) assertEquals(await tryAsBob(secured, topic), denied);
-      assertEquals(await tryAsBob(secured, "masked"), [0, 0, 0]);
-      const { errorCode } = await (await secured.as("bob")).request(InitProducerId, 4, {
-        transactionalId: connectTransactionalId("source", 0),
-        transactionTimeoutMs: 1_000,
-      });
-      assertEquals(errorCode, ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
-    },
+    "wildcard ACLs cover no internal topic or transactional ID",
+    () => checkWildcards(secured),
   );
 });

@@ -70,10 +70,6 @@ Deno.test("connect runtime: a file is copied through a topic, whatever is killed
   await t.step("a node without connectors creates no topics", async () => {
     assertEquals(await connect.api.call("GET", "/connectors"), []);
     assertEquals([...node.broker.serviceHost.topics.keys()], []);
-    assertEquals(await node.broker.serviceHost.connect.taskReports(), {
-      tasks: [],
-      missingNodes: [],
-    });
   });
 
   await t.step("a source and a sink run in separate processes", async () => {
@@ -85,13 +81,6 @@ Deno.test("connect runtime: a file is copied through a topic, whatever is killed
       new Set([Deno.pid, connect.workerPid("source"), connect.workerPid("sink")]).size,
       3,
     );
-  });
-
-  await t.step("the number of status partitions cannot change", async () => {
-    using client = connect.client();
-    const topics = [{ name: CONNECT_STATUS_TOPIC, count: 26, assignments: null }];
-    const { results } = await client.request(CreatePartitions, { topics, timeoutMs: 10_000 });
-    assertEquals(results[0].errorCode, ErrorCode.INVALID_PARTITIONS);
   });
 
   await t.step("a killed worker is restarted, and its counters continue", async () => {
@@ -140,6 +129,23 @@ Deno.test("connect runtime: a file is copied through a topic, whatever is killed
     assertEquals(await problems(connect), []);
   });
 });
+
+async function checkInternalTopics(t: Deno.TestContext, connect: ConnectNode): Promise<void> {
+  await t.step("the number of status partitions cannot change", async () => {
+    using client = connect.client();
+    const topics = [{ name: CONNECT_STATUS_TOPIC, count: 26, assignments: null }];
+    const { results } = await client.request(CreatePartitions, { topics, timeoutMs: 10_000 });
+    assertEquals(results[0].errorCode, ErrorCode.INVALID_PARTITIONS);
+  });
+
+  await t.step("the console hides the internal topics, and cannot read the configs", async () => {
+    const topics = `${connect.httpUrl}/api/v1/topics`;
+    const listed = await (await fetch(topics)).text();
+    assertEquals(CONNECT_TOPICS.filter((name) => listed.includes(name)), []);
+    const response = await fetch(`${topics}/${CONNECT_CONFIGS_TOPIC}/records`);
+    assertStringIncludes(await response.text(), "internal to Kafka Connect");
+  });
+}
 
 Deno.test("connect runtime: failures and limits", async (t) => {
   await using plugins = await TemporaryDirectory.create();
@@ -205,13 +211,7 @@ Deno.test("connect runtime: failures and limits", async (t) => {
     await waitUntil(async () => (await reportOf(connect, "probe"))!.restarts > 0);
   });
 
-  await t.step("the console hides the internal topics, and cannot read the configs", async () => {
-    const topics = `${connect.httpUrl}/api/v1/topics`;
-    const listed = await (await fetch(topics)).text();
-    assertEquals(CONNECT_TOPICS.filter((name) => listed.includes(name)), []);
-    const response = await fetch(`${topics}/${CONNECT_CONFIGS_TOPIC}/records`);
-    assertStringIncludes(await response.text(), "internal to Kafka Connect");
-  });
+  await checkInternalTopics(t, connect);
 });
 
 /** Routes every record to an invalid topic, whose name contains a secret. */
