@@ -117,10 +117,6 @@ export class NodeHttp {
       ]);
       this.url = this.listenIfFree("takhin.http.address", address, routes)?.url ?? null;
     }
-    // Configured addresses are bound first, so that a default cannot take one of their ports.
-    this.openHttp2(nodeView, authenticator);
-    const isDefault = (service: HttpService) => config.text(service.dedicatedAddress!.key) === null;
-    withDedicatedAddress.sort((a, b) => Number(isDefault(a)) - Number(isDefault(b)));
     for (const service of withDedicatedAddress) {
       this.listenIfFree(
         service.dedicatedAddress!.key,
@@ -128,6 +124,7 @@ export class NodeHttp {
         router.dedicatedRoutes(service),
       );
     }
+    this.openHttp2(nodeView, authenticator);
   }
 
   /** Starts the HTTP/2 services that have an address configured. Throws `ListenError`. */
@@ -213,6 +210,7 @@ export class NodeHttp {
   private listenIfFree(key: AddressKey, address: string, routes: HttpRoutes): HttpServer | null {
     const { config, logger } = this.options;
     try {
+      if (config.text(key) === null) this.requireUnclaimed(address);
       return this.listen(key, address, routes);
     } catch (error) {
       if (config.text(key) !== null || !(error instanceof ListenError)) throw error;
@@ -221,6 +219,20 @@ export class NodeHttp {
         reason: error.message,
       });
       return null;
+    }
+  }
+
+  /** Throws `ListenError` if a service is configured with the port of this default address. */
+  private requireUnclaimed(address: string): void {
+    const { config, mounts } = this.options;
+    const { port } = addressOf(address);
+    const keys = mounts.flatMap((
+      { dedicatedAddress, http2 },
+    ) => [dedicatedAddress?.key, http2?.key]);
+    for (const key of keys) {
+      const configured = key && config.text(key);
+      if (port === 0 || !configured || addressOf(configured).port !== port) continue;
+      throw new ListenError(`port ${port} is configured in ${key}`, null);
     }
   }
 

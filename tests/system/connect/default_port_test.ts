@@ -1,0 +1,20 @@
+/** Connect's default port must not keep an existing configuration from starting. */
+import { systemRandom } from "../../../lib/random.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
+import { HTTP_SERVICES } from "../../../server/service_process/services.ts";
+import { TestBroker } from "../../support/test_broker.ts";
+
+const CONNECT_PORT_OFFSET = 3;
+
+for (const key of ["takhin.grpc.address", "takhin.registry.address"]) {
+  Deno.test(`connect address: the default yields its port to ${key}`, async () => {
+    using ports = ReservedPorts.find([0, 1, 2, CONNECT_PORT_OFFSET], systemRandom);
+    await using node = await TestBroker.start(
+      { [key]: `127.0.0.1:${ports.first + CONNECT_PORT_OFFSET}` },
+      { httpAddress: `127.0.0.1:${ports.first}`, mounts: HTTP_SERVICES },
+    );
+    const warning = "takhin.connect.address is disabled: failed to bind the default address";
+    assertEquals(node.logger.of(warning).length, 1);
+  });
+}
