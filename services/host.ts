@@ -29,7 +29,7 @@ export { isCoordinatorTopic as isInternalTopic } from "../config/internal_topics
 export { topicNameProblem } from "../protocol/topic_name.ts";
 export { type Caller, type Role, roleIncludes, ROLES } from "./host/caller.ts";
 export { ReadDeniedError } from "./host/read_denied.ts";
-export type * from "./host/connect.ts";
+export * from "./host/connect.ts";
 export type * from "./host/reports.ts";
 export * from "./host/schema_lookup.ts";
 

@@ -67,7 +67,7 @@ async function checkCreation(
   }
 }
 
-function recommendConverters({ check, catalog }: Validation): void {
+export function recommendConverters({ check, catalog }: Omit<Validation, "context">): void {
   const choices = catalog.ofKind("converter").map(({ className }) => className);
   for (const name of ["key.converter", "value.converter", "header.converter"] as const) {
     check.define({ [name]: { ...COMMON_CONFIG[name], choices } });

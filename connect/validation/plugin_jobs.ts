@@ -7,8 +7,13 @@ import type { JobEnvironment } from "../plugins/job_environment.ts";
 import { openCatalog } from "../plugins/open_catalog.ts";
 import { fromExactJson } from "../store/offset_records.ts";
 import { connectorKeys } from "../tasks/config/connector_config.ts";
-import { describeKeys, type KeyInfo } from "./key_info.ts";
-import { type ConfigEntries, validateConfig, type ValidationResult } from "./validate.ts";
+import { describeKeys, type KeyInfo, type ValidationReport } from "./key_info.ts";
+import {
+  type ConfigEntries,
+  describeConnector,
+  validateConfig,
+  type ValidationResult,
+} from "./validate.ts";
 
 const PLUGIN_TYPES = [
   "sink",
@@ -28,6 +33,7 @@ export interface PluginInfo {
 export type PluginJob =
   | { readonly kind: "listPlugins" }
   | { readonly kind: "describeKeys"; readonly plugin: string }
+  | { readonly kind: "describeConnector"; readonly plugin: string }
   | { readonly kind: "validate"; readonly config: ConfigEntries }
   | {
     readonly kind: "checkOffsets";
@@ -40,6 +46,7 @@ export interface JobResults {
   readonly listPlugins: readonly PluginInfo[];
   /** Null if the plugin is unknown. */
   readonly describeKeys: readonly KeyInfo[] | null;
+  readonly describeConnector: ValidationReport;
   readonly validate: ValidationResult;
   /** Whether the connector checks offsets. */
   readonly checkOffsets: boolean;
@@ -93,6 +100,8 @@ function run(job: PluginJob, catalog: Catalog, environment: JobEnvironment): Pro
       return listPlugins(catalog, environment);
     case "describeKeys":
       return describePlugin(catalog, job.plugin);
+    case "describeConnector":
+      return describeConnector(job.plugin, catalog);
     case "validate":
       return validateConfig(job.config, catalog, environment);
     case "checkOffsets":

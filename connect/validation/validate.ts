@@ -15,6 +15,7 @@ import {
   checkConverters,
   checkPredicates,
   checkTransforms,
+  recommendConverters,
   type Validation,
 } from "./nested_plugins.ts";
 
@@ -81,4 +82,15 @@ export async function validateConfig(
   );
   const taskCount = Math.min(tasksMax, plugin.type === "source" && plugin.tasksMax || Infinity);
   return { report, connector: { type: plugin.type, pluginVersion: entry.version, taskCount } };
+}
+
+/** Returns the keys and recommended values of an empty config. It checks nothing and opens no connection. */
+export async function describeConnector(name: string, catalog: Catalog): Promise<ValidationReport> {
+  const entry = catalog.require("connector", name);
+  const plugin = await entry.load();
+  const check = new ConfigCheck({ "connector.class": entry.className });
+  check.define(connectorKeys(plugin.type, {}));
+  check.define(plugin.config);
+  recommendConverters({ check, catalog });
+  return check.report();
 }

@@ -1,7 +1,7 @@
 /** The state of a task on its node, from which its status record and its report are built. */
 import type { TaskState } from "../../connect/store/status_records.ts";
 import { newCounters, type TaskCounters } from "../../connect/tasks/counters.ts";
-import type { TaskFailure } from "../../connect/tasks/failure.ts";
+import type { FailureKind, TaskFailure } from "../../connect/tasks/failure.ts";
 import type { TaskSample } from "../../connect/worker/protocol.ts";
 import type { TaskReport } from "../../services/host.ts";
 
@@ -25,6 +25,7 @@ export class LocalTaskState {
   /** Unix time in milliseconds. */
   retryAtMs: number | undefined;
   private lastError: string | null = null;
+  private failureKind: FailureKind | undefined;
   private endedRuns = newCounters();
   private sample: TaskSample | null = null;
 
@@ -38,7 +39,8 @@ export class LocalTaskState {
   }
 
   /** `retryAtMs` is null if the task stays failed. */
-  fail({ trace }: TaskFailure, retryAtMs: number | null): void {
+  fail({ kind, trace }: TaskFailure, retryAtMs: number | null): void {
+    this.failureKind = kind;
     this.enter(retryAtMs === null ? "FAILED" : "RESTARTING", trace);
     this.retryAtMs = retryAtMs ?? undefined;
   }
@@ -58,9 +60,9 @@ export class LocalTaskState {
   }
 
   report(): Omit<TaskReport, "connector" | "task" | "nodeId"> {
-    const { state, counters, restarts, lastError, sample } = this;
+    const { state, counters, restarts, lastError, failureKind, sample } = this;
     const [lag, progress] = [counters.lagRecords, sample?.progress ?? {}];
     const nextAttemptMs = this.retryAtMs ?? null;
-    return { state, counters, lag, progress, restarts, nextAttemptMs, lastError };
+    return { state, counters, lag, progress, restarts, nextAttemptMs, lastError, failureKind };
   }
 }

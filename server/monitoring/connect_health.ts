@@ -1,9 +1,6 @@
 /** The health of the Kafka Connect tasks on this node. */
 import { pluralize } from "../../lib/text/pluralize.ts";
-import type { Problem, TaskReport } from "../../services/host.ts";
-
-/** A source for which its system retains more than this, such as WAL, is reported. */
-const RETAINED_BYTES_MAX = 1024 * 1024 * 1024;
+import { type Problem, RETAINED_BYTES_MAX, type TaskReport } from "../../services/host.ts";
 
 /** Some tasks that have the same problem. */
 interface AffectedTasks {

@@ -1,7 +1,11 @@
 /** What a node's Kafka Connect runtime offers to its services. */
 import type { TaskProgress } from "../../connect/plugins/plugin.ts";
 import type { TaskCounters } from "../../connect/tasks/counters.ts";
+import type { FailureKind } from "../../connect/tasks/failure.ts";
 import type { Caller } from "./caller.ts";
+
+/** A source for which its system retains more than this, such as WAL, is reported as a problem. */
+export const RETAINED_BYTES_MAX = 1024 * 1024 * 1024;
 
 /** The live state of a task, which exists only in the memory of its node. */
 export interface TaskReport {
@@ -20,6 +24,8 @@ export interface TaskReport {
   readonly nextAttemptMs: number | null;
   /** The first line of the latest failure, even if the task has recovered. */
   readonly lastError: string | null;
+  /** The kind of the latest failure, if there was one. */
+  readonly failureKind?: FailureKind;
 }
 
 export interface ClusterTaskReports {

@@ -66,7 +66,10 @@ export const LAYERS: readonly Layer[] = [
   { path: "services/registry", imports: [...SERVICE_BASE, "services/http"] },
   { path: "services/proxy", imports: [...SERVICE_BASE, "services/http", "services/registry"] },
   { path: "services/connect", imports: [...SERVICE_BASE, "connect", "services/http"] },
-  { path: "services/console", imports: [...SERVICE_BASE, "services/http", "services/registry"] },
+  {
+    path: "services/console",
+    imports: [...SERVICE_BASE, "connect", "services/http", "services/registry", "services/connect"],
+  },
   // The web app runs in a browser, so it must not bundle any server code.
   {
     path: "services/console/web",

@@ -119,7 +119,7 @@ async function validateWrite(
 async function writeConfig(context: ConnectContext, write: ConfigWrite): Promise<WriteResult> {
   const { operation, name, initialState = "RUNNING", precondition } = write;
   const { spec, warnings } = await validateWrite(context, write);
-  await context.host.connect.createTopics();
+  if (!context.isDryRun) await context.host.connect.createTopics();
   const event = { operation, connector: name, class: spec.config["connector.class"] };
   let isCreated = false;
   const stored = await changeConnector(context, event, (current, all) => {
@@ -135,7 +135,7 @@ async function writeConfig(context: ConnectContext, write: ConfigWrite): Promise
     if (isUnchanged) return current;
     return withConfig(all, spec, { id: crypto.randomUUID(), targetState: initialState });
   });
-  for (const warning of warnings) {
+  for (const warning of context.isDryRun ? [] : warnings) {
     context.host.logger.warn("connector config has a warning", { connector: name, warning });
   }
   return { info: infoOf(stored), isCreated, warnings };
@@ -204,7 +204,7 @@ export async function deleteConnector(context: ConnectContext, name: string): Pr
     sourceTaskIds = current.type === "source" ? current.taskIdsUsed : 0;
     return null;
   });
-  if (sourceTaskIds === 0) return;
+  if (sourceTaskIds === 0 || context.isDryRun) return;
   const { connect, logger } = context.host;
   // A new connector with this name may have fewer tasks, and would then not fence all of the old ones.
   await connect.fenceTasks(name, sourceTaskIds).catch((error) => {

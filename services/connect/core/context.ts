@@ -15,6 +15,8 @@ export interface ConnectContext {
   readonly host: ServiceHost;
   readonly caller: Caller;
   readonly state: ConnectState;
+  /** If set, changes to configs, target states and offsets are checked, but not stored or audited. */
+  readonly isDryRun?: boolean;
 }
 
 export function connectContext(host: ServiceHost, caller: Caller): ConnectContext {
@@ -64,13 +66,17 @@ export async function audited<T>(
 }
 
 /** Like `ConfigStore.change`, with an audit event. */
-export function changeConnector<T extends StoredConnector | null>(
+export async function changeConnector<T extends StoredConnector | null>(
   context: ConnectContext,
   event: ChangeEvent,
   compute: (current: StoredConnector | undefined, all: Connectors) => T,
 ): Promise<T> {
   const name = event.connector;
-  return audited(
+  if (context.isDryRun) {
+    const all = await context.state.connectors();
+    return compute(all.get(name), all);
+  }
+  return await audited(
     context,
     event,
     () => context.state.configs.change(name, (all) => compute(all.get(name), all)),

@@ -84,6 +84,7 @@ async function changeSourceOffsets(
     config: Object.entries(config),
     offsets: canonicalJson((altered ?? []).map((each) => ({ ...each }))),
   });
+  if (context.isDryRun) return isChecked;
   await requireUnchanged(context, connector, "its offsets were not modified");
   await host.connect.fenceTasks(name, connector.taskIdsUsed);
   const offsets = altered ??
@@ -93,13 +94,15 @@ async function changeSourceOffsets(
 }
 
 async function changeSinkOffsets(
-  { host, caller }: ConnectContext,
+  { host, caller, isDryRun }: ConnectContext,
   { name }: StoredConnector,
   requested: readonly RequestedOffset[] | null,
 ): Promise<boolean> {
+  const offsets = requested && parseSinkOffsets(requested);
+  if (isDryRun) return true;
   using cluster = host.clientOf(caller);
-  if (requested === null) await deleteSinkOffsets(cluster, name);
-  else await writeSinkOffsets(cluster, name, parseSinkOffsets(requested));
+  if (offsets === null) await deleteSinkOffsets(cluster, name);
+  else await writeSinkOffsets(cluster, name, offsets);
   return true;
 }
 
@@ -123,8 +126,12 @@ export function modifyOffsets(
           `'/connectors/${name}/stop' endpoint`,
       );
     }
-    await waitForTasksToEnd(context, connector);
     const change = connector.type === "source" ? changeSourceOffsets : changeSinkOffsets;
+    if (context.isDryRun) {
+      await change(context, connector, requested);
+      return "The offsets for this connector can be modified";
+    }
+    await waitForTasksToEnd(context, connector);
     const event = { operation: requested ? "alter offsets" : "reset offsets", connector: name };
     const isChecked = await audited(context, event, () => change(context, connector, requested));
     await requireUnchanged(context, connector, "its tasks may not have used the new offsets");

@@ -1,5 +1,5 @@
 /** The console's sections, in navigation order. */
-import type { ComponentType } from "react";
+import { type ComponentType, lazy } from "react";
 import Groups from "./pages/groups.tsx";
 import Overview from "./pages/overview.tsx";
 import Topics from "./pages/topics.tsx";
@@ -11,6 +11,7 @@ export type SectionId =
   | "brokers"
   | "topics"
   | "groups"
+  | "connectors"
   | "schemas"
   | "configuration"
   | "clients"
@@ -35,6 +36,8 @@ export const SECTIONS: readonly Section[] = [
   { id: "brokers", Page: lazyComponent(() => import("./pages/brokers.tsx"), (m) => m.default) },
   { id: "topics", Page: Topics },
   { id: "groups", Page: Groups },
+  // It is not preloaded, because many clusters have no connectors.
+  { id: "connectors", Page: lazy(() => import("./pages/connectors.tsx")), isSecondary: true },
   secondary("schemas", "Schemas"),
   secondary("configuration", "Configuration"),
   secondary("clients", "Clients"),

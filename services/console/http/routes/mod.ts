@@ -5,6 +5,7 @@ import { createBatchOperation } from "./batch.ts";
 import { BROKER_OPERATIONS } from "./brokers.ts";
 import { CLUSTER_OPERATIONS } from "./cluster.ts";
 import { CONFIG_OPERATIONS } from "./configs.ts";
+import { CONNECTOR_OPERATIONS } from "./connectors.ts";
 import { GROUP_OPERATIONS } from "./groups.ts";
 import { OVERVIEW_OPERATIONS } from "./overview.ts";
 import { QUOTA_OPERATIONS } from "./quotas.ts";
@@ -27,6 +28,7 @@ const SINGLE: readonly Operation[] = [
   ...TRANSFER_OPERATIONS,
   ...GROUP_OPERATIONS,
   ...SCHEMA_OPERATIONS,
+  ...CONNECTOR_OPERATIONS,
   ...CONFIG_OPERATIONS,
   ...TRANSACTION_OPERATIONS,
   ...REASSIGNMENT_OPERATIONS,

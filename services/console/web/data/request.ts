@@ -33,6 +33,7 @@ export interface RequestOptions {
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal;
+  readonly timeoutMs?: number;
 }
 
 /** The schema registry's path, relative to the API. */
@@ -90,8 +91,8 @@ function isServerDown({ status, code }: RequestError): boolean {
  * Sends an API request. Throws `RequestError`, or the error from `fetch` if the caller aborts it.
  */
 export async function request<T>(path: string, options: RequestOptions = {}): Promise<T> {
-  const { method = "GET", query, body, headers, signal } = options;
-  const timeout = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
+  const { method = "GET", query, body, headers, signal, timeoutMs = REQUEST_TIMEOUT_MS } = options;
+  const timeout = AbortSignal.timeout(timeoutMs);
   let response: Response;
   try {
     response = await fetch(new URL(withQuery(path, query), API_URL), {

@@ -34,7 +34,30 @@ function idleRemedy(values: Notice["values"]): string {
   return `${empty}如需使用，请重新均衡；如需移除，请先${steps.join("，")}。`;
 }
 
+const WAL_WARNING = "PostgreSQL 源连接器恢复运行之前，WAL 会一直保留在数据库磁盘上。";
+
+/** The example in parentheses is an error message, which has no translation. */
+function connectIssue(problem: string, remedy: string): Translation {
+  return ({ tasks }, english) => ({
+    message: `${tasks} 个连接器任务${problem}（${/\((.*)\)\.$/s.exec(english)?.[1] ?? english}）。`,
+    remedy,
+  });
+}
+
 export const CHINESE_ISSUES: Readonly<Record<string, Translation>> = {
+  connectTaskFailed: connectIssue("已失败", `请排除原因后重启任务。${WAL_WARNING}`),
+  connectTaskRestarting: connectIssue(
+    "失败后正在重启",
+    `任务会自动重启，请检查原因。${WAL_WARNING}`,
+  ),
+  connectTaskUnassigned: connectIssue(
+    "没有 Worker 进程",
+    "请调大 takhin.connect.workers.max、增加 Broker，或停止一个连接器。",
+  ),
+  connectWalRetained: connectIssue(
+    "在数据库中保留了超过 1 GiB 的 WAL",
+    "请恢复已暂停的连接器，并结束数据库中的长事务。可设置 max_slot_wal_keep_size 来保护磁盘。",
+  ),
   brokersOffline: (values) => ({
     message: withEffects(`Broker ${values.nodes} 已离线`, values),
     remedy: "请重启离线的 Broker。" +

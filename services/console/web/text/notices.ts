@@ -152,6 +152,12 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     message: "部分 Broker 不可用，该主题的消息、消费组或生产者可能多于此处显示的数量。",
     remedy: "请恢复相关 Broker 以获得完整的预览。",
   }),
+  replicationSlotRemains: ({ slot }) => ({
+    message:
+      `复制槽 ${slot} 仍留在 PostgreSQL 中。删除它之前，WAL 会一直保留，可能占满数据库磁盘。`,
+    remedy:
+      `如果没有其他连接器要使用它，请在删除连接器后执行 SELECT pg_drop_replication_slot('${slot}');`,
+  }),
   isRead: ({ groups }) => ({
     message: `有 ${groups} 个活跃的消费组正在消费此主题。`,
     remedy: "如果这些消费者要改用其他主题，请先停止它们。",

@@ -26,6 +26,7 @@ const useText = texts({
   clients: "Busiest clients",
   configs: "View configs",
   internal: "Internal topics",
+  connectors: "View connectors",
 }, {
   label: "问题",
   since: (time: string) => `自 ${time} 起`,
@@ -43,6 +44,7 @@ const useText = texts({
   clients: "最繁忙的客户端",
   configs: "查看配置",
   internal: "内部主题",
+  connectors: "查看连接器",
 });
 
 type LinkName = Exclude<keyof ReturnType<typeof useText>, "label" | "since" | "prefix">;
@@ -77,6 +79,9 @@ function linksOf(issue: Issue): Links {
       return { largest: linkTo(["topics"], { sort: "bytes" }), brokers };
     case "overloaded":
       return { clients: linkTo(["clients"], { sort: "produced" }) };
+  }
+  if (/^connect(Task|Wal)/.test(code)) {
+    return { connectors: linkTo(["connectors"], { problems: true }) };
   }
   if (code.startsWith("internalTopic")) {
     return { internal: linkTo(["topics"], { internal: true, q: "_" }) };

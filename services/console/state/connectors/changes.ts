@@ -1,0 +1,107 @@
+/** Changes connectors through Connect's operations, and reports the consequences as warnings. */
+import { parseExactJson } from "../../../../lib/text/exact_json.ts";
+import { requirePermission } from "../../../connect/core/authorization.ts";
+import {
+  createConnector,
+  deleteConnector,
+  patchConfig,
+  type WriteResult,
+} from "../../../connect/core/configs.ts";
+import { type ConnectContext, findConnector } from "../../../connect/core/context.ts";
+import { restartConnector, restartTask, setTargetState } from "../../../connect/core/lifecycle.ts";
+import { modifyOffsets } from "../../../connect/core/offsets.ts";
+import { parseOffsetsBody } from "../../../connect/http/bodies.ts";
+import type { Notice } from "../../api/common.ts";
+import type { ConnectorChanged, ConnectorOffset, TargetState } from "../../api/connectors.ts";
+import { Problem } from "../../http/problem.ts";
+import { replicationSlotOf } from "./replication_slot.ts";
+
+function changed({ isDryRun = false }: ConnectContext, warnings: Notice[] = []): ConnectorChanged {
+  return { dryRun: isDryRun, warnings };
+}
+
+function configWarnings({ warnings }: WriteResult): Notice[] {
+  return warnings.map((message) => ({ code: "configWarning", message, remedy: null, values: {} }));
+}
+
+export async function create(
+  context: ConnectContext,
+  name: string,
+  config: Readonly<Record<string, string>>,
+  initialState?: TargetState,
+): Promise<ConnectorChanged> {
+  const requested = new Map(Object.entries(config));
+  const result = await createConnector(context, name.trim(), requested, initialState);
+  return changed(context, configWarnings(result));
+}
+
+export async function patch(
+  context: ConnectContext,
+  name: string,
+  config: Readonly<Record<string, string | null>>,
+): Promise<ConnectorChanged> {
+  const result = await patchConfig(context, name, new Map(Object.entries(config)));
+  return changed(context, configWarnings(result));
+}
+
+export async function setState(
+  context: ConnectContext,
+  name: string,
+  state: TargetState,
+): Promise<ConnectorChanged> {
+  await setTargetState(context, name, state);
+  return changed(context);
+}
+
+export async function restart(
+  context: ConnectContext,
+  name: string,
+  task?: number,
+): Promise<ConnectorChanged> {
+  if (task !== undefined) await restartTask(context, name, task);
+  else await restartConnector(context, name, { includeTasks: true, onlyFailed: false });
+  return changed(context);
+}
+
+function slotRemains(slot: string): Notice {
+  return {
+    code: "replicationSlotRemains",
+    message: `The replication slot ${slot} remains in PostgreSQL. It retains WAL until you drop ` +
+      "it, which can fill the database's disk.",
+    remedy:
+      `Unless another connector will use it, run SELECT pg_drop_replication_slot('${slot}'); ` +
+      "after the connector is deleted.",
+    values: { slot },
+  };
+}
+
+export async function remove(context: ConnectContext, name: string): Promise<ConnectorChanged> {
+  requirePermission(context, "AlterConfigs", name);
+  const slot = replicationSlotOf(await findConnector(context, name));
+  await deleteConnector(context, name);
+  return changed(context, slot === null ? [] : [slotRemains(slot)]);
+}
+
+function parseField(text: string, index: number, field: keyof ConnectorOffset): unknown {
+  try {
+    return parseExactJson(text);
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    const message = `The ${field} is not valid JSON: ${error.message}.`;
+    throw new Problem(400, "INVALID_REQUEST", message, `offsets.${index}.${field}`);
+  }
+}
+
+/** Null resets all offsets. */
+export async function setOffsets(
+  context: ConnectContext,
+  name: string,
+  entries: readonly ConnectorOffset[] | null,
+): Promise<ConnectorChanged> {
+  const offsets = entries?.map(({ partition, offset }, index) => ({
+    partition: parseField(partition, index, "partition"),
+    offset: parseField(offset, index, "offset"),
+  }));
+  await modifyOffsets(context, name, offsets ? parseOffsetsBody({ offsets }) : null);
+  return changed(context);
+}

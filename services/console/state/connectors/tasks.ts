@@ -1,0 +1,87 @@
+/** Combines each task's stored status with the live report of its broker. */
+import type { StoredConnector } from "../../../../connect/store/connector.ts";
+import type { Statuses } from "../../../connect/core/connect_state.ts";
+import { currentStatus, statusOf, type TaskStateInfo } from "../../../connect/core/statuses.ts";
+import { RETAINED_BYTES_MAX, type TaskReport } from "../../../host.ts";
+import type { ConnectorTask, TaskProblem, TaskState } from "../../api/connectors.ts";
+import type { Rates } from "../trends.ts";
+
+const ERROR_LENGTH_MAX = 500;
+
+export interface TaskSources {
+  readonly statuses: Statuses;
+  /** By connector name. */
+  readonly reports: ReadonlyMap<string, readonly TaskReport[]>;
+  readonly rates: Rates;
+}
+
+function problemCode(
+  state: TaskState,
+  trace: string | null,
+  retainedBytes: number | null,
+): TaskProblem["code"] | null {
+  if (state === "FAILED") return "failed";
+  if (state === "UNKNOWN") return "unknown";
+  // A task that is only starting has no trace.
+  if (trace !== null && state === "RESTARTING") return "restarting";
+  if (trace !== null && state === "UNASSIGNED") return "unassigned";
+  return (retainedBytes ?? 0) > RETAINED_BYTES_MAX ? "walRetained" : null;
+}
+
+function countersOf({ counters }: TaskReport): ConnectorTask["counters"] {
+  const { recordsRead, recordsWritten, recordsFiltered, recordsSkipped, deadLetters } = counters;
+  const lastCommitAt = counters.lastCommitMs;
+  return {
+    recordsRead,
+    recordsWritten,
+    recordsFiltered,
+    recordsSkipped,
+    deadLetters,
+    lastCommitAt,
+  };
+}
+
+function describeTask(
+  connector: StoredConnector,
+  info: TaskStateInfo,
+  { statuses, reports, rates }: TaskSources,
+): ConnectorTask {
+  const { id } = info;
+  const { partition, generation } = connector.tasks[id];
+  const nodeId = statuses.get(partition)?.leaderId ?? null;
+  const status = currentStatus(connector, id, statuses);
+  // Without a current status, a report describes an earlier generation or another broker.
+  const report = status === null
+    ? undefined
+    : reports.get(connector.name)?.find((each) => each.task === id && each.nodeId === nodeId);
+  const state = nodeId === null ? "UNKNOWN" : info.state as TaskState;
+  const trace = status?.trace ?? null;
+  const retainedBytes = report?.progress.retainedBytes ?? null;
+  const code = problemCode(state, trace, retainedBytes);
+  const error = trace?.split("\n", 1)[0].slice(0, ERROR_LENGTH_MAX) ?? null;
+  const rateKey = `task ${connector.id} ${id} ${generation} ${nodeId}`;
+  return {
+    id,
+    state,
+    nodeId,
+    problem: code && { task: id, code, error },
+    trace,
+    failureKind: report?.failureKind ?? null,
+    lastError: report?.lastError ?? null,
+    restarts: report?.restarts ?? status?.restarts ?? null,
+    nextAttemptAt: status?.retryAtMs ?? null,
+    phase: report?.progress.phase ?? null,
+    counters: report ? countersOf(report) : null,
+    recordsPerSecond: rates.observe(rateKey, report?.counters.recordsWritten ?? null),
+    lagRecords: report?.lag ?? null,
+    lagBytes: report?.progress.lagBytes ?? null,
+    lagMs: report?.progress.lagMs ?? null,
+    retainedBytes,
+  };
+}
+
+/** A stopped connector has no tasks once they have ended. */
+export function describeTasks(connector: StoredConnector, sources: TaskSources): ConnectorTask[] {
+  return statusOf(connector, sources.statuses).tasks
+    .map((info) => describeTask(connector, info, sources));
+}
