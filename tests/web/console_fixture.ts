@@ -76,22 +76,30 @@ export class ConsoleFixture extends PageFixture {
   private constructor(
     browser: Browser,
     private readonly directory: TemporaryDirectory,
+    /** A directory outside the data directory. */
+    readonly files: TemporaryDirectory,
     private readonly settings: Readonly<Record<string, string>>,
     private running: NodeProcess,
   ) {
     super(browser);
   }
 
-  static async open(browser: Browser, settings: Readonly<Record<string, string>> = {}) {
+  static async open(
+    browser: Browser,
+    settings: Readonly<Record<string, string>> = {},
+    fileDirectoryKey?: string,
+  ) {
     const directory = await TemporaryDirectory.create();
+    const files = await TemporaryDirectory.create();
     const all = {
       "takhin.http.address": "127.0.0.1:0",
       // Some scenarios produce records with old timestamps, which retention must not delete.
       "log.initial.task.delay.ms": "86400000",
+      ...fileDirectoryKey && { [fileDirectoryKey]: files.path },
       ...settings,
     };
     const node = await NodeProcess.start({ dataDirectory: directory.path, settings: all });
-    return new ConsoleFixture(browser, directory, all, node);
+    return new ConsoleFixture(browser, directory, files, all, node);
   }
 
   get node(): NodeProcess {
@@ -115,5 +123,6 @@ export class ConsoleFixture extends PageFixture {
     await this.closePages();
     await this.running.kill();
     await this.directory[Symbol.asyncDispose]();
+    await this.files[Symbol.asyncDispose]();
   }
 }

@@ -54,8 +54,12 @@ const path = findBrowser();
 if (path === null) throw new Error("Chromium not found; install it or set CHROMIUM to its path");
 const browser = await openBrowser(path);
 try {
-  for (const [suite, { settings, scenarios }] of Object.entries<Suite>(SUITES)) {
-    await runSuite(suite, () => ConsoleFixture.open(browser, settings), scenarios);
+  for (const [suite, { settings, fileDirectoryKey, scenarios }] of Object.entries<Suite>(SUITES)) {
+    await runSuite(
+      suite,
+      () => ConsoleFixture.open(browser, settings, fileDirectoryKey),
+      scenarios,
+    );
   }
   await runSuite("cluster", () => ClusterFixture.open(browser), CLUSTER);
 } finally {

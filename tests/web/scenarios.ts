@@ -1,6 +1,8 @@
 /** The browser test suites. Each suite gets its own node. */
+import { FAST_START } from "../support/connect/connect_node.ts";
 import { QUICK_GROUPS } from "../support/group_fixtures.ts";
 import { CONFIGS, WITH_AUTHORIZER } from "./configs.ts";
+import { CONNECTORS } from "./connectors.ts";
 import { GROUPS } from "./groups.ts";
 import { APPEARANCE } from "./appearance.ts";
 import { RECORD_FILTERS } from "./record_filters.ts";
@@ -16,6 +18,8 @@ import { TRANSFERS } from "./transfers.ts";
 
 export interface Suite {
   readonly settings?: Readonly<Record<string, string>>;
+  /** A config key that is set to the fixture's directory for files. */
+  readonly fileDirectoryKey?: string;
   readonly scenarios: Scenarios;
 }
 
@@ -26,6 +30,11 @@ export const SUITES = {
   produce: { settings: { "takhin.mask.fields": "masked:email" }, scenarios: PRODUCE },
   groups: { settings: QUICK_GROUPS, scenarios: { ...GROUPS, ...SHARE_GROUPS } },
   schemas: { scenarios: SCHEMAS },
+  connectors: {
+    settings: FAST_START,
+    fileDirectoryKey: "takhin.connect.file.dirs",
+    scenarios: CONNECTORS,
+  },
   looks: { scenarios: APPEARANCE },
   restart: { scenarios: RESTART },
   proxy: {

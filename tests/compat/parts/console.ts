@@ -11,6 +11,7 @@ const SUITES: readonly SuiteName[] = [
   "produce",
   "groups",
   "schemas",
+  "connectors",
   "looks",
   "restart",
   "proxy",

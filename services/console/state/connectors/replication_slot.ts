@@ -11,7 +11,7 @@ const POSTGRES_SOURCE = [
 const DEFAULT_SLOT = "debezium";
 
 /** Returns null unless the connector is a PostgreSQL source. Variables are not resolved. */
-export function replicationSlotOf({ config }: StoredConnector): string | null {
+export function replicationSlotOf({ config }: Pick<StoredConnector, "config">): string | null {
   if (!POSTGRES_SOURCE.includes(config["connector.class"].trim())) return null;
   return config["slot.name"]?.trim() || DEFAULT_SLOT;
 }

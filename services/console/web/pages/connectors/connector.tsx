@@ -53,7 +53,9 @@ interface ConnectorProps {
 }
 
 function Actions(
-  { connector: { targetState }, commands, onDelete }: ConnectorProps & { onDelete: () => void },
+  { connector: { targetState, tasks }, commands, onDelete }: ConnectorProps & {
+    onDelete: () => void;
+  },
 ) {
   const text = useText();
   const { isBusy, setState, restart } = commands;
@@ -70,14 +72,18 @@ function Actions(
         {isRunning ? text.pause : text.resume}
       </Button>
       {targetState !== "STOPPED" && (
-        <>
-          <Button title={text.stopHint} aria-disabled={isBusy} onClick={() => setState("STOPPED")}>
-            {text.stop}
-          </Button>
-          <Button title={text.restartHint} aria-disabled={isBusy} onClick={restart}>
-            {text.restart}
-          </Button>
-        </>
+        <Button
+          title={text.stopHint}
+          aria-disabled={isBusy}
+          onClick={() => setState("STOPPED")}
+        >
+          {text.stop}
+        </Button>
+      )}
+      {targetState !== "STOPPED" && tasks.length > 0 && (
+        <Button title={text.restartHint} aria-disabled={isBusy} onClick={restart}>
+          {text.restart}
+        </Button>
       )}
       <Button icon="delete" aria-label={text.delete} title={text.delete} onClick={onDelete} />
     </>

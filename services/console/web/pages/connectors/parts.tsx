@@ -67,9 +67,8 @@ export function TaskStates({ connector }: { readonly connector: Connector }) {
   const text = useConnectorText();
   const { targetState, taskStates } = connector;
   const total = taskStates.reduce((sum, { tasks }) => sum + tasks, 0);
-  if (targetState === "STOPPED") {
-    return <span className="state muted">{total === 0 ? text.STOPPED : text.stopping}</span>;
-  }
+  if (total === 0) return <span className="state muted">{text[targetState]}</span>;
+  if (targetState === "STOPPED") return <span className="state muted">{text.stopping}</span>;
   return (
     <span className="task-states">
       {taskStates.map(({ state, tasks }) => (

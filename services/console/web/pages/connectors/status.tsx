@@ -31,7 +31,7 @@ const useText = texts({
   countersHint: "Counts start when a task is assigned to its broker, reconfigured or restarted " +
     "manually. Skipped records are bad records, including dead letters. A dash means unknown.",
   lastError: (id: number) => `Task ${id} recovered from: `,
-  stopped: "A stopped connector has no tasks. Its config and offsets are retained.",
+  noTasks: "The connector has no tasks until you resume it. Its config and offsets are retained.",
   topics: "Topics",
   source: "Writes to",
   sink: "Reads from",
@@ -62,7 +62,7 @@ const useText = texts({
   countersHint:
     "计数从任务分配到当前 Broker、修改配置或手动重启时开始。已跳过的是问题消息，包括死信。短横线表示未知。",
   lastError: (id: number) => `任务 ${id} 已从以下错误中恢复：`,
-  stopped: "已停止的连接器没有任务，其配置和位移会保留。",
+  noTasks: "恢复之前，此连接器没有任务。其配置和位移会保留。",
   topics: "主题",
   source: "写入",
   sink: "读取",
@@ -212,7 +212,7 @@ export function Status({ connector, commands }: StatusProps) {
           </p>
         ))}
         <p className={tasks.length > 0 ? "field-hint" : "muted"}>
-          {tasks.length > 0 ? text.countersHint : text.stopped}
+          {tasks.length > 0 ? text.countersHint : text.noTasks}
         </p>
       </section>
       <Topics connector={connector} />
