@@ -58,6 +58,8 @@ function readList(value: unknown, field: string, rule: Rule): string[] {
 
 const matching = (pattern: RegExp, expected: string): Rule => [(t) => pattern.test(t), expected];
 
+const isHost = (text: string) => HOST.test(text) && URL.canParse(`http://${text}`);
+
 function parseManifest(json: unknown): Manifest {
   const fields = ["name", "version", "type", "hosts", "directories", "variables"];
   const manifest = readObject(json, MANIFEST_FILE, fields);
@@ -71,7 +73,7 @@ function parseManifest(json: unknown): Manifest {
     name: readString(manifest.name, "name", matching(NAME, 'a name such as "my-sink"')),
     version: readString(manifest.version, "version", matching(VERSION, 'a string such as "1.0.0"')),
     type: readString(manifest.type, "type", type) as Manifest["type"],
-    hosts: readList(manifest.hosts, "hosts", matching(HOST, 'HOST, HOST:PORT or "*"')),
+    hosts: readList(manifest.hosts, "hosts", [isHost, 'HOST, HOST:PORT or "*"']),
     directories: {
       read: readList(read, "directories.read", path),
       write: readList(write, "directories.write", path),

@@ -20,12 +20,17 @@ Deno.test("a broken plugin is explained and does not hide the others, and listin
     ["version", { type: "sink" }, '"version" has no value'],
     ["field", { ...valid, host: [] }, 'unknown field "host"'],
     ["host", { ...valid, hosts: ["https://example.com"] }, "HOST:PORT"],
+    ["port", { ...valid, hosts: ["example.com:99999"] }, "HOST:PORT"],
     ["path", { ...valid, directories: { read: ["data"] } }, "an absolute path"],
     ["variable", { ...valid, variables: ["*"] }, '"variables" has "*"'],
   ];
   for (const [name, manifest] of broken) await install(name, manifest);
   await install("bundle", valid, false);
-  await install("good", { ...valid, variables: ["TOKEN"] });
+  await install("good", {
+    ...valid,
+    variables: ["TOKEN"],
+    hosts: ["*", "*.example.com:443", "[::1]:80"],
+  });
   await install("good-copy", { ...valid, name: "good", version: "2.0" });
   await install("HttpSink", valid);
 

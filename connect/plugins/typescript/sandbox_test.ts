@@ -176,6 +176,15 @@ Deno.test("sandbox: a plugin can use only the hosts, directories and variables o
   }
 });
 
+Deno.test("sandbox: a host may be a wildcard", async () => {
+  const expect = (host: string, isGranted: boolean) =>
+    `if ((Deno.permissions.querySync({ name: "net", host: "${host}" }).state === "granted") !== ${isGranted}) fail("${host}")`;
+  await using subdomains = await scriptedSink(new FakeTask(), { hosts: ["*.example.invalid"] });
+  await subdomains.run(expect("a.example.invalid:443", true), expect("other.invalid", false));
+  await using all = await scriptedSink(new FakeTask(), { hosts: ["*"] });
+  await all.run(expect("other.invalid", true));
+});
+
 Deno.test("sandbox: every way to print goes to the log, and a flood is dropped visibly", async () => {
   const task = new FakeTask();
   await using sink = await scriptedSink(task);
