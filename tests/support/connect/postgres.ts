@@ -67,12 +67,14 @@ function command(program: string, args: string[]): Deno.Command {
   });
 }
 
+async function run(program: string, ...args: string[]): Promise<void> {
+  const { success } = await new Deno.Command(program, { args }).output();
+  if (!success) throw new Error(`failed to run ${program} ${args.join(" ")}`);
+}
+
 async function giveToServer(path: string): Promise<void> {
   await Deno.chmod(path, 0o700);
-  if (!IS_ROOT) return;
-  const args = ["-R", `${NOBODY}:${NOBODY}`, path];
-  const { success } = await new Deno.Command("chown", { args }).output();
-  if (!success) throw new Error(`failed to change the owner of ${path}`);
+  if (IS_ROOT) await run("chown", "-R", `${NOBODY}:${NOBODY}`, path);
 }
 
 async function install(): Promise<void> {
@@ -93,6 +95,8 @@ async function install(): Promise<void> {
   ]).output();
   if (!success) throw new Error(`initdb failed: ${new TextDecoder().decode(stderr)}`);
   cpSync(directory.join("data"), `${TEMPLATE}.partial`, { recursive: true });
+  // Another user may run the tests with this cache.
+  await run("chmod", "-R", "a+rX", `${TEMPLATE}.partial`);
   await Deno.rename(`${TEMPLATE}.partial`, TEMPLATE);
 }
 
