@@ -1,12 +1,11 @@
 /** The requests that Connect sends as the node: creating its topics, and fencing the producers of tasks. */
 import { autoTopic } from "../../broker/handlers/shared/auto_topic_creation.ts";
-import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
+import { requireNoError } from "../../client/cluster.ts";
+import { TransactionRequests } from "../../client/producer/transaction_requests.ts";
 import { CONNECT_TOPICS, connectTransactionalId } from "../../config/internal_topics.ts";
 import { sleep } from "../../lib/async/clock.ts";
-import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
-import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts";
+import { ErrorCode } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
-import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { type NodeParts, RUNTIME_CLIENT_ID } from "./node_parts.ts";
 
 /** How long topic creation is retried, for example while too few brokers are available. */
@@ -14,8 +13,6 @@ const CREATE_MS_MAX = 15_000;
 const CREATE_BACKOFF_MS = 250;
 const METADATA_POLL_MS = 10;
 
-/** FindCoordinator's key type for transactional IDs. */
-const TRANSACTION_KEY = 1;
 /** The fencing producer starts no transaction, so any timeout that the broker accepts will do. */
 const TRANSACTION_TIMEOUT_MS = 1;
 
@@ -39,21 +36,6 @@ export async function createConnectTopics({ services, host }: NodeParts): Promis
   }
 }
 
-async function fenceProducer(client: ClusterClient, transactionalId: string): Promise<void> {
-  const { coordinators: [{ errorCode, errorMessage, nodeId: id, host, port }] } = await client
-    .request(FindCoordinator, { keyType: TRANSACTION_KEY, coordinatorKeys: [transactionalId] });
-  requireNoError(errorCode, errorMessage);
-  const response = await client.sendToNode({ id, host, port }, InitProducerId, {
-    transactionalId,
-    transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
-  });
-  // The coordinator is still aborting the open transaction.
-  if (response.errorCode === ErrorCode.CONCURRENT_TRANSACTIONS) {
-    throw new KafkaError("COORDINATOR_LOAD_IN_PROGRESS", `${transactionalId} is being fenced`);
-  }
-  requireNoError(response.errorCode);
-}
-
 /** Fences the producers of the tasks from `first` up to `end`, which is exclusive, and aborts their transactions. */
 export async function fenceTasks(
   { host }: NodeParts,
@@ -63,6 +45,10 @@ export async function fenceTasks(
 ): Promise<void> {
   using client = host.internalClient(RUNTIME_CLIENT_ID);
   for (let task = first; task < end; task++) {
-    await client.withRetries(() => fenceProducer(client, connectTransactionalId(connector, task)));
+    const requests = await TransactionRequests.create(
+      client,
+      connectTransactionalId(connector, task),
+    );
+    await requests.initProducerId(TRANSACTION_TIMEOUT_MS);
   }
 }

@@ -1,6 +1,7 @@
 /** Tasks move between the brokers of a cluster that requires authentication. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
+import type { ConnectorDetails } from "../../../services/console/api/connectors.ts";
 import { ConnectApi, POLL } from "../../support/connect/connect_api.ts";
 import {
   appendLines,
@@ -43,6 +44,16 @@ function workerNode(nodes: Map<number, NodeProcess>, connector: string): Promise
   return waitFor(() => [...nodes].find(([, node]) => runs(node))?.[0], `${connector} to run`, POLL);
 }
 
+/** Waits until the node's console has the source's counters, whichever node runs it. */
+async function waitForCounters(node: NodeProcess, recordsWritten: number): Promise<void> {
+  const api = new ConnectApi(`${await httpUrlOf(node)}/api/v1`, ADMIN);
+  const isReported = async () => {
+    const { tasks } = await api.call<ConnectorDetails>("GET", "/connectors/source");
+    return tasks[0].counters?.recordsWritten === recordsWritten;
+  };
+  await waitUntil(isReported, "the source's counters", POLL);
+}
+
 Deno.test("connect failover: a source writes each line once although its broker is killed", async () => {
   await using directory = await TemporaryDirectory.create();
   await using cleanup = new AsyncDisposableStack();
@@ -77,6 +88,7 @@ Deno.test("connect failover: a source writes each line once although its broker 
   const owner = await workerNode(nodes, "source");
   assert(owner !== await workerNode(nodes, "sink"), "the tasks spread over the brokers");
   const before = await first.waitForTask("source", "RUNNING");
+  await waitForCounters(nodes.get(owner % nodes.size + 1)!, written.length);
 
   // The broker is killed as soon as the first lines of this backlog have arrived.
   await write(50_000);
