@@ -95,6 +95,13 @@ export const AUDIT = {
   }),
 } as const satisfies InternalTopic;
 
+export function hasEncryptionKeys(config: BrokerConfig): boolean {
+  return Boolean(
+    config.text("takhin.encryption.keys.file") || config.text("takhin.encryption.keys"),
+  );
+}
+
+/** Configs contain passwords, and traces and source offsets may quote data, so all are encrypted if possible. */
 function connectTopic(name: string, partitions: number): InternalTopic {
   return {
     name,
@@ -108,6 +115,7 @@ function connectTopic(name: string, partitions: number): InternalTopic {
         "unclean.leader.election.enable": "false",
         "compression.type": "producer",
         "segment.bytes": String(CONNECT_SEGMENT_BYTES),
+        ...hasEncryptionKeys(config) && { "takhin.encryption": "true" },
       },
     }),
   };

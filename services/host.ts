@@ -181,7 +181,12 @@ export interface HttpService {
    * The config key of a dedicated address, and the offset of its default port from the default main
    * port.
    */
-  readonly dedicatedAddress?: { readonly key: ServiceAddressKey; readonly portOffset: number };
+  readonly dedicatedAddress?: {
+    readonly key: ServiceAddressKey;
+    readonly portOffset: number;
+    /** Returns false if this configuration must not get the default port. */
+    readonly hasDefault?: (valueOf: (key: string) => string | null) => boolean;
+  };
   readonly http2?: Http2Service;
   /**
    * Matches the end of the paths whose request bodies may be endless, and which the service limits

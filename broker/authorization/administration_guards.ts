@@ -1,6 +1,7 @@
 /** Authorizes topic creation and deletion, and the config APIs. */
 import { ConfigResourceType, topicNameOf } from "../../cluster/image/metadata_image.ts";
 import { apiKeyNameOf } from "../../config/api_keys.ts";
+import { CONNECT_TOPICS } from "../../config/internal_topics.ts";
 import { duplicatesInSteps, filterInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { ErrorCode, errorMessage } from "../../protocol/errors.ts";
@@ -21,6 +22,12 @@ import { authorizeEach, type Guard, guard, withDenied } from "./guard.ts";
 const { TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED } =
   ErrorCode;
 
+/** Create and Delete on the cluster cover every topic but Connect's, which are reserved for nodes. */
+function isReserved(topic: string | undefined, access: Access): boolean {
+  return topic !== undefined && CONNECT_TOPICS.includes(topic) &&
+    !access.permitsQuietly("CLUSTER_ACTION", "CLUSTER");
+}
+
 const createTopics = guard(CreateTopics, function* (request, access) {
   const mayCreateAny = access.permitsQuietly("CREATE", "CLUSTER");
   const duplicates = yield* duplicatesInSteps(
@@ -31,7 +38,9 @@ const createTopics = guard(CreateTopics, function* (request, access) {
   const isInvalid = (name: string) => name === CLUSTER_METADATA_TOPIC || duplicates.has(name);
   const [topics, denied] = yield* authorizeEach(
     request.topics,
-    ({ name }) => mayCreateAny || isInvalid(name) || access.permits("CREATE", "TOPIC", name),
+    ({ name }) =>
+      (mayCreateAny && !isReserved(name, access)) || isInvalid(name) ||
+      access.permits("CREATE", "TOPIC", name),
     ({ name }) => ({
       name,
       errorCode: TOPIC_AUTHORIZATION_FAILED,
@@ -76,9 +85,10 @@ function deletionDenial(name: string | null, topicId: string, access: Access) {
 }
 
 const deleteTopics = guard(DeleteTopics, function* (request, access) {
-  if (access.permitsQuietly("DELETE", "CLUSTER")) return { request };
+  const mayDeleteAny = access.permitsQuietly("DELETE", "CLUSTER");
   const failed: NonNullable<ReturnType<typeof deletionDenial>>[] = [];
   const mayDelete = (name: string | null, topicId: string) => {
+    if (mayDeleteAny && !isReserved(access.topicName(name, topicId), access)) return true;
     const denial = deletionDenial(name, topicId, access);
     if (denial !== null) failed.push(denial);
     return denial === null;

@@ -5,6 +5,7 @@
 import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_image.ts";
 import { ReadOnlyTopicError } from "../../cluster/replicas/imported_log.ts";
 import type { Partition } from "../../cluster/replicas/partition.ts";
+import { CONNECT_CONFIGS_TOPIC } from "../../config/internal_topics.ts";
 import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/async/pacer.ts";
 import type { TopicTraffic } from "../../metrics/topic_traffic.ts";
 import { codeOf, ErrorCode, type ErrorName, KafkaError } from "../../protocol/errors.ts";
@@ -19,6 +20,7 @@ import type { RequestContext } from "../dispatch/api_handler.ts";
 import type { WaitingSteps } from "../dispatch/incremental.ts";
 import { CloseConnectionError } from "../network/connection.ts";
 import type { Write } from "./acknowledgment.ts";
+import { mayWriteConnectConfigs } from "./connect_configs.ts";
 import { prepareBatch } from "./offloading.ts";
 import type { PartitionRecords, Verification, Verifications } from "./partition_records.ts";
 
@@ -277,8 +279,9 @@ function appendPartition(
   prepared: PreparedBatch | undefined,
   verification: Verification | undefined,
   { acks }: ProduceRequest,
-  { services, clientId }: RequestContext,
+  context: RequestContext,
 ): PartitionAppend {
+  const { services, clientId } = context;
   const { topicId, index, records } = requested;
   const topic = requested.topic!;
   const rejected = (code: number) => notAppended(requested, errorResponse(index, code));
@@ -289,6 +292,9 @@ function appendPartition(
   if (acks < -1 || acks > 1) return rejected(ErrorCode.INVALID_REQUIRED_ACKS);
   if (isInternalTopic(topic) && clientId !== ADMIN_CLIENT_ID) {
     return rejected(ErrorCode.INVALID_TOPIC_EXCEPTION);
+  }
+  if (topic === CONNECT_CONFIGS_TOPIC && !mayWriteConnectConfigs(context)) {
+    return rejected(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
   }
   let partition: Partition | undefined;
   try {

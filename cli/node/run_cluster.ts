@@ -1,4 +1,5 @@
 /** `start --nodes N`: runs a local cluster with one process per node. */
+import { hasDefaultConnectAddress } from "../../config/broker/connect.ts";
 import { checkNodeConfig } from "../../broker/configs/node_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { systemClock } from "../../lib/async/clock.ts";
@@ -69,6 +70,9 @@ function configuredPorts(common: Configs, count: number): Set<number> {
 function withHttp(common: Configs, count: number): Configs {
   const configured = configuredPorts(common, count);
   const free = Object.entries(HTTP_PORTS).filter(([key, first]) => {
+    if (key === "takhin.connect.address" && !hasDefaultConnectAddress((name) => common[name])) {
+      return false;
+    }
     const ports = Array.from({ length: count }, (_, i) => first + i * HTTP_PORT_STEP);
     return !(key in common) && ports.every((port) => !configured.has(port) && isFree(port));
   });

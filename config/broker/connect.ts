@@ -1,5 +1,5 @@
 /** The configs of Kafka Connect. */
-import { type ConfigKeys, int, list, long } from "../define.ts";
+import { boolean, type ConfigKeys, int, list, long } from "../define.ts";
 import { listOf } from "../parse.ts";
 import { httpAddress } from "./takhin.ts";
 
@@ -11,11 +11,25 @@ function variablesProblem(value: string): string | null {
     : "each entry must be a variable name such as DB_PASSWORD, or a prefix such as CONNECT_*";
 }
 
+/** The default address must not reopen HTTP that the operator has disabled, or bypass its TLS. */
+export function hasDefaultConnectAddress(
+  valueOf: (key: string) => string | null | undefined,
+): boolean {
+  const main = valueOf("takhin.http.address")?.trim();
+  return valueOf("takhin.connect.enable")?.trim().toLowerCase() !== "false" && main !== "" &&
+    !main?.startsWith("https:");
+}
+
 export const CONNECT_CONFIGS = {
+  "takhin.connect.enable": boolean(true, {
+    doc: "Whether this node runs connector tasks and accepts Kafka Connect requests. Set it to " +
+      "the same value on all brokers.",
+    internal: true,
+  }),
   "takhin.connect.address": httpAddress(
     "Dedicated address (host:port) for the Kafka Connect REST API, which is also served at " +
       "/connect on takhin.http.address. If unset, `takhin start` uses 127.0.0.1:8083 unless " +
-      "that port is in use. An empty value disables it.",
+      "that port is in use, or takhin.http.address is empty or uses TLS. An empty value disables it.",
   ),
   "takhin.connect.file.dirs": list("", {
     doc: "Directories in which connectors may read and write files. If empty, the file " +

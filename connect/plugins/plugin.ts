@@ -5,6 +5,7 @@
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { ConfigDef, ConfigProblem, RawConfig } from "../config/config_def.ts";
+import type { FileAccess } from "../config/file_access.ts";
 import type {
   ConnectRecord,
   JsonObject,
@@ -38,11 +39,9 @@ export interface RegisteredSchema {
 }
 
 /** What the node grants to plugins. */
-export interface PluginContext {
+export interface PluginContext extends FileAccess {
   readonly clock: Clock;
   readonly logger: LogOutput;
-  /** `takhin.connect.file.dirs`. No config key may open a file elsewhere, even through a link. */
-  readonly fileDirectories: readonly string[];
   /** The cluster's own registry, with the ACLs of the connector's principal. */
   readonly registry: SchemaRegistry;
 }

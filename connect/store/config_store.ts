@@ -27,6 +27,7 @@ export type ConfigStoreOptions = Omit<SequencedTopicOptions, "reader">;
 
 export class ConfigStore {
   private readonly state = new Map<string, StoredConnector>();
+  private readonly failures = new Map<string, string>();
   private readonly topic: SequencedTopic;
   private readonly changes = new SerialQueue();
   /** Emitted after each change of `connectors`, including those of a replay. */
@@ -48,6 +49,11 @@ export class ConfigStore {
     return this.state;
   }
 
+  /** The reason for each connector whose record this node cannot read. They are not in `connectors`. */
+  get unreadable(): ReadonlyMap<string, string> {
+    return this.failures;
+  }
+
   /**
    * Reads to the end of the topic, and follows it from then on. Resolves to false, and creates nothing,
    * if the topic does not exist. Throws `KafkaError` and `ConnectionError`.
@@ -59,9 +65,9 @@ export class ConfigStore {
   /**
    * Stores the connector that `compute` returns for the latest state, or deletes it for null. `compute`
    * runs again if another node writes first, and may throw to abort. Nothing is written if it returns the
-   * current connector.
+   * current connector or undefined.
    */
-  change<T extends StoredConnector | null>(
+  change<T extends StoredConnector | null | undefined>(
     name: string,
     compute: (all: Connectors) => T,
   ): Promise<T> {
@@ -70,7 +76,8 @@ export class ConfigStore {
         await this.catchUp();
         const sequence = this.topic.lastSequence;
         const next = compute(this.state);
-        if (next === (this.state.get(name) ?? null)) return next;
+        const isUnchanged = next === (this.state.get(name) ?? null) && !this.failures.has(name);
+        if (next === undefined || isUnchanged) return next;
         const records = [connectorRecord(name, next), changeRecord(crypto.randomUUID())];
         if (await this.topic.append(records, sequence)) return next;
       }
@@ -84,6 +91,7 @@ export class ConfigStore {
   private apply(record: TextRecord): void {
     const name = connectorNameOf(record);
     if (name === null) return;
+    this.failures.delete(name);
     try {
       if (record.value === null) this.state.delete(name);
       else this.state.set(name, decodeConnector(name, record.value));
@@ -91,6 +99,7 @@ export class ConfigStore {
       if (!(error instanceof UnreadableRecordError)) throw error;
       // Compaction will remove the previous record, so a node must not depend on it.
       this.state.delete(name);
+      this.failures.set(name, `Failed to read the config of connector ${name}: ${error.message}`);
       this.options.logger.error("failed to read connector config", {
         connector: name,
         error: error.message,
@@ -101,6 +110,7 @@ export class ConfigStore {
 
   private reset(): void {
     this.state.clear();
+    this.failures.clear();
     this.onChange.emit();
   }
 

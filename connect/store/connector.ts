@@ -44,6 +44,8 @@ export interface StoredConnector {
   readonly taskIdsUsed: number;
   /** Grows when the active topics are reset (KIP-558). */
   readonly topicsEpoch: number;
+  /** Set while a node modifies the offsets. Other changes wait until it is removed, or until the Unix time. */
+  readonly offsetLock?: { readonly holder: string; readonly expiresMs: number };
 }
 
 export type Connectors = ReadonlyMap<string, StoredConnector>;

@@ -40,6 +40,8 @@ const decoder = new TextDecoder();
 export class PartitionReplay<S extends Fold> {
   private progress: Progress<S> | null = null;
   private readonly reads = new SerialQueue();
+  /** The read that has not started yet. Callers share it, so a hung broker cannot make the queue grow. */
+  private nextRead: Promise<S> | null = null;
 
   constructor(private readonly options: ReplayOptions, private readonly createState: () => S) {}
 
@@ -48,7 +50,8 @@ export class PartitionReplay<S extends Fold> {
    * transactions to end, and skips aborted ones. Throws `KafkaError` and `ConnectionError`.
    */
   read(): Promise<S> {
-    return this.reads.run(async () => {
+    return this.nextRead ??= this.reads.run(async () => {
+      this.nextRead = null;
       const { cluster, topic, partition } = this.options;
       const deadlineMs = cluster.clock.monotonic() + READ_MS_MAX;
       const end = await listOffset(cluster, topic, partition, LATEST);

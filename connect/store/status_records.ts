@@ -4,6 +4,7 @@
  */
 import type { TextRecord } from "../../client/sequenced_topic.ts";
 import type { TaskProgress } from "../plugins/plugin.ts";
+import type { FailureKind } from "../tasks/failure.ts";
 import { activeTasks, type Connectors, type StoredConnector } from "./connector.ts";
 import { areIntegers, areStrings, decodeVersioned, encodeVersioned } from "./versioned_json.ts";
 
@@ -21,6 +22,8 @@ export interface TaskStatus {
   readonly workerId: string;
   /** The last failure, without secrets. */
   readonly trace?: string;
+  /** The kind of that failure. */
+  readonly failureKind?: FailureKind;
   /** The automatic restarts in this generation. */
   readonly restarts?: number;
   /** The Unix time in milliseconds of the next automatic restart. */

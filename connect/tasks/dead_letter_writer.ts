@@ -6,6 +6,7 @@ import { Producer } from "../../client/producer/producer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { Record as KafkaRecord } from "../../protocol/records/read.ts";
 import { parseConfig, type Parsed } from "../config/config_def.ts";
+import { redactor } from "../config/redactor.ts";
 import { DataError } from "../data/errors.ts";
 import { compressionOf, PRODUCER_OVERRIDES } from "./config/client_overrides.ts";
 import { SINK_CONFIG } from "./config/connector_config.ts";
@@ -19,12 +20,16 @@ const JAVA_ERRORS = "org.apache.kafka.connect.errors";
 const encoder = new TextEncoder();
 
 export class DeadLetterWriter {
+  private readonly redact: (text: string) => string;
+
   private constructor(
     private readonly control: TaskControl,
     private readonly producer: Producer,
     private readonly topic: string,
     private readonly addsHeaders: boolean,
-  ) {}
+  ) {
+    this.redact = redactor(control.options.secrets ?? []);
+  }
 
   /** Creates the topic if necessary. Returns null if the connector has no dead-letter topic. */
   static async open(control: TaskControl): Promise<DeadLetterWriter | null> {
@@ -85,8 +90,8 @@ export class DeadLetterWriter {
       "stage": stage.name,
       "class.name": stage.className,
       "exception.class.name": `${JAVA_ERRORS}.${exception}`,
-      "exception.message": messageOf(error).slice(0, MESSAGE_LENGTH_MAX),
-      "exception.stacktrace": traceOf(error),
+      "exception.message": this.redact(messageOf(error)).slice(0, MESSAGE_LENGTH_MAX),
+      "exception.stacktrace": this.redact(traceOf(error)),
     };
     return Object.entries(headers).map(([name, value]) =>
       [encoder.encode(`__connect.errors.${name}`), encoder.encode(value)] as const

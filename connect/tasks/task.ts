@@ -26,6 +26,8 @@ export interface TaskOptions {
   readonly taskCount: number;
   /** The connector's config, with its `${provider:…}` variables resolved. */
   readonly config: RawConfig;
+  /** The values of those variables, which dead-letter headers must not contain. */
+  readonly secrets?: readonly string[];
   readonly findPlugin: PluginLookup;
   readonly context: PluginContext;
   readonly listener: TaskListener;

@@ -45,11 +45,20 @@ export class TaskControl implements RunningTask {
     run: (control: TaskControl) => Promise<void>,
   ) {
     const { context, connectorName, taskId, taskCount, listener } = options;
-    const { clock, logger, fileDirectories, registry } = context;
+    const { clock, logger, fileDirectories, protectedPaths, registry } = context;
     this.clock = clock;
     this.isPaused = options.isPaused;
     this.context = {
-      ...{ clock, logger, fileDirectories, registry, connectorName, taskId, taskCount },
+      ...{
+        clock,
+        logger,
+        fileDirectories,
+        protectedPaths,
+        registry,
+        connectorName,
+        taskId,
+        taskCount,
+      },
       signal: this.interrupted.signal,
       report: (progress) => this.hasEnded ? undefined : listener.onProgress(progress),
     };

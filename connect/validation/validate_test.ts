@@ -43,6 +43,7 @@ const environment: JobEnvironment = {
     clock: systemClock,
     logger: new LogRecorder(),
     fileDirectories: [],
+    protectedPaths: [],
     registry: {} as SchemaRegistry,
   },
   pluginDirectories: [],

@@ -6,6 +6,7 @@ import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
 import { ConnectionError } from "../../peers/connection.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
 import type { RawConfig } from "../config/config_def.ts";
+import type { FileAccess } from "../config/file_access.ts";
 import { ConfigError, FatalError, RetriableError } from "../data/errors.ts";
 import type { SourceOffset } from "../data/record.ts";
 import type { TaskProgress } from "../plugins/plugin.ts";
@@ -15,10 +16,9 @@ import type { TaskFailure } from "../tasks/failure.ts";
 /** The argument that makes the program run as a worker process. */
 export const WORKER_FLAG = "--connect-worker";
 
-export interface WorkerSettings {
+export interface WorkerSettings extends FileAccess {
   /** An upgrade may have replaced the program on disk. Every version must accept and check this. */
   readonly version: string;
-  readonly fileDirectories: readonly string[];
   readonly pluginDirectories: readonly string[];
   /** The environment variables that plugins may read. */
   readonly variables: ReadonlyMap<string, string>;
@@ -31,6 +31,8 @@ export interface TaskSpec {
   readonly taskCount: number;
   /** With its variables resolved. */
   readonly config: RawConfig;
+  /** The values of those variables. */
+  readonly secrets: readonly string[];
   readonly isPaused: boolean;
 }
 

@@ -26,13 +26,13 @@ function remoteLogger(channel: Channel<NodeCalls>): LogOutput {
 }
 
 function environmentOf(
-  { fileDirectories, pluginDirectories }: WorkerSettings,
+  { fileDirectories, protectedPaths, pluginDirectories }: WorkerSettings,
   channel: Channel<NodeCalls>,
   clock: Clock,
 ): JobEnvironment {
   const registry = new RegistryClient((path, body) => channel.call("requestRegistry", path, body));
   return {
-    context: { clock, logger: remoteLogger(channel), fileDirectories, registry },
+    context: { clock, logger: remoteLogger(channel), fileDirectories, protectedPaths, registry },
     pluginDirectories,
     resolve: (config) => channel.call("resolveConfig", config),
   };

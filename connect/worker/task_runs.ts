@@ -93,11 +93,11 @@ export class TaskRuns {
 
   private optionsOf(id: number, spec: TaskSpec, run: Run, catalog: Catalog): TaskOptions {
     const { channel, environment: { context } } = this;
-    const { connectorName, taskId, taskCount, config, type } = spec;
+    const { connectorName, taskId, taskCount, config, secrets, type } = spec;
     // These are the client IDs of Kafka Connect, for which quotas may exist.
     const role = type === "source" ? "producer" : "consumer";
     return {
-      ...{ connectorName, taskId, taskCount, config, isPaused: run.isPaused },
+      ...{ connectorName, taskId, taskCount, config, secrets, isPaused: run.isPaused },
       client: this.connections.clientOptions(`connector-${role}-${connectorName}-${taskId}`),
       findPlugin(name, type) {
         const entry = catalog.find(kindOf({ type }), name);

@@ -2,39 +2,29 @@
  * Resolves the config provider variables (KIP-297) of a connector config, and removes the resolved values from
  * text that leaves the node. Only the files and variables that the node's config lists are available.
  */
-import { isAbsolute, join, relative, sep } from "node:path";
+import { join } from "node:path";
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { PROVIDER_REFERENCE } from "../../config/provider_references.ts";
 import type { RawConfig } from "../../connect/config/config_def.ts";
+import { accessTo } from "../../connect/config/file_access.ts";
+import { redactor } from "../../connect/config/redactor.ts";
 import { ConfigError } from "../../connect/data/errors.ts";
 import { parseProperties } from "../../lib/text/properties.ts";
+import { secretFileAccess } from "./protected_paths.ts";
 
 const FILE_BYTES_MAX = 1024 * 1024;
 const REFERENCES_MAX = 100;
 
-/** A shorter value, such as a port, is hidden only if it is not part of a longer word. */
-const SUBSTRING_LENGTH_MIN = 8;
-const HIDDEN = "[hidden]";
-
 const DIRECTORIES_KEY = "takhin.connect.secret.dirs";
 const VARIABLES_KEY = "takhin.connect.secret.variables";
-
-type Settings = Pick<BrokerConfig, "list">;
 
 /** The message is the reason. */
 class UnresolvedError extends Error {}
 
-function isInside(directory: string, path: string): boolean {
-  const below = relative(directory, path);
-  return below.split(sep)[0] !== ".." && !isAbsolute(below);
-}
-
 /** Every failure has the same message, so that it does not reveal which files exist elsewhere. */
-async function readFile(path: string, config: Settings): Promise<string> {
-  const realPathOf = (each: string) => Deno.realPath(each).catch(() => null);
-  const directories = await Promise.all(config.list(DIRECTORIES_KEY).map(realPathOf));
-  const real = await realPathOf(path);
-  if (real !== null && directories.some((each) => each !== null && isInside(each, real))) {
+async function readFile(path: string, config: BrokerConfig): Promise<string> {
+  const real = await Deno.realPath(path).catch(() => null);
+  if (real !== null && await accessTo(real, secretFileAccess(config)) === "allowed") {
     const info = await Deno.stat(real).catch(() => null);
     const isReadable = info !== null && info.isFile && info.size <= FILE_BYTES_MAX;
     const text = isReadable ? await Deno.readTextFile(real).catch(() => null) : null;
@@ -45,7 +35,7 @@ async function readFile(path: string, config: Settings): Promise<string> {
   );
 }
 
-async function readProperty(path: string, key: string, config: Settings): Promise<string> {
+async function readProperty(path: string, key: string, config: BrokerConfig): Promise<string> {
   const text = await readFile(path, config);
   let value: string | undefined;
   try {
@@ -58,7 +48,7 @@ async function readProperty(path: string, key: string, config: Settings): Promis
   return value;
 }
 
-function readVariable(_path: string, name: string, config: Settings): string {
+function readVariable(_path: string, name: string, config: BrokerConfig): string {
   const isAllowed = /^\w+$/.test(name) &&
     config.list(VARIABLES_KEY)
       .some((each) => each.endsWith("*") ? name.startsWith(each.slice(0, -1)) : name === each);
@@ -68,7 +58,7 @@ function readVariable(_path: string, name: string, config: Settings): string {
   return value;
 }
 
-type Provider = (path: string, key: string, config: Settings) => string | Promise<string>;
+type Provider = (path: string, key: string, config: BrokerConfig) => string | Promise<string>;
 
 const readDirectoryEntry: Provider = (path, name, config) => readFile(join(path, name), config);
 
@@ -80,17 +70,13 @@ const PROVIDERS: ReadonlyMap<string, Provider> = new Map<string, Provider>([
   ["env", readVariable],
 ]);
 
-/** The forms in which a message may quote a value. */
-function spellingsOf(value: string): string[] {
-  const trimmed = value.trim().toWellFormed();
-  const spellings = [trimmed, JSON.stringify(trimmed).slice(1, -1), encodeURIComponent(trimmed)];
-  return trimmed === "" ? [] : spellings;
-}
-
 export class Secrets {
-  private readonly spellings = new Set<string>();
+  /** The values that were resolved so far. */
+  readonly values = new Set<string>();
+  /** Replaces every value that was resolved so far. */
+  redact = redactor([]);
 
-  constructor(private readonly config: Settings) {}
+  constructor(private readonly config: BrokerConfig) {}
 
   /** Throws `ConfigError` for the first variable that is not allowed or not found. */
   async resolve(config: RawConfig): Promise<RawConfig> {
@@ -116,24 +102,14 @@ export class Secrets {
   }
 
   private hide(value: string): string {
-    for (const spelling of spellingsOf(value)) this.spellings.add(spelling);
+    this.values.add(value);
+    this.redact = redactor(this.values);
     return value;
-  }
-
-  /** Replaces every value that was resolved so far. */
-  redact(text: string): string {
-    let redacted = text;
-    for (const spelling of [...this.spellings].sort((a, b) => b.length - a.length)) {
-      redacted = spelling.length >= SUBSTRING_LENGTH_MIN
-        ? redacted.replaceAll(spelling, HIDDEN)
-        : redacted.replace(wordPattern(spelling), HIDDEN);
-    }
-    return redacted;
   }
 
   /** Redacts the strings in a plain value: all of them, or only those below the properties in `only`. */
   redactValue<T>(value: T, only?: readonly string[]): T {
-    if (this.spellings.size === 0) return value;
+    if (this.values.size === 0) return value;
     if (typeof value === "string") return only === undefined ? this.redact(value) as T : value;
     if (Array.isArray(value)) return value.map((each) => this.redactValue(each, only)) as T;
     if (typeof value !== "object" || value?.constructor !== Object) return value;
@@ -142,8 +118,4 @@ export class Secrets {
     });
     return Object.fromEntries(entries);
   }
-}
-
-function wordPattern(word: string): RegExp {
-  return new RegExp(`(?<![a-zA-Z0-9])${RegExp.escape(word)}(?![a-zA-Z0-9])`, "g");
 }

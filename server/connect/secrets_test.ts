@@ -1,10 +1,18 @@
+import { BrokerConfig } from "../../config/broker_config.ts";
 import { ConfigError } from "../../connect/data/errors.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { TemporaryDirectory } from "../../tests/support/temporary_directory.ts";
 import { Secrets } from "./secrets.ts";
 
 function secretsWith(directories: string[], variables: string[] = []): Secrets {
-  return new Secrets({ list: (key) => key.endsWith(".dirs") ? directories : variables });
+  return new Secrets(
+    new BrokerConfig(
+      new Map([
+        ["takhin.connect.secret.dirs", directories.join()],
+        ["takhin.connect.secret.variables", variables.join()],
+      ]),
+    ),
+  );
 }
 
 async function resolve(secrets: Secrets, text: string): Promise<string> {

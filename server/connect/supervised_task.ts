@@ -157,7 +157,10 @@ export class SupervisedTask {
         this.connector;
       const isPaused = targetState === "PAUSED";
       const spec = { connectorName, type, taskId: this.task, taskCount, config, isPaused };
-      const run = worker.runTask(spec, this.handler(lease));
+      const run = worker.runTask(
+        { ...spec, secrets: [...worker.secrets.values] },
+        this.handler(lease),
+      );
       this.current = { run, lease };
       const { failure, sample } = await run.outcome;
       this.state.onSample(sample);

@@ -14,6 +14,7 @@ import type { TaskReport } from "../../services/host.ts";
 import { type NodeParts, RUNTIME_CLIENT_ID } from "./node_parts.ts";
 import { StatusTopic } from "./status_topic.ts";
 import { SupervisedTask, type TaskRuntime } from "./supervised_task.ts";
+import { LocalTaskState } from "./task_state.ts";
 import { WorkerPool } from "./worker_pool.ts";
 
 /** Retries failed reads and writes, and notices that the node is isolated, which no metadata change reports. */
@@ -87,7 +88,15 @@ export class Supervisor implements TaskRuntime {
   }
 
   reports(): TaskReport[] {
-    return [...this.tasks.values()].filter((task) => !task.isStopped).map((task) => task.report());
+    const { nodeId } = this.node.services;
+    // This node cannot know whether it owns tasks of an unreadable connector, so it reports the first.
+    const unreadable = [...this.configs.unreadable].map(([connector, reason]) => {
+      const state = new LocalTaskState("FAILED");
+      state.enter("FAILED", reason);
+      return { connector, task: 0, nodeId, ...state.report() };
+    });
+    const running = [...this.tasks.values()].filter((task) => !task.isStopped);
+    return [...running.map((task) => task.report()), ...unreadable];
   }
 
   private get configTopicId(): string | undefined {

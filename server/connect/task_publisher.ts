@@ -77,12 +77,13 @@ export class TaskPublisher {
 
   private statusRecord(): TextRecord {
     const { node: { services: { nodeId, image } }, task } = this.options;
-    const { state, trace, restarts, retryAtMs } = this.options.state;
+    const { state, trace, failureKind, restarts, retryAtMs } = this.options.state;
     const { name, id, tasks } = this.options.connector();
     const [{ host, port }] = image.brokers.get(nodeId)!.endpoints;
     return taskStatusRecord({
       ...{ connector: name, connectorId: id, task, generation: tasks[task].generation },
       ...{ state, nodeId, workerId: hostPort(host, port), trace, restarts, retryAtMs },
+      ...state === "FAILED" && { failureKind },
     });
   }
 }

@@ -25,7 +25,7 @@ export class LocalTaskState {
   /** Unix time in milliseconds. */
   retryAtMs: number | undefined;
   private lastError: string | null = null;
-  private failureKind: FailureKind | undefined;
+  failureKind: FailureKind | undefined;
   private endedRuns = newCounters();
   private sample: TaskSample | null = null;
 

@@ -19,6 +19,7 @@ import { residentBytesOf } from "../../lib/os/process_usage.ts";
 import { VERSION } from "../../lib/version.ts";
 import { type Child, spawnChild } from "../child_process/spawn.ts";
 import type { NodeParts } from "./node_parts.ts";
+import { connectorFileAccess } from "./protected_paths.ts";
 import { Secrets } from "./secrets.ts";
 import { workerLog } from "./worker_log.ts";
 import { type WorkerIdentity, WorkerRequests } from "./worker_requests.ts";
@@ -111,7 +112,7 @@ export class WorkerProcess {
     const names = [...PROXY_VARIABLES, ...await pluginVariables(pluginDirectories)];
     await this.orExit(this.channel.call("start", {
       version: VERSION,
-      fileDirectories: config.list("takhin.connect.file.dirs"),
+      ...connectorFileAccess(config),
       pluginDirectories,
       variables: new Map(
         Object.entries(Deno.env.toObject()).filter(([name]) => names.includes(name)),

@@ -199,8 +199,11 @@ export class NodeHttp {
   private dedicatedAddress({ dedicatedAddress: dedicated }: HttpService): string | null {
     const { config, defaultAddress } = this.options;
     if (dedicated === undefined) return null;
+    const hasDefault = dedicated.hasDefault?.((key) => config.value(key)) ?? true;
     return config.text(dedicated.key) ??
-      (defaultAddress === null ? null : withPortOffset(defaultAddress, dedicated.portOffset));
+      (defaultAddress === null || !hasDefault
+        ? null
+        : withPortOffset(defaultAddress, dedicated.portOffset));
   }
 
   /**

@@ -25,11 +25,11 @@ export function connectFacts(all: readonly TaskReport[]): ConnectFacts | null {
     const [{ task, connector }] = tasks;
     return { tasks: tasks.length, example: `task ${task} of ${connector}: ${detail(tasks[0])}` };
   };
-  // A task that is only starting has no error.
+  // A task that is only starting has no error. An error may quote a record, so only its kind is shown.
   const inState = (state: TaskReport["state"]) =>
     affected(
       all.filter((task) => task.state === state && task.lastError !== null),
-      ({ lastError }) => lastError,
+      ({ failureKind }) => failureKind ? `${failureKind} error` : "see its status",
     );
   return {
     tasks: all.length,

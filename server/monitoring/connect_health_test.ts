@@ -19,12 +19,12 @@ Deno.test("connect health: starting and recovered tasks have no problems", () =>
 
 Deno.test("connect health: failures and retained WAL are reported, with or without names", () => {
   const facts = connectFacts([
-    { ...HEALTHY, task: 1, state: "RESTARTING", lastError: "no route" },
+    { ...HEALTHY, task: 1, state: "RESTARTING", lastError: "no route", failureKind: "data" },
     { ...HEALTHY, task: 2, state: "RESTARTING", lastError: "no route" },
     { ...HEALTHY, progress: { retainedBytes: 2 ** 31 } },
   ])!;
   assertEquals(Array.from(connectProblems(facts), ({ problem }) => problem), [
-    "2 connector tasks are restarting after a failure (task 1 of orders: no route).",
+    "2 connector tasks are restarting after a failure (task 1 of orders: data error).",
     "1 connector task retains over 1 GiB in its database (task 0 of orders: 2147483648 bytes).",
   ]);
   const hidden = connectWithoutNames(facts);

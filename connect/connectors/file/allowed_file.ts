@@ -1,8 +1,9 @@
 /** Opens regular files inside `takhin.connect.file.dirs`, and nothing else. */
 import { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
-import { basename, dirname, join, resolve, sep } from "node:path";
+import { resolve } from "node:path";
 import { type ConfigProblem, customKey, InvalidValue } from "../../config/config_def.ts";
+import { accessTo, type FileAccess, resolveLinks } from "../../config/file_access.ts";
 import { ConfigError, RetriableError } from "../../data/errors.ts";
 
 const DIRECTORIES_KEY = "takhin.connect.file.dirs";
@@ -21,17 +22,6 @@ export function fileKey(doc: string) {
 
 function invalidFile(file: string, reason: string): ConfigError {
   return new ConfigError("file", `Invalid value ${file} for configuration file: ${reason}`);
-}
-
-/** Resolves the links in the longest prefix of an absolute path that can be resolved. */
-async function resolveLinks(path: string): Promise<string> {
-  try {
-    return await Deno.realPath(path);
-  } catch (error) {
-    // The reason is not reported, because it would reveal what exists outside the directories.
-    if (dirname(path) === path) throw error;
-    return join(await resolveLinks(dirname(path)), basename(path));
-  }
 }
 
 /** Returns null if there is no such file. */
@@ -53,8 +43,9 @@ export interface AllowedFile {
 /** Throws `ConfigError` unless `file` is inside the directories, and is a regular file or does not exist. */
 export async function findAllowedFile(
   file: string,
-  directories: readonly string[],
+  access: FileAccess,
 ): Promise<AllowedFile> {
+  const directories = access.fileDirectories;
   if (directories.length === 0) {
     throw invalidFile(
       file,
@@ -62,8 +53,11 @@ export async function findAllowedFile(
     );
   }
   const path = await resolveLinks(resolve(directories[0], file));
-  const roots = await Promise.all(directories.map((root) => resolveLinks(resolve(root))));
-  if (!roots.some((root) => path.startsWith(join(root, sep)))) {
+  const verdict = await accessTo(path, access);
+  if (verdict === "protected") {
+    throw invalidFile(file, "It belongs to the node's data, plugins, keys, logs or secrets.");
+  }
+  if (verdict === "outside") {
     throw invalidFile(
       file,
       `The file must be inside ${DIRECTORIES_KEY} (${directories.join(", ")}).`,
@@ -81,10 +75,10 @@ export async function findAllowedFile(
 
 export async function validateFile(
   file: string,
-  directories: readonly string[],
+  access: FileAccess,
 ): Promise<ConfigProblem[]> {
   try {
-    await findAllowedFile(file, directories);
+    await findAllowedFile(file, access);
     return [];
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
@@ -100,10 +94,10 @@ export async function isSameFile(handle: FileHandle, info: Deno.FileInfo | null)
 /** Returns null if the file or its directory does not exist. Throws `ConfigError` or `RetriableError`. */
 export async function openAllowedFile(
   file: string,
-  directories: readonly string[],
+  access: FileAccess,
   flags: number,
 ): Promise<FileHandle | null> {
-  const { path } = await findAllowedFile(file, directories);
+  const { path } = await findAllowedFile(file, access);
   let handle: FileHandle;
   try {
     // The path may have become a link or a pipe since the check, so it is checked again afterward.
@@ -115,7 +109,7 @@ export async function openAllowedFile(
     throw new RetriableError(`failed to open ${file}: ${message}`);
   }
   try {
-    if (await isSameFile(handle, (await findAllowedFile(file, directories)).info)) return handle;
+    if (await isSameFile(handle, (await findAllowedFile(file, access)).info)) return handle;
     throw new RetriableError(`failed to open ${file}: it was replaced while it was being opened`);
   } catch (error) {
     await handle.close();

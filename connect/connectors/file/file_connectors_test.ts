@@ -36,6 +36,7 @@ async function read(directory: string, { config, position, steps = [] }: Scenari
     },
     logger: new LogRecorder(),
     fileDirectories: [directory],
+    protectedPaths: [],
     signal: stop.signal,
     report() {},
     offset: () => position === undefined ? null : { position },
@@ -54,7 +55,7 @@ const append = (path: string, text: string) => () =>
 
 const sinkContext = (
   ...fileDirectories: string[]
-) => ({ fileDirectories } as unknown as SinkTaskContext);
+) => ({ fileDirectories, protectedPaths: [] } as unknown as SinkTaskContext);
 
 Deno.test("file source: waits for the file and for the end of a line, with any terminator", async () => {
   await using directory = await TemporaryDirectory.create();

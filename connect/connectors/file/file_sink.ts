@@ -82,14 +82,13 @@ export const fileSink: SinkConnector = {
   type: "sink",
   config: CONFIG,
 
-  validate: (config, { fileDirectories }) =>
-    validateFile(parseConfig(CONFIG, config).file, fileDirectories),
+  validate: (config, context) => validateFile(parseConfig(CONFIG, config).file, context),
 
   async open(config, context) {
     const { file } = parseConfig(CONFIG, config);
-    const { path } = await findAllowedFile(file, context.fileDirectories);
+    const { path } = await findAllowedFile(file, context);
     const flags = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT;
-    const handle = await openAllowedFile(file, context.fileDirectories, flags);
+    const handle = await openAllowedFile(file, context, flags);
     if (handle !== null) return new FileSinkTask(path, handle, context);
     throw new ConfigError("file", `failed to create ${file}: its directory does not exist`);
   },

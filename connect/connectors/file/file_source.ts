@@ -92,7 +92,7 @@ async function* follow(
     } else if (isReplaced) return;
     else {
       await waitForPoll(context);
-      const { info } = await findAllowedFile(file, context.fileDirectories);
+      const { info } = await findAllowedFile(file, context);
       isReplaced = info !== null && !await isSameFile(handle, info);
     }
   }
@@ -103,8 +103,7 @@ export const fileSource: SourceConnector = {
   config: CONFIG,
   tasksMax: 1,
 
-  validate: (config, { fileDirectories }) =>
-    validateFile(parseConfig(CONFIG, config).file, fileDirectories),
+  validate: (config, context) => validateFile(parseConfig(CONFIG, config).file, context),
 
   checkOffsets(_config, offsets) {
     for (const { partition, offset } of offsets) {
@@ -123,7 +122,7 @@ export const fileSource: SourceConnector = {
     const reader = new LineReader(file, offset === null ? 0 : positionOf(offset));
     let hasWarned = false;
     while (!context.signal.aborted) {
-      const handle = await openAllowedFile(file, context.fileDirectories, constants.O_RDONLY);
+      const handle = await openAllowedFile(file, context, constants.O_RDONLY);
       if (handle === null) {
         if (!hasWarned) {
           context.logger.warn("file not found; waiting for it to be created", { file });

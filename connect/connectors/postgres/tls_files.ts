@@ -2,6 +2,7 @@
 import { constants } from "node:fs";
 import { toPem } from "../../../lib/crypto/der.ts";
 import { pemCertificates, pemPrivateKey } from "../../../security/tls/pem.ts";
+import type { FileAccess } from "../../config/file_access.ts";
 import { ConfigError } from "../../data/errors.ts";
 import { openAllowedFile } from "../file/allowed_file.ts";
 import type { ServerAddress } from "./transport.ts";
@@ -17,8 +18,8 @@ export interface TlsValues {
 }
 
 /** Throws `SyntaxError`, whose message omits the value because it may be a malformed key. */
-async function readFile(path: string, directories: readonly string[]): Promise<Uint8Array> {
-  const file = await openAllowedFile(path, directories, constants.O_RDONLY).catch((error) => {
+async function readFile(path: string, access: FileAccess): Promise<Uint8Array> {
+  const file = await openAllowedFile(path, access, constants.O_RDONLY).catch((error) => {
     if (error instanceof ConfigError) return null;
     throw error;
   });
@@ -34,9 +35,9 @@ async function readFile(path: string, directories: readonly string[]): Promise<U
 }
 
 /** A file that is not PEM is taken as DER with the label `derLabel`. */
-async function readPem(value: string, derLabel: string, directories: readonly string[]) {
+async function readPem(value: string, derLabel: string, access: FileAccess) {
   if (value.includes(PEM_START)) return value;
-  const bytes = await readFile(value, directories);
+  const bytes = await readFile(value, access);
   const text = new TextDecoder().decode(bytes);
   return text.includes(PEM_START) ? text : toPem(derLabel, bytes);
 }
@@ -45,7 +46,7 @@ async function readPem(value: string, derLabel: string, directories: readonly st
 export async function readTlsFiles(
   values: TlsValues,
   prefix: string,
-  directories: readonly string[],
+  access: FileAccess,
 ): Promise<Pick<ServerAddress, "authorities" | "identity">> {
   const read = async (name: keyof TlsValues, load: (value: string) => Promise<string>) => {
     try {
@@ -57,13 +58,13 @@ export async function readTlsFiles(
     }
   };
   const loadCertificates = async (value: string) => {
-    const text = await readPem(value, "CERTIFICATE", directories);
+    const text = await readPem(value, "CERTIFICATE", access);
     if (pemCertificates(text).length === 0) throw new SyntaxError("it has no certificate");
     return text;
   };
   const loadKey = async (value: string) => {
     const label = values.sslpassword ? "ENCRYPTED PRIVATE KEY" : "PRIVATE KEY";
-    return pemPrivateKey(await readPem(value, label, directories), values.sslpassword || null);
+    return pemPrivateKey(await readPem(value, label, access), values.sslpassword || null);
   };
   const authorities = await read("sslrootcert", loadCertificates);
   const certificates = await read("sslcert", loadCertificates);

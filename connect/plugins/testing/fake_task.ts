@@ -16,6 +16,7 @@ export class FakeTask implements SourceTaskContext, SinkTaskContext {
   readonly taskId = 0;
   readonly taskCount = 1;
   readonly fileDirectories = [];
+  readonly protectedPaths = [];
   readonly registry = {} as SchemaRegistry;
   readonly logger = new LogRecorder();
   readonly stop = new AbortController();

@@ -1,4 +1,5 @@
 /** The config keys that all source and sink connectors have. */
+import { CONNECT_TOPICS } from "../../../config/internal_topics.ts";
 import { topicNameProblem } from "../../../protocol/topic_name.ts";
 import {
   checkConfig,
@@ -40,6 +41,11 @@ function parseTopic(text: string): string {
   const problem = topicNameProblem(text);
   if (problem !== null) throw new InvalidValue(`Invalid topic name: ${problem}`);
   return text;
+}
+
+function parseDeadLetterTopic(text: string): string {
+  if (CONNECT_TOPICS.includes(text)) throw new InvalidValue("It is internal to Kafka Connect.");
+  return parseTopic(text);
 }
 
 function splitList(text: string): string[] {
@@ -181,7 +187,7 @@ export const SINK_CONFIG = {
     ...ERRORS,
     default: "",
     doc: "The dead-letter topic for bad records. It is created if it does not exist.",
-  }, (text) => text === "" ? null : parseTopic(text)),
+  }, (text) => text === "" ? null : parseDeadLetterTopic(text)),
   "errors.deadletterqueue.topic.replication.factor": key.short({
     ...ERRORS,
     default: null,

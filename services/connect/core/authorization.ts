@@ -79,3 +79,11 @@ export function requireOwner(context: ConnectContext, connector: StoredConnector
       "Alternatively, update its config, which makes it run with your permissions.",
   );
 }
+
+const OMITTED_ERROR = "The error is omitted, because it may quote a config value or a record. " +
+  "Reading it requires the admin role and the DescribeConfigs permission.";
+
+/** Returns the error text of a task, or a notice if the caller may see only its state. */
+export function visibleError(context: ConnectContext, connector: string, error: string): string {
+  return hasPermission(context, "DescribeConfigs", connector) ? error : OMITTED_ERROR;
+}

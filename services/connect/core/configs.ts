@@ -47,6 +47,12 @@ export async function listConnectors(context: ConnectContext): Promise<StoredCon
     .sort((a, b) => a.name < b.name ? -1 : 1);
 }
 
+/** Returns the names that `listConnectors` has omitted because their configs are unreadable. */
+export function unreadableConnectors(context: ConnectContext): string[] {
+  return [...context.state.configs.unreadable.keys()]
+    .filter((name) => hasPermission(context, "Describe", name));
+}
+
 export async function connectorInfo(context: ConnectContext, name: string): Promise<ConnectorInfo> {
   requirePermission(context, "DescribeConfigs", name);
   return infoOf(await findConnector(context, name));
@@ -200,8 +206,9 @@ export async function deleteConnector(context: ConnectContext, name: string): Pr
   requirePermission(context, "AlterConfigs", name);
   let sourceTaskIds = 0;
   await changeConnector(context, { operation: "delete", connector: name }, (current) => {
-    if (current === undefined) throw connectorNotFound(name);
-    sourceTaskIds = current.type === "source" ? current.taskIdsUsed : 0;
+    const exists = current !== undefined || context.state.configs.unreadable.has(name);
+    if (!exists) throw connectorNotFound(name);
+    sourceTaskIds = current?.type === "source" ? current.taskIdsUsed : 0;
     return null;
   });
   if (sourceTaskIds === 0 || context.isDryRun) return;

@@ -11,6 +11,7 @@ import { StatusPartition } from "../../../connect/store/status_records.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";
 import type { ServiceHost } from "../../host.ts";
+import { DescriptionCache } from "./description_cache.ts";
 
 const CLIENT_ID = "takhin-connect-api";
 
@@ -29,6 +30,7 @@ export type Statuses = ReadonlyMap<number, PartitionStatuses>;
 
 export class ConnectState {
   readonly configs: ConfigStore;
+  readonly descriptions: DescriptionCache;
   private readonly statusClient: ClusterClient;
   /** A read of the offsets may wait for a transaction, so it must not share the statuses' connections. */
   private readonly offsetClient: ClusterClient;
@@ -41,6 +43,7 @@ export class ConnectState {
     const connect = () => host.internalClient(CLIENT_ID);
     const replicationFactor = config.number("offsets.topic.replication.factor");
     this.configs = new ConfigStore({ connect, clock, pacer, logger, replicationFactor });
+    this.descriptions = new DescriptionCache(clock);
     this.statusClient = connect();
     this.offsetClient = connect();
     this.offsetReplay = new PartitionReplay(

@@ -5,7 +5,8 @@ import type { LogFields } from "../../../lib/logging/log_output.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { Caller, ServiceHost } from "../../host.ts";
 import { type ConnectState, sharedConnectState } from "./connect_state.ts";
-import { badRequest, ConnectError, connectorNotFound } from "./errors.ts";
+import { badRequest, conflict, ConnectError, connectorNotFound, forbidden } from "./errors.ts";
+import { changeUnlocked } from "./offset_lock.ts";
 
 /** The `request` field of Connect's audit events. */
 export const AUDIT_REQUEST = "Connect";
@@ -19,8 +20,25 @@ export interface ConnectContext {
   readonly isDryRun?: boolean;
 }
 
+/** These jobs depend neither on the caller nor on a config. */
+const DESCRIPTION_JOBS: readonly PluginJob["kind"][] = [
+  "listPlugins",
+  "describeKeys",
+  "describeConnector",
+];
+
+/** Throws `ConnectError` if Connect is disabled. */
 export function connectContext(host: ServiceHost, caller: Caller): ConnectContext {
+  if (!host.config.boolean("takhin.connect.enable")) {
+    throw forbidden("Kafka Connect is disabled on this node by takhin.connect.enable=false");
+  }
   return { host, caller, state: sharedConnectState(host) };
+}
+
+/** A record of a later release must not be treated as missing, or overwritten. */
+function requireReadable(state: ConnectState, name: string): void {
+  const reason = state.configs.unreadable.get(name);
+  if (reason !== undefined) throw conflict(`${reason}. Alternatively, delete the connector.`);
 }
 
 export async function findConnector(
@@ -29,15 +47,21 @@ export async function findConnector(
   missing: (name: string) => ConnectError = connectorNotFound,
 ): Promise<StoredConnector> {
   const connector = (await state.connectors()).get(name);
+  requireReadable(state, name);
   if (connector === undefined) throw missing(name);
   return connector;
 }
 
 export async function runJob<J extends PluginJob>(
-  { host, caller }: ConnectContext,
+  { host, caller, state }: ConnectContext,
   job: J,
 ): Promise<JobResults[J["kind"]]> {
-  const outcome = await host.connect.runJob(caller, job) as JobOutcome<JobResults[J["kind"]]>;
+  const run = () => host.connect.runJob(caller, job);
+  const isShared = DESCRIPTION_JOBS.includes(job.kind);
+  const outcome =
+    await (isShared ? state.descriptions.get(JSON.stringify(job), run) : run()) as JobOutcome<
+      JobResults[J["kind"]]
+    >;
   if ("message" in outcome) throw badRequest(outcome.message);
   return outcome.result;
 }
@@ -72,13 +96,10 @@ export async function changeConnector<T extends StoredConnector | null>(
   compute: (current: StoredConnector | undefined, all: Connectors) => T,
 ): Promise<T> {
   const name = event.connector;
-  if (context.isDryRun) {
-    const all = await context.state.connectors();
+  const next = (all: Connectors) => {
+    if (event.operation !== "delete") requireReadable(context.state, name);
     return compute(all.get(name), all);
-  }
-  return await audited(
-    context,
-    event,
-    () => context.state.configs.change(name, (all) => compute(all.get(name), all)),
-  );
+  };
+  if (context.isDryRun) return next(await context.state.connectors());
+  return await audited(context, event, () => changeUnlocked(context, name, next));
 }

@@ -10,7 +10,13 @@ import {
 import { requireOwner, requirePermission } from "./authorization.ts";
 import { changeConnector, type ConnectContext, findConnector } from "./context.ts";
 import { notFound } from "./errors.ts";
-import { type ConnectorStatus, currentStatus, readStatuses, statusOf } from "./statuses.ts";
+import {
+  type ConnectorStatus,
+  currentStatus,
+  hasConnectorFailed,
+  readStatuses,
+  statusOf,
+} from "./statuses.ts";
 
 const OPERATIONS = { RUNNING: "resume", PAUSED: "pause", STOPPED: "stop" } as const;
 
@@ -34,7 +40,10 @@ export async function setTargetState(
   });
 }
 
-/** Returns the status in which the restarted parts are RESTARTING (KIP-745). */
+/**
+ * Returns the status in which the restarted parts are RESTARTING (KIP-745). A connector has no process of
+ * its own, so a request without `includeTasks` restarts the failed tasks.
+ */
 export async function restartConnector(
   context: ConnectContext,
   name: string,
@@ -49,15 +58,18 @@ export async function restartConnector(
     return status?.state === "FAILED" || status?.retryAtMs !== undefined;
   };
   const event = { operation: "restart", connector: name, includeTasks, onlyFailed };
+  let wasFailed = false;
   const restarted = await changeConnector(context, event, (current) => {
     if (current === undefined) throw unknownConnector(name);
     requireOwner(context, current);
+    if (onlyFailed && !includeTasks && !hasConnectorFailed(current, statuses)) return current;
     const tasks = [...activeTasks(current).keys()]
-      .filter((task) => includeTasks && (!onlyFailed || hasFailed(current, task)));
+      .filter((task) => (includeTasks && !onlyFailed) || hasFailed(current, task));
+    wasFailed = hasConnectorFailed(current, statuses);
     return withRestart(current, tasks);
   });
-  const status = statusOf(restarted, statuses);
-  if (onlyFailed) return status;
+  const status = statusOf(context, restarted, statuses);
+  if (onlyFailed && !wasFailed) return status;
   return { ...status, connector: { ...status.connector, state: "RESTARTING" } };
 }
 

@@ -5,7 +5,8 @@ import { canonicalJson, offsetRecord } from "../../../connect/store/offset_recor
 import { sleep } from "../../../lib/async/clock.ts";
 import { requireOwner, requirePermission } from "./authorization.ts";
 import { audited, type ConnectContext, findConnector, runJob } from "./context.ts";
-import { badRequest, conflict } from "./errors.ts";
+import { badRequest } from "./errors.ts";
+import { withOffsetLock } from "./offset_lock.ts";
 import {
   deleteSinkOffsets,
   parseSinkOffsets,
@@ -52,22 +53,11 @@ async function waitForTasksToEnd(
   const { clock } = context.host;
   const deadlineMs = clock.monotonic() + STOP_WAIT_MS;
   while (clock.monotonic() < deadlineMs) {
-    if (statusOf(connector, await readStatuses(context, [connector])).tasks.length === 0) return;
+    if (statusOf(context, connector, await readStatuses(context, [connector])).tasks.length === 0) {
+      return;
+    }
     await sleep(clock, STOP_POLL_MS);
   }
-}
-
-/** Resuming, reconfiguring or recreating a connector changes its generation or ID. */
-async function requireUnchanged(
-  context: ConnectContext,
-  { name, id, generation }: StoredConnector,
-  consequence: string,
-): Promise<void> {
-  const latest = await findConnector(context, name);
-  if (latest.id === id && latest.generation === generation) return;
-  throw conflict(
-    `Connector ${name} was resumed or changed during the request, so ${consequence}. Stop it and retry.`,
-  );
 }
 
 /** Null resets all offsets. Returns whether the connector has checked the offsets. */
@@ -85,24 +75,32 @@ async function changeSourceOffsets(
     offsets: canonicalJson((altered ?? []).map((each) => ({ ...each }))),
   });
   if (context.isDryRun) return isChecked;
-  await requireUnchanged(context, connector, "its offsets were not modified");
-  await host.connect.fenceTasks(name, connector.taskIdsUsed);
-  const offsets = altered ??
-    (await state.sourceOffsets()).offsets(name).map((each) => ({ ...each, offset: null }));
-  await state.writeSourceOffsets(offsets.map((offset) => offsetRecord(name, offset)));
+  await withOffsetLock(context, connector, async () => {
+    await host.connect.fenceTasks(name, connector.taskIdsUsed);
+    const offsets = altered ??
+      (await state.sourceOffsets()).offsets(name).map((each) => ({ ...each, offset: null }));
+    await state.writeSourceOffsets(offsets.map((offset) => offsetRecord(name, offset)));
+  });
   return isChecked;
 }
 
 async function changeSinkOffsets(
-  { host, caller, isDryRun }: ConnectContext,
-  { name }: StoredConnector,
+  context: ConnectContext,
+  connector: StoredConnector,
   requested: readonly RequestedOffset[] | null,
 ): Promise<boolean> {
   const offsets = requested && parseSinkOffsets(requested);
-  if (isDryRun) return true;
-  using cluster = host.clientOf(caller);
-  if (offsets === null) await deleteSinkOffsets(cluster, name);
-  else await writeSinkOffsets(cluster, name, offsets);
+  if (context.isDryRun) return true;
+  using cluster = context.host.clientOf(context.caller);
+  const { name } = connector;
+  await withOffsetLock(
+    context,
+    connector,
+    () =>
+      offsets === null
+        ? deleteSinkOffsets(cluster, name)
+        : writeSinkOffsets(cluster, name, offsets),
+  );
   return true;
 }
 
@@ -134,7 +132,6 @@ export function modifyOffsets(
     await waitForTasksToEnd(context, connector);
     const event = { operation: requested ? "alter offsets" : "reset offsets", connector: name };
     const isChecked = await audited(context, event, () => change(context, connector, requested));
-    await requireUnchanged(context, connector, "its tasks may not have used the new offsets");
     const verb = requested ? "altered" : "reset";
     if (isChecked) return `The offsets for this connector have been ${verb} successfully`;
     return `The Connect framework-managed offsets for this connector have been ${verb} ` +

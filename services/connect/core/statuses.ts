@@ -3,9 +3,9 @@ import { CONNECT_STATUS_PARTITIONS } from "../../../config/internal_topics.ts";
 import { activeTasks, type StoredConnector } from "../../../connect/store/connector.ts";
 import type { TaskState, TaskStatus } from "../../../connect/store/status_records.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
-import { requirePermission } from "./authorization.ts";
+import { requirePermission, visibleError } from "./authorization.ts";
 import type { Statuses } from "./connect_state.ts";
-import { type ConnectContext, findConnector } from "./context.ts";
+import type { ConnectContext } from "./context.ts";
 import { notFound } from "./errors.ts";
 
 export interface StateInfo {
@@ -24,7 +24,7 @@ export interface ConnectorStatus {
   readonly name: string;
   readonly connector: StateInfo;
   readonly tasks: readonly TaskStateInfo[];
-  readonly type: "source" | "sink";
+  readonly type: "source" | "sink" | "unknown";
 }
 
 export function readStatuses(
@@ -45,12 +45,23 @@ export function currentStatus(
   return status?.nodeId === partition?.leaderId ? status : null;
 }
 
-function describeTask(connector: StoredConnector, id: number, all: Statuses): TaskStateInfo {
+function describeTask(
+  context: ConnectContext,
+  connector: StoredConnector,
+  id: number,
+  all: Statuses,
+): TaskStateInfo {
   const version = connector.pluginVersion;
   const status = currentStatus(connector, id, all);
   if (status !== null) {
     const { state, workerId, trace } = status;
-    return { id, state, worker_id: workerId, version, ...trace && { trace } };
+    return {
+      id,
+      state,
+      worker_id: workerId,
+      version,
+      ...trace && { trace: visibleError(context, connector.name, trace) },
+    };
   }
   const assignment = connector.tasks[id];
   const partition = all.get(assignment.partition);
@@ -69,16 +80,40 @@ function isActive({ state }: StateInfo): boolean {
   return state === "RUNNING" || state === "PAUSED";
 }
 
-/** A connector has no process of its own, so its state is its target state. */
-export function statusOf(connector: StoredConnector, all: Statuses): ConnectorStatus {
+/**
+ * Whether no task can start with the config, for example because a plugin or a secret is missing. In
+ * Kafka Connect, those errors fail the connector itself.
+ */
+export function hasConnectorFailed(connector: StoredConnector, all: Statuses): boolean {
+  const tasks = activeTasks(connector).map((_, id) => currentStatus(connector, id, all));
+  return tasks.length > 0 &&
+    tasks.every((status) => status?.state === "FAILED" && status.failureKind === "config");
+}
+
+/** A connector has no process of its own, so its state is its target state unless it has failed. */
+export function statusOf(
+  context: ConnectContext,
+  connector: StoredConnector,
+  all: Statuses,
+): ConnectorStatus {
   const { name, type, targetState, pluginVersion: version } = connector;
-  const tasks = connector.tasks.map((_, id) => describeTask(connector, id, all));
+  const tasks = connector.tasks.map((_, id) => describeTask(context, connector, id, all));
   const worker_id = tasks.find((task) => task.worker_id !== "")?.worker_id ?? "";
   const isStopped = targetState === "STOPPED";
   const state = worker_id === "" && !isStopped ? "UNASSIGNED" : targetState;
   // The tasks of a stopped connector are listed until they have ended.
   const listed = activeTasks(connector).length === 0 ? tasks.filter(isActive) : tasks;
-  return { name, connector: { state, worker_id, version }, tasks: listed, type };
+  const failure = hasConnectorFailed(connector, all) &&
+    { state: "FAILED", trace: tasks[0].trace } as const;
+  return { name, connector: { state, worker_id, version, ...failure }, tasks: listed, type };
+}
+
+/** Returns null unless this node failed to read the connector's config. */
+export function unreadableStatus({ state }: ConnectContext, name: string): ConnectorStatus | null {
+  const trace = state.configs.unreadable.get(name);
+  if (trace === undefined) return null;
+  const connector = { state: "FAILED", worker_id: "", version: "", trace } as const;
+  return { name, connector, tasks: [], type: "unknown" };
 }
 
 export async function connectorStatus(
@@ -87,8 +122,12 @@ export async function connectorStatus(
   missing = notFound(`No status found for connector ${name}`),
 ): Promise<ConnectorStatus> {
   requirePermission(context, "Describe", name);
-  const connector = await findConnector(context, name, () => missing);
-  return statusOf(connector, await readStatuses(context, [connector]));
+  const connector = (await context.state.connectors()).get(name);
+  const status = connector === undefined
+    ? unreadableStatus(context, name)
+    : statusOf(context, connector, await readStatuses(context, [connector]));
+  if (status === null) throw missing;
+  return status;
 }
 
 export async function taskStatus(

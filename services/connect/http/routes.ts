@@ -12,6 +12,7 @@ import {
   listConnectors,
   patchConfig,
   putConfig,
+  unreadableConnectors,
   type WriteResult,
 } from "../core/configs.ts";
 import type { ConnectContext } from "../core/context.ts";
@@ -30,6 +31,7 @@ import {
   readStatuses,
   statusOf,
   taskStatus,
+  unreadableStatus,
 } from "../core/statuses.ts";
 import { parseConfigBody, parseCreateBody, parseOffsetsBody, readJson } from "./bodies.ts";
 
@@ -102,13 +104,21 @@ async function expandedConnectors(context: ConnectContext, expansions: readonly 
   if (hasInfo) requireRole(context, "admin");
   const connectors = await listConnectors(context);
   const statuses = expansions.includes("status") ? await readStatuses(context, connectors) : null;
-  return Object.fromEntries(connectors.map((connector) => {
+  const entries = connectors.map((connector) => {
     const showsInfo = hasInfo && hasPermission(context, "DescribeConfigs", connector.name);
     return [connector.name, {
-      ...statuses && { status: statusOf(connector, statuses) },
+      ...statuses && { status: statusOf(context, connector, statuses) },
       ...showsInfo && { info: infoOf(connector) },
     }];
-  }));
+  });
+  const unreadable = unreadableConnectors(context)
+    .map((name) => [name, statuses ? { status: unreadableStatus(context, name) } : {}]);
+  return Object.fromEntries([...entries, ...unreadable]);
+}
+
+async function connectorNames(context: ConnectContext): Promise<string[]> {
+  const names = (await listConnectors(context)).map(({ name }) => name);
+  return [...names, ...unreadableConnectors(context)].sort();
 }
 
 const configBody = async ({ request }: ConnectRequest) => parseConfigBody(await readJson(request));
@@ -131,7 +141,7 @@ export const ROUTES: readonly ConnectRoute[] = [
     async (context, { query }) =>
       query.has("expand")
         ? await expandedConnectors(context, query.getAll("expand"))
-        : (await listConnectors(context)).map(({ name }) => name),
+        : await connectorNames(context),
   ),
   route("post", "/connectors", async (context, request) => {
     const { name, config, initialState } = parseCreateBody(await readJson(request.request));

@@ -20,6 +20,7 @@ export class TestSinkContext implements SinkTaskContext {
   readonly signal: AbortSignal = new AbortController().signal;
   readonly logger: LogRecorder = new LogRecorder();
   readonly fileDirectories: readonly string[] = [];
+  readonly protectedPaths: readonly string[] = [];
   readonly registry: SchemaRegistry = REGISTRY;
   readonly rejected: { readonly offset: number; readonly message: string }[] = [];
   readonly commits: SinkPosition[] = [];

@@ -85,7 +85,13 @@ export class TaskFixture implements AsyncDisposable {
         ...config,
       },
       findPlugin: (name) => new Catalog(this.plugins).findAny(name),
-      context: { clock: systemClock, logger: this.logger, fileDirectories: [], registry },
+      context: {
+        clock: systemClock,
+        logger: this.logger,
+        fileDirectories: [],
+        protectedPaths: [],
+        registry,
+      },
       listener: {
         onState: (state) => this.states.push(state),
         onTopic: (topic) => this.topics.push(topic),

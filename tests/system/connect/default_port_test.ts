@@ -1,4 +1,5 @@
-/** Connect's default port must not keep an existing configuration from starting. */
+/** Connect's default port must not keep an existing configuration from starting, or weaken it. */
+import { hasDefaultConnectAddress } from "../../../config/broker/connect.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
@@ -18,3 +19,17 @@ for (const key of ["takhin.grpc.address", "takhin.registry.address"]) {
     assertEquals(node.logger.of(warning).length, 1);
   });
 }
+
+Deno.test("connect address: there is no default if the main HTTP address is disabled", async () => {
+  await using node = await TestBroker.start(
+    { "takhin.http.address": "", "takhin.registry.address": "", "takhin.proxy.address": "" },
+    { httpAddress: "127.0.0.1:0", mounts: HTTP_SERVICES },
+  );
+  assertEquals(node.logger.of("listening for HTTP"), []);
+});
+
+Deno.test("connect address: there is no plaintext default if the main HTTP address has TLS", () => {
+  const hasDefault = (address: string) =>
+    hasDefaultConnectAddress((key) => key === "takhin.http.address" ? address : null);
+  assertEquals(["https://0.0.0.0:8443", "0.0.0.0:8080"].map(hasDefault), [false, true]);
+});

@@ -36,7 +36,7 @@ export async function connect(
   { connection, tls, searchPath }: SinkSettings,
   context: ConnectionContext & PluginContext,
 ): Promise<PostgresConnection> {
-  const certificates = await readTlsFiles(tls, "connection.", context.fileDirectories);
+  const certificates = await readTlsFiles(tls, "connection.", context);
   const database = await PostgresConnection.open({ ...connection, ...certificates }, context);
   try {
     await database.query(`${DURABLE_COMMITS}; ${IDLE_LIMIT}`);

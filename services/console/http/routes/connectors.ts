@@ -54,8 +54,8 @@ async function withConnect<T>(
   { dryRun }: { readonly dryRun?: boolean } = {},
 ): Promise<T> {
   const operations = await import("../../state/connectors/mod.ts");
-  const context = { ...operations.connectContext(serviceHost, caller), isDryRun: dryRun };
   try {
+    const context = { ...operations.connectContext(serviceHost, caller), isDryRun: dryRun };
     return await run(operations, context);
   } catch (error) {
     throw error instanceof ConnectError ? toProblem(error) : error;

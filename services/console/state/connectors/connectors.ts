@@ -36,7 +36,7 @@ async function readTaskSources(
     connectors.length === 0 ? null : host.connect.taskReports(),
   ]);
   const reports = Map.groupBy(reported?.tasks ?? [], ({ connector }) => connector);
-  return { statuses, reports, rates: getClusterState(host).rates };
+  return { context, statuses, reports, rates: getClusterState(host).rates };
 }
 
 /** A total is unknown if any of its parts is. */

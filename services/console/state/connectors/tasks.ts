@@ -1,6 +1,8 @@
 /** Combines each task's stored status with the live report of its broker. */
 import type { StoredConnector } from "../../../../connect/store/connector.ts";
+import { visibleError } from "../../../connect/core/authorization.ts";
 import type { Statuses } from "../../../connect/core/connect_state.ts";
+import type { ConnectContext } from "../../../connect/core/context.ts";
 import { currentStatus, statusOf, type TaskStateInfo } from "../../../connect/core/statuses.ts";
 import { RETAINED_BYTES_MAX, type TaskReport } from "../../../host.ts";
 import type { ConnectorTask, TaskProblem, TaskState } from "../../api/connectors.ts";
@@ -9,6 +11,7 @@ import type { Rates } from "../trends.ts";
 const ERROR_LENGTH_MAX = 500;
 
 export interface TaskSources {
+  readonly context: ConnectContext;
   readonly statuses: Statuses;
   /** By connector name. */
   readonly reports: ReadonlyMap<string, readonly TaskReport[]>;
@@ -44,7 +47,7 @@ function countersOf({ counters }: TaskReport): ConnectorTask["counters"] {
 function describeTask(
   connector: StoredConnector,
   info: TaskStateInfo,
-  { statuses, reports, rates }: TaskSources,
+  { context, statuses, reports, rates }: TaskSources,
 ): ConnectorTask {
   const { id } = info;
   const { partition, generation } = connector.tasks[id];
@@ -55,7 +58,9 @@ function describeTask(
     ? undefined
     : reports.get(connector.name)?.find((each) => each.task === id && each.nodeId === nodeId);
   const state = nodeId === null ? "UNKNOWN" : info.state as TaskState;
-  const trace = status?.trace ?? null;
+  const visible = (error?: string | null) =>
+    error ? visibleError(context, connector.name, error) : null;
+  const trace = visible(status?.trace);
   const retainedBytes = report?.progress.retainedBytes ?? null;
   const code = problemCode(state, trace, retainedBytes);
   const error = trace?.split("\n", 1)[0].slice(0, ERROR_LENGTH_MAX) ?? null;
@@ -67,7 +72,7 @@ function describeTask(
     problem: code && { task: id, code, error },
     trace,
     failureKind: report?.failureKind ?? null,
-    lastError: report?.lastError ?? null,
+    lastError: visible(report?.lastError),
     restarts: report?.restarts ?? status?.restarts ?? null,
     nextAttemptAt: status?.retryAtMs ?? null,
     phase: report?.progress.phase ?? null,
@@ -82,6 +87,6 @@ function describeTask(
 
 /** A stopped connector has no tasks once they have ended. */
 export function describeTasks(connector: StoredConnector, sources: TaskSources): ConnectorTask[] {
-  return statusOf(connector, sources.statuses).tasks
+  return statusOf(sources.context, connector, sources.statuses).tasks
     .map((info) => describeTask(connector, info, sources));
 }

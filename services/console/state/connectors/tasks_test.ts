@@ -7,6 +7,7 @@ import {
 import { newCounters } from "../../../../connect/tasks/counters.ts";
 import { systemClock } from "../../../../lib/async/clock.ts";
 import { assertEquals } from "../../../../lib/testing/assert.ts";
+import type { ConnectContext } from "../../../connect/core/context.ts";
 import { RETAINED_BYTES_MAX, type TaskReport } from "../../../host.ts";
 import { Rates } from "../trends.ts";
 import { summarize } from "./connectors.ts";
@@ -21,6 +22,11 @@ const CONNECTOR = withConfig(new Map(), {
   owner: { principal: { type: "User", name: "a" }, host: "127.0.0.1" },
   taskCount: 2,
 }, { id: "id", targetState: "RUNNING" });
+
+const ADMIN = {
+  caller: { role: "admin" },
+  host: { permits: () => true },
+} as unknown as ConnectContext;
 
 /** A null status means that the task's partition is unavailable. */
 function describe(
@@ -39,6 +45,7 @@ function describe(
     ...{ lag: 5, progress: {}, restarts: 0, nextAttemptMs: null, lastError: null, ...report },
   }));
   const tasks = describeTasks(CONNECTOR, {
+    context: ADMIN,
     statuses: new Map(partitions),
     reports: new Map([["c", reported]]),
     rates: new Rates(systemClock),

@@ -16,6 +16,7 @@ export const PLUGIN_CONTEXT: PluginContext = {
   clock: systemClock,
   logger: silentLog,
   fileDirectories: [],
+  protectedPaths: [],
   get registry(): SchemaRegistry {
     throw new Error("this test has no schema registry");
   },

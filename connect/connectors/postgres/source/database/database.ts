@@ -58,9 +58,7 @@ export class Database {
       user: config["database.user"],
       password: config["database.password"],
       sslMode,
-      ...sslMode === "disable"
-        ? {}
-        : await readTlsFiles(values, "database.", context.fileDirectories),
+      ...sslMode === "disable" ? {} : await readTlsFiles(values, "database.", context),
       applicationName: `Takhin CDC ${config["slot.name"]}`,
       initialStatements: splitStatements(config["database.initial.statements"]),
       queryTimeoutMs: config["database.query.timeout.ms"],
