@@ -129,7 +129,6 @@ async function tracesNeedDescribeConfigs(fixture: Fixture): Promise<void> {
       "/connect/connectors?expand=status&expand=progress",
       "/api/v1/connectors",
       "/api/v1/connectors/failed",
-      "/api/v1/health",
       "/health",
     ]
   ) {
