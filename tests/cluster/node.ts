@@ -8,10 +8,12 @@ import type { Configs } from "../../server/local_cluster/node_configs.ts";
 import { javaCommand } from "../compat/nodes.ts";
 import { mustRun } from "../compat/processes.ts";
 import { RunningProgram } from "../compat/running_program.ts";
-import { NodeProcess } from "../support/node_process.ts";
+import { type LogLine, NodeProcess } from "../support/node_process.ts";
 
 export interface ClusterNode {
   readonly pid: number;
+  /** The lines logged so far. Apache Kafka has none. */
+  readonly log?: readonly LogLine[];
   /** Kills the node with SIGKILL. */
   kill(): Promise<void>;
   /** Shuts the node down gracefully. Throws if that fails. */
@@ -52,6 +54,7 @@ async function startTakhin(configs: Configs, wrapper?: readonly string[]): Promi
     get pid() {
       return node.pid;
     },
+    log: node.log,
     kill: () => node.kill(),
     async stop() {
       assertEquals(await node.stop(), 0, await node.stderr);

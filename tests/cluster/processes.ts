@@ -7,6 +7,7 @@ import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { planCluster } from "../../server/local_cluster/cluster_plan.ts";
 import type { Configs } from "../../server/local_cluster/node_configs.ts";
+import type { LogLine } from "../support/node_process.ts";
 import type { ClusterNetwork } from "./network.ts";
 import { type ClusterNode, startNode } from "./node.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
@@ -123,6 +124,11 @@ export class ClusterProcesses implements AsyncDisposable {
   /** Pauses or resumes a node's process. */
   signal(id: number, signal: "SIGSTOP" | "SIGCONT"): void {
     Deno.kill(this.nodes.get(id)!.pid, signal);
+  }
+
+  /** Returns the lines that a running node has logged since its start. */
+  logOf(id: number): readonly LogLine[] {
+    return this.nodes.get(id)!.log ?? [];
   }
 
   directoryOf(id: number): string {

@@ -1,0 +1,147 @@
+/** Runs a pipeline under random writes and faults, and then checks its topics and tables. */
+import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
+import { waitUntil } from "../../../lib/testing/wait.ts";
+import { PostgresServer } from "../../support/connect/postgres.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
+import { ClusterProcesses } from "../processes.ts";
+import { ChangeReader, type EventCounts } from "./change_reader.ts";
+import { type FaultName, FAULTS, killWorker } from "./faults.ts";
+import {
+  brokerConfigs,
+  type ConnectorName,
+  CONNECTORS,
+  type Feature,
+  Pipeline,
+} from "./pipeline.ts";
+import { COLUMNS, MARKERS, SourceWrites, TABLES } from "./source_writes.ts";
+
+export interface HistoryOptions {
+  readonly seed: number;
+  readonly features: readonly Feature[];
+  /** The faults of one step are injected without waiting for the pipeline to recover in between. */
+  readonly steps: readonly (readonly (readonly [FaultName, ConnectorName])[])[];
+}
+
+/** The timeout exceeds the longest restart backoff plus the timeouts of PostgreSQL and of a transaction. */
+const PROGRESS = { intervalMs: 200, timeoutMs: 240_000 };
+
+/** A paused worker holds its slot until `wal_sender_timeout`, and writers deadlock often. */
+const SOURCE_SETTINGS = { wal_sender_timeout: "10s", deadlock_timeout: "100ms" };
+
+/** The sink creates the other table. This one records every write that replaces a newer version. */
+const SINK_SCHEMA = `
+  CREATE TABLE shop_public_accounts (${COLUMNS});
+  CREATE TABLE overwrites (id int, newer bigint, older bigint);
+  CREATE FUNCTION record_overwrite() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+    INSERT INTO overwrites VALUES (NEW.id, OLD.version, NEW.version);
+    RETURN NULL;
+  END $$;
+  CREATE TRIGGER overwrites AFTER UPDATE ON shop_public_accounts
+    FOR EACH ROW WHEN (NEW.version < OLD.version) EXECUTE FUNCTION record_overwrite()`;
+
+async function query(server: PostgresServer, sql: string) {
+  await using connection = await server.connect();
+  return (await connection.query(sql)).rows;
+}
+
+/** Resolves with the markers' version once they have reached the sink's database. */
+async function progress(pipeline: Pipeline, writes: SourceWrites): Promise<string> {
+  const version = await writes.mark();
+  await using sink = await pipeline.databases.sink.connect();
+  const hasMarkers = async (table: string) => {
+    const { rows: [{ name }] } = await sink.query("SELECT to_regclass($1) AS name", [table]);
+    const sql = `SELECT FROM ${table} WHERE id < 0 AND version > ${version}`;
+    return name !== null && (await sink.query(sql)).rowCount === MARKERS;
+  };
+  const hasArrived = async () => {
+    for (const name of CONNECTORS) await pipeline.tasksOf(name);
+    for (const table of TABLES) if (!await hasMarkers(`shop_public_${table}`)) return false;
+    return true;
+  };
+  await waitUntil(hasArrived, "the markers in the sink's tables", PROGRESS);
+  return version;
+}
+
+/** Returns the number of rows. */
+async function compareTables({ databases }: Pipeline): Promise<number> {
+  const rowsOf = async (server: PostgresServer, table: string) => {
+    const row = "to_jsonb(t) || jsonb_build_object('body', md5(body))";
+    const rows = await query(server, `SELECT ${row} AS row FROM ${table} t`);
+    return new Set(rows.map(({ row }) => row));
+  };
+  let count = 0;
+  for (const table of TABLES) {
+    const original = await rowsOf(databases.source, table);
+    const copy = await rowsOf(databases.sink, `shop_public_${table}`);
+    const difference = {
+      lost: [...original.difference(copy)],
+      extra: [...copy.difference(original)],
+    };
+    assertEquals(difference, { lost: [], extra: [] }, `the copy of ${table} differs`);
+    count += original.size;
+  }
+  return count;
+}
+
+async function injectFaults(pipeline: Pipeline, writes: SourceWrites, options: HistoryOptions) {
+  const random = new SeededRandom(options.seed);
+  const context = {
+    ...{ pipeline, writes, random },
+    progress: async () => void await progress(pipeline, writes),
+  };
+  for (const step of options.steps) {
+    const startMs = performance.now();
+    for (const [fault, name] of step) await FAULTS[fault](context, name);
+    await context.progress();
+    const label = step.map(([fault, name]) => `${fault} (${name})`).join(", ");
+    console.log(`${label}: ${Math.round(performance.now() - startMs)} ms`);
+    const overwrites = await query(pipeline.databases.sink, "DELETE FROM overwrites RETURNING *");
+    // After a restart, PostgreSQL cannot confirm the last batch, so the sink may repeat it.
+    if (step.some(([fault, name]) => name === "sink" && fault.includes("PostgreSQL"))) continue;
+    assertEquals(overwrites, [], "the sink replaced newer rows with older ones");
+  }
+}
+
+async function runPipeline(pipeline: Pipeline, options: HistoryOptions) {
+  const { databases, cluster } = pipeline;
+  await using writes = await SourceWrites.start(databases.source, options.seed);
+  await query(databases.sink, SINK_SCHEMA);
+  await pipeline.createTopics();
+  await using reader = new ChangeReader(cluster.client());
+  await pipeline.configure("sink", { "tasks.max": "2" });
+  await pipeline.configure("source");
+  const owner = await pipeline.ownerOf("source");
+  await reader.untilFirstEvent();
+  // Odd seeds interrupt the snapshot.
+  if (options.seed % 2 === 1) killWorker(pipeline, owner, "source");
+  const [{ position }] = await query(
+    databases.source,
+    "SELECT nextval('journal_position_seq') AS position",
+  );
+  await progress(pipeline, writes);
+  await injectFaults(pipeline, writes, options);
+  await writes.stop();
+  await reader.untilMarked(await progress(pipeline, writes));
+  await using source = await databases.source.connect();
+  const counts: EventCounts = await reader.check(source, Number(position));
+  const { commits, rollbacks } = writes;
+  assert(commits > 0 && rollbacks > 0 && counts.streamed > 0, "the writers made no progress");
+  return { ...counts, commits, rollbacks, rows: await compareTables(pipeline) };
+}
+
+/** Returns the figures of the run. Throws if a check fails. */
+export async function runHistory(options: HistoryOptions) {
+  await using directory = await TemporaryDirectory.create();
+  const keysFile = directory.join("keys");
+  const key = crypto.getRandomValues(new Uint8Array(32)).toBase64();
+  await Deno.writeTextFile(keysFile, `test=${key}\n`, { mode: 0o600 });
+  await using source = await PostgresServer.start({ settings: SOURCE_SETTINGS });
+  await using sink = await PostgresServer.start();
+  await using cluster = await ClusterProcesses.start({
+    directory: directory.join("data"),
+    count: 3,
+    settings: brokerConfigs(options.features, keysFile),
+  });
+  return await runPipeline(new Pipeline(cluster, { source, sink }, options.features), options);
+}
