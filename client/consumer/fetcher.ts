@@ -249,6 +249,7 @@ export class Fetcher implements Disposable {
         if (state !== undefined) results.set(state, data.errorCode || toFetchedBatches(data));
       }
     }
+    await this.confirmOutOfRange(results, topics);
     if (!includeAborted || isolation === "committed") return results;
     await Promise.all(Array.from(results, async ([state, batches]) => {
       if (typeof batches === "number") return;
@@ -261,6 +262,24 @@ export class Fetcher implements Disposable {
       }
     }));
     return results;
+  }
+
+  /** A deposed leader lacks the newest records, so its OFFSET_OUT_OF_RANGE must not reset a position. */
+  private async confirmOutOfRange(
+    results: Map<PartitionState, FetchedBatches | number>,
+    topics: Topics,
+  ): Promise<void> {
+    const { cluster } = this.options;
+    const states = [...results.keys()]
+      .filter((state) => results.get(state) === ErrorCode.OFFSET_OUT_OF_RANGE);
+    for (const { topic } of states) cluster.invalidateTopic(topic);
+    for (const state of states) {
+      const [before, now] = [topics.get(state.topic)!, await cluster.topic(state.topic)]
+        .map(({ partitions }) =>
+          partitions.find((each) => each.partitionIndex === state.partition)
+        );
+      if (before?.leaderId !== now?.leaderId) results.set(state, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    }
   }
 
   private complete(

@@ -120,6 +120,16 @@ Deno.test("fetcher: an error in one partition does not discard the records of an
   assertEquals([fetched.map(({ partition }) => partition), outOfRange], [[2], [at(1)]]);
 });
 
+Deno.test("fetcher: an offset that is out of range on a deposed leader is fetched from the new one", async () => {
+  const leaders = [0];
+  await using test = start(leaders, () => {
+    if (leaders[0] === 1) return 0;
+    leaders[0] = 1;
+    return ErrorCode.OFFSET_OUT_OF_RANGE;
+  });
+  assertEquals(await test.poll(), ["0@0"]);
+});
+
 Deno.test("fetcher: poll throws a retriable error once shouldRetry returns false", async () => {
   await using test = start([0], () => ErrorCode.NOT_LEADER_OR_FOLLOWER, {
     shouldRetry: (_, failures) => failures < 3,
