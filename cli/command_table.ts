@@ -138,6 +138,98 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
     load: async () => (await import("./commands/schema.ts")).schemaDelete,
   },
   {
+    name: "connector list",
+    summary: "List connectors with their task states and lag",
+    isReadOnly: true,
+    load: async () => (await import("./commands/connector/inspect.ts")).connectorList,
+  },
+  {
+    name: "connector describe",
+    summary: "Show a connector's tasks, progress and errors",
+    isReadOnly: true,
+    load: async () => (await import("./commands/connector/inspect.ts")).connectorDescribe,
+  },
+  {
+    name: "connector config",
+    summary: "Print a connector's config, including its passwords",
+    isReadOnly: true,
+    load: async () => (await import("./commands/connector/inspect.ts")).connectorConfig,
+  },
+  {
+    name: "connector create",
+    summary: "Create a connector",
+    load: async () => (await import("./commands/connector/configure.ts")).connectorCreate,
+  },
+  {
+    name: "connector apply",
+    summary: "Create a connector, or replace its config",
+    load: async () => (await import("./commands/connector/configure.ts")).connectorApply,
+  },
+  {
+    name: "connector alter",
+    summary: "Change some of a connector's configs",
+    load: async () => (await import("./commands/connector/configure.ts")).connectorAlter,
+  },
+  {
+    name: "connector validate",
+    summary: "Validate a connector's config without storing it",
+    isReadOnly: true,
+    load: async () => (await import("./commands/connector/configure.ts")).connectorValidate,
+  },
+  {
+    name: "connector pause",
+    summary: "Pause a connector's tasks",
+    load: async () => (await import("./commands/connector/lifecycle.ts")).connectorPause,
+  },
+  {
+    name: "connector resume",
+    summary: "Resume a paused or stopped connector",
+    load: async () => (await import("./commands/connector/lifecycle.ts")).connectorResume,
+  },
+  {
+    name: "connector stop",
+    summary: "Shut down a connector's tasks, and keep its config",
+    load: async () => (await import("./commands/connector/lifecycle.ts")).connectorStop,
+  },
+  {
+    name: "connector restart",
+    summary: "Restart a connector and its tasks",
+    load: async () => (await import("./commands/connector/lifecycle.ts")).connectorRestart,
+  },
+  {
+    name: "connector delete",
+    summary: "Delete a connector",
+    load: async () => (await import("./commands/connector/lifecycle.ts")).connectorDelete,
+  },
+  {
+    name: "connector offsets",
+    summary: "Show a connector's offsets",
+    isReadOnly: true,
+    load: async () => (await import("./commands/connector/offsets.ts")).connectorOffsets,
+  },
+  {
+    name: "connector set-offsets",
+    summary: "Set offsets of a stopped connector",
+    load: async () => (await import("./commands/connector/offsets.ts")).connectorSetOffsets,
+  },
+  {
+    name: "connector reset-offsets",
+    summary: "Delete all offsets of a stopped connector",
+    load: async () => (await import("./commands/connector/offsets.ts")).connectorResetOffsets,
+  },
+  {
+    name: "connector plugins",
+    summary: "List the installed connector plugins",
+    isReadOnly: true,
+    load: async () => (await import("./commands/connector/plugins.ts")).connectorPlugins,
+  },
+  {
+    name: "connector keys",
+    summary: "Show the config keys of a plugin",
+    isReadOnly: true,
+    load: async () => (await import("./commands/connector/plugins.ts")).connectorKeys,
+  },
+  {
     name: "client list",
     summary: "List the clients connected to a node",
     load: async () => (await import("./commands/client.ts")).clientList,

@@ -1,32 +1,19 @@
 /** `client list`: shows the clients connected to a node and their metrics. */
 import type { ClientReport } from "../../services/host.ts";
 import { httpRequest } from "../../lib/net/http_client.ts";
-import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
+import type { Arguments } from "../../lib/text/args.ts";
 import { type Command, ExitCode, InputError, JSON_OPTION, noArguments } from "../command.ts";
-import { HTTP_AUTH_OPTIONS, httpCredentials, httpUrl } from "../connection/http_credentials.ts";
-import { PROFILE_OPTION, requireExplicitProfile, selectedProfile } from "../connection/target.ts";
+import { HTTP_AUTH_OPTIONS, httpCredentials } from "../connection/http_credentials.ts";
+import { HTTP_OPTION, resolveHttpTarget } from "../connection/http_target.ts";
+import { PROFILE_OPTION } from "../connection/target.ts";
 import { printLine } from "../format/output.ts";
 import { table } from "../format/table.ts";
-
-const DEFAULT_ADDRESS = "127.0.0.1:8080";
 
 const RESPONSE_MS_MAX = 10_000;
 
 async function fetchClients(args: Arguments): Promise<ClientReport[]> {
-  const flag = args.text("http");
-  const profile = await selectedProfile(args, flag === undefined);
-  // The default address would show the clients of another cluster.
-  if (flag === undefined && profile !== undefined && profile.http.url === undefined) {
-    throw new ArgumentError(
-      `profile ${profile.name} has no HTTP address; use --http, or add one with ` +
-        `\`takhin profile set ${profile.name} --http URL\``,
-    );
-  }
-  if (profile !== undefined && args.text("api-key-file") !== undefined) {
-    requireExplicitProfile(args, profile, "api-key-file", "http");
-  }
-  const url = `${httpUrl(flag ?? profile?.http.url ?? DEFAULT_ADDRESS)}/clients`;
-  const origin = flag === undefined && profile !== undefined ? ` from profile ${profile.name}` : "";
+  const { url: root, profile, origin } = await resolveHttpTarget(args, args.text("http"));
+  const url = `${root}/clients`;
   const credentials = httpCredentials(args, profile);
   try {
     const response = await httpRequest(url, { ...credentials, timeoutMs: RESPONSE_MS_MAX });
@@ -54,7 +41,7 @@ export const clientList: Command = {
   summary: "List the clients connected to a node",
   usage: "client list [--http HOST:PORT] [--api-key-file FILE] [--ca-file FILE] [--json]",
   options: {
-    http: { value: "HOST:PORT", summary: `HTTP address of the node (default: ${DEFAULT_ADDRESS})` },
+    http: HTTP_OPTION,
     ...HTTP_AUTH_OPTIONS,
     profile: PROFILE_OPTION,
     json: JSON_OPTION,

@@ -4,7 +4,7 @@ import type { Arguments } from "../../lib/text/args.ts";
 import { ListGroups } from "../../protocol/messages/16_list_groups.ts";
 import { clusterOpener } from "../connection/connect.ts";
 
-export type NameKind = "topic" | "group" | "broker";
+export type NameKind = "topic" | "group" | "broker" | "connector";
 
 /** The shell is blocked meanwhile, so a slow cluster gets no completion. */
 const LOOKUP_MS_MAX = 2000;
@@ -22,7 +22,17 @@ async function collect(cluster: ClusterClient, kind: NameKind, names: Set<string
   }));
 }
 
+async function connectorNames(args: Arguments): Promise<string[]> {
+  // Completion must not prompt for a password.
+  if (args.text("user") !== undefined && args.text("password-file") === undefined) return [];
+  const { openApi } = await import("../commands/connector/target.ts");
+  const { Names } = await import("../commands/connector/responses.ts");
+  const api = await openApi(args);
+  return (await api.get("/connectors", Names, { timeoutMs: LOOKUP_MS_MAX })).sort();
+}
+
 export async function listNames(kind: NameKind, args: Arguments): Promise<string[]> {
+  if (kind === "connector") return await connectorNames(args);
   using cluster = (await clusterOpener(args)).open();
   const names = new Set<string>();
   const timeout = Promise.withResolvers<void>();

@@ -39,7 +39,10 @@ export const EDIT_OPTIONS = {
     choices: MECHANISMS,
     summary: "SCRAM-SHA-512 (default), SCRAM-SHA-256 or PLAIN",
   },
-  "http": { value: "URL", summary: "HTTP address of a node, for `client list`" },
+  "http": {
+    value: "URL",
+    summary: "HTTP address of a node, for `client` and `connector` commands",
+  },
   "api-key-file": { value: "FILE", summary: "File with the API key for --http, to copy from" },
   "ca-file": { value: "FILE", summary: "CA certificates (PEM) for an https:// address" },
   "config": { value: "KEY=VALUE", letter: "c", repeated: true, summary: "Client property to set" },

@@ -9,7 +9,7 @@ import { secureAsClient, type TlsClientSettings } from "../tls/tls_client.ts";
 import { closeSocket, streamOver } from "../tls/tls_stream.ts";
 
 export interface HttpRequest {
-  readonly method?: "GET" | "POST";
+  readonly method?: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | Uint8Array<ArrayBuffer>;
   /** The CAs that may sign the server's certificate, as PEM. They replace the default CAs. */

@@ -25,6 +25,7 @@ import {
 } from "../core/lifecycle.ts";
 import { connectorOffsets, modifyOffsets } from "../core/offsets.ts";
 import { listPlugins, pluginKeys, validateConnector } from "../core/plugins.ts";
+import { readProgress } from "../core/progress.ts";
 import {
   activeTopics,
   connectorStatus,
@@ -104,11 +105,14 @@ async function expandedConnectors(context: ConnectContext, expansions: readonly 
   if (hasInfo) requireRole(context, "admin");
   const connectors = await listConnectors(context);
   const statuses = expansions.includes("status") ? await readStatuses(context, connectors) : null;
+  const wantsProgress = expansions.includes("progress") && connectors.length > 0;
+  const progressOf = wantsProgress ? await readProgress(context) : null;
   const entries = connectors.map((connector) => {
     const showsInfo = hasInfo && hasPermission(context, "DescribeConfigs", connector.name);
     return [connector.name, {
       ...statuses && { status: statusOf(context, connector, statuses) },
       ...showsInfo && { info: infoOf(connector) },
+      ...progressOf && { progress: progressOf(connector) },
     }];
   });
   const unreadable = unreadableConnectors(context)

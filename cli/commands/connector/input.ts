@@ -1,0 +1,121 @@
+/** Reads connector configs and offsets from a JSON file or standard input. */
+import { Buffer } from "node:buffer";
+import { ArgumentError, type Arguments, type Options } from "../../../lib/text/args.ts";
+import { isExactNumber, parseExactJson } from "../../../lib/text/exact_json.ts";
+import { isContainer } from "../../../lib/text/json_path.ts";
+import { keyValue } from "../../command.ts";
+import { InputFile } from "../../format/input_file.ts";
+
+const INPUT_BYTES_MAX = 16 * 1024 * 1024;
+
+const STATES = ["running", "paused", "stopped"];
+
+export const CLASS_KEY = "connector.class";
+
+export const SET_OPTION = { value: "KEY=VALUE", repeated: true, summary: "Config to set" } as const;
+
+export const DEFINITION_OPTIONS = {
+  name: { value: "NAME", summary: "Name of the connector (default: the name in FILE)" },
+  set: { ...SET_OPTION, summary: "Config to set, which overrides FILE" },
+} as const satisfies Options;
+
+export const STATE_OPTION = {
+  value: "STATE",
+  choices: STATES,
+  summary: "State of a new connector: running (default), paused or stopped",
+} as const;
+
+export const DEFINITION_HELP =
+  'FILE is JSON: either {"name": NAME, "config": {KEY: VALUE, ...}}, or only the config. Use - for\n' +
+  "standard input.";
+
+export interface Definition {
+  readonly name: string;
+  /** Includes `name`. */
+  readonly config: Readonly<Record<string, string>>;
+  readonly initialState: string | undefined;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export const inputName = (path: string): string => path === "-" ? "standard input" : path;
+
+const isObject = (value: unknown): value is Fields => isContainer(value) && !Array.isArray(value);
+
+/** Reads a JSON object, from standard input if the path is `-`. Throws `ArgumentError`. */
+export async function readJsonObject(args: Arguments, path: string): Promise<Fields> {
+  if (path === "-" && args.text("user") !== undefined && args.text("password-file") === undefined) {
+    throw new ArgumentError("standard input cannot also provide the password; use --password-file");
+  }
+  using file = await InputFile.open(path === "-" ? undefined : path);
+  const chunks: Uint8Array[] = [];
+  let length = 0;
+  for await (const chunk of file.chunks()) {
+    if ((length += chunk.length) > INPUT_BYTES_MAX) {
+      throw new ArgumentError(`${inputName(path)} is larger than ${INPUT_BYTES_MAX} bytes`);
+    }
+    chunks.push(chunk);
+  }
+  let value: unknown;
+  try {
+    value = parseExactJson(new TextDecoder("utf-8", { fatal: true }).decode(Buffer.concat(chunks)));
+  } catch (error) {
+    // The parser's message may quote a password, so only the position is reported.
+    const position = / \(line \d+ column \d+\)$/.exec(String(error))?.[0] ?? "";
+    throw new ArgumentError(`${inputName(path)} is not valid JSON in UTF-8${position}`);
+  }
+  if (isObject(value)) return value;
+  throw new ArgumentError(`${inputName(path)} must contain a JSON object`);
+}
+
+function toText(value: unknown, key: string): string {
+  if (isExactNumber(value)) return value.rawJSON;
+  if (typeof value !== "object") return String(value);
+  throw new ArgumentError(`the value of "${key}" must be a string, a number or a boolean`);
+}
+
+/** `tasks` and `type` are ignored, so that the response of `GET /connectors/NAME` is valid input. */
+function unwrap(fields: Fields): { name?: unknown; config: Fields; state?: unknown } {
+  const { name, config, initial_state: state, tasks: _tasks, type: _type, ...others } = fields;
+  if (!isObject(config)) return { config: fields };
+  const [unknown] = Object.keys(others);
+  if (unknown === undefined) return { name, config, state };
+  throw new ArgumentError(`unknown field "${unknown}"; move it into "config"`);
+}
+
+function initialState(value: unknown): string | undefined {
+  if (value === undefined || value === null) return undefined;
+  const text = toText(value, "initial_state");
+  if (STATES.includes(text.toLowerCase())) return text.toUpperCase();
+  throw new ArgumentError(`"${text}" is not a valid state; expected ${STATES.join(", ")}`);
+}
+
+/** Combines FILE, `--set`, `--name` and `--state`. Throws `ArgumentError`. */
+export async function readDefinition(args: Arguments): Promise<Definition> {
+  const [path, surplus] = args.positional;
+  if (surplus !== undefined) throw new ArgumentError(`unexpected argument ${surplus}`);
+  const overrides = new Map(args.texts("set").map((text) => keyValue(text, "set")));
+  if (path === undefined && overrides.size === 0) {
+    throw new ArgumentError("missing argument: a JSON file, or - for standard input");
+  }
+  const file = unwrap(path === undefined ? {} : await readJsonObject(args, path));
+  const entries = Object.entries({ ...file.config, ...Object.fromEntries(overrides) });
+  const config = new Map(entries.map(([key, value]) => [key, toText(value, key)]));
+  const chosen = args.text("name") ?? overrides.get("name");
+  const outer = file.name === undefined ? undefined : toText(file.name, "name");
+  if (chosen === undefined && outer !== undefined && outer !== (config.get("name") ?? outer)) {
+    throw new ArgumentError(
+      `the connector has two names, "${outer}" and "${config.get("name")}"; remove one of them`,
+    );
+  }
+  const name = (chosen ?? outer ?? config.get("name"))?.trim();
+  if (!name) throw new ArgumentError('the connector has no name; use --name, or set "name"');
+  if (!config.get(CLASS_KEY)?.trim()) {
+    throw new ArgumentError(`${CLASS_KEY} is missing; \`takhin connector plugins\` lists them`);
+  }
+  return {
+    name,
+    config: Object.fromEntries(config.set("name", name)),
+    initialState: initialState(args.text("state") ?? file.state),
+  };
+}
