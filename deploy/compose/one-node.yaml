@@ -2,6 +2,7 @@
 #   Clients on the host:            localhost:9092
 #   Clients in the Compose network: takhin:19092
 #   Console:                        http://localhost:8080
+#   Kafka Connect:                  http://localhost:8083
 name: takhin
 
 services:
@@ -13,12 +14,14 @@ services:
     ports:
       - 127.0.0.1:9092:9092
       - 127.0.0.1:8080:8080
+      - 127.0.0.1:8083:8083
     environment:
       TAKHIN_LISTENERS: HOST://:9092,INTERNAL://:19092
       TAKHIN_ADVERTISED_LISTENERS: HOST://localhost:9092,INTERNAL://takhin:19092
       TAKHIN_LISTENER_SECURITY_PROTOCOL_MAP: HOST:PLAINTEXT,INTERNAL:PLAINTEXT
       TAKHIN_INTER_BROKER_LISTENER_NAME: INTERNAL
       TAKHIN_HTTP_ADDRESS: 0.0.0.0:8080
+      TAKHIN_CONNECT_ADDRESS: 0.0.0.0:8083
       TAKHIN_HTTP_AUTH: required
     volumes:
       - data:/var/lib/takhin/data

@@ -2,6 +2,7 @@
 #   Clients on the host:            localhost:9092,localhost:9093,localhost:9094
 #   Clients in the Compose network: takhin-1:19092,takhin-2:19092,takhin-3:19092
 #   Console:                        http://localhost:8080, 8090 and 8100
+#   Kafka Connect:                  http://localhost:8083, 8093 and 8103
 name: takhin-cluster
 
 # A new cluster needs all three nodes to become healthy, so none may depend on another.
@@ -27,6 +28,7 @@ x-environment: &environment
   TAKHIN_DEFAULT_REPLICATION_FACTOR: "3"
   TAKHIN_MIN_INSYNC_REPLICAS: "2"
   TAKHIN_HTTP_ADDRESS: 0.0.0.0:8080
+  TAKHIN_CONNECT_ADDRESS: 0.0.0.0:8083
   TAKHIN_HTTP_AUTH: required
   # The HOST listener advertises addresses that commands inside a container cannot reach.
   TAKHIN_BOOTSTRAP_SERVERS: 127.0.0.1:19092
@@ -38,6 +40,7 @@ services:
     ports:
       - 127.0.0.1:9092:9092
       - 127.0.0.1:8080:8080
+      - 127.0.0.1:8083:8083
     environment:
       <<: *environment
       TAKHIN_NODE_ID: "1"
@@ -50,6 +53,7 @@ services:
     ports:
       - 127.0.0.1:9093:9092
       - 127.0.0.1:8090:8080
+      - 127.0.0.1:8093:8083
     environment:
       <<: *environment
       TAKHIN_NODE_ID: "2"
@@ -62,6 +66,7 @@ services:
     ports:
       - 127.0.0.1:9094:9092
       - 127.0.0.1:8100:8080
+      - 127.0.0.1:8103:8083
     environment:
       <<: *environment
       TAKHIN_NODE_ID: "3"

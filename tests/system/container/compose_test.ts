@@ -17,7 +17,7 @@ interface Service {
 }
 
 /** The ports inside each container. */
-const PORTS = ["9092", "19092", "19093", "8080"];
+const PORTS = ["9092", "19092", "19093", "8080", "8083"];
 
 /** Applies YAML's merge keys, which the parser leaves in place. */
 function merged<T extends object>(map: T): T {
@@ -72,7 +72,7 @@ async function statusOf(url: string): Promise<number> {
 }
 
 for (const [file, count] of [["one-node.yaml", 1], ["three-nodes.yaml", 3]] as const) {
-  Deno.test(`compose: ${file} forms a healthy cluster whose console needs a key`, async () => {
+  Deno.test(`compose: ${file} forms a healthy cluster whose console and Connect API need a key`, async () => {
     const services = readServices(file);
     const offsets = Array.from({ length: count * PORTS.length }, (_, i) => i);
     using reserved = ReservedPorts.find(offsets, systemRandom);
@@ -86,7 +86,11 @@ for (const [file, count] of [["one-node.yaml", 1], ["three-nodes.yaml", 3]] as c
         .map(([key, value]) => [key, network.translate(value, name)]);
       const node = await NodeProcess.launch({
         dataDirectory: directory.join(volumes[0].split(":")[0]),
-        settings: { "listeners": null, "takhin.http.address": null },
+        settings: {
+          "listeners": null,
+          "takhin.http.address": null,
+          "takhin.connect.address": null,
+        },
         environment: { ...imageEnvironment(), ...Object.fromEntries(variables) },
       });
       nodes.push(stack.use(node));
@@ -97,6 +101,9 @@ for (const [file, count] of [["one-node.yaml", 1], ["three-nodes.yaml", 3]] as c
       assertEquals(await statusOf(network.translate(healthcheck.test.at(-1)!, name)), 200);
     }
     assertEquals(await statusOf(`http://${network.published("8080")}/metrics`), 401);
+    for (const port of ["8083", "8093", "8103"].slice(0, count)) {
+      assertEquals(await statusOf(`http://${network.published(port)}/connectors`), 401);
+    }
     using client = new ClusterClient({ bootstrapServers: network.published("9092") });
     const { brokers } = await waitForBrokers(client, count);
     assertEquals(

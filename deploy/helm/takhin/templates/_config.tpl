@@ -43,6 +43,9 @@ listener.name.{{ . }}.plain.sasl.jaas.config: >-
 default.replication.factor: {{ min 3 (int .Values.replicas) }}
 min.insync.replicas: {{ if ge (int .Values.replicas) 3 }}2{{ else }}1{{ end }}
 takhin.http.names: {{ $name }},{{ $service }},{{ $service }}.svc,{{ $service }}.svc.{{ .Values.clusterDomain }},{{ include "takhin.podDomain" . }}
+{{- if include "takhin.hasConnectPort" . }}
+takhin.connect.address: {{ if .Values.tls.existingSecret }}https://{{ end }}0.0.0.0:8083
+{{- end }}
 {{- if .Values.auth.existingSecret }}
 sasl.enabled.mechanisms: SCRAM-SHA-512,SCRAM-SHA-256
 {{- end }}

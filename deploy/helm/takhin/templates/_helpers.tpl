@@ -50,3 +50,12 @@ controllers: {{ int .Values.controllers | quote }}
 clusterId: {{ include "takhin.clusterId" . | quote }}
 securityProtocol: {{ include "takhin.protocol" . | quote }}
 {{- end }}
+
+{{/* Not empty if the chart gives Kafka Connect port 8083. `config` can set another address, or use that port for another service. */}}
+{{- define "takhin.hasConnectPort" -}}
+{{- $isFree := not (hasKey .Values.config "takhin.connect.address") -}}
+{{- range $key, $value := .Values.config -}}
+{{- if and (hasSuffix ".address" $key) (hasSuffix ":8083" (toString $value)) }}{{ $isFree = false }}{{ end -}}
+{{- end -}}
+{{- if $isFree }}true{{ end -}}
+{{- end }}

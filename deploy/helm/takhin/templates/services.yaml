@@ -13,6 +13,9 @@ spec:
   ports:
     - { name: kafka, port: 9092, targetPort: kafka }
     - { name: http, port: 8080, targetPort: http }
+    {{- if include "takhin.hasConnectPort" . }}
+    - { name: connect, port: 8083, targetPort: connect }
+    {{- end }}
 ---
 apiVersion: v1
 kind: Service

@@ -98,6 +98,9 @@ spec:
             - { name: controller, containerPort: 9093 }
             - { name: internal, containerPort: 9094 }
             - { name: http, containerPort: 8080 }
+            {{- if include "takhin.hasConnectPort" . }}
+            - { name: connect, containerPort: 8083 }
+            {{- end }}
             - { name: health, containerPort: 9405 }
             - { name: metrics, containerPort: 9404 }
           # A pod is not ready before this passes, so updates and evictions wait for the ISR. As a
