@@ -39,6 +39,21 @@ HELM.test("Helm chart: adding brokers does not change the configuration", async 
   assertEquals(await serverConfig({ replicas: 5 }), await serverConfig({}));
 });
 
+HELM.test("Helm chart: Kafka Connect gets port 8083 unless the config decides otherwise", async () => {
+  const key = "takhin.connect.address";
+  const cases: [values: object, address: string | undefined, ports: number][] = [
+    [{}, "0.0.0.0:8083", 2],
+    [{ tls: { existingSecret: "secret" } }, "https://0.0.0.0:8083", 2],
+    [{ config: { [key]: "" } }, "", 0],
+    [{ config: { "takhin.grpc.address": "0.0.0.0:8083" } }, undefined, 0],
+  ];
+  for (const [values, address, ports] of cases) {
+    const manifests = await helm("template takhin", values);
+    const count = manifests.match(/name: connect, \w+: 8083/g)?.length ?? 0;
+    assertEquals([(await serverConfig(values))[key], count], [address, ports]);
+  }
+});
+
 HELM.test("Helm chart: invalid values are rejected with the fix", async () => {
   const cases: [object, string][] = [
     [{ image: {} }, "image.repository is required"],

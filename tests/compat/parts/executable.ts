@@ -12,7 +12,7 @@ import { extractPayload, permissionFlags } from "../../executable/extract.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { mustDownload, mustRun, run, succeeds } from "../processes.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
-import { SYSTEM_TESTS } from "./packages.ts";
+import { CONNECT_GUIDE_TEST, SYSTEM_TESTS } from "./packages.ts";
 
 /** Runs the command that follows in a network namespace that has only a loopback interface. */
 const WITHOUT_NETWORK = [
@@ -126,7 +126,7 @@ async function checkThisMachine(report: Report): Promise<void> {
     [`${subject} passes the smoke test`]: () =>
       runTests(["tests/executable/smoke.ts"], isOffline ? WITHOUT_NETWORK : []),
     ...report.isSmall ? {} : {
-      [`${subject} passes the system tests`]: () => runTests(SYSTEM_TESTS),
+      [`${subject} passes the system tests`]: () => runTests([...SYSTEM_TESTS, CONNECT_GUIDE_TEST]),
     },
   });
 }

@@ -19,6 +19,9 @@ export const SYSTEM_TESTS = [
   "tests/system/connect/plugin_test.ts",
 ];
 
+/** Runs the Connect guide, whose connectors need the bundled PostgreSQL driver and Avro. */
+export const CONNECT_GUIDE_TEST = "tests/system/connect/guide_test.ts";
+
 /** Returns the JavaScript examples on a page that are test files, with their file names. */
 async function testsOf(page: string): Promise<[file: string, source: string][]> {
   const text = await Deno.readTextFile(joinPath(PROJECT, page));
@@ -52,7 +55,10 @@ export async function packages(report: Report): Promise<void> {
     return new TextDecoder().decode(await mustRun(command, options));
   };
   const systemTests = (program: string) => () => {
-    const files = report.sample(SYSTEM_TESTS, 2);
+    const files = [
+      ...report.sample(SYSTEM_TESTS, 2),
+      ...report.isSmall ? [] : [CONNECT_GUIDE_TEST],
+    ];
     return runIn(PROJECT, `TEST_PROGRAM='${program}' deno task test ${files.join(" ")}`).then((
       output,
     ) => /(\d+ passed)/.exec(output)?.[1]);

@@ -48,6 +48,9 @@ const DEFAULT_SETTINGS = {
   fsync: "off",
 };
 
+/** The directory with `psql`, which exists once a server has started. */
+export const POSTGRES_PROGRAMS: string = dirname(POSTGRES.program("psql"));
+
 export const POSTGRES_SKIP_REASON: string | null = POSTGRES.skipReason;
 
 /** Registers a test that needs PostgreSQL. */
