@@ -69,8 +69,13 @@ export const connectorList: Command = {
       return ExitCode.OK;
     }
     const header = ["NAME", "TYPE", "STATE", "TASKS"];
-    if (all[0]?.progress !== undefined) header.push("WRITTEN", "LAG", "RETAINED", "RESTARTS");
-    table(header, all.map(({ status, progress }) => listRow(status, progress))).forEach(printLine);
+    // Takhin omits the progress of a connector whose config is unreadable.
+    const hasProgress = all.some(({ progress }) => progress !== undefined);
+    if (hasProgress) header.push("WRITTEN", "LAG", "RETAINED", "RESTARTS");
+    const rows = all.map(({ status, progress = [] }) =>
+      listRow(status, hasProgress ? progress : undefined)
+    );
+    table(header, rows).forEach(printLine);
     return ExitCode.OK;
   },
 };

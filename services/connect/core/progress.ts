@@ -1,6 +1,7 @@
 /** The live figures of tasks, for `GET /connectors?expand=progress`. Kafka Connect has no such expansion. */
 import type { StoredConnector } from "../../../connect/store/connector.ts";
 import type { TaskReport } from "../../host/connect.ts";
+import { visibleError } from "./authorization.ts";
 import type { ConnectContext } from "./context.ts";
 
 /** Null means unknown, or not applicable to the connector. */
@@ -20,7 +21,8 @@ export interface ProgressInfo {
   readonly last_error: string | null;
 }
 
-function describeProgress({ task, counters, progress, ...report }: TaskReport): ProgressInfo {
+function describeProgress(context: ConnectContext, report: TaskReport): ProgressInfo {
+  const { connector, task, counters, progress, lastError } = report;
   return {
     id: task,
     phase: progress.phase ?? null,
@@ -34,7 +36,7 @@ function describeProgress({ task, counters, progress, ...report }: TaskReport): 
     lag_ms: progress.lagMs ?? null,
     retained_bytes: progress.retainedBytes ?? null,
     restarts: report.restarts,
-    last_error: report.lastError,
+    last_error: lastError === null ? null : visibleError(context, connector, lastError),
   };
 }
 
@@ -43,13 +45,13 @@ function describeProgress({ task, counters, progress, ...report }: TaskReport): 
  * brokers report because it is moving.
  */
 export async function readProgress(
-  { host }: ConnectContext,
+  context: ConnectContext,
 ): Promise<(connector: StoredConnector) => ProgressInfo[]> {
-  const { tasks } = await host.connect.taskReports();
+  const { tasks } = await context.host.connect.taskReports();
   const byConnector = Map.groupBy(tasks, ({ connector }) => connector);
   return ({ name, tasks }) =>
     tasks.flatMap((_, id) => {
       const reports = byConnector.get(name)?.filter(({ task }) => task === id) ?? [];
-      return reports.length === 1 ? [describeProgress(reports[0])] : [];
+      return reports.length === 1 ? [describeProgress(context, reports[0])] : [];
     });
 }
