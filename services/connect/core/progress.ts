@@ -1,6 +1,6 @@
 /** The live figures of tasks, for `GET /connectors?expand=progress`. Kafka Connect has no such expansion. */
 import type { StoredConnector } from "../../../connect/store/connector.ts";
-import type { TaskReport } from "../../host/connect.ts";
+import type { TaskReport } from "../../host.ts";
 import { visibleError } from "./authorization.ts";
 import type { ConnectContext } from "./context.ts";
 
