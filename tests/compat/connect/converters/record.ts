@@ -28,7 +28,7 @@ const cases = [
 const oracle = new Deno.Command("java", {
   args: [
     ...["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m", "-Duser.timezone=UTC"],
-    ...["-cp", classPath, compatFile("connect/converters/ConverterOracle.java")],
+    ...["-cp", classPath, compatFile("../../connect/converters/testdata/ConverterOracle.java")],
   ],
   stdin: "piped",
   stdout: "piped",
