@@ -9,6 +9,7 @@ import { console } from "./parts/console.ts";
 import { consoleApi } from "./parts/console_api.ts";
 import { crash } from "./parts/crash.ts";
 import { corruption } from "./parts/corruption.ts";
+import { debezium } from "./parts/debezium.ts";
 import { differential } from "./parts/differential.ts";
 import { dumpLog } from "./parts/dump_log.ts";
 import { executable } from "./parts/executable.ts";
@@ -303,6 +304,18 @@ export const PARTS: Readonly<Record<string, Part>> = {
       "connect/store/",
       "connect/validation/",
       "tests/compat/connect/",
+    ],
+  },
+  debezium: {
+    run: debezium,
+    lane: "parallel",
+    seconds: { small: 0, full: 120 },
+    protects: [
+      "connect/connectors/postgres/source/",
+      "connect/converters/",
+      "connect/transforms/debezium/",
+      "tests/compat/connect/debezium_",
+      "tests/support/connect/cdc/",
     ],
   },
   console_api: {

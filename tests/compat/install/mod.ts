@@ -123,6 +123,18 @@ export async function installPythonGssapi(log: (line: string) => void): Promise<
   return cached("python-gssapi");
 }
 
+/** Returns a `plugin.path` with Debezium. */
+export async function installDebeziumPlugin(log: (line: string) => void): Promise<string> {
+  const pom = compatFile("install/debezium.xml");
+  await buildIfChanged("debezium-plugin", [pom], log, async (directory) => {
+    const plugin = joinPath(directory, "debezium");
+    const copy = ["dependency:copy-dependencies", "-DincludeScope=runtime"];
+    const maven = ["mvn", "--batch-mode", "--quiet", `--file=${pom}`];
+    await mustDownload([...maven, ...copy, `-DoutputDirectory=${plugin}`]);
+  });
+  return cached("debezium-plugin");
+}
+
 /** Compiles into a JAR, because a class data sharing archive supports only classes from JARs. */
 async function compileJava(directory: string, sources: readonly string[]): Promise<void> {
   const compiled = await emptyDirectory(joinPath(directory, "compiled"));

@@ -1,0 +1,93 @@
+/** The configs and SQL that the `debezium` part gives to both runtimes. */
+import { CDC_CASES, type CdcCase } from "../../support/connect/cdc/cases.ts";
+
+const NO_SCHEMAS = {
+  "key.converter": "org.apache.kafka.connect.json.JsonConverter",
+  "key.converter.schemas.enable": "false",
+  "value.converter": "org.apache.kafka.connect.json.JsonConverter",
+  "value.converter.schemas.enable": "false",
+};
+const UNWRAP = {
+  "transforms": "unwrap",
+  "transforms.unwrap.type": "io.debezium.transforms.ExtractNewRecordState",
+};
+
+const recorded = (name: string) => CDC_CASES.find((each) => each.name === name)!;
+
+/** Runs the tables of several type cases in one connector. */
+function types(name: string, names: readonly string[], config: CdcCase["config"] = {}): CdcCase {
+  const cases = names.map(recorded);
+  const rename = (sql: string, i: number) => sql.replace(/(TABLE|INTO) t /g, `$1 t${i} `);
+  return {
+    name,
+    config: Object.assign({}, ...cases.map((each) => each.config), config),
+    setup: cases.map(({ setup }, i) => rename(setup, i)).join(";"),
+    changes: cases.flatMap(({ changes }, i) => changes.map((sql) => rename(sql, i))),
+  };
+}
+
+const DEFAULT_MODES = ["others", "decimal_precise", "time_adaptive", "binary_bytes"];
+const PARTITIONED = {
+  "topic.creation.default.partitions": "3",
+  "topic.creation.default.replication.factor": "1",
+};
+
+export const DEBEZIUM_CASES: readonly CdcCase[] = [
+  types("types", DEFAULT_MODES),
+  types("no_schemas", DEFAULT_MODES, { ...NO_SCHEMAS, ...PARTITIONED }),
+  types("doubles", ["decimal_double", "time_connect", "binary_base64", "unknown"]),
+  types("strings", ["decimal_string", "time_isostring", "binary_hex"]),
+  types("micros", ["time_microseconds", "binary_base64_url_safe"]),
+  types("nanos", ["time_nanoseconds"]),
+  types("micro_times", ["time_adaptive_time_microseconds"]),
+  recorded("keys"),
+  {
+    ...recorded("identity_full"),
+    name: "transforms",
+    config: {
+      ...UNWRAP,
+      "transforms": "unwrap,rename,insert,route",
+      "transforms.unwrap.delete.tombstone.handling.mode": "rewrite-with-tombstone",
+      "transforms.unwrap.add.fields": "op,table",
+      "transforms.rename.type": "org.apache.kafka.connect.transforms.ReplaceField$Value",
+      "transforms.rename.renames": "note:comment",
+      "transforms.insert.type": "org.apache.kafka.connect.transforms.InsertField$Value",
+      "transforms.insert.topic.field": "origin",
+      "transforms.route.type": "org.apache.kafka.connect.transforms.RegexRouter",
+      "transforms.route.regex": "(.*)\\.public\\.(.*)",
+      "transforms.route.replacement": "$1.$2",
+    },
+  },
+  {
+    name: "outbox",
+    config: {
+      "transforms": "outbox",
+      "transforms.outbox.type": "io.debezium.transforms.outbox.EventRouter",
+      "transforms.outbox.route.topic.replacement": "outbox.${routedByValue}",
+      "transforms.outbox.table.expand.json.payload": "true",
+      "transforms.outbox.predicate": "isOutbox",
+      "predicates": "isOutbox",
+      "predicates.isOutbox.type": "org.apache.kafka.connect.transforms.predicates.TopicNameMatches",
+      "predicates.isOutbox.pattern": ".*\\.events",
+    },
+    setup:
+      `CREATE TABLE events (id uuid PRIMARY KEY, aggregatetype text, aggregateid text, payload jsonb);
+      INSERT INTO events VALUES (md5('a')::uuid, 'order', '1', '{"a": 1, "b": ["x"]}')`,
+    changes: [
+      `INSERT INTO events VALUES (md5('b')::uuid, 'user', '2', '{"c": {"d": 1.5}}')`,
+      "DELETE FROM events",
+    ],
+  },
+  {
+    name: "ddl",
+    config: {},
+    setup: `CREATE TABLE "Größe" ("ü" int PRIMARY KEY, old text, m mood);
+      CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (v text) INHERITS (parent);
+      INSERT INTO "Größe" VALUES (1, 'a', 'ok'); INSERT INTO child VALUES (1, 'a')`,
+    changes: [
+      `ALTER TABLE "Größe" DROP old, ADD added numeric(4,1); UPDATE "Größe" SET added = 1.5`,
+      "CREATE TABLE late (a text, b int, PRIMARY KEY (b, a)); INSERT INTO late VALUES ('a', 1)",
+      "INSERT INTO child VALUES (2, 'b'); DELETE FROM late",
+    ],
+  },
+];
