@@ -3,6 +3,7 @@
  * batch.
  */
 import { Produce } from "../../protocol/messages/00_produce.ts";
+import { Writer } from "../../protocol/codec/writer.ts";
 import { ErrorCode, errorName, isRetriable, KafkaError } from "../../protocol/errors.ts";
 import { buildBatch, type RecordInput } from "../../protocol/records/builder.ts";
 import { Compression, type CompressionId } from "../../protocol/records/compression/compression.ts";
@@ -12,6 +13,10 @@ import type { ProducerIdentity } from "./producer_identity.ts";
 
 export const ACKS_ALL = -1;
 export const PRODUCE_TIMEOUT_MS = 30_000;
+
+/** All batches are built in this buffer, because large garbage buffers cause full collections. */
+const scratch = new Writer();
+const SCRATCH_BYTES_MAX = 2 * 1024 * 1024;
 
 /** After these errors, the batch may succeed if it is split. */
 const TOO_LARGE: readonly number[] = [ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE];
@@ -121,13 +126,14 @@ export class BatchWriter {
     const { cluster, topic, identity, compression = Compression.NONE } = this.options;
     const { sendTransactional } = this.options;
     const send = sendTransactional ?? ((batch: PartitionBatch) => this.send(batch));
+    scratch.reset(SCRATCH_BYTES_MAX);
     const batch = buildBatch(records, {
       compression,
       transactional: sendTransactional !== undefined,
       producerId: identity.producerId,
       producerEpoch: identity.producerEpoch,
       baseSequence: identity.sequence(topic, partition),
-    });
+    }, scratch);
     let attemptsInDoubt = 0;
     const failed = (code: number) => {
       if (NOT_APPENDED.includes(code) && --attemptsInDoubt === 0) outcome.inDoubt?.(records, false);

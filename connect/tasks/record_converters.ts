@@ -1,5 +1,6 @@
 /** Converts records to and from bytes with a connector's key, value and header converters. */
 import type { ProducerRecord } from "../../client/producer/transactional_producer.ts";
+import { bytesEqual } from "../../lib/bytes.ts";
 import type { Record as KafkaRecord } from "../../protocol/records/read.ts";
 import { ConfigError } from "../data/errors.ts";
 import type { ConnectRecord, Header, SchemaAndValue, SinkRecord } from "../data/record.ts";
@@ -14,6 +15,10 @@ const STAGE_NAMES = {
   value: "VALUE_CONVERTER",
   header: "HEADER_CONVERTER",
 } as const;
+
+/** The limits of the cache of encoded header names. */
+const HEADER_NAMES_MAX = 256;
+const HEADER_NAME_BYTES_MAX = 256;
 
 const NO_HEADERS: readonly never[] = [];
 const encoder = new TextEncoder();
@@ -65,6 +70,15 @@ function all<T>(values: Awaitable<T>[]): Awaitable<T[]> {
   return values.some((each) => each instanceof Promise) ? Promise.all(values) : values as T[];
 }
 
+type EncodedHeaders = KafkaRecord["headers"];
+
+function areEqual(a: EncodedHeaders, b: EncodedHeaders): boolean {
+  const isSame = (x: Uint8Array | null, y: Uint8Array | null) =>
+    x === null || y === null ? x === y : bytesEqual(x, y);
+  return a.length === b.length &&
+    a.every(([name, value], i) => isSame(name, b[i][0]) && isSame(value, b[i][1]));
+}
+
 type Encoded = Mutable<ProducerRecord>;
 type Decoded = Mutable<SinkRecord>;
 
@@ -82,6 +96,8 @@ function storeValue(record: Decoded, { schema, value }: SchemaAndValue): void {
 }
 
 export class RecordConverters {
+  private readonly headerNames = new Map<string, Uint8Array>();
+
   private constructor(
     private readonly errors: ErrorPolicy,
     private readonly key: ConverterStage,
@@ -113,14 +129,23 @@ export class RecordConverters {
       const timestamp = slot.timestamp === null || slot.timestamp === -1 ? nowMs : slot.timestamp;
       return { topic, partition, timestamp, key: null, value: null, headers: NO_HEADERS };
     });
+    // The PostgreSQL source gives all records the same array of headers.
+    let last:
+      | { topic: string; headers: readonly Header[]; encoded: Encoded["headers"] }
+      | undefined;
     await errors.apply(header.stage, encoded, (target, i) => {
       const { topic, headers } = records[i];
       if (headers.length === 0) return target;
+      if (headers === last?.headers && topic === last.topic) {
+        target.headers = last.encoded;
+        return target;
+      }
       const values = all(
         headers.map((each) => header.converter.encode(topic, each.schema, each.value)),
       );
       return into(target, values, (_, bytes) => {
-        target.headers = headers.map((each, j) => [encoder.encode(each.key), bytes[j]]);
+        target.headers = headers.map((each, j) => [this.headerName(each.key), bytes[j]]);
+        last = { topic, headers, encoded: target.headers };
       });
     });
     await errors.apply(key.stage, encoded, (target, i) => {
@@ -132,6 +157,17 @@ export class RecordConverters {
       return into(target, value.converter.encode(topic, valueSchema, data), storeValueBytes);
     });
     return encoded;
+  }
+
+  /** Encoding a string allocates a buffer, which costs more than converting a record. */
+  private headerName(name: string): Uint8Array {
+    let bytes = this.headerNames.get(name);
+    if (bytes !== undefined) return bytes;
+    bytes = encoder.encode(name);
+    if (this.headerNames.size < HEADER_NAMES_MAX && bytes.length <= HEADER_NAME_BYTES_MAX) {
+      this.headerNames.set(name, bytes);
+    }
+    return bytes;
   }
 
   /** Throws like `ErrorPolicy.apply`. */
@@ -158,14 +194,21 @@ export class RecordConverters {
     await errors.apply(value.stage, decoded, (target, i) => {
       return into(target, value.converter.decode(topic, records[i].value), storeValue);
     });
+    // Inferring a header's type is slow, and consecutive records often have the same headers.
+    let last: { encoded: EncodedHeaders; headers: readonly Header[] } | undefined;
     await errors.apply(header.stage, decoded, (target, i) => {
       const { headers } = records[i];
       if (headers.length === 0) return target;
+      if (last !== undefined && areEqual(headers, last.encoded)) {
+        target.headers = last.headers;
+        return target;
+      }
       const values = all(headers.map(([, bytes]) => header.converter.decode(topic, bytes)));
       return into(target, values, (_, parsed) => {
         target.headers = parsed.map(({ schema, value }, j): Header => (
           { key: decoder.decode(headers[j][0]), schema, value }
         ));
+        last = { encoded: headers, headers: target.headers };
       });
     });
     return decoded;

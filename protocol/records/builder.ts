@@ -41,13 +41,16 @@ export interface BatchOptions {
 
 /** Collects records into one batch with consecutive offsets. */
 export class BatchBuilder {
-  private readonly writer = new Writer(4096);
   private readonly record = new Writer(1024);
   private count = 0;
   private baseTimestamp = NO_TIMESTAMP;
   private maxTimestamp = NO_TIMESTAMP;
 
-  constructor(private readonly options: BatchOptions = {}) {}
+  /** `writer` must be empty. */
+  constructor(
+    private readonly options: BatchOptions = {},
+    private readonly writer = new Writer(4096),
+  ) {}
 
   get recordCount(): number {
     return this.count;
@@ -128,12 +131,13 @@ export function buildEncodedBatch(
   return bytes;
 }
 
-/** Builds one batch from the given records. */
+/** Builds one batch from the given records. An empty `scratch` saves growing a new buffer. */
 export function buildBatch(
   records: readonly RecordInput[],
   options: BatchOptions = {},
+  scratch?: Writer,
 ): Uint8Array {
-  const builder = new BatchBuilder(options);
+  const builder = new BatchBuilder(options, scratch);
   for (const record of records) builder.append(record);
   return builder.build();
 }
