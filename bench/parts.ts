@@ -1,5 +1,6 @@
 /** All parts of the benchmark, in execution order. */
 import { compactionResults } from "./compaction.ts";
+import { connect } from "./connect/connect.ts";
 import { slowReads } from "./disk/reads.ts";
 import { slowWrites } from "./disk/writes.ts";
 import { consolePart } from "./http/console.ts";
@@ -121,6 +122,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   ),
   storage: standalone("the storage engine compared with raw disk I/O", storageResults, "extra"),
   tiered: part("tiered storage on MinIO: produce, read, memory, idle", tiered, "extra"),
+  connect: part("PostgreSQL CDC compared with Debezium; the sink", connect, "extra"),
   compaction: standalone(
     "log compaction under load",
     (_rounds, directory) => compactionResults(directory),

@@ -29,23 +29,19 @@ export interface Figure {
   readonly change?: Target;
 }
 
-/** Requires at least `share` times Kafka's value. */
-export function atLeastOfKafka(share: number): Target {
+/** Requires a value on one side of `share` times the reference's value. */
+export function relativeTo(reference: string, side: "above" | "below", share: number): Target {
+  const isAbove = side === "above";
   return {
-    text: `at least ${share} x Kafka's`,
-    holds: (takhin, kafka) => kafka === null ? null : takhin >= kafka * share,
-    ratio: { share, side: "above" },
+    text: `at ${isAbove ? "least" : "most"} ${share} x ${reference}'s`,
+    holds: (ours, theirs) =>
+      theirs === null ? null : isAbove ? ours >= theirs * share : ours <= theirs * share,
+    ratio: { share, side },
   };
 }
 
-/** Requires at most `share` times Kafka's value. */
-export function atMostOfKafka(share: number): Target {
-  return {
-    text: `at most ${share} x Kafka's`,
-    holds: (takhin, kafka) => kafka === null ? null : takhin <= kafka * share,
-    ratio: { share, side: "below" },
-  };
-}
+export const atLeastOfKafka = (share: number): Target => relativeTo("Kafka", "above", share);
+export const atMostOfKafka = (share: number): Target => relativeTo("Kafka", "below", share);
 
 /** Requires a value below an absolute bound. */
 export function below(bound: number, text: string): Target {
@@ -85,6 +81,7 @@ export function median(values: readonly number[]): number {
 
 export const TAKHIN = "takhin";
 export const KAFKA = "kafka";
+export const DEBEZIUM = "debezium";
 /** The baseline without a broker: raw disk, memory or network performance. */
 export const RAW = "raw";
 

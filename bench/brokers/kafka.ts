@@ -4,6 +4,7 @@
  */
 import { joinPath } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
+import { formatProperties } from "../../lib/text/properties.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { ProgramError, run } from "../programs.ts";
 import { type BrokerKind, type Configs, freePort, type Settings } from "./broker.ts";
@@ -23,6 +24,8 @@ const JVM_OPTIONS = [
 /** The heap options of `kafka-server-start.sh` and `kafka-producer-perf-test.sh`. */
 const BROKER_HEAP = ["-Xmx1G", "-Xms1G"];
 const TOOL_HEAP = ["-Xmx512M"];
+/** The heap options of `connect-distributed.sh`. */
+const CONNECT_HEAP = ["-Xms256M", "-Xmx2G"];
 
 const LOG_CONFIG = `status = error
 appender.file.type = File
@@ -89,7 +92,6 @@ export class Kafka implements BrokerKind {
   private writeConfig(directory: string, port: number): string {
     const path = joinPath(directory, "server.properties");
     Deno.writeTextFileSync(path, properties(directory, port, freePort(), this.settings(directory)));
-    Deno.writeTextFileSync(joinPath(directory, "log4j2.properties"), LOG_CONFIG);
     return path;
   }
 
@@ -101,16 +103,22 @@ export class Kafka implements BrokerKind {
   }
 
   command(directory: string, port: number): Deno.Command {
-    const config = this.writeConfig(directory, port);
-    return background(
-      directory,
-      this.java(BROKER_HEAP, [
-        `-Dkafka.logs.dir=${directory}`,
-        `-Dlog4j2.configurationFile=${joinPath(directory, "log4j2.properties")}`,
-        "kafka.Kafka",
-        config,
-      ]),
-    );
+    return this.server(directory, BROKER_HEAP, "kafka.Kafka", this.writeConfig(directory, port));
+  }
+
+  /** Returns the command that runs a distributed Kafka Connect worker. */
+  connectWorker(directory: string, configs: Configs): Deno.Command {
+    const config = joinPath(directory, "worker.properties");
+    Deno.writeTextFileSync(config, formatProperties(Object.entries(configs)));
+    const main = "org.apache.kafka.connect.cli.ConnectDistributed";
+    return this.server(directory, CONNECT_HEAP, main, config);
+  }
+
+  private server(directory: string, heap: readonly string[], main: string, config: string) {
+    const logConfig = joinPath(directory, "log4j2.properties");
+    Deno.writeTextFileSync(logConfig, LOG_CONFIG);
+    const logging = [`-Dkafka.logs.dir=${directory}`, `-Dlog4j2.configurationFile=${logConfig}`];
+    return background(directory, this.java(heap, [...logging, main, config]));
   }
 
   /** Runs a single-file Java program with Kafka's clients on the class path. Returns its output. */

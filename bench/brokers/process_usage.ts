@@ -22,13 +22,15 @@ export interface MemoryUsage {
   readonly residentBytesMax: number;
 }
 
+const isExited = (error: unknown) =>
+  error instanceof Deno.errors.NotFound || /os error 3\b/.test(String(error));
+
 /** Returns an empty string if the thread or process has exited in the meantime. */
 function readUnlessExited(path: string): string {
   try {
     return Deno.readTextFileSync(path);
   } catch (error) {
-    const isGone = error instanceof Deno.errors.NotFound || /os error 3\b/.test(String(error));
-    if (isGone) return "";
+    if (isExited(error)) return "";
     throw error;
   }
 }
@@ -51,13 +53,33 @@ export function processTree(pid: number): number[] {
 
 const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
 
+function cpuTicks(pid: number): number[] {
+  const stat = readUnlessExited(`/proc/${pid}/stat`);
+  return stat.slice(stat.lastIndexOf(")") + 2).split(" ").slice(...CPU_FIELDS).map(Number);
+}
+
 /** Returns the user and system CPU time of all threads of a process and its descendants. */
 export function cpuSeconds(pid: number): number {
-  const ticks = processTree(pid).flatMap((each) => {
-    const stat = readUnlessExited(`/proc/${each}/stat`);
-    return stat.slice(stat.lastIndexOf(")") + 2).split(" ").slice(...CPU_FIELDS).map(Number);
-  });
-  return sum(ticks) / TICKS_PER_SECOND;
+  return sum(processTree(pid).flatMap(cpuTicks)) / TICKS_PER_SECOND;
+}
+
+/** Like `cpuSeconds()`, but without the descendants. */
+export function ownCpuSeconds(pid: number): number {
+  const [user, system] = cpuTicks(pid);
+  return (user + system) / TICKS_PER_SECOND;
+}
+
+export function hasArgument(pid: number, argument: string): boolean {
+  return readUnlessExited(`/proc/${pid}/cmdline`).split("\0").includes(argument);
+}
+
+/** Sets VmHWM to the current resident set size, unless the process has exited. */
+export function resetPeakMemory(pid: number): void {
+  try {
+    Deno.writeTextFileSync(`/proc/${pid}/clear_refs`, "5");
+  } catch (error) {
+    if (!isExited(error)) throw error;
+  }
 }
 
 /** Returns the CPU time of the main thread, which runs Takhin's event loop. */

@@ -1,5 +1,5 @@
 /** Renders the project's performance targets, with explanations for the missed ones. */
-import { KAFKA, TAKHIN } from "../results.ts";
+import { TAKHIN } from "../results.ts";
 import { cell, isText, ratioOf, table } from "./section.ts";
 import type { Row, Section, TextSection } from "../result_types.ts";
 
@@ -11,6 +11,7 @@ const RATIO_DECIMALS = 3;
 
 export interface TargetOutcome {
   readonly section: string;
+  readonly reference: string;
   readonly row: Row;
   readonly text: string;
   readonly met: boolean;
@@ -21,16 +22,16 @@ export function targetOutcomes(sections: readonly (Section | TextSection)[]): Ta
     isText(section) ? [] : section.rows.flatMap((row) => {
       const { text, met = null } = row.target ?? {};
       if (text === undefined || met === null) return [];
-      return [{ section: section.title, row, text, met }];
+      return [{ section: section.title, reference: section.reference, row, text, met }];
     })
   );
 }
 
-/** Formats the median with its unit, and its ratio to Kafka's. */
-function formatResult({ row }: TargetOutcome): [value: string, ratio: string] {
+/** Formats the median with its unit, and its ratio to the reference's. */
+function formatResult({ row, reference }: TargetOutcome): [value: string, ratio: string] {
   const { unit, digits, values } = row;
   const value = `${cell(values[TAKHIN], digits)} ${unit}`.trimEnd();
-  const ratio = ratioOf(row, KAFKA);
+  const ratio = ratioOf(row, reference);
   return [value, ratio === null ? "" : `${Number(ratio.toFixed(RATIO_DECIMALS))} x`];
 }
 
