@@ -43,6 +43,7 @@ interface ConnectLoad extends Load {
   readonly rows: number;
   readonly isWarmedUp?: true;
   readonly isMeasuredOnce?: true;
+  readonly skipsDebezium?: true;
 }
 
 const LOADS: readonly ConnectLoad[] = [
@@ -55,6 +56,7 @@ const LOADS: readonly ConnectLoad[] = [
     measure: largeTransaction,
     rows: LARGE_TRANSACTION_ROWS,
     isMeasuredOnce: true,
+    skipsDebezium: true,
   },
 ];
 
@@ -66,7 +68,7 @@ const describe = (context: PartContext) =>
   `${scaled(context, ROWS_WITH_SCHEMAS)} with schemas, which Takhin's sink then upserts into ` +
   `another table. Streaming reads a backlog of ${scaled(context, ROWS)} inserts in transactions ` +
   `of ${TRANSACTION_ROWS}. The large transaction has ${scaled(context, LARGE_TRANSACTION_ROWS)} ` +
-  "inserts. It and the idle connector are measured once.\n" +
+  "inserts, and runs only on Takhin. It and the idle connector are measured once.\n" +
   "- **Debezium** runs in one warmed-up JVM with the options of Kafka's start script (2 GiB " +
   "heap), larger batches than the default, and at-least-once delivery. Takhin writes in " +
   "transactions, and starts new processes for each connector.\n" +
@@ -83,12 +85,16 @@ async function measureLoads(
   results: Results,
 ): Promise<void> {
   const periodMs = scaledSeconds(context, PERIOD_SECONDS) * 1000;
-  for (const { measure, rows, isWarmedUp, isMeasuredOnce } of selectedLoads(context, LOADS)) {
+  for (const load of selectedLoads(context, LOADS)) {
+    const { measure, rows, isWarmedUp, isMeasuredOnce, skipsDebezium } = load;
+    const measured = runtimes.filter(({ name }) => !skipsDebezium || name !== DEBEZIUM);
     const rounds = isMeasuredOnce ? 1 : context.rounds;
     const warmupRounds = isWarmedUp ? context.warmupRounds : 0;
-    await inRounds({ rounds, warmupRounds }, runtimes, (runtime, _round, isMeasured) => {
+    await inRounds({ rounds, warmupRounds }, measured, (runtime, _round, isMeasured) => {
       const record = (figure: Figure, value: number) => {
-        if (isMeasured) results.record(figure, runtime.name, value);
+        if (!isMeasured) return;
+        results.record(figure, runtime.name, value);
+        console.log(`${runtime.name}, ${figure.name}: ${value.toFixed(2)} ${figure.unit}`);
       };
       return measure({ services, runtime, rows: scaled(context, rows), periodMs, record });
     });

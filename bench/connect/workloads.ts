@@ -130,7 +130,7 @@ export async function largeTransaction(trial: Trial): Promise<void> {
   const usage = startMeter(trial.services, trial.runtime);
   await capture.insert(trial.rows);
   const seconds = await capture.catchUp(offset);
-  recordTransfer(trial, "large transaction", usage(), seconds);
+  recordTransfer(trial, "large transaction", usage(), seconds, { isCompared: false });
   await capture.finish();
 }
 
