@@ -105,6 +105,8 @@ export const connect: Part = async (context) => {
   if (POSTGRES_SKIP_REASON !== null) throw new UnsupportedError(POSTGRES_SKIP_REASON);
   const results = new Results("Kafka Connect", describe(context), DEBEZIUM);
   await using postgres = await PostgresServer.start({ settings: POSTGRES_SETTINGS });
+  // The runner exits on a signal without unwinding. This does nothing if the server has stopped.
+  addEventListener("unload", () => void postgres.crash());
   await using sql = await postgres.connect();
   await using node = await HttpNode.start(context, context.brokers[0]);
   const isCompared = context.brokers.some(({ name }) => name === KAFKA);
