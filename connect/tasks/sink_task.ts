@@ -165,6 +165,7 @@ class SinkRunner {
           consumer.pollBatches(Math.min(waitMs, POLL_MS_MAX)),
         );
         if (fetched.length > 0) await this.call((task) => this.process(task, fetched));
+        else if (this.offsets.partitions.length === 0) control.counters.lagRecords = 0;
       }
     }
   }

@@ -128,6 +128,18 @@ export const CONNECTORS: Scenarios = {
     await expectText(page, "s3cret");
   },
 
+  "connectors: while requests fail, the states are unknown instead of outdated": async (
+    fixture,
+  ) => {
+    for (const view of ["connectors", "connectors/copy"]) {
+      const page = await fixture.page(view);
+      await expectText(page.getByRole("main"), "Running");
+      await page.route("**/api/v1/connectors**", (route) => route.abort());
+      await expectText(page.getByRole("main"), "Unknown");
+      assertEquals(await page.getByRole("main").getByText("Running").count(), 0, view);
+    }
+  },
+
   "connectors: the view role sees the status, but no config and no commands": async (fixture) => {
     const { stdout: key } = await runProgram([
       ...["api-key", "create", "viewer", "--role", "view"],

@@ -97,20 +97,28 @@ async function tasksAreDescribed(fixture: Fixture): Promise<void> {
     SINK,
     ({ tasks }) => tasks[0].failureKind !== null && tasks[0].state === "FAILED",
   );
-  assertEquals([failed.problem?.code, failed.tasks[0].failureKind, failed.lagRecords], [
-    "failed",
-    "data",
-    null,
-  ]);
+  assertEquals([failed.problem?.code, failed.tasks[0].failureKind], ["failed", "data"]);
+  assertMatch(failed.problem!.error!, /^DataError/);
+  for (const path of ["/connectors", SINK]) {
+    const viewed = JSON.stringify((await fixture.api.request("GET", path, undefined, "view")).body);
+    assertEquals([viewed.includes('"failed"'), viewed.includes("DataError")], [true, false], path);
+  }
   assertEquals(await fixture.names("problems=true"), ["copy"]);
   assertEquals(await fixture.names("q=streamsource"), ["team/lines"]);
   assertEquals(await fixture.names("sort=state&order=asc"), ["team/lines", "copy"]);
 
-  const tolerant = { "errors.tolerance": "all", "errors.deadletterqueue.topic.name": "bad" };
+  // One of the two tasks gets no partition.
+  const tolerant = {
+    "tasks.max": "2",
+    "errors.tolerance": "all",
+    "errors.deadletterqueue.topic.name": "bad",
+  };
   await fixture.call("PATCH", `${SINK}/config`, { config: tolerant });
   const sink = await fixture.waitFor(
     SINK,
-    ({ tasks: [task], lagRecords }) => task.counters?.deadLetters === 3 && lagRecords === 0,
+    ({ tasks }) =>
+      tasks.some(({ counters }) => counters?.deadLetters === 3) &&
+      tasks.every(({ lagRecords }) => lagRecords === 0),
   );
   assertEquals([sink.deadLetterTopic, sink.groupId], ["bad", "connect-copy"]);
 }
@@ -149,15 +157,27 @@ async function offsetsChangeOnlyWhenStopped(fixture: Fixture): Promise<void> {
 async function dryRunsChangeNothing(fixture: Fixture): Promise<void> {
   await fixture.call("PUT", `${SINK}/state`, { state: "STOPPED" });
   await fixture.waitFor(SINK, ({ tasks }) => tasks.length === 0);
-  const read = () =>
-    Promise.all(["", "/config", "/offsets"].map((part) => fixture.call("GET", SINK + part)));
+  const read = async () => [
+    (await fixture.call("GET", SINK)).targetState,
+    await fixture.call("GET", `${SINK}/config`),
+    await fixture.call("GET", `${SINK}/offsets`),
+  ];
   const before = await read();
   assertEquals(before[2].offsets.length, 1);
-  await fixture.call("PATCH", `${SINK}/config?dryRun=true`, { config: { "tasks.max": "2" } });
+  await fixture.call("PATCH", `${SINK}/config?dryRun=true`, { config: { "tasks.max": "3" } });
   await fixture.call("PUT", `${SINK}/state?dryRun=true`, { state: "RUNNING" });
   await fixture.call("DELETE", `${SINK}/offsets?dryRun=true`);
   await fixture.call("DELETE", `${SINK}?dryRun=true`);
   assertEquals(await read(), before);
+}
+
+async function stoppedSinkHasLag(fixture: Fixture): Promise<void> {
+  const { offsets: [{ partition }] } = await fixture.call("GET", `${SINK}/offsets`);
+  await fixture.call("PATCH", `${SINK}/offsets`, {
+    offsets: [{ partition, offset: '{"kafka_offset":1}' }],
+  });
+  // Two records and their transaction's marker remain.
+  await fixture.waitFor(SINK, ({ lagRecords }) => lagRecords === 3);
   await fixture.call("DELETE", SINK);
   const { status, body } = await fixture.api.request("GET", SINK);
   assertEquals([status, body.error.name], [404, "RESOURCE_NOT_FOUND"]);
@@ -175,6 +195,7 @@ Deno.test("connector routes", async (t) => {
     "only the admin role can read a config": viewerSeesNoConfig,
     "offsets change only if the connector is stopped, and stay exact": offsetsChangeOnlyWhenStopped,
     "dry runs change nothing": dryRunsChangeNothing,
+    "a stopped sink has the lag of its group until it is deleted": stoppedSinkHasLag,
   };
   const fixture = new Fixture(api, files);
   for (const [name, step] of Object.entries(steps)) await t.step(name, () => step(fixture));

@@ -68,9 +68,8 @@ function slotRemains(slot: string): Notice {
     code: "replicationSlotRemains",
     message: `The replication slot ${slot} remains in PostgreSQL. It retains WAL until you drop ` +
       "it, which can fill the database's disk.",
-    remedy:
-      `Unless another connector will use it, run SELECT pg_drop_replication_slot('${slot}'); ` +
-      "after the connector is deleted.",
+    remedy: "Unless another connector will use it, drop it after the connector is deleted: " +
+      `SELECT pg_drop_replication_slot('${slot}');`,
     values: { slot },
   };
 }

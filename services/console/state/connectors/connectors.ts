@@ -24,6 +24,7 @@ import { getClusterState } from "../cluster_state.ts";
 import { listPage } from "../list_page.ts";
 import type { SortValue } from "../page.ts";
 import { replicationSlotOf } from "./replication_slot.ts";
+import { withCommittedLag } from "./sink_lag.ts";
 import { describeTasks, type TaskSources } from "./tasks.ts";
 
 async function readTaskSources(
@@ -91,7 +92,7 @@ export async function connectorsPage(
   const sources = await readTaskSources(context, connectors);
   const rows = connectors.map((each) => summarize(each, describeTasks(each, sources)))
     .filter(({ problem }) => !problems || problem !== null);
-  return await listPage(context.host, rows, {
+  return await listPage(context.host, await withCommittedLag(context, rows), {
     q,
     order: order ?? (["name", "type", "class"].includes(sort) ? "asc" : "desc"),
     limit,
@@ -126,8 +127,9 @@ export async function connectorDetails(
     }),
   ]);
   const tasks = describeTasks(connector, sources);
+  const [summary] = await withCommittedLag(context, [summarize(connector, tasks)]);
   return {
-    ...summarize(connector, tasks),
+    ...summary,
     tasks,
     topics,
     deadLetterTopic: deadLetterTopicOf(context, connector),

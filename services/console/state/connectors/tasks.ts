@@ -20,14 +20,14 @@ export interface TaskSources {
 
 function problemCode(
   state: TaskState,
-  trace: string | null,
+  hasTrace: boolean,
   retainedBytes: number | null,
 ): TaskProblem["code"] | null {
   if (state === "FAILED") return "failed";
   if (state === "UNKNOWN") return "unknown";
   // A task that is only starting has no trace.
-  if (trace !== null && state === "RESTARTING") return "restarting";
-  if (trace !== null && state === "UNASSIGNED") return "unassigned";
+  if (hasTrace && state === "RESTARTING") return "restarting";
+  if (hasTrace && state === "UNASSIGNED") return "unassigned";
   return (retainedBytes ?? 0) > RETAINED_BYTES_MAX ? "walRetained" : null;
 }
 
@@ -62,7 +62,7 @@ function describeTask(
     error ? visibleError(context, connector.name, error) : null;
   const trace = visible(status?.trace);
   const retainedBytes = report?.progress.retainedBytes ?? null;
-  const code = problemCode(state, trace, retainedBytes);
+  const code = problemCode(state, status?.trace !== undefined, retainedBytes);
   const error = trace?.split("\n", 1)[0].slice(0, ERROR_LENGTH_MAX) ?? null;
   const rateKey = `task ${connector.id} ${id} ${generation} ${nodeId}`;
   return {

@@ -63,6 +63,8 @@ interface ListViewProps<T> {
   readonly actions?: (list: PagedList<T>) => ReactNode;
   /** The polling interval for the visible rows. */
   readonly pollMs?: number;
+  /** Removes the values that are unknown while the list cannot be refreshed. */
+  readonly toStale?: (row: T) => T;
 }
 
 export function ListView<T>(props: ListViewProps<T>) {
@@ -76,6 +78,7 @@ export function ListView<T>(props: ListViewProps<T>) {
     { ...query, q, ...(sort === null ? {} : { sort, order }) },
     props.pollMs ?? 5_000,
   );
+  const items = list.error && props.toStale ? list.items.map(props.toStale) : list.items;
   return (
     <>
       <div className="bar">
@@ -84,7 +87,7 @@ export function ListView<T>(props: ListViewProps<T>) {
         {actions?.(list)}
       </div>
       <ListGrid
-        list={list}
+        list={{ ...list, items }}
         label={label}
         columns={columns}
         keyOf={keyOf}

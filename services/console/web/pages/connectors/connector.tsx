@@ -27,6 +27,7 @@ const useText = texts({
   restart: "Restart",
   restartHint: "All tasks restart from their committed offsets",
   delete: "Delete",
+  stale: "The state of the tasks is unknown until the connector can be read again.",
   notFound: (name: string) => `Connector ${name} not found`,
 }, {
   status: "状态",
@@ -40,6 +41,7 @@ const useText = texts({
   restart: "重启",
   restartHint: "所有任务从已提交的位移重新开始",
   delete: "删除",
+  stale: "在能够重新读取连接器之前，任务状态未知。",
   notFound: (name: string) => `连接器 ${name} 不存在`,
 });
 
@@ -90,7 +92,13 @@ function Actions(
   );
 }
 
-function Content({ connector, commands, tab }: ConnectorProps & { readonly tab?: string }) {
+interface ContentProps extends ConnectorProps {
+  readonly tab?: string;
+  /** Set if the latest request failed, so that the state of the tasks is unknown. */
+  readonly isStale: boolean;
+}
+
+function Content({ connector, commands, tab, isStale }: ContentProps) {
   const text = useText();
   const { name, canReadConfig } = connector;
   const tabs = TABS.filter((id) => id !== "settings" || canReadConfig);
@@ -103,7 +111,8 @@ function Content({ connector, commands, tab }: ConnectorProps & { readonly tab?:
         current={current}
       />
       <div className="page-body stack connector" tabIndex={0}>
-        {current === "status" && <Status connector={connector} commands={commands} />}
+        {current === "status" && isStale && <p className="muted">{text.stale}</p>}
+        {current === "status" && !isStale && <Status connector={connector} commands={commands} />}
         {current === "offsets" && <Offsets connector={connector} />}
         {current === "settings" && <ConfigView connector={connector} />}
       </div>
@@ -153,7 +162,9 @@ export function ConnectorPage({ name, tab }: { readonly name: string; readonly t
     >
       {error && <PageError error={error} onRetry={reload} />}
       {commands.error && <PageError error={commands.error} />}
-      {connector && <Content connector={connector} commands={commands} tab={tab} />}
+      {connector && (
+        <Content connector={connector} commands={commands} tab={tab} isStale={error !== null} />
+      )}
       {isDeleting && connector && (
         <DeleteConnector
           connector={connector}

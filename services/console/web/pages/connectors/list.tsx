@@ -57,11 +57,7 @@ function ProblemSummary({ connector: { problem } }: { readonly connector: Connec
   const common = useConnectorText();
   if (problem === null) return null;
   const { code, error } = problem;
-  const message = code === "walRetained"
-    ? common.walRetained
-    : code === "unknown"
-    ? common.unknownProblem
-    : error ?? common.FAILED;
+  const message = error ?? common[code];
   return (
     <span className={`connector-problem ${code === "failed" ? "bad" : "warn"}`} title={message}>
       {message}
@@ -97,7 +93,14 @@ function columnsOf(text: ReturnType<typeof useText>, common: ConnectorText): Col
     title: common.state,
     width: "minmax(120px, 1fr)",
     sort: "state",
-    cell: (row) => <TaskStates connector={row} />,
+    cell: (row) => (
+      <>
+        <TaskStates connector={row} />
+        {row.problem?.code === "walRetained" && (
+          <span className="tag aside" data-kind="warn">WAL</span>
+        )}
+      </>
+    ),
   }, {
     id: "rate",
     title: common.rate,
@@ -120,6 +123,12 @@ function columnsOf(text: ReturnType<typeof useText>, common: ConnectorText): Col
     minGridWidth: 760,
     cell: (row) => <ProblemSummary connector={row} />,
   }];
+}
+
+function toStale(row: Connector): Connector {
+  const figures = { recordsPerSecond: null, lagRecords: null, lagBytes: null, lagMs: null };
+  const tasks = row.taskStates.reduce((sum, { tasks }) => sum + tasks, 0);
+  return { ...row, ...figures, problem: null, taskStates: [{ state: "UNKNOWN", tasks }] };
 }
 
 export function ConnectorList() {
@@ -163,6 +172,7 @@ export function ConnectorList() {
             onChange={(problems) => changeQuery({ problems })}
           />
         )}
+        toStale={toStale}
         empty={empty}
       />
     </Page>

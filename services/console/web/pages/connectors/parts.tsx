@@ -22,7 +22,10 @@ export const useConnectorText = texts({
   UNASSIGNED: "Unassigned",
   UNKNOWN: "Unknown",
   stopping: "Stopping",
-  unknownProblem: "The broker that stores the task's status is unavailable.",
+  failed: "A task has failed.",
+  restarting: "A task is restarting after a failure.",
+  unassigned: "A task is waiting for a worker process.",
+  unknown: "The broker that stores the task's status is unavailable.",
   walRetained: "The database retains over 1 GiB of WAL for this connector.",
 }, {
   connectors: "连接器",
@@ -43,7 +46,10 @@ export const useConnectorText = texts({
   UNASSIGNED: "未分配",
   UNKNOWN: "未知",
   stopping: "停止中",
-  unknownProblem: "保存任务状态的 Broker 不可用。",
+  failed: "有任务已失败。",
+  restarting: "有任务失败后正在重启。",
+  unassigned: "有任务正在等待 Worker 进程。",
+  unknown: "保存任务状态的 Broker 不可用。",
   walRetained: "数据库为此连接器保留了超过 1 GiB 的 WAL。",
 });
 
@@ -67,6 +73,9 @@ export function TaskStates({ connector }: { readonly connector: Connector }) {
   const text = useConnectorText();
   const { targetState, taskStates } = connector;
   const total = taskStates.reduce((sum, { tasks }) => sum + tasks, 0);
+  if (taskStates[0]?.state === "UNKNOWN" && taskStates.length === 1) {
+    return <State state="UNKNOWN" />;
+  }
   if (total === 0) return <span className="state muted">{text[targetState]}</span>;
   if (targetState === "STOPPED") return <span className="state muted">{text.stopping}</span>;
   return (
@@ -91,7 +100,7 @@ export const rateOf = ({ recordsPerSecond }: Figures): string => figure(recordsP
 export function lagOf({ lagRecords, lagBytes, lagMs }: Figures, text: ConnectorText): string {
   if (lagRecords !== null) return text.records(lagRecords);
   const parts = [lagBytes !== null && bytes(lagBytes), lagMs !== null && duration(lagMs / 1000)];
-  return parts.filter(Boolean).join(" · ") || "–";
+  return parts.filter(Boolean).join(", ") || "–";
 }
 
 export function simpleName(className: string): string {

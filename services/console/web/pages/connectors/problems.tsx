@@ -17,6 +17,7 @@ const useText = texts({
   unknown: (ids: readonly number[]) => `${tasksOf(ids)}: state unknown`,
   walRetained: (ids: readonly number[]) => `${tasksOf(ids)}: WAL is accumulating`,
   nextAttempt: (time: string) => `Next attempt: ${time}`,
+  errorHidden: "Viewing the error requires the admin role and the DescribeConfigs permission.",
   trace: "Stack trace",
   restart: "Restart now",
   brokers: "View brokers",
@@ -29,6 +30,7 @@ const useText = texts({
   unknown: (ids: readonly number[]) => `任务 ${ids.join(", ")} 状态未知`,
   walRetained: (ids: readonly number[]) => `任务 ${ids.join(", ")} 的 WAL 正在堆积`,
   nextAttempt: (time: string) => `下次尝试：${time}`,
+  errorHidden: "查看错误需要 admin 角色和 DescribeConfigs 权限。",
   trace: "堆栈跟踪",
   restart: "立即重启",
   brokers: "查看 Broker",
@@ -68,6 +70,8 @@ const useRemedies = texts({
     "如果连接器已暂停，请恢复它，并结束数据库中的长事务。可在 PostgreSQL 中设置 max_slot_wal_keep_size 来保护磁盘。",
 });
 
+const IDLE_CODES = ["failed", "restarting", "unassigned"];
+
 function remedyOf({ problem, failureKind }: ConnectorTask, type: ConnectorDetails["type"]) {
   const { code } = problem!;
   if (code !== "failed" && code !== "restarting") return code;
@@ -94,9 +98,7 @@ function ProblemNotice({ connector, commands, tasks }: ProblemsProps & { tasks: 
   return (
     <Notice kind={code === "failed" ? "bad" : "warn"}>
       <div className="issue-message">{text[code](ids)}</div>
-      {code === "unknown" && <div>{common.unknownProblem}</div>}
-      {code === "walRetained" && <div>{common.walRetained}</div>}
-      {error !== null && <div>{error}</div>}
+      <div>{hasFailed && !connector.canReadConfig ? text.errorHidden : error ?? common[code]}</div>
       <div className="muted">{remedies[remedyOf(first, connector.type)]}</div>
       {first.trace?.includes("\n") && (
         <details className="disclosure">
@@ -134,10 +136,11 @@ export function Problems({ connector, commands }: ProblemsProps) {
   const groups = new Map<string, ConnectorTask[]>();
   for (const task of tasks) {
     if (task.problem === null) continue;
-    const key = `${task.problem.code} ${task.problem.error}`;
+    const key = `${task.problem.code} ${task.failureKind} ${task.problem.error}`;
     groups.set(key, [...groups.get(key) ?? [], task]);
   }
-  const isIdle = targetState !== "RUNNING" || tasks.some(({ trace }) => trace !== null);
+  const isIdle = targetState !== "RUNNING" ||
+    tasks.some(({ problem }) => problem !== null && IDLE_CODES.includes(problem.code));
   return (
     <>
       {[...groups].map(([key, tasks]) => (

@@ -83,7 +83,7 @@ function Totals({ connector }: Pick<StatusProps, "connector">) {
   const text = useText();
   const common = useConnectorText();
   const { type, tasks, hasReplicationSlot, retainedBytes } = connector;
-  const isKnown = tasks.every(({ counters }) => counters !== null);
+  const isKnown = tasks.length > 0 && tasks.every(({ counters }) => counters !== null);
   const total = (name: Counter) =>
     figure(isKnown ? tasks.reduce((sum, { counters }) => sum + counters![name], 0) : null);
   const figures = [
@@ -201,7 +201,7 @@ export function Status({ connector, commands }: StatusProps) {
   return (
     <>
       <Problems connector={connector} commands={commands} />
-      {tasks.length > 0 && <Totals connector={connector} />}
+      {(tasks.length > 0 || connector.lagRecords !== null) && <Totals connector={connector} />}
       <section className="stack-small">
         <h2>{text.tasks}</h2>
         {tasks.length > 0 && <TaskTable connector={connector} commands={commands} />}

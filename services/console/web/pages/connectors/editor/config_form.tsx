@@ -53,7 +53,8 @@ export function ConfigForm(props: ConfigFormProps) {
   const first = new Set([
     "name",
     ...namesOf(keys.filter(({ isRequired }) => isRequired)),
-    ...namesOf(keys.filter(({ isImportant }) => isImportant)),
+    ...namesOf(keys.filter(({ name, isImportant }) => isImportant && name !== "tasks.max")),
+    "tasks.max",
     ...pinned,
   ]);
   const others = keys.filter(({ name }) => !first.has(name));

@@ -78,15 +78,15 @@ export function Footer(props: FooterProps) {
   return (
     <footer className="editor-foot">
       {error && <ErrorNotice error={error} />}
+      {initialState !== null && (
+        <Select
+          label={text.initialState}
+          value={initialState}
+          choices={states}
+          onChange={props.onInitialState}
+        />
+      )}
       <div className="page-actions">
-        {initialState !== null && (
-          <Select
-            label={text.initialState}
-            value={initialState}
-            choices={states}
-            onChange={props.onInitialState}
-          />
-        )}
         <LinkButton href={cancelLink}>{text.cancel}</LinkButton>
         <Button
           disabled={!isJsonValid}

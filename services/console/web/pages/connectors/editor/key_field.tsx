@@ -41,8 +41,9 @@ function Control({ id, ...props }: KeyFieldProps & { readonly id: string }) {
   const { name, definition, value, isHidden, problems, onChange } = props;
   const text = useText();
   const [isPasted, setPasted] = useState(false);
+  const [wasMultiline] = useState(value.includes("\n"));
   const placeholder = definition?.default ? text.default(definition.default) : undefined;
-  if (definition !== undefined && definition.choices.length > 0 && !isHidden) {
+  if (definition !== undefined && definition.choices.length > 0) {
     const values = new Set([...definition.choices, ...value === "" ? [] : [value]]);
     const unset = { value: "", label: <span className="muted">{placeholder ?? text.notSet}</span> };
     const choices = [unset, ...plainChoices([...values])];
@@ -60,7 +61,7 @@ function Control({ id, ...props }: KeyFieldProps & { readonly id: string }) {
     "aria-invalid": problems.some(({ severity }) => severity === "error"),
     onChange: (event: { target: { value: string } }) => onChange(event.target.value),
   };
-  if (isPasted || value.includes("\n")) {
+  if (isPasted || wasMultiline) {
     return (
       <textarea {...shared} rows={4} autoFocus={isPasted} data-hidden={isHidden || undefined} />
     );
