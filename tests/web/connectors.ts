@@ -135,7 +135,7 @@ export const CONNECTORS: Scenarios = {
       const page = await fixture.page(view);
       await expectText(page.getByRole("main"), "Running");
       await page.route("**/api/v1/connectors**", (route) => route.abort());
-      await expectText(page.getByRole("main"), "Unknown");
+      await expectText(page.getByRole("main"), /^Unknown/);
       assertEquals(await page.getByRole("main").getByText("Running").count(), 0, view);
     }
   },
