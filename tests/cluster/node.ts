@@ -71,10 +71,11 @@ async function startKafka(
   await Deno.writeTextFile(file, formatProperties(Object.entries(properties)));
   const format = ["--ignore-formatted", `--cluster-id=${clusterId}`, `--config=${file}`];
   await mustRun([...javaCommand(128, "warn"), "kafka.tools.StorageTool", "format", ...format]);
-  return await RunningProgram.start(
+  const program = await RunningProgram.start(
     `Apache Kafka, node ${configs["node.id"]}`,
     `${file}.log`,
     [...wrapper, ...javaCommand(HEAP_MIB, "info"), "kafka.Kafka", file],
     /Kafka Server started/,
   );
+  return { pid: program.pid, kill: () => program.kill(), stop: () => program.stop() };
 }

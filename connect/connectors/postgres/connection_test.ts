@@ -172,19 +172,20 @@ Deno.test("readTlsFiles() reads PEM text and allowed files, and no other file", 
     sslkey: "key.pk8",
     sslpassword: null,
   };
-  assertEquals(await readTlsFiles(values, "db.", [directory.path]), {
+  const access = (fileDirectories: string[]) => ({ fileDirectories, protectedPaths: [] });
+  assertEquals(await readTlsFiles(values, "db.", access([directory.path])), {
     authorities: CA.pem,
     identity: { key: CLIENT.key, certificates: CLIENT.pem },
   });
   for (const directories of [[], [directory.join("other")]]) {
     await assertRejects(
-      () => readTlsFiles(values, "db.", directories),
+      () => readTlsFiles(values, "db.", access(directories)),
       ConfigError,
       "db.sslrootcert",
     );
   }
   await assertRejects(
-    () => readTlsFiles({ ...values, sslkey: null }, "db.", [directory.path]),
+    () => readTlsFiles({ ...values, sslkey: null }, "db.", access([directory.path])),
     ConfigError,
     "Set both",
   );
