@@ -134,6 +134,23 @@ export const GROUPS: Scenarios = {
     assertEquals(await lagging.getByRole("link", { name: "audit" }).count(), 0);
   },
 
+  "groups: the preview of a deletion recovers once the members have left": async (fixture) => {
+    await createTopic(fixture, "leaving");
+    await fixture.node.withClient((client) =>
+      commitOffsets(client, "leaving", [{ topic: "leaving", partition: 0, offset: 0 }])
+    );
+    const page = await fixture.page("groups/leaving");
+    const error = { name: "NON_EMPTY_GROUP", message: "The group has 1 member" };
+    await page.route(
+      (url) => url.pathname.endsWith("/groups/leaving") && url.searchParams.has("dryRun"),
+      (route) => route.fulfill({ status: 409, json: { error } }),
+      { times: 1 },
+    );
+    await button(page, "Delete").first().click();
+    await inDialog(page, (dialog) => button(dialog, "Delete").click());
+    await expectText(page, "Consumer group leaving deleted.");
+  },
+
   "groups: an empty group can be deleted": async (fixture) => {
     await createTopic(fixture, "old");
     await produceNumbered(fixture, "old", 1);

@@ -46,7 +46,9 @@ async function runSuite<F extends PageFixture>(
   if (Deno.args.length > 0 && !Deno.args.includes(suite)) return;
   await using fixture = await open();
   for (const [name, run] of Object.entries(scenarios)) {
-    console.log(JSON.stringify(await runScenario(name, fixture, run)));
+    const outcome = await runScenario(name, fixture, run);
+    console.log(JSON.stringify(outcome));
+    if (outcome.failure !== null) Deno.exitCode = 1;
   }
 }
 

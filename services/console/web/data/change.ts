@@ -67,6 +67,10 @@ export async function sendAll<T>(
 /** The dry run is sent once the form has been unchanged for this long. */
 const DEBOUNCE_MS = 250;
 
+/** Errors that end when a group's consumers leave. A dry run that got one is repeated. */
+const GROUP_IN_USE = ["NON_EMPTY_GROUP", "GROUP_SUBSCRIBED_TO_TOPIC"];
+const RETRY_MS = 1_000;
+
 export interface Plan<T> {
   /** The dry run's outcomes. Null until the first response, and while there are no changes. */
   readonly outcomes: readonly Outcome<T>[] | null;
@@ -87,16 +91,21 @@ export function usePlan<T>(changes: readonly Change[] | null, revision = 0): Pla
   useEffect(() => {
     if (changes === null) return setLatest({ key, outcomes: null, error: null });
     const abort = new AbortController();
-    const timer = setTimeout(async () => {
+    const preview = async () => {
       try {
         const outcomes = await sendAll<T>(changes, { dryRun: true, signal: abort.signal });
+        if (abort.signal.aborted) return;
         setLatest({ key, outcomes, error: null });
+        if (outcomes.some(({ error }) => error !== null && GROUP_IN_USE.includes(error.code))) {
+          timer = setTimeout(preview, RETRY_MS);
+        }
       } catch (error) {
         if (abort.signal.aborted) return;
         if (!(error instanceof RequestError)) throw error;
         setLatest({ key, outcomes: null, error });
       }
-    }, latest.key === "" ? 0 : DEBOUNCE_MS);
+    };
+    let timer = setTimeout(preview, latest.key === "" ? 0 : DEBOUNCE_MS);
     return () => {
       clearTimeout(timer);
       abort.abort();

@@ -2,9 +2,9 @@
  * Resets a group's offsets. The request contains exactly the previewed offsets, and each applies
  * only if the committed offset has not changed since the preview.
  */
-import { useEffect, useMemo, useState } from "react";
+import { useMemo, useState } from "react";
 import type { GroupDetails, OffsetsSet, OffsetTarget, SetOffsets } from "../../../api/groups.ts";
-import { type Change, type Plan, usePlan } from "../../data/change.ts";
+import { type Change, usePlan } from "../../data/change.ts";
 import { path } from "../../data/request.ts";
 import { count } from "../../format.ts";
 import { useSettings } from "../../settings.ts";
@@ -278,21 +278,6 @@ function ResetForm({ group, input, onChange }: ResetFormProps) {
   );
 }
 
-const PLAN_RETRY_MS = 1_000;
-
-/** Repeats a dry run that found members, because they may leave before the page ever shows them. */
-function useResetPlan(changes: readonly Change[] | null): Plan<OffsetsSet> {
-  const [attempt, setAttempt] = useState(0);
-  const plan = usePlan<OffsetsSet>(changes, attempt);
-  const hadMembers = plan.isCurrent && plan.outcomes?.[0].error?.code === "NON_EMPTY_GROUP";
-  useEffect(() => {
-    if (!hadMembers) return;
-    const timer = setTimeout(() => setAttempt((previous) => previous + 1), PLAN_RETRY_MS);
-    return () => clearTimeout(timer);
-  }, [hadMembers]);
-  return plan;
-}
-
 export function ResetOffsets({ group, skipped, onClose, onDone }: ResetOffsetsProps) {
   const text = useText();
   const { zone } = useSettings();
@@ -308,7 +293,7 @@ export function ResetOffsets({ group, skipped, onClose, onDone }: ResetOffsetsPr
     path: url,
     body: { targets: [target] } satisfies SetOffsets,
   }];
-  const plan = useResetPlan(requested);
+  const plan = usePlan<OffsetsSet>(requested);
   const planned = plan.outcomes?.[0].response?.partitions;
   const changes = useMemo(
     () =>
