@@ -51,6 +51,16 @@ function tokenize(text: string): Token[] {
 const isSymbol = (token: Token | undefined, symbol: string) =>
   token?.isSymbol === true && token.text === symbol;
 
+/** Returns the options of all modules as pairs of key and value, even if the text is malformed. */
+export function jaasOptions(text: string): [key: string, value: string][] {
+  const tokens = tokenize(text);
+  return tokens.flatMap((token, i): [string, string][] =>
+    isSymbol(token, "=") && i > 0 && i + 1 < tokens.length
+      ? [[tokens[i - 1].text, tokens[i + 1].text]]
+      : []
+  );
+}
+
 /** Parses one module and removes its tokens. Throws `SyntaxError`. */
 function takeModule(tokens: Token[]): JaasModule {
   const [{ text: module, isSymbol: isInvalid }, flag] = tokens.splice(0, 2);

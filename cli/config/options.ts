@@ -30,7 +30,11 @@ export const CONFIG_OPTIONS = {
  * Collects the values from the arguments, environment and file, and prints warnings to standard
  * error. `defaultFile` applies without `--config`. Throws `ConfigError` or `ArgumentError`.
  */
-export function loadRawConfig(args: Arguments, defaultFile = imageConfigFile()): RawConfig {
+export function loadRawConfig(
+  args: Arguments,
+  defaultFile = imageConfigFile(),
+  onFileRead?: (path: string) => void,
+): RawConfig {
   noArguments(args, "; use --config to specify a configuration file");
   const environment = Deno.env.toObject();
   return (isContainer(environment) ? collectContainerConfig : collectConfig)({
@@ -38,6 +42,7 @@ export function loadRawConfig(args: Arguments, defaultFile = imageConfigFile()):
     settings: args.texts("set").map((text) => keyValue(text, "set")),
     environment,
     warn: printError,
+    onFileRead,
   });
 }
 

@@ -17,14 +17,17 @@ const PREFIX = "config.providers.";
 type Provider = (
   path: string,
   key: string,
-  environment: Readonly<Record<string, string>>,
+  context: {
+    readonly environment: Readonly<Record<string, string>>;
+    readonly read: (path: string) => string;
+  },
 ) => string | undefined;
 
 /** Kafka's providers, by simple class name. */
 const PROVIDERS: Readonly<Record<string, Provider>> = {
-  FileConfigProvider: (path, key) => new Map(parseProperties(Deno.readTextFileSync(path))).get(key),
-  DirectoryConfigProvider: (path, key) => Deno.readTextFileSync(joinPath(path, key)),
-  EnvVarConfigProvider: (_, key, environment) => environment[key],
+  FileConfigProvider: (path, key, { read }) => new Map(parseProperties(read(path))).get(key),
+  DirectoryConfigProvider: (path, key, { read }) => read(joinPath(path, key)),
+  EnvVarConfigProvider: (_, key, { environment }) => environment[key],
 };
 
 /** Whether a key configures a provider. `config.providers` itself is an ordinary key. */
@@ -37,7 +40,12 @@ export const isProviderKey = (key: string): boolean => key.startsWith(PREFIX);
 export function referenceResolver(
   valueOf: (key: string) => string | undefined,
   environment: Readonly<Record<string, string>>,
+  onFileRead?: (path: string) => void,
 ): (key: string, value: string) => string {
+  const read = (path: string) => {
+    onFileRead?.(path);
+    return Deno.readTextFileSync(path);
+  };
   const names = (valueOf("config.providers") ?? "").split(",").map((name) => name.trim());
   const providers = new Map(
     names.filter((name) => name !== "").map((name): [string, Provider] => {
@@ -57,7 +65,7 @@ export function referenceResolver(
         let found: string | undefined;
         let reason = "value not found";
         try {
-          found = provider(path ?? "", variable, environment);
+          found = provider(path ?? "", variable, { environment, read });
         } catch (error) {
           reason = (error as Error).message;
         }

@@ -24,6 +24,8 @@ export interface ConfigSources {
   readonly environment: Readonly<Record<string, string>>;
   /** Receives warnings, such as keys of a `.properties` file that are ignored. */
   readonly warn: (message: string) => void;
+  /** Receives the path of each file that contributes to the configuration. */
+  readonly onFileRead?: (path: string) => void;
 }
 
 /** Where a value was set: a file and line, an environment variable, or `--set`. */
@@ -55,7 +57,7 @@ export function originText({ name, line }: Origin): string {
  */
 export function collectConfig(sources: ConfigSources): RawConfig {
   const { environment } = sources;
-  const file = fileEntries(sources.file, sources.warn);
+  const file = fileEntries(sources.file, sources);
   const flags = flagEntries(sources.settings);
   // Per-listener environment variables can only be resolved once all listener names are known.
   const general = Object.fromEntries(
@@ -71,7 +73,7 @@ export function collectConfig(sources: ConfigSources): RawConfig {
 /** Validates entries and resolves their references. A later entry overrides an earlier one. */
 export function resolveEntries(
   entries: readonly RawConfigEntry[],
-  { environment, warn }: ConfigSources,
+  { environment, warn, onFileRead }: ConfigSources,
 ): RawConfig {
   const raw = new Map<string, RawConfigEntry>();
   for (const entry of entries) {
@@ -81,7 +83,7 @@ export function resolveEntries(
     }
     raw.set(entry.key, entry);
   }
-  const resolve = referenceResolver((key) => raw.get(key)?.value, environment);
+  const resolve = referenceResolver((key) => raw.get(key)?.value, environment, onFileRead);
   return new Map(
     [...raw].filter(([key]) => !isProviderKey(key)).map(([key, entry]) => {
       const value = resolvedValue(entry, resolve);
@@ -109,9 +111,10 @@ export function flagEntries(settings: ConfigSources["settings"]): RawConfigEntry
 
 export function fileEntries(
   file: string | undefined,
-  warn: ConfigSources["warn"],
+  { warn, onFileRead }: ConfigSources,
 ): RawConfigEntry[] {
   if (file === undefined) return [];
+  onFileRead?.(file);
   const read = readConfigFile(file, "--config");
   checkDuplicates(read, warn);
   const { path, format, entries } = read;

@@ -49,14 +49,14 @@ const INIT_SCRIPTS = "/docker-entrypoint-initdb.d";
  */
 export function collectContainerConfig(
   sources: ConfigSources,
-  files = new ImageFiles(),
+  files = new ImageFiles("", sources.onFileRead),
 ): RawConfig {
   const { warn } = sources;
   const environment = normalizeEnvironment(sources.environment, files);
   const path = findMountedFile(sources, environment, files);
   const mountedFile = path && files.resolve(path);
-  const mounted = fileEntries(mountedFile, warn);
-  const file = [...fileEntries(sources.file, warn), ...mounted];
+  const mounted = fileEntries(mountedFile, sources);
+  const file = [...fileEntries(sources.file, sources), ...mounted];
   const flags = flagEntries(sources.settings);
   // Per-listener variables can only be resolved once all listener names are known.
   const general = Object.fromEntries(

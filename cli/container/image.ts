@@ -26,7 +26,7 @@ const MOUNT_POINT_FIELD = 4;
 
 /** The container's file system. `root` is the directory that represents `/`, for tests. */
 export class ImageFiles {
-  constructor(private readonly root = "") {}
+  constructor(private readonly root = "", private readonly onFileRead?: (path: string) => void) {}
 
   /** Returns the path under which the node opens a path of the image. */
   resolve(path: string): string {
@@ -49,6 +49,7 @@ export class ImageFiles {
     try {
       const { isFile, size } = Deno.statSync(this.resolve(path));
       if (isFile && size <= FILE_BYTES_MAX) {
+        this.onFileRead?.(this.resolve(path));
         return Deno.readTextFileSync(this.resolve(path)).replace(/\n+$/, "");
       }
     } catch (error) {

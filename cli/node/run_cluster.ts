@@ -1,5 +1,9 @@
 /** `start --nodes N`: runs a local cluster with one process per node. */
-import { hasDefaultConnectAddress } from "../../config/broker/connect.ts";
+import {
+  hasDefaultConnectAddress,
+  PROTECTED_PATHS_KEY,
+  withProtectedPaths,
+} from "../../config/broker/connect.ts";
 import { checkNodeConfig } from "../../broker/configs/node_config.ts";
 import { ConfigError } from "../../config/parse.ts";
 import { systemClock } from "../../lib/async/clock.ts";
@@ -101,8 +105,11 @@ export async function runCluster(
   stop: Promise<string>,
 ): Promise<number> {
   const level = rank(log.level) > rank(READY_LEVEL) ? READY_LEVEL : log.level;
+  const logFiles = common["takhin.log.file"] ? [common["takhin.log.file"]] : [];
+  const protectedPaths = withProtectedPaths((key) => common[key], logFiles);
   const configs = {
     ...withHttp(common, count),
+    ...protectedPaths && { [PROTECTED_PATHS_KEY]: protectedPaths },
     "takhin.log.level": level,
     "takhin.log.format": "json",
     "takhin.log.file": "", // The supervisor writes the log file for all nodes.

@@ -1,4 +1,5 @@
 /** The options of `start`, and how they map to the configuration. */
+import { PROTECTED_PATHS_KEY, withProtectedPaths } from "../../config/broker/connect.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { ArgumentError, type Arguments, type Options } from "../../lib/text/args.ts";
 import { NODES_MAX, withPort } from "../../server/local_cluster/node_configs.ts";
@@ -30,11 +31,14 @@ export function nodeCount(args: Arguments): number {
 
 /** Merges the file, environment and options. `--data` and `--port` override `--set`. */
 export function startConfig(args: Arguments): RawConfig {
-  const rawConfig = new Map(loadRawConfig(args, null));
+  const files: string[] = [];
+  const rawConfig = new Map(loadRawConfig(args, null, (path) => files.push(path)));
   const set = (key: string, value: string, name: string) => {
     const entry: RawConfigValue = { value, origin: { source: "flag", name } };
     rawConfig.set(key, entry);
   };
+  const protectedPaths = withProtectedPaths((key) => rawConfig.get(key)?.value, files);
+  if (protectedPaths) set(PROTECTED_PATHS_KEY, protectedPaths, "--config");
   const data = args.text("data");
   if (data !== undefined) set("log.dirs", data, "--data");
   const port = args.integer("port", 0);

@@ -1,4 +1,5 @@
 /** The configs of Kafka Connect. */
+import { dirname, resolve } from "node:path";
 import { boolean, type ConfigKeys, int, list, long } from "../define.ts";
 import { listOf } from "../parse.ts";
 import { httpAddress } from "./takhin.ts";
@@ -20,6 +21,25 @@ export function hasDefaultConnectAddress(
     !main?.startsWith("https:");
 }
 
+export const PROTECTED_PATHS_KEY = "takhin.connect.protected.paths";
+
+/** A list entry cannot contain a comma, so such a path is replaced by a directory above it. */
+function listablePath(path: string): string {
+  return path.includes(",") ? listablePath(dirname(path)) : path;
+}
+
+/** Returns `PROTECTED_PATHS_KEY` with more paths, or null if connectors cannot reach any file. */
+export function withProtectedPaths(
+  valueOf: (key: string) => string | undefined,
+  paths: Iterable<string>,
+): string | null {
+  const hasDirectories = ["takhin.connect.file.dirs", "takhin.connect.secret.dirs"]
+    .some((key) => valueOf(key)?.trim());
+  if (!hasDirectories) return null;
+  const added = Array.from(paths, (path) => listablePath(resolve(path)));
+  return [...new Set([...listOf(valueOf(PROTECTED_PATHS_KEY) ?? ""), ...added])].join(",");
+}
+
 export const CONNECT_CONFIGS = {
   "takhin.connect.enable": boolean(true, {
     doc: "Whether this node runs connector tasks and accepts Kafka Connect requests. Set it to " +
@@ -39,6 +59,12 @@ export const CONNECT_CONFIGS = {
   }),
   "takhin.connect.plugin.dirs": list("", {
     doc: "Directories that contain TypeScript plugins for Kafka Connect.",
+    isPath: true,
+    internal: true,
+  }),
+  [PROTECTED_PATHS_KEY]: list("", {
+    doc: "Files and directories that connectors cannot use, even inside takhin.connect.file.dirs " +
+      "or takhin.connect.secret.dirs. The node's data, config files, keys and logs need no entry.",
     isPath: true,
     internal: true,
   }),

@@ -23,16 +23,21 @@ export async function resolveLinks(path: string): Promise<string> {
 const isWithin = (directory: string, path: string) =>
   path === directory || path.startsWith(join(directory, sep));
 
+/** A rotated log file has the name of the current one and a number. */
+const ROTATION_SUFFIX = /\.\d+$/;
+
 /** `path` must have no links. The operator may list a subdirectory of a protected directory. */
 export async function accessTo(
   path: string,
   { fileDirectories, protectedPaths }: FileAccess,
 ): Promise<"allowed" | "outside" | "protected"> {
-  const containing = async (paths: readonly string[]) =>
-    (await Promise.all(paths.map(resolveLinks))).filter((each) => isWithin(each, path));
-  const granted = await containing(fileDirectories);
+  const containing = async (paths: readonly string[], ...files: string[]) =>
+    (await Promise.all(paths.map(resolveLinks))).filter((each) =>
+      files.some((file) => isWithin(each, file))
+    );
+  const granted = await containing(fileDirectories, path);
   if (granted.length === 0) return "outside";
-  const denied = await containing(protectedPaths);
+  const denied = await containing(protectedPaths, path, path.replace(ROTATION_SUFFIX, ""));
   const isAllowed = granted.some((root) => !denied.some((each) => isWithin(root, each)));
   return isAllowed ? "allowed" : "protected";
 }

@@ -24,7 +24,7 @@ class UnresolvedError extends Error {}
 /** Every failure has the same message, so that it does not reveal which files exist elsewhere. */
 async function readFile(path: string, config: BrokerConfig): Promise<string> {
   const real = await Deno.realPath(path).catch(() => null);
-  if (real !== null && await accessTo(real, secretFileAccess(config)) === "allowed") {
+  if (real !== null && await accessTo(real, await secretFileAccess(config)) === "allowed") {
     const info = await Deno.stat(real).catch(() => null);
     const isReadable = info !== null && info.isFile && info.size <= FILE_BYTES_MAX;
     const text = isReadable ? await Deno.readTextFile(real).catch(() => null) : null;

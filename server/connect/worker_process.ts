@@ -112,7 +112,7 @@ export class WorkerProcess {
     const names = [...PROXY_VARIABLES, ...await pluginVariables(pluginDirectories)];
     await this.orExit(this.channel.call("start", {
       version: VERSION,
-      ...connectorFileAccess(config),
+      ...await connectorFileAccess(config),
       pluginDirectories,
       variables: new Map(
         Object.entries(Deno.env.toObject()).filter(([name]) => names.includes(name)),

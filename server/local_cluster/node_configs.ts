@@ -5,6 +5,7 @@
  */
 import { basename } from "node:path";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
+import { PROTECTED_PATHS_KEY, withProtectedPaths } from "../../config/broker/connect.ts";
 import type { BrokerConfigName } from "../../config/broker/mod.ts";
 import { ConfigError, listOf } from "../../config/parse.ts";
 import { remoteStoreOf } from "../../config/remote_store.ts";
@@ -119,6 +120,20 @@ function sharedStore(config: BrokerConfig): Configs {
   return store === null ? {} : { "takhin.remote.url": store.url };
 }
 
+const nodeFile = (path: string, id: number): string =>
+  joinPath(nodeDirectory(parentPath(path), id), basename(path));
+
+/** A node knows only its own files, but its connectors must not reach those of the other nodes either. */
+function protectedFiles(config: BrokerConfig, ids: readonly number[]): Configs {
+  const [metadata, audit] = [config.string("metadata.log.dir"), config.string("takhin.audit.log")];
+  const value = withProtectedPaths((key) => config.staticConfigs.get(key), [
+    ...config.logDirs,
+    ...metadata === "" ? [] : [metadata],
+    ...audit === "" ? [] : ids.map((id) => nodeFile(audit, id)),
+  ]);
+  return value === null ? {} : { [PROTECTED_PATHS_KEY]: value };
+}
+
 export function portOf(listener: string): number {
   return Number(/:(\d+)$/.exec(listener)?.[1]);
 }
@@ -188,6 +203,7 @@ export function nodeConfigs(
       "broker.rack": host,
       ...clusterDefaults(count),
       ...base,
+      ...protectedFiles(config, ids),
       "cluster.id": clusterId,
       "node.id": String(id),
       "process.roles": isVoter ? "broker,controller" : "broker",
@@ -222,7 +238,7 @@ export function nodeConfigs(
     }
     for (const key of FILE_KEYS) {
       const path = base[key];
-      if (path) configs[key] = joinPath(nodeDirectory(parentPath(path), id), basename(path));
+      if (path) configs[key] = nodeFile(path, id);
     }
     return { id, configs };
   });

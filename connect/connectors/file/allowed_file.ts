@@ -55,7 +55,10 @@ export async function findAllowedFile(
   const path = await resolveLinks(resolve(directories[0], file));
   const verdict = await accessTo(path, access);
   if (verdict === "protected") {
-    throw invalidFile(file, "It belongs to the node's data, plugins, keys, logs or secrets.");
+    throw invalidFile(
+      file,
+      "It belongs to the node's data, config, plugins, keys, logs or secrets.",
+    );
   }
   if (verdict === "outside") {
     throw invalidFile(

@@ -1,0 +1,73 @@
+import { pathToFileURL } from "node:url";
+import { BrokerConfig } from "../../config/broker_config.ts";
+import { accessTo, resolveLinks } from "../../connect/config/file_access.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { TemporaryDirectory } from "../../tests/support/temporary_directory.ts";
+import { nodeConfigs } from "../local_cluster/node_configs.ts";
+import { connectorFileAccess, secretFileAccess } from "./protected_paths.ts";
+
+/** Returns the files that a connector can use as a file or as a secret, if `root` is allowed for both. */
+async function accessible(
+  root: TemporaryDirectory,
+  configs: Readonly<Record<string, string>>,
+  files: readonly string[],
+): Promise<string[]> {
+  const config = new BrokerConfig(new Map(Object.entries({ ...allow(root), ...configs })));
+  const allowed = new Set<string>();
+  for (const access of [await connectorFileAccess(config), await secretFileAccess(config)]) {
+    for (const file of files) {
+      const verdict = await accessTo(await resolveLinks(root.join(file)), access);
+      if (verdict === "allowed") allowed.add(file);
+    }
+  }
+  return [...allowed];
+}
+
+function allow({ path }: TemporaryDirectory): Record<string, string> {
+  return { "takhin.connect.file.dirs": path, "takhin.connect.secret.dirs": path };
+}
+
+Deno.test("protected paths: files that a JAAS entry or a file: URL names are inaccessible", async () => {
+  await using root = await TemporaryDirectory.create();
+  // The file lacks its last brace, as it may while it is being edited.
+  await Deno.writeTextFile(
+    root.join("jaas"),
+    `KafkaServer { Krb5LoginModule required keyTab="${root.join("a.keytab")}"
+      ticketCache="FILE:${root.join("tickets")}" principal="${root.join("input")}";`,
+  );
+  const configs = {
+    "java.security.auth.login.config": root.join("jaas"),
+    "listener.name.x.gssapi.sasl.jaas.config": `M required keyTab="${root.join("b.keytab")}";`,
+    "sasl.jaas.config": `M required oauth.ssl.truststore.location="${root.join("trust")}"
+      oauth.jwks.endpoint.uri="${pathToFileURL(root.join("jwks"))}";`,
+    "sasl.oauthbearer.token.endpoint.url": pathToFileURL(root.join("a token")).href,
+    "takhin.audit.log": root.join("audit.log"),
+    "takhin.connect.protected.paths": root.join("listed"),
+  };
+  const files = ["jaas", "a.keytab", "b.keytab", "tickets", "trust", "jwks", "a token", "listed/a"];
+  assertEquals(
+    await accessible(root, configs, [...files, "audit.log.2", "input", "input.1"]),
+    ["input", "input.1"],
+  );
+});
+
+Deno.test("protected paths: a node of a local cluster also protects the files of the others", async () => {
+  await using root = await TemporaryDirectory.create();
+  const [{ configs }] = nodeConfigs(
+    { ...allow(root), "log.dirs": root.join("data"), "takhin.audit.log": root.join("audit.log") },
+    {
+      count: 2,
+      voters: 1,
+      clusterId: "MkU3OEVBNTcwNTJENDM2Qg",
+      host: "h",
+      credential: { username: "u", password: "p" },
+    },
+  );
+  const files = ["data/node-2/meta.properties", "data/node-1.properties", "node-2/audit.log"];
+  assertEquals(await accessible(root, configs, [...files, "input"]), ["input"]);
+});
+
+Deno.test("protected paths: the environment of a process is inaccessible", async () => {
+  const config = new BrokerConfig(new Map([["takhin.connect.secret.dirs", "/"]]));
+  assertEquals(await accessTo("/proc/1/environ", await secretFileAccess(config)), "protected");
+});
