@@ -82,9 +82,14 @@ export type ConnectorTask = z.infer<typeof ConnectorTask>;
 
 export const Connector = z.object({
   name: ConnectorName,
-  type: ConnectorType,
-  class: z.string().meta({ example: "io.debezium.connector.postgresql.PostgresConnector" }),
-  targetState: TargetState,
+  type: z.enum([...ConnectorType.options, "unknown"]).meta({
+    description: "`unknown` if this node cannot read the config, because a later release wrote it",
+  }),
+  class: z.string().meta({
+    description: "Empty if the type is unknown",
+    example: "io.debezium.connector.postgresql.PostgresConnector",
+  }),
+  targetState: z.enum([...TargetState.options, "UNKNOWN"]),
   taskStates: z.array(z.object({ state: TaskState, tasks: Count })).meta({
     description: "The number of tasks in each state, most urgent first",
   }),

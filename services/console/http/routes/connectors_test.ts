@@ -11,6 +11,7 @@ import {
 import { basic } from "../../../../tests/support/credentials.ts";
 import { SecuredBroker } from "../../../../tests/support/secured_broker.ts";
 import { TemporaryDirectory } from "../../../../tests/support/temporary_directory.ts";
+import { sharedConnectState } from "../../../connect/core/connect_state.ts";
 import type { ConnectorDetails, ConnectorKey } from "../../api/connectors.ts";
 import { CONSOLE } from "../../mount.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
@@ -183,6 +184,17 @@ async function stoppedSinkHasLag(fixture: Fixture): Promise<void> {
   assertEquals([status, body.error.name], [404, "RESOURCE_NOT_FOUND"]);
 }
 
+async function laterVersionIsUnknown(fixture: Fixture): Promise<void> {
+  const { configs } = sharedConnectState(fixture.api.node.broker.serviceHost);
+  await configs.change("later", (all) => ({ ...all.get("team/lines")!, version: 2 }));
+  const { items: [row] } = await fixture.call("GET", "/connectors?q=later&problems=true");
+  assertEquals([row.type, row.targetState, row.lagRecords], ["unknown", "UNKNOWN", null]);
+  assertMatch(row.problem.error, /format version 2/);
+  assertEquals((await fixture.call("GET", "/connectors/later")).problem, row.problem);
+  await fixture.call("DELETE", "/connectors/later");
+  assertEquals(await fixture.names("q=later"), []);
+}
+
 Deno.test("connector routes", async (t) => {
   await using files = await TemporaryDirectory.create();
   await using api = await ConsoleNode.start({
@@ -196,6 +208,7 @@ Deno.test("connector routes", async (t) => {
     "offsets change only if the connector is stopped, and stay exact": offsetsChangeOnlyWhenStopped,
     "dry runs change nothing": dryRunsChangeNothing,
     "a stopped sink has the lag of its group until it is deleted": stoppedSinkHasLag,
+    "a config of a later release is shown as unknown, and can be deleted": laterVersionIsUnknown,
   };
   const fixture = new Fixture(api, files);
   for (const [name, step] of Object.entries(steps)) await t.step(name, () => step(fixture));

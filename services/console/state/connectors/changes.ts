@@ -7,7 +7,7 @@ import {
   patchConfig,
   type WriteResult,
 } from "../../../connect/core/configs.ts";
-import { type ConnectContext, findConnector } from "../../../connect/core/context.ts";
+import type { ConnectContext } from "../../../connect/core/context.ts";
 import { restartConnector, restartTask, setTargetState } from "../../../connect/core/lifecycle.ts";
 import { modifyOffsets } from "../../../connect/core/offsets.ts";
 import { parseOffsetsBody } from "../../../connect/http/bodies.ts";
@@ -76,7 +76,9 @@ function slotRemains(slot: string): Notice {
 
 export async function remove(context: ConnectContext, name: string): Promise<ConnectorChanged> {
   requirePermission(context, "AlterConfigs", name);
-  const slot = replicationSlotOf(await findConnector(context, name));
+  // A connector whose config is unreadable is not found here, but can be deleted.
+  const connector = (await context.state.connectors()).get(name);
+  const slot = connector === undefined ? null : replicationSlotOf(connector);
   await deleteConnector(context, name);
   return changed(context, slot === null ? [] : [slotRemains(slot)]);
 }

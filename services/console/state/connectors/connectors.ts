@@ -4,8 +4,9 @@ import { canonicalJson } from "../../../../connect/store/offset_records.ts";
 import { sinkGroupId } from "../../../../connect/tasks/task.ts";
 import { isRetriableError } from "../../../../client/cluster.ts";
 import { hasPermission, isOwner, requirePermission } from "../../../connect/core/authorization.ts";
-import { listConnectors } from "../../../connect/core/configs.ts";
+import { listConnectors, unreadableConnectors } from "../../../connect/core/configs.ts";
 import { type ConnectContext, findConnector } from "../../../connect/core/context.ts";
+import { connectorNotFound } from "../../../connect/core/errors.ts";
 import { connectorOffsets } from "../../../connect/core/offsets.ts";
 import { activeTopics, readStatuses } from "../../../connect/core/statuses.ts";
 import { topicNameProblem } from "../../../host.ts";
@@ -73,6 +74,23 @@ export function summarize(connector: StoredConnector, tasks: readonly ConnectorT
   };
 }
 
+/** Only the name is known of a connector whose config this node cannot read. */
+function summarizeUnreadable({ state }: ConnectContext, name: string): Connector {
+  return {
+    name,
+    type: "unknown",
+    class: "",
+    targetState: "UNKNOWN",
+    taskStates: [],
+    problem: { task: 0, code: "failed", error: state.configs.unreadable.get(name)! },
+    recordsPerSecond: null,
+    lagRecords: null,
+    lagBytes: null,
+    lagMs: null,
+    retainedBytes: null,
+  };
+}
+
 const SORT_VALUES: Record<NonNullable<ConnectorsQuery["sort"]>, (row: Connector) => SortValue> = {
   name: ({ name }) => name,
   type: ({ type }) => type,
@@ -89,8 +107,12 @@ export async function connectorsPage(
   { q = "", sort = "name", order, limit = PAGE_LIMIT, after, problems }: ConnectorsQuery,
 ): Promise<List<Connector> & { items: Connector[] }> {
   const connectors = await listConnectors(context);
+  const unreadable = unreadableConnectors(context).map((name) =>
+    summarizeUnreadable(context, name)
+  );
   const sources = await readTaskSources(context, connectors);
   const rows = connectors.map((each) => summarize(each, describeTasks(each, sources)))
+    .concat(unreadable)
     .filter(({ problem }) => !problems || problem !== null);
   return await listPage(context.host, await withCommittedLag(context, rows), {
     q,
@@ -113,12 +135,26 @@ function deadLetterTopicOf(
   return host.describeFilter(caller, "TOPIC")(topic) ? topic : null;
 }
 
+const UNKNOWN_DETAILS: Omit<ConnectorDetails, keyof Connector | "canAlter"> = {
+  tasks: [],
+  topics: null,
+  deadLetterTopic: null,
+  groupId: null,
+  hasReplicationSlot: false,
+  canReadConfig: false,
+};
+
 export async function connectorDetails(
   context: ConnectContext,
   name: string,
 ): Promise<ConnectorDetails> {
   requirePermission(context, "Describe", name);
-  const connector = await findConnector(context, name);
+  const canAlter = hasPermission(context, "AlterConfigs", name);
+  const connector = (await context.state.connectors()).get(name);
+  if (connector === undefined) {
+    if (!context.state.configs.unreadable.has(name)) throw connectorNotFound(name);
+    return { ...summarizeUnreadable(context, name), ...UNKNOWN_DETAILS, canAlter };
+  }
   const [sources, topics] = await Promise.all([
     readTaskSources(context, [connector]),
     activeTopics(context, name).catch((error) => {
@@ -136,7 +172,7 @@ export async function connectorDetails(
     groupId: connector.type === "sink" ? sinkGroupId(name) : null,
     hasReplicationSlot: replicationSlotOf(connector) !== null,
     canReadConfig: hasPermission(context, "DescribeConfigs", name),
-    canAlter: hasPermission(context, "AlterConfigs", name),
+    canAlter,
   };
 }
 
