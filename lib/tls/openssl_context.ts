@@ -165,16 +165,16 @@ export class OpensslContext {
     });
   }
 
-  /** `authorities` are the trusted CAs, as PEM. Throws `TlsError`. */
+  /** `authorities` are the trusted CAs, as PEM, or null to accept any certificate. Throws `TlsError`. */
   static forClient(
     library: Libssl,
     settings: TlsClientSettings,
-    authorities: string,
+    authorities: string | null,
   ): OpensslContext {
     return new OpensslContext(library, library.TLS_client_method(), (context) => {
       context.applyPolicy(settings, SecurityLevel.CLIENT);
       if (settings.identity !== null) context.setIdentity(settings.identity);
-      context.verifyPeers(authorities, true);
+      if (authorities !== null) context.verifyPeers(authorities, true);
     });
   }
 

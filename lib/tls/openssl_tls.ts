@@ -17,6 +17,7 @@ import { closeSocket } from "./tls_stream.ts";
 import {
   type SecuredSocket,
   SERVER_CLOSED,
+  type TlsClientSettings,
   type TlsEngine,
   TlsError,
   type TlsSettings,
@@ -65,6 +66,7 @@ export class OpensslSocket implements SecuredSocket {
   /** Resolves when all queued records have been sent. */
   private sending: Promise<void> = Promise.resolve();
   private peerRole: "client" | "server" = "client";
+  private verifiesPeer = true;
   peer: SecuredSocket["peer"] = null;
 
   constructor(
@@ -96,9 +98,10 @@ export class OpensslSocket implements SecuredSocket {
   }
 
   /** Runs the client's side of the handshake, which fails unless the server's chain is valid. */
-  async connect(host: string, checksHost: boolean): Promise<void> {
+  async connect(host: string, { checksHost, skipsVerification }: TlsClientSettings): Promise<void> {
     const { library, ssl } = this;
     this.peerRole = "server";
+    this.verifiesPeer = !skipsVerification;
     library.SSL_set_connect_state(ssl);
     const name = cString(host);
     const isAddress = isIP(host) !== 0;
@@ -111,6 +114,7 @@ export class OpensslSocket implements SecuredSocket {
       if (result !== 1) throw new TlsError(`cannot verify a certificate for the host "${host}"`);
     }
     await this.handshake();
+    if (skipsVerification) return;
     if (!this.peer?.isTrusted) throw new TlsError("the server presented no trusted certificate");
   }
 
@@ -145,7 +149,7 @@ export class OpensslSocket implements SecuredSocket {
     const { library, ssl } = this;
     const reason = readErrorReason(library);
     const result = library.SSL_get_verify_result(ssl);
-    if (result === 0n) {
+    if (result === 0n || !this.verifiesPeer) {
       // OpenSSL reports this if the server's first bytes are not a TLS record.
       const isPlaintext = this.peerRole === "server" && reason.includes("wrong version number");
       const hint = isPlaintext ? "; the port does not use TLS, and may be an HTTP port" : "";

@@ -19,7 +19,9 @@ export function opensslTlsClient(library: Libssl): TlsClientEngine {
     const key = JSON.stringify(settings);
     const cached = contexts.get(key);
     if (cached !== undefined) return cached;
-    const authorities = settings.authorities ?? defaultAuthorities();
+    const authorities = settings.skipsVerification
+      ? null
+      : settings.authorities ?? defaultAuthorities();
     const context = OpensslContext.forClient(library, settings, authorities);
     contexts.set(key, context);
     return context;
@@ -27,7 +29,7 @@ export function opensslTlsClient(library: Libssl): TlsClientEngine {
   return async (socket, host, settings) => {
     const secured = new OpensslSocket(library, contextFor(settings), socket, new Uint8Array());
     try {
-      await secured.connect(host, settings.checksHost);
+      await secured.connect(host, settings);
       return secured;
     } catch (error) {
       secured.close();

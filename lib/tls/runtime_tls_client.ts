@@ -21,6 +21,7 @@ import { streamOver, TlsSocket } from "./tls_stream.ts";
 function verify(tls: TLSSocket, host: string, settings: TlsClientSettings): Uint8Array {
   checkCipherSuite(tls, settings);
   const chain = peerChain(tls);
+  if (settings.skipsVerification) return chain[0];
   const authorities = settings.authorities ?? defaultAuthorities();
   const problem = certificateProblem(tls, chain, authorities, {
     purpose: "server",
@@ -48,7 +49,9 @@ export const runtimeTlsClient: TlsClientEngine = (socket, host, settings) =>
       try {
         const certificate = verify(tls, host, settings);
         tls.off("error", fail);
-        resolve(new TlsSocket(tls, socket, { certificate, isTrusted: true }));
+        resolve(
+          new TlsSocket(tls, socket, { certificate, isTrusted: !settings.skipsVerification }),
+        );
       } catch (error) {
         fail(error as Error);
       }

@@ -115,6 +115,24 @@ for (const engine of ENGINES) {
     assertEquals(await unexpectedOutcomes(cases, engine.name, run), []);
   });
 
+  test(`tls client: skipsVerification accepts an untrusted certificate (${engine.name})`, async () => {
+    const settings = {
+      authorities: null,
+      identity: null,
+      checksHost: false,
+      skipsVerification: true,
+    };
+    const cases = SERVER_CASES.filter(({ isValid }) => isValid)
+      .map((each) => ({ ...each, needsOpenssl: false }));
+    const client = sendingPassword((socket) =>
+      secureAsClient(socket, "other.test", settings, engine.client)
+    );
+    assertEquals(
+      await unexpectedOutcomes(cases, engine.name, (each) => connectTo(each, client)),
+      [],
+    );
+  });
+
   test(`tls server: an optional certificate is trusted only if it is valid (${engine.name})`, async () => {
     const run = async (each: CertificateCase) => {
       const result = await accept(each, { requiresCertificate: false });

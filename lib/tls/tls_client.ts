@@ -33,8 +33,8 @@ const preferredEngine: TlsClientEngine = async (socket, host, settings) => {
 const normalizeHost = (host: string) => host.replace(/^\[|\]$/g, "").replace(/%.*$|\.$/, "");
 
 /**
- * Runs the handshake, and resolves once the server's certificate chain is verified. Otherwise it
- * closes the connection and rejects with `TlsError`.
+ * Runs the handshake, and resolves once the server's certificate chain is verified (unless
+ * `skipsVerification` is set). Otherwise it closes the connection and rejects with `TlsError`.
  */
 export async function secureAsClient(
   socket: Socket,

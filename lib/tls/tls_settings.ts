@@ -16,6 +16,11 @@ export interface TlsClientSettings extends Partial<TlsPolicy> {
   readonly identity: { readonly key: string; readonly certificates: string } | null;
   /** Whether the certificate must be valid for the host that the client connects to. */
   readonly checksHost: boolean;
+  /**
+   * Encrypts without authenticating the server, as PostgreSQL's `sslmode=require` specifies. Any
+   * certificate is accepted, and `authorities` and `checksHost` have no effect.
+   */
+  readonly skipsVerification?: boolean;
 }
 
 export interface TlsSettings extends TlsPolicy {

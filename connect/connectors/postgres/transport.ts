@@ -1,10 +1,7 @@
 /** Opens the TCP connection to PostgreSQL and negotiates TLS, with the `sslmode` rules of libpq. */
-import { isIP } from "node:net";
-import { connect } from "node:tls";
 import type { Socket } from "../../../lib/net/sockets.ts";
 import { secureAsClient, type TlsClientSettings } from "../../../lib/tls/tls_client.ts";
-import { SERVER_CLOSED, type TlsClientEngine, TlsError } from "../../../lib/tls/tls_settings.ts";
-import { closeSocket, streamOver, TlsSocket } from "../../../lib/tls/tls_stream.ts";
+import { closeSocket } from "../../../lib/tls/tls_stream.ts";
 import { FatalError } from "../../data/errors.ts";
 
 export const SSL_MODES = [
@@ -32,21 +29,6 @@ const SSL_REQUEST = Uint8Array.fromHex("0000000804d2162f");
 const TLS_ACCEPTED = 0x53;
 const TLS_DECLINED = 0x4e;
 
-/** The modes below `verify-ca` are defined to encrypt without authenticating the server. */
-const encryptOnly: TlsClientEngine = (socket, host, { identity }) =>
-  new Promise((resolve, reject) => {
-    const tls = connect({
-      host,
-      ...isIP(host) === 0 ? { servername: host } : {},
-      ...identity === null ? {} : { key: identity.key, cert: identity.certificates },
-      rejectUnauthorized: false,
-      checkServerIdentity: () => undefined,
-      socket: streamOver(socket, null, () => reject(new TlsError(SERVER_CLOSED))),
-    }, () => resolve(new TlsSocket(tls, socket, null)));
-    tls.on("error", reject);
-    tls.once("close", () => reject(new TlsError(SERVER_CLOSED)));
-  });
-
 async function negotiateTls(socket: Socket, address: ServerAddress): Promise<Socket> {
   const { host, sslMode, authorities = null, identity = null } = address;
   await socket.write(SSL_REQUEST);
@@ -58,9 +40,10 @@ async function negotiateTls(socket: Socket, address: ServerAddress): Promise<Soc
     throw new FatalError(`the server does not support TLS, which sslmode ${sslMode} requires`);
   }
   if (response[0] !== TLS_ACCEPTED) throw new Error("no valid response to the TLS request");
+  // The modes below `verify-ca` are defined to encrypt without authenticating the server.
   const verifies = sslMode.startsWith("verify") || (sslMode === "require" && authorities !== null);
   const settings = { authorities, identity, checksHost: sslMode === "verify-full" };
-  return await secureAsClient(socket, host, settings, verifies ? undefined : encryptOnly);
+  return await secureAsClient(socket, host, { ...settings, skipsVerification: !verifies });
 }
 
 /** Rejects with `FatalError` if the server lacks TLS and `sslMode` requires it. */

@@ -1,6 +1,7 @@
 /**
  * Runs PostgreSQL on loopback, with logical replication. The first use installs it from conda-forge
  * into `.cache/`; `deno run --allow-all tests/support/connect/postgres.ts` only installs it.
+ * `TEST_POSTGRES_VERSION` selects another version, such as `13.23`.
  */
 import { cpSync, existsSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -27,7 +28,8 @@ function isPublic(path: string): boolean {
 
 // `nobody` cannot run programs below a private directory such as /root.
 const cache = IS_ROOT && !isPublic(CACHE) ? `${tmpdir()}/takhin-cache/` : CACHE;
-const POSTGRES = new CondaPackage("postgresql", "18.6", cache);
+const VERSION = Deno.env.get("TEST_POSTGRES_VERSION") ?? "18.6";
+const POSTGRES = new CondaPackage("postgresql", VERSION, cache);
 /** A data directory that each server starts from, because `initdb` takes about a second. */
 const TEMPLATE = POSTGRES.program("../data-template");
 const SUPERUSER = { user: "postgres", password: "made-up-password" } as const;
@@ -39,6 +41,7 @@ const DEFAULT_SETTINGS = {
   listen_addresses: "127.0.0.1",
   unix_socket_directories: "",
   wal_level: "logical",
+  timezone: "UTC",
   max_replication_slots: "64",
   max_wal_senders: "32",
   shared_buffers: "16MB",
@@ -50,6 +53,8 @@ const DEFAULT_SETTINGS = {
 
 /** The directory with `psql`, which exists once a server has started. */
 export const POSTGRES_PROGRAMS: string = dirname(POSTGRES.program("psql"));
+
+export const POSTGRES_MAJOR_VERSION: number = parseInt(VERSION);
 
 export const POSTGRES_SKIP_REASON: string | null = POSTGRES.skipReason;
 
@@ -94,7 +99,7 @@ async function install(): Promise<void> {
     `--username=${SUPERUSER.user}`,
     `--pwfile=${directory.join("password")}`,
     ...["--auth=scram-sha-256", "--encoding=UTF8", "--locale=C", "--no-sync", "--wal-segsize=1"],
-    ...["--set=timezone=UTC", "--set=scram_iterations=1"],
+    ...POSTGRES_MAJOR_VERSION >= 16 ? ["--set=scram_iterations=1"] : [],
   ]).output();
   if (!success) throw new Error(`initdb failed: ${new TextDecoder().decode(stderr)}`);
   cpSync(directory.join("data"), `${TEMPLATE}.partial`, { recursive: true });

@@ -20,12 +20,20 @@ function* sources(directory = ""): Generator<string> {
   }
 }
 
-Deno.test("only the wrappers that verify certificates use the runtime's TLS clients", () => {
-  const users = [...sources()].filter((path) => {
+function filesMatching(...patterns: RegExp[]): string[] {
+  return [...sources()].filter((path) => {
     const text = Deno.readTextFileSync(new URL(path, ROOT));
-    return RUNTIME_CLIENTS.some((pattern) => pattern.test(text));
-  });
-  assertEquals(users.sort(), [
+    return patterns.some((pattern) => pattern.test(text));
+  }).sort();
+}
+
+Deno.test("only PostgreSQL's sslmode can turn off certificate verification", () => {
+  const users = filesMatching(/skipsVerification/).filter((path) => !path.startsWith("lib/tls/"));
+  assertEquals(users, ["connect/connectors/postgres/transport.ts"]);
+});
+
+Deno.test("only the wrappers that verify certificates use the runtime's TLS clients", () => {
+  assertEquals(filesMatching(...RUNTIME_CLIENTS), [
     "lib/net/http_client.ts",
     "lib/tls/runtime_tls_client.ts",
     // It runs only on Node.js and Bun.
