@@ -34,6 +34,8 @@ Deno.test("only PostgreSQL's sslmode can turn off certificate verification", () 
 
 Deno.test("only the wrappers that verify certificates use the runtime's TLS clients", () => {
   assertEquals(filesMatching(...RUNTIME_CLIENTS), [
+    // It shows a user's plugin, which cannot import the wrappers and is not part of the product.
+    "examples/connect/plugin.ts",
     "lib/net/http_client.ts",
     "lib/tls/runtime_tls_client.ts",
     // It runs only on Node.js and Bun.

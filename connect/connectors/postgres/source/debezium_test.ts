@@ -4,6 +4,7 @@ import {
   CDC_CASES,
   END_SQL,
   RESET_SQL,
+  runsOn,
   TEMPLATE_SQL,
 } from "../../../../tests/support/connect/cdc/cases.ts";
 import { connectionConfig } from "../../../../tests/support/connect/cdc/connection_config.ts";
@@ -13,7 +14,11 @@ import {
   readRecording,
 } from "../../../../tests/support/connect/cdc/recording.ts";
 import { PLUGIN_CONTEXT, SourceRun } from "../../../../tests/support/connect/cdc/source_run.ts";
-import { PostgresServer, postgresTest } from "../../../../tests/support/connect/postgres.ts";
+import {
+  POSTGRES_MAJOR_VERSION,
+  PostgresServer,
+  postgresTest,
+} from "../../../../tests/support/connect/postgres.ts";
 import { jsonConverter } from "../../../converters/json/json_converter.ts";
 import type { ConnectRecord } from "../../../data/record.ts";
 import type { Schema } from "../../../data/schema.ts";
@@ -53,7 +58,7 @@ postgresTest("PostgreSQL source: records equal Debezium's, byte for byte", async
   await sql.query(TEMPLATE_SQL);
   const recording = await readRecording();
   const isEnd = ({ topic }: ConnectRecord) => topic.endsWith("the_end");
-  for (const testCase of CDC_CASES) {
+  for (const testCase of CDC_CASES.filter((each) => runsOn(each, POSTGRES_MAJOR_VERSION))) {
     await t.step(testCase.name, async () => {
       await sql.query(RESET_SQL + testCase.setup);
       await using run = new SourceRun({ ...connectionConfig(server), ...caseConfig(testCase) });

@@ -10,12 +10,20 @@ import {
 } from "../connection.ts";
 import {
   isCaptured,
-  matchesAny,
+  isInSnapshot,
   qualifiedName,
   type SourceConfig,
 } from "./config/source_config.ts";
-import { describeTables, listTables, loadTypes } from "./database/catalog.ts";
+import {
+  type CatalogTable,
+  describeTables,
+  type ListedTable,
+  listTables,
+  loadTypes,
+} from "./database/catalog.ts";
 import { RESTORE_SEARCH_PATH } from "./database/database.ts";
+import { findPublishedParts, withPublishedColumns } from "./database/publication.ts";
+import { TableTree } from "./database/table_tree.ts";
 import { currentTime, type EventOrigin } from "./events/event_writer.ts";
 import type { SnapshotMarker } from "./events/schemas.ts";
 import {
@@ -63,10 +71,7 @@ function parseLine(line: string): Tuple {
 }
 
 /** Sorts by the first matching pattern of `table.include.list`, and then by name. */
-function inSnapshotOrder(
-  tables: readonly TableDefinition[],
-  config: SourceConfig,
-): TableDefinition[] {
+function inSnapshotOrder(tables: readonly CatalogTable[], config: SourceConfig): CatalogTable[] {
   const ranked = tables.map((table) => {
     const name = qualifiedName(table);
     return { table, name, rank: config["table.include.list"].findIndex((p) => p.matches(name)) };
@@ -80,13 +85,60 @@ function inSnapshotOrder(
 function selectStatement(
   table: TableDefinition,
   format: TableFormat,
-  config: SourceConfig,
+  from: string,
 ): string {
   const needed = new Set([...format.keyColumns, ...format.valueColumns].map((c) => c.definition));
   const columns = table.columns.map((c) => needed.has(c) ? quoteIdentifier(c.name) : "NULL");
-  const override = config.selectOverrides.get(format.qualifiedName);
-  const from = override ? `(${override}\n) AS selected` : quoteIdentifier(table.schema, table.name);
   return `SELECT ${columns.join(", ")} FROM ${from}`;
+}
+
+/** Returns the advice for a table whose `hidesRows` is set. */
+export function rowSecurityProblem(
+  table: CatalogTable,
+  { "database.user": user }: SourceConfig,
+): string {
+  const role = quoteIdentifier(user);
+  return `Row-level security may hide rows of ${qualifiedName(table)} from the snapshot. Run ` +
+    `ALTER ROLE ${role} BYPASSRLS, or CREATE POLICY cdc ON ` +
+    `${quoteIdentifier(table.schema, table.name)} FOR SELECT TO ${role} USING (true)`;
+}
+
+/**
+ * Whether the tables that inherit from a table all have their own topics. Their rows would never be
+ * updated in the parent's topic, and could replace its rows with the same key.
+ */
+function hasCapturedChildren(table: ListedTable, tree: TableTree, config: SourceConfig): boolean {
+  const children = table.isPartitioned ? [] : tree.descendants(table);
+  return children.length > 0 && children.every((child) => isCaptured(config, child));
+}
+
+/** Selects the rows and columns whose changes the stream will have. */
+async function planTables(
+  session: Session,
+  connection: PostgresConnection,
+): Promise<SnapshotTable[]> {
+  const { config, server } = session;
+  const all = await listTables(connection);
+  const tree = new TableTree(all);
+  const listed = all.filter((table) => isInSnapshot(config, table));
+  const parents = listed.filter((table) => hasCapturedChildren(table, tree, config));
+  const parentOids = new Set(parents.map(({ oid }) => oid));
+  const described = await describeTables(connection, listed);
+  const parts = await findPublishedParts(connection, config, server);
+  const resolveType = await loadTypes(connection, described.flatMap(({ columns }) => columns));
+  return inSnapshotOrder(described, config).map((table) => {
+    if (table.hidesRows) throw new FatalError(rowSecurityProblem(table, config));
+    const part = parts.get(table.oid);
+    const definition = definitionOf(withPublishedColumns(table, part), resolveType);
+    const format = session.compile(definition);
+    const override = config.selectOverrides.get(format.qualifiedName);
+    const only = parentOids.has(table.oid) ? "ONLY " : "";
+    const where = part?.rowFilter ? ` WHERE ${part.rowFilter}` : "";
+    const from = override
+      ? `(${override}\n) AS selected`
+      : only + quoteIdentifier(table.schema, table.name) + where;
+    return { format, select: selectStatement(definition, format, from) };
+  });
 }
 
 async function lockTable(
@@ -132,17 +184,7 @@ export class Snapshot {
       BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
       ${name === null ? "" : `SET TRANSACTION SNAPSHOT ${quoteLiteral(name)};`}
       SELECT txid_snapshot_xmax(txid_current_snapshot()) AS xid`);
-    const only = config["snapshot.include.collection.list"];
-    const listed = (await listTables(connection)).filter((table) =>
-      isCaptured(config, table) && (only.length === 0 || matchesAny(only, qualifiedName(table)))
-    );
-    const described = await describeTables(connection, listed);
-    const resolveType = await loadTypes(connection, described.flatMap(({ columns }) => columns));
-    const definitions = described.map((table) => definitionOf(table, resolveType));
-    const tables = inSnapshotOrder(definitions, config).map((table) => {
-      const format = session.compile(table);
-      return { format, select: selectStatement(table, format, config) };
-    });
+    const tables = await planTables(session, connection);
     await connection.query(RESTORE_SEARCH_PATH);
     for (const table of tables) {
       await lockTable(connection, table, config.selectOverrides.has(table.format.qualifiedName));
@@ -165,7 +207,11 @@ export class Snapshot {
     const pending = { lsn: this.lsn, lastCommitLsn, partial: null, isSnapshotPending: true };
     for (const { format, select } of this.tables) {
       const copy = this.connection.copyOut(`COPY (${select}) TO STDOUT`);
-      for (let messages; (messages = await copy.read()) !== null;) {
+      const nameTable = (error: unknown) => {
+        if (!(error instanceof PostgresError)) throw error;
+        throw new FatalError(`failed to snapshot ${format.qualifiedName}: ${error.message}`);
+      };
+      for (let messages; (messages = await copy.read().catch(nameTable)) !== null;) {
         const { bytes, ends } = messages;
         for (let first = 0; first < ends.length; first += BATCH_RECORDS_MAX) {
           const last = Math.min(first + BATCH_RECORDS_MAX, ends.length) - 1;

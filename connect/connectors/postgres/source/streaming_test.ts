@@ -5,7 +5,10 @@ import {
   assertStringIncludes,
 } from "../../../../lib/testing/assert.ts";
 import { CdcDatabase, field, summary } from "../../../../tests/support/connect/cdc/cdc_database.ts";
-import { postgresTest } from "../../../../tests/support/connect/postgres.ts";
+import {
+  POSTGRES_MAJOR_VERSION,
+  postgresTest,
+} from "../../../../tests/support/connect/postgres.ts";
 import { waitUntil } from "../../../../lib/testing/wait.ts";
 import { DataError, RetriableError } from "../../../data/errors.ts";
 import type { Struct } from "../../../data/value.ts";
@@ -22,8 +25,11 @@ async function idleSlot(db: CdcDatabase): Promise<void> {
   await waitUntil(() => run.progress.retainedBytes! > 1_000_000);
   const [end] = await db.sql("SELECT pg_current_wal_lsn() - '0/0'");
   // The server moves `restart_lsn` at the records of running transactions, which it writes periodically.
+  const logRunning = POSTGRES_MAJOR_VERSION >= 16
+    ? "SELECT pg_log_standby_snapshot()"
+    : "CHECKPOINT";
   await waitUntil(async () => {
-    await db.sql("SELECT pg_log_standby_snapshot(), txid_current()");
+    await db.sql(`${logRunning}; SELECT txid_current()`);
     run.commit((await run.next())!);
     return run.progress.retainedBytes! < 100_000;
   });

@@ -2,36 +2,40 @@
 import type { ConfigProblem, RawConfig } from "../../../config/config_def.ts";
 import { ConfigError, FatalError, RetriableError } from "../../../data/errors.ts";
 import type { PluginContext } from "../../../plugins/plugin.ts";
-import { type PostgresConnection, quoteIdentifier } from "../connection.ts";
+import type { PostgresConnection } from "../connection.ts";
 import {
   isCaptured,
+  isInSnapshot,
   parseSourceConfig,
   qualifiedName,
   type SourceConfig,
 } from "./config/source_config.ts";
+import { filterWarnings, limitWarnings, publicationWarnings } from "./coverage.ts";
 import {
   type CatalogTable,
   describeTables,
   type ListedTable,
   listTables,
   loadTypes,
+  type TypeResolver,
 } from "./database/catalog.ts";
 import { Database, readServerFacts, type ServerFacts } from "./database/database.ts";
 import {
-  configuredIdentity,
   findPublication,
-  OPERATION_NAMES,
+  findPublishedParts,
   type Publication,
   publicationStatement,
-  publishedOperations,
+  type PublishedPart,
+  withPublishedColumns,
 } from "./database/publication.ts";
 import { findSlot } from "./database/slot.ts";
-import { definitionOf, TableFormat } from "./events/table_format.ts";
+import { definitionOf, type FormatWarning, TableFormat } from "./events/table_format.ts";
+import { rowSecurityProblem } from "./snapshot.ts";
 
 const TIMEOUT_MS = 10_000;
 const VERSION_MIN = 130000;
 const FAILOVER_VERSION_MIN = 170000;
-const WARNINGS_PER_KEY_MAX = 10;
+const GENERATED_COLUMNS_VERSION_MIN = 180000;
 
 const error = (key: string, message: string): ConfigProblem => ({
   key,
@@ -88,109 +92,117 @@ async function checkReplication(
   });
 }
 
-/** Returns the tables that will be published once the task has started. */
-function tablesToPublish(
-  { config, tables }: Target,
+const asProblem = ({ key, message }: FormatWarning) => warning(key, message);
+
+/** Hosted services give further powers to roles that are not superusers, so doubts are only warnings. */
+function checkPublicationRights(
+  { config, server, tables }: Target,
   publication: Publication | null,
-): ListedTable[] {
+  statement: string,
+): ConfigProblem[] {
   const mode = config["publication.autocreate.mode"];
-  const published = new Set(publication?.publishedTables);
-  return tables.filter((table) => {
-    if (mode === "filtered") return table.isLogged && isCaptured(config, table);
-    if (publication === null) return mode === "all_tables" && table.isLogged;
-    return published.has(table.oid) || publication.listedTables.includes(table.oid);
-  });
+  const advice = `Run this as a superuser: ${statement}`;
+  if (publication === null && (server.isStandby || !server.canCreateInDatabase)) {
+    return [error("publication.name", `The role cannot create the publication. ${advice}`)];
+  }
+  if (publication?.isOwned === false) {
+    return [warning("publication.name", `Only its owner can update the publication. ${advice}`)];
+  }
+  if (mode === "all_tables" && !server.isSuperuser) {
+    const message = `Only a superuser can publish all tables. ${advice}`;
+    return [warning("publication.autocreate.mode", message)];
+  }
+  const foreign = tables.find((table) =>
+    mode === "filtered" && table.isLogged && !table.isOwned && isCaptured(config, table) &&
+    !publication?.listedTables.includes(table.oid)
+  );
+  if (foreign === undefined) return [];
+  const message = `Only its owner can publish ${qualifiedName(foreign)}. ${advice}`;
+  return [warning("publication.autocreate.mode", message)];
 }
 
 async function checkPublication(target: Target): Promise<ConfigProblem[]> {
-  const { config, connection, server, tables } = target;
-  const name = config["publication.name"];
+  const { config, connection, tables } = target;
   const publication = await findPublication(connection, config);
   const statement = publicationStatement(config, publication, tables);
-  if (publication === null && (server.isStandby || !server.canCreateInDatabase)) {
-    const message = `The role cannot create the publication. Run this as a superuser: ${statement}`;
-    return [error("publication.name", message)];
+  return [
+    ...statement === null ? [] : checkPublicationRights(target, publication, statement),
+    ...(await publicationWarnings(connection, config, publication, tables)).map(asProblem),
+  ];
+}
+
+function checkSnapshot(table: CatalogTable, config: SourceConfig): ConfigProblem[] {
+  if (!isInSnapshot(config, table)) return [];
+  if (table.isReadable) {
+    return table.hidesRows ? [warning("database.user", rowSecurityProblem(table, config))] : [];
   }
-  const operations = [...OPERATION_NAMES.keys()].filter((op) =>
-    publication?.operations[op] ?? publishedOperations(config).includes(op)
-  );
-  const problems = [...OPERATION_NAMES]
-    .filter(([op]) => !operations.includes(op) && !config["skipped.operations"].has(op))
-    .map(([, op]) => warning("publication.name", `The publication ${name} omits each ${op}.`));
-  const published = tablesToPublish(target, publication);
-  for (const table of new Set(tables).difference(new Set(published))) {
-    if (table.isPartitioned || !isCaptured(config, table)) continue;
-    const message = `The publication ${name} has no changes under the name ${
-      qualifiedName(table)
-    }.`;
-    problems.push(warning("publication.name", message));
+  const message = `A snapshot needs the SELECT privilege on ${qualifiedName(table)}, ` +
+    "and USAGE on its schema.";
+  return [warning("database.user", message)];
+}
+
+function checkStream(
+  table: CatalogTable,
+  format: TableFormat,
+  isStreamed: (column: string) => boolean,
+): ConfigProblem[] {
+  const name = qualifiedName(table);
+  const problems: ConfigProblem[] = [];
+  const keyNames = format.keyColumns.map(({ definition }) => definition.name);
+  const identity = table.identityColumns ?? [];
+  const unlogged = keyNames.find((column) => !identity.includes(column));
+  if (identity.length > 0 && unlogged !== undefined) {
+    const message = `The key column ${unlogged} is not in the replica identity of ${name}, so ` +
+      "delete events will have an incomplete key. Set REPLICA IDENTITY to FULL.";
+    problems.push(warning("message.key.columns", message));
   }
-  if (!operations.includes("u") && !operations.includes("d")) return problems;
-  const unmanaged = published.filter((t) =>
-    !t.isPartitioned && configuredIdentity(config, t) === null
-  );
-  for (const table of await describeTables(connection, unmanaged)) {
-    if (table.identityColumns?.length !== 0) continue;
-    const message =
-      `The table ${qualifiedName(table)} has no primary key or replica identity, so ` +
-      "PostgreSQL will reject each UPDATE and DELETE on it once it is published. Add a primary key, " +
-      `or run: ALTER TABLE ${quoteIdentifier(table.schema, table.name)} REPLICA IDENTITY FULL`;
-    problems.push(warning("publication.autocreate.mode", message));
+  const unpublished = keyNames.find((column) => !isStreamed(column));
+  if (unpublished !== undefined) {
+    const message = `The key column ${name}.${unpublished} is not published, so different rows ` +
+      "may get the same key. Publish it, or set message.key.columns.";
+    problems.push(warning("message.key.columns", message));
   }
   return problems;
 }
 
 function checkTable(
+  { config, server }: Target,
   table: CatalogTable,
-  format: TableFormat,
-  config: SourceConfig,
+  part: PublishedPart | undefined,
+  resolveType: TypeResolver,
 ): ConfigProblem[] {
-  const name = qualifiedName(table);
-  const mode = config["snapshot.mode"];
-  const problems = format.warnings.map(({ key, message }) => warning(key, message));
-  if (!table.isReadable && mode !== "no_data" && mode !== "never") {
-    problems.push(warning("database.user", `A snapshot needs the SELECT privilege on ${name}.`));
-  }
-  if (mode === "initial_only") return problems;
-  const identity = table.identityColumns ?? [];
-  const unlogged = format.keyColumns.find(({ definition }) => !identity.includes(definition.name));
-  if (identity.length > 0 && unlogged !== undefined) {
+  const settings = { config, moneyScale: server.moneyScale, onLostValue() {} };
+  const compile = (each: CatalogTable) =>
+    new TableFormat(definitionOf(each, resolveType), settings);
+  const published = withPublishedColumns(table, part);
+  const format = compile(published);
+  const problems = [...format.warnings.map(asProblem), ...checkSnapshot(table, config)];
+  if (config["snapshot.mode"] === "initial_only") return problems;
+  const isStreamed = (name: string) =>
+    published.columns.some((column) =>
+      column.name === name && (!column.isGenerated ||
+        (server.version >= GENERATED_COLUMNS_VERSION_MIN && part?.columns.includes(name)))
+    );
+  problems.push(...checkStream(table, published === table ? format : compile(table), isStreamed));
+  for (const { definition: { name, index } } of format.valueColumns) {
+    if (!published.columns[index].isGenerated || isStreamed(name)) continue;
     const message =
-      `The key column ${unlogged.definition.name} is not in the replica identity of ` +
-      `${name}, so delete events will have an incomplete key. Set REPLICA IDENTITY to FULL.`;
-    problems.push(warning("message.key.columns", message));
-  }
-  for (const { definition } of format.valueColumns) {
-    if (!table.columns[definition.index].isGenerated) continue;
-    const message = `The generated column ${name}.${definition.name} is only in the snapshot, ` +
-      "unless the publication has publish_generated_columns (PostgreSQL 18).";
+      `The generated column ${qualifiedName(table)}.${name} is only in the snapshot, ` +
+      "unless it is stored and the publication has publish_generated_columns (PostgreSQL 18).";
     problems.push(warning("column.exclude.list", message));
   }
   return problems;
 }
 
-async function checkTables(
-  { config, connection, server, tables }: Target,
-): Promise<ConfigProblem[]> {
+async function checkTables(target: Target): Promise<ConfigProblem[]> {
+  const { config, connection, server, tables } = target;
   const captured = await describeTables(connection, tables.filter((t) => isCaptured(config, t)));
-  if (captured.length === 0) {
-    return [warning("table.include.list", "No table matches the filters.")];
-  }
   const resolveType = await loadTypes(connection, captured.flatMap(({ columns }) => columns));
-  const settings = { config, moneyScale: server.moneyScale, onLostValue() {} };
-  return captured.flatMap((table) =>
-    checkTable(table, new TableFormat(definitionOf(table, resolveType), settings), config)
-  );
-}
-
-function limitWarnings(problems: readonly ConfigProblem[]): ConfigProblem[] {
-  const warnings = Map.groupBy(problems.filter((p) => p.severity === "warning"), ({ key }) => key);
-  const limited = [...warnings].flatMap(([key, all]) => {
-    const omitted = all.length - WARNINGS_PER_KEY_MAX;
-    if (omitted <= 0) return all;
-    return [...all.slice(0, WARNINGS_PER_KEY_MAX), warning(key, `Further warnings: ${omitted}.`)];
-  });
-  return [...problems.filter(({ severity }) => severity === "error"), ...limited];
+  const parts = await findPublishedParts(connection, config, server);
+  return [
+    ...filterWarnings(config, tables).map(asProblem),
+    ...captured.flatMap((table) => checkTable(target, table, parts.get(table.oid), resolveType)),
+  ];
 }
 
 export function validate(raw: RawConfig, context: PluginContext): Promise<ConfigProblem[]> {
@@ -205,10 +217,12 @@ export function validate(raw: RawConfig, context: PluginContext): Promise<Config
     }
     const target = { config, database, connection, server, tables: await listTables(connection) };
     const streams = config["snapshot.mode"] !== "initial_only";
-    return limitWarnings([
+    const problems = [
       ...streams ? await attempt("database.user", () => checkReplication(target)) : [],
       ...streams ? await attempt("publication.name", () => checkPublication(target)) : [],
       ...await attempt("table.include.list", () => checkTables(target)),
-    ]);
+    ];
+    const warnings = limitWarnings(problems.filter(({ severity }) => severity === "warning"));
+    return [...problems.filter(({ severity }) => severity === "error"), ...warnings.map(asProblem)];
   });
 }

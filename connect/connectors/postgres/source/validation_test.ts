@@ -73,6 +73,61 @@ async function expectProblems(db: CdcDatabase, config: RawConfig, ...expected: R
   assert(matches, `unexpected problems:\n${lines.join("\n")}`);
 }
 
+async function coverageSteps(t: Deno.TestContext, db: CdcDatabase): Promise<void> {
+  const expect = expectProblems.bind(null, db);
+
+  await db.step(t, "warns if the role may not set up the publication", async () => {
+    await db.sql(`CREATE ROLE creator LOGIN REPLICATION PASSWORD 'p';
+      GRANT CREATE ON DATABASE postgres TO creator`);
+    const role = {
+      "database.user": "creator",
+      "database.password": "p",
+      "snapshot.mode": "no_data",
+    };
+    const filtered = { ...role, "publication.autocreate.mode": "filtered" };
+    await expect(role, /^warning .*Only a superuser can publish all tables/);
+    await expect(filtered, /^warning .*Only its owner can publish public\.t/);
+    await db.sql("CREATE PUBLICATION dbz_publication");
+    await expect(filtered, /^warning .*Only its owner can update.*ADD TABLE/);
+  });
+
+  await db.step(t, "warns of each table whose topic will lack changes", async () => {
+    await db.sql(`CREATE TABLE p (id int PRIMARY KEY) PARTITION BY LIST (id);
+      CREATE TABLE p1 PARTITION OF p DEFAULT; CREATE UNLOGGED TABLE u (id int);
+      CREATE TABLE child (PRIMARY KEY (id)) INHERITS (t)`);
+    const only = (table: string) => ({ "table.include.list": `public.${table}` });
+    const viaRoot = { "publish.via.partition.root": "true" };
+    await expect(only("p"), /partition public\.p1 is not captured.*publish\.via\.partition\.root/);
+    await expect(only("p1?"), /Changes of public\.p go to the topics of its partitions/);
+    await expect(only("p1"));
+    await expect({ ...only("p"), ...viaRoot });
+    await expect({ ...only("p"), ...viaRoot, "publication.autocreate.mode": "filtered" });
+    await expect({ ...only("p1"), ...viaRoot }, /published as changes of public\.p\./);
+    await expect(only("u"), /public\.u is unlogged/);
+    await expect(only("t"), /public\.child inherits from public\.t but is not captured/);
+    await expect(only("p1,orders"), /No captured table matches orders/);
+    await db.sql("CREATE PUBLICATION dbz_publication FOR TABLE p");
+    await expect({ ...only("p"), ...viaRoot }, /SET \(publish_via_partition_root\)/);
+    await db.sql("ALTER PUBLICATION dbz_publication SET (publish_via_partition_root)");
+    await expect(only("p"));
+    await db.sql("ALTER TABLE p1 REPLICA IDENTITY NOTHING");
+    await expect(only("p"), /public\.p1 has REPLICA IDENTITY NOTHING/);
+  });
+
+  await db.step(t, "warns if different rows get the same topic and key", async () => {
+    await db.sql(
+      `CREATE TABLE "订单" (id int PRIMARY KEY); CREATE TABLE "用户" (id int PRIMARY KEY);
+      ALTER TABLE t ADD g int GENERATED ALWAYS AS (length(v)) STORED,
+        DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, g)`,
+    );
+    await expect(
+      { "column.exclude.list": "public.t.g" },
+      /share the topic shop\.public\.__,/,
+      /key column public\.t\.g is not published/,
+    );
+  });
+}
+
 postgresTest("PostgreSQL source: validation", async (t) => {
   await using db = await CdcDatabase.start();
   const expect = expectProblems.bind(null, db);
@@ -102,7 +157,7 @@ postgresTest("PostgreSQL source: validation", async (t) => {
     await expect(
       { "message.key.columns": "public.t:v", "column.mask.with.1.chars": "public.t.id" },
       /^warning .*omits each delete/,
-      /^warning .*no changes under the name public\.t/,
+      /^warning .*omits public\.t, .*ADD TABLE/,
       /^warning .*public\.t\.id is not masked/,
       /^warning .*generated column public\.t\.g/,
       /^warning .*public\.t\.l is omitted/,
@@ -116,7 +171,7 @@ postgresTest("PostgreSQL source: validation", async (t) => {
     await expect({ ...reader, "database.password": "x" }, /^error database\.hostname: .*28P01/);
     await expect(
       reader,
-      /^error database\.user: .*permission denied/,
+      /^error database\.user: .*42501/,
       /^error publication\.name: .*CREATE PUBLICATION/,
       /^warning .*SELECT privilege on public\.t/,
     );
@@ -127,6 +182,8 @@ postgresTest("PostgreSQL source: validation", async (t) => {
     await expect(config);
     assertEquals((await db.initialize(config)).records.length, 1);
   });
+
+  await coverageSteps(t, db);
 
   await db.step(t, "reports a publication or slot that does not match the config", async () => {
     await expect(

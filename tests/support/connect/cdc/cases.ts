@@ -42,6 +42,13 @@ export function caseConfig({ name, config }: CdcCase): Record<string, string> {
   return { ...names, "plugin.name": "pgoutput", ...config };
 }
 
+/** Whether a major version of PostgreSQL has the features of a case, and streams it as recorded. */
+export function runsOn({ name, setup }: CdcCase, version: number): boolean {
+  // Before version 15, the server also sends empty transactions, which changes `source.sequence`.
+  if (setup.includes("numeric(3,5)") || name === "skipped") return version >= 15;
+  return version >= 14 || !(setup.includes("multirange") || name === "messages");
+}
+
 /** The snapshot and the stream both get every value, and a row of nulls. */
 function typeCase(name: string, types: readonly TypeCase[], config = {}): CdcCase {
   const columns = types.map(([type]) => `${quoteIdentifier(type.replaceAll('"', "'"))} ${type}`);

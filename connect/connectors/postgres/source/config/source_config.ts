@@ -72,6 +72,14 @@ export function isIncluded(
   return !matchesAny(config[`${subject}.exclude.list`], name);
 }
 
+/** Whether a snapshot reads the table. */
+export function isInSnapshot(config: SourceConfig, table: TableName): boolean {
+  const mode = config["snapshot.mode"];
+  const only = config["snapshot.include.collection.list"];
+  return mode !== "no_data" && mode !== "never" && isCaptured(config, table) &&
+    (only.length === 0 || matchesAny(only, qualifiedName(table)));
+}
+
 export function isCaptured(config: SourceConfig, table: TableName): boolean {
   // PostGIS fills `spatial_ref_sys` with thousands of constant rows.
   if (/^(pg_|information_schema$)/.test(table.schema) || table.name === "spatial_ref_sys") {

@@ -26,19 +26,25 @@ export interface CatalogColumn {
 export interface CatalogTable extends TableName {
   readonly oid: number;
   readonly columns: readonly CatalogColumn[];
-  /** The primary key, or else the first unique index on plain columns. */
+  /** The primary key, or else the first unique index on plain columns that covers all rows. */
   readonly keyColumns: readonly string[];
   /** The columns that PostgreSQL logs for a deleted row, or null for all (`FULL`). */
   readonly identityColumns: readonly string[] | null;
   /** The SQL after `REPLICA IDENTITY`, with an index's name in quotes. */
   readonly identityClause: string;
   readonly isReadable: boolean;
+  /** Whether row-level security may hide rows from the role. */
+  readonly hidesRows: boolean;
 }
 
 export interface ListedTable extends TableName {
   readonly oid: number;
   readonly isLogged: boolean;
   readonly isPartitioned: boolean;
+  /** Whether the role may alter the table, or add it to a publication. */
+  readonly isOwned: boolean;
+  /** The OIDs of the tables that it inherits from, or is a partition of. */
+  readonly parents: readonly number[];
 }
 
 interface CatalogType {
@@ -53,7 +59,9 @@ interface CatalogType {
 
 const LIST_TABLES = `
   SELECT c.oid::int8, n.nspname AS schema, c.relname AS name,
-    c.relpersistence = 'p' AS "isLogged", c.relkind = 'p' AS "isPartitioned"
+    c.relpersistence = 'p' AS "isLogged", c.relkind = 'p' AS "isPartitioned",
+    pg_has_role(c.relowner, 'USAGE') AS "isOwned",
+    ARRAY(SELECT inhparent::int8 FROM pg_inherits WHERE inhrelid = c.oid) AS parents
   FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
   WHERE c.relkind IN ('r', 'p') AND n.nspname !~ '^(pg_|information_schema$)'`;
 
@@ -65,6 +73,13 @@ const indexColumns = (condition: string) => `
     WHERE a.attrelid = c.oid AND a.attnum = k.attnum AND k.position <= i.indnkeyatts
     ORDER BY k.position)`;
 
+/** Whether a permissive policy shows every row to the role, and no restrictive policy hides one. */
+const POLICIES_SHOW_ALL_ROWS = `
+  SELECT bool_or(polpermissive AND pg_get_expr(polqual, polrelid) = 'true') AND
+    bool_and(polpermissive OR pg_get_expr(polqual, polrelid) = 'true')
+  FROM pg_policy WHERE polrelid = c.oid AND polcmd IN ('r', '*') AND polqual IS NOT NULL AND EXISTS (
+    SELECT FROM unnest(polroles) r WHERE CASE r WHEN 0 THEN true ELSE pg_has_role(r, 'USAGE') END)`;
+
 const DESCRIBE_TABLES = `
   SELECT c.oid::int8, n.nspname AS schema, c.relname AS name,
     ARRAY(SELECT json_build_object(
@@ -75,7 +90,7 @@ const DESCRIBE_TABLES = `
         LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
       WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum
     ) AS columns,
-    ${indexColumns("i.indisunique AND i.indexprs IS NULL")} AS "keyColumns",
+    ${indexColumns("i.indisunique AND i.indexprs IS NULL AND i.indpred IS NULL")} AS "keyColumns",
     CASE WHEN c.relreplident <> 'f' THEN ${
   indexColumns(`i.indimmediate AND CASE c.relreplident
       WHEN 'd' THEN i.indisprimary WHEN 'i' THEN i.indisreplident ELSE false END`)
@@ -85,7 +100,8 @@ const DESCRIBE_TABLES = `
         ON ic.oid = i.indexrelid WHERE i.indrelid = c.oid AND i.indisreplident), 'NOTHING')
     END AS "identityClause",
     has_schema_privilege(n.oid, 'USAGE') AND has_any_column_privilege(c.oid, 'SELECT')
-      AS "isReadable"
+      AS "isReadable",
+    row_security_active(c.oid) AND (${POLICIES_SHOW_ALL_ROWS}) IS NOT TRUE AS "hidesRows"
   FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = ANY ($1::oid[])`;
 
 const DESCRIBE_TYPES = `

@@ -96,13 +96,14 @@ export interface ServerFacts {
   readonly isStandby: boolean;
   readonly moneyScale: number;
   readonly canCreateInDatabase: boolean;
+  readonly isSuperuser: boolean;
 }
 
 export async function readServerFacts(connection: PostgresConnection): Promise<ServerFacts> {
   const { rows } = await connection.query(`
     SELECT json_build_object('version', current_setting('server_version_num')::int,
       'walLevel', current_setting('wal_level'), 'isStandby', pg_is_in_recovery(),
-      'moneyScale', scale(0::money::numeric),
+      'moneyScale', scale(0::money::numeric), 'isSuperuser', current_setting('is_superuser')::bool,
       'canCreateInDatabase', has_database_privilege(current_database(), 'CREATE')) AS json`);
   return JSON.parse(rows[0].json!);
 }

@@ -1,13 +1,16 @@
 /** Creates and updates the publication and the replica identities of its tables. */
-import { ConfigError, FatalError } from "../../../../data/errors.ts";
+import { ConfigError, FatalError, RetriableError } from "../../../../data/errors.ts";
 import { type PostgresConnection, PostgresError, quoteIdentifier } from "../../connection.ts";
 import type { Operation } from "../config/keys.ts";
 import { isCaptured, qualifiedName, type SourceConfig } from "../config/source_config.ts";
-import { describeTables, type ListedTable, queryJson } from "./catalog.ts";
+import { type CatalogTable, describeTables, type ListedTable, queryJson } from "./catalog.ts";
+import type { ServerFacts } from "./database.ts";
 
 const MODE = "publication.autocreate.mode";
+/** The version that added column lists and row filters. */
+const PARTS_SINCE_VERSION = 150000;
 const INSUFFICIENT_PRIVILEGE = "42501";
-/** Another connector created the same publication concurrently. */
+/** Another connector created or changed the same publication concurrently. */
 const ALREADY_EXISTS = ["42710", "23505"];
 
 export const OPERATION_NAMES: ReadonlyMap<Operation, string> = new Map([
@@ -19,6 +22,9 @@ export const OPERATION_NAMES: ReadonlyMap<Operation, string> = new Map([
 
 export interface Publication {
   readonly isForAllTables: boolean;
+  readonly isViaRoot: boolean;
+  /** Whether the role may alter it. */
+  readonly isOwned: boolean;
   readonly operations: Readonly<Record<Operation, boolean>>;
   /** The OIDs of the tables that were added by name. */
   readonly listedTables: readonly number[];
@@ -27,7 +33,8 @@ export interface Publication {
 }
 
 const FIND_PUBLICATION = `
-  SELECT puballtables AS "isForAllTables",
+  SELECT puballtables AS "isForAllTables", pubviaroot AS "isViaRoot",
+    pg_has_role(pubowner, 'USAGE') AS "isOwned",
     json_build_object('c', pubinsert, 'u', pubupdate, 'd', pubdelete, 't', pubtruncate) AS operations,
     ARRAY(SELECT prrelid::int8 FROM pg_publication_rel WHERE prpubid = p.oid) AS "listedTables",
     ARRAY(SELECT relid::int8 FROM pg_get_publication_tables(p.pubname::text)) AS "publishedTables"
@@ -43,6 +50,48 @@ export async function findPublication(
     config["publication.name"],
   );
   return rows[0] ?? null;
+}
+
+/** The part of a table that a publication has. */
+export interface PublishedPart {
+  readonly oid: number;
+  readonly columns: readonly string[];
+  readonly hasColumnList: boolean;
+  /** An SQL condition. */
+  readonly rowFilter: string | null;
+}
+
+const FIND_PARTS = `
+  SELECT c.oid::int8, t.attnames AS columns, r.prattrs IS NOT NULL AS "hasColumnList",
+    t.rowfilter AS "rowFilter"
+  FROM pg_publication_tables t JOIN pg_publication p USING (pubname)
+    JOIN pg_namespace n ON n.nspname = t.schemaname
+    JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = t.tablename
+    LEFT JOIN pg_publication_rel r ON r.prpubid = p.oid AND r.prrelid = c.oid
+  WHERE pubname = $1`;
+
+/** Returns the parts by the OID of their table. There are none if the connector does not stream. */
+export async function findPublishedParts(
+  connection: PostgresConnection,
+  config: SourceConfig,
+  server: ServerFacts,
+): Promise<ReadonlyMap<number, PublishedPart>> {
+  if (server.version < PARTS_SINCE_VERSION || config["snapshot.mode"] === "initial_only") {
+    return new Map();
+  }
+  const parts = await queryJson<PublishedPart>(connection, FIND_PARTS, config["publication.name"]);
+  return new Map(parts.map((part) => [part.oid, part]));
+}
+
+/** Applies a column list, so that the snapshot has the columns and the key that the stream has. */
+export function withPublishedColumns(table: CatalogTable, part?: PublishedPart): CatalogTable {
+  if (!part?.hasColumnList) return table;
+  const isListed = (name: string) => part.columns.includes(name);
+  const columns = table.columns.filter(({ name }) => isListed(name));
+  if (table.keyColumns.every(isListed)) return { ...table, columns };
+  const keyColumns = columns.map(({ name }) => name)
+    .filter((name) => table.identityColumns?.includes(name));
+  return { ...table, columns, keyColumns };
 }
 
 function tableList(tables: readonly ListedTable[]): string {
@@ -95,7 +144,16 @@ export function publicationStatement(
   const isCurrent = [publication.listedTables, publication.publishedTables]
     .some((oids) => new Set(oids).symmetricDifference(wanted).size === 0);
   if (isCurrent || captured.length === 0) return null;
-  return `ALTER PUBLICATION ${quoteIdentifier(name)} SET TABLE ${tableList(captured)}`;
+  // `SET TABLE` would remove the column lists and row filters of the tables that stay.
+  const listed = new Set(publication.listedTables);
+  const changes = {
+    DROP: tables.filter(({ oid }) => listed.has(oid) && !wanted.has(oid)),
+    ADD: captured.filter(({ oid }) => !listed.has(oid)),
+  };
+  return Object.entries(changes).filter(([, changed]) => changed.length > 0)
+    .map(([verb, changed]) =>
+      `ALTER PUBLICATION ${quoteIdentifier(name)} ${verb} TABLE ${tableList(changed)}`
+    ).join("; ") || null;
 }
 
 export async function runPublicationStatement(
@@ -106,7 +164,10 @@ export async function runPublicationStatement(
     await connection.query(statement);
   } catch (error) {
     if (!(error instanceof PostgresError)) throw error;
-    if (ALREADY_EXISTS.includes(error.code)) return;
+    if (ALREADY_EXISTS.includes(error.code)) {
+      if (statement.startsWith("CREATE")) return;
+      throw new RetriableError(`the publication was changed concurrently: ${error.message}`);
+    }
     if (error.code !== INSUFFICIENT_PRIVILEGE) throw error;
     throw new FatalError(
       `failed to set up the publication: ${error.message}. Run this as a superuser: ${statement}`,
@@ -135,8 +196,13 @@ export async function setReplicaIdentities(
   ) {
     const clause = clauses.get(oid);
     if (clause === identityClause) continue;
-    await connection.query(
-      `ALTER TABLE ${quoteIdentifier(schema, name)} REPLICA IDENTITY ${clause}`,
-    );
+    const statement = `ALTER TABLE ${quoteIdentifier(schema, name)} REPLICA IDENTITY ${clause}`;
+    await connection.query(statement).catch((error) => {
+      if (!(error instanceof PostgresError) || error.code !== INSUFFICIENT_PRIVILEGE) throw error;
+      throw new FatalError(
+        `failed to apply replica.identity.autoset.values: ${error.message}. ` +
+          `Run this as the table's owner: ${statement}`,
+      );
+    });
   }
 }

@@ -1,7 +1,10 @@
 /** Streams changes from the slot as batches. */
 import { every, type Timer } from "../../../../../lib/async/clock.ts";
 import type { SourceBatch } from "../../../../plugins/plugin.ts";
+import { filterWarnings, limitWarnings, publicationWarnings } from "../coverage.ts";
+import { listTables } from "../database/catalog.ts";
 import { RESTORE_SEARCH_PATH } from "../database/database.ts";
+import { findPublication } from "../database/publication.ts";
 import type { Position } from "../offset.ts";
 import { BATCH_RECORDS_MAX, type Session } from "../session.ts";
 import { ChangeProcessor } from "./change_processor.ts";
@@ -42,6 +45,17 @@ function reaches(message: Message, lsn: bigint): boolean {
   return message.kind === "keepalive" && message.lsn >= lsn;
 }
 
+/** Tables and the publication may have changed since the config was validated. */
+async function logGaps({ catalog, config, context }: Session): Promise<void> {
+  const tables = await listTables(catalog);
+  const publication = await findPublication(catalog, config);
+  const warnings = [
+    ...filterWarnings(config, tables),
+    ...await publicationWarnings(catalog, config, publication, tables),
+  ];
+  for (const { message } of limitWarnings(warnings)) context.logger.warn(message);
+}
+
 /** Streams the transactions that committed before `untilLsn`, or forever if it is null. */
 export async function* streamChanges(
   session: Session,
@@ -49,6 +63,7 @@ export async function* streamChanges(
   untilLsn: bigint | null,
 ): AsyncGenerator<SourceBatch, Position> {
   const { writer } = session;
+  if (untilLsn === null) await logGaps(session);
   const processor = new ChangeProcessor(session, start);
   using link = await ReplicationLink.start(session, start.lsn);
   using heartbeats = new Heartbeats(session, () => link.wake());
