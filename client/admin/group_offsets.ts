@@ -96,6 +96,8 @@ export function retryOnCoordinatorError(results: readonly { readonly errorCode: 
 /** An offset to commit, with optional metadata. */
 export interface OffsetAndMetadata extends PartitionOffset {
   readonly metadata?: string;
+  /** If all offsets have one, the commit fails with UNKNOWN_TOPIC_ID for a topic that was recreated. */
+  readonly topicId?: string;
 }
 
 /**
@@ -111,23 +113,29 @@ export function commitOffsets(
 ): Promise<FailedCommit[]> {
   const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, topicOffsets]) => ({
     name,
+    topicId: topicOffsets.find(({ topicId }) => topicId !== undefined)?.topicId,
     partitions: topicOffsets.map(({ partition, offset, metadata = "" }) => ({
       partitionIndex: partition,
       committedOffset: offset,
       committedMetadata: metadata,
     })),
   }));
+  const names = new Map(topics.map(({ topicId, name }) => [topicId, name]));
   return cluster.withRetries(async () => {
     const response = await cluster.sendToCoordinator(
       groupId,
       OffsetCommit,
       { groupId, generationIdOrMemberEpoch: member.epoch, memberId: member.memberId, topics },
-      TOPIC_NAMES_VERSION_MAX,
+      names.has(undefined) ? TOPIC_NAMES_VERSION_MAX : undefined,
     );
-    const failed = response.topics.flatMap(({ name: topic, partitions }) =>
+    const failed = response.topics.flatMap(({ name, topicId, partitions }) =>
       partitions
         .filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
-        .map(({ partitionIndex: partition, errorCode }) => ({ topic, partition, errorCode }))
+        .map(({ partitionIndex: partition, errorCode }) => ({
+          topic: name || names.get(topicId)!,
+          partition,
+          errorCode,
+        }))
     );
     retryOnCoordinatorError(failed);
     return failed;

@@ -101,6 +101,8 @@ export interface SinkPosition extends RecordOrigin {
 
 /** Calls never overlap. After any other failure than `reject`'s, the task is closed and restarts from its committed offsets. */
 export interface SinkTask {
+  /** Caps the records of one `put`. Commits, pauses and rebalances wait for the current call. */
+  readonly recordsMax?: number;
   /** Called with the committed positions of new partitions. The offset is -1 if there is none. */
   assigned?(positions: readonly SinkPosition[]): Promise<void> | void;
   /** Called after a last `flush`, unless the partitions were lost. The task drops what it buffers for them. */
@@ -110,8 +112,10 @@ export interface SinkTask {
   /**
    * Called before each commit, also while no records arrive. Returns the position of the first record that is not yet
    * durable, for each partition that has one. All other partitions are committed up to the last record that was read.
+   * With `isForced`, a bad record is about to fail the task, which should write the records that it buffers.
+   * Without this method, records must be durable when `put` resolves.
    */
-  flush?(): Promise<readonly SinkPosition[]>;
+  flush?(isForced?: boolean): Promise<readonly SinkPosition[]>;
   close(): Promise<void>;
 }
 

@@ -2,7 +2,7 @@
 import { partitionName } from "../../client/admin/group_offsets.ts";
 import type { Record as KafkaRecord } from "../../protocol/records/read.ts";
 import type { ConnectRecord, RecordOrigin, SinkRecord } from "../data/record.ts";
-import type { SinkPartition, SinkTask } from "../plugins/plugin.ts";
+import type { SinkPartition, SinkPosition, SinkTask } from "../plugins/plugin.ts";
 import type { DeadLetterWriter } from "./dead_letter_writer.ts";
 import {
   BadRecord,
@@ -47,7 +47,8 @@ export class SinkDelivery {
   /** Resolves when every queued dead letter is written or has failed. */
   private writes = Promise.resolve();
   private writeError: unknown = null;
-  private rejection: Error | null = null;
+  /** The first record that the sink rejected, unless errors are tolerated. */
+  private rejection: { readonly origin: RecordOrigin; readonly failure: Error } | null = null;
 
   constructor(private readonly options: SinkDeliveryOptions) {}
 
@@ -59,6 +60,7 @@ export class SinkDelivery {
     let failure: Error | null = null;
     for (const run of runs) {
       const { topic, partition } = run;
+      if (run.records.length === 0) continue;
       const prepared = await this.prepare(run, records);
       positions.push({ topic, partition, offset: prepared.nextOffset });
       failure = prepared.failure;
@@ -75,7 +77,7 @@ export class SinkDelivery {
       this.runs = [];
     }
     await this.flushDeadLetters();
-    if (this.rejection !== null) return { positions: [], failure: this.rejection };
+    if (this.rejection !== null) return { positions: [], failure: this.rejection.failure };
     counters.recordsWritten += records.length;
     return { positions, failure };
   }
@@ -113,10 +115,22 @@ export class SinkDelivery {
         cause: error,
       });
     }
-    this.rejection ??= this.report(run, record, new BadRecord(PUT_STAGE, error));
+    if (this.rejection === null) {
+      const failure = this.report(run, record, new BadRecord(PUT_STAGE, error));
+      if (failure !== null) this.rejection = { origin, failure };
+    }
     const { rejection } = this;
     await this.flushDeadLetters();
     if (rejection !== null) throw error;
+  }
+
+  /** Throws if a position passes a rejected record that is not tolerated. */
+  checkCommit(positions: readonly SinkPosition[]): void {
+    if (this.rejection === null) return;
+    const { origin, failure } = this.rejection;
+    const passes = ({ topic, partition, offset }: SinkPosition) =>
+      topic === origin.topic && partition === origin.partition && offset > origin.offset;
+    if (positions.some(passes)) throw failure;
   }
 
   /** As in Java, a record goes to the dead-letter topic even if it also fails the task. */

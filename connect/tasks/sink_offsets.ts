@@ -1,5 +1,9 @@
 /** Tracks how far a sink task has processed and committed each of its partitions. */
-import { type CommittedOffset, partitionName } from "../../client/admin/group_offsets.ts";
+import {
+  type CommittedOffset,
+  type OffsetAndMetadata,
+  partitionName,
+} from "../../client/admin/group_offsets.ts";
 import type { FetchedPartition } from "../../client/consumer/fetcher.ts";
 import { RetriableError } from "../data/errors.ts";
 import type { SinkPartition, SinkPosition } from "../plugins/plugin.ts";
@@ -68,7 +72,15 @@ export class SinkOffsets {
 
   setCommitted(position: SinkPosition): void {
     const state = this.states.get(nameOf(position));
-    if (state !== undefined) state.committed = position;
+    if (state === undefined) return;
+    state.committed = position;
+    // A sink may commit during a `put` that then fails, and a later commit must not undo that.
+    state.processed = Math.max(state.processed, position.offset);
+  }
+
+  /** The ID keeps the position of a deleted topic from being committed for a new topic of the same name. */
+  withTopicId(position: SinkPosition): OffsetAndMetadata {
+    return { ...position, topicId: this.states.get(nameOf(position))?.topicId ?? undefined };
   }
 
   /**

@@ -17,8 +17,9 @@ import { SINK_CONFIG } from "./config/connector_config.ts";
 import { DeadLetterWriter } from "./dead_letter_writer.ts";
 import { ErrorPolicy } from "./error_policy.ts";
 import { isFencingError, messageOf } from "./failure.ts";
+import { PendingRecords } from "./pending_records.ts";
 import { RecordConverters } from "./record_converters.ts";
-import { type RecordRun, SinkDelivery } from "./sink_delivery.ts";
+import { SinkDelivery } from "./sink_delivery.ts";
 import { SinkOffsets } from "./sink_offsets.ts";
 import { type RunningTask, sinkGroupId, type TaskOptions } from "./task.ts";
 import { TaskControl } from "./task_control.ts";
@@ -34,6 +35,11 @@ const HEARTBEAT_MS_MAX = 1_000;
 
 /** Kafka's `default.api.timeout.ms`. */
 const RETRY_TIMEOUT_MS = 60_000;
+
+const DELETED_TOPIC_ERRORS: readonly unknown[] = [
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.UNKNOWN_TOPIC_ID,
+];
 
 const RESET_POSITIONS = { earliest: "beginning", latest: "end", none: null } as const;
 
@@ -55,28 +61,11 @@ export function startSinkTask(connector: SinkConnector, options: TaskOptions): R
   });
 }
 
-/** Splits runs into groups of at most `recordsMax` records. */
-function* chunksOf(runs: readonly RecordRun[], recordsMax: number): Generator<RecordRun[]> {
-  let chunk: RecordRun[] = [];
-  let count = 0;
-  for (const run of runs) {
-    for (let at = 0; at < run.records.length;) {
-      const records = run.records.slice(at, at + recordsMax - count);
-      chunk.push({ ...run, records });
-      at += records.length;
-      count += records.length;
-      if (count < recordsMax) continue;
-      yield chunk;
-      [chunk, count] = [[], 0];
-    }
-  }
-  if (count > 0) yield chunk;
-}
-
 class SinkRunner {
   private readonly overrides: Parsed<typeof CONSUMER_OVERRIDES>;
   private readonly consumer: Consumer;
   private readonly offsets = new SinkOffsets();
+  private readonly pending = new PendingRecords();
   /** Rebalances arrive with heartbeats, so this keeps them from overlapping with other calls to the sink. */
   private readonly calls = new SerialQueue();
   /** Null unless the sink is open and has not failed. */
@@ -98,7 +87,7 @@ class SinkRunner {
       patternRefreshMs: overrides["consumer.override.metadata.max.age.ms"],
       initial: () => RESET_POSITIONS[overrides["consumer.override.auto.offset.reset"]],
       onOutOfRange: ({ topic, partition, offset }) =>
-        control.log("warn", "sink offset is out of range, resetting it", {
+        control.log("warn", "sink offset is out of range; unread records may have been deleted", {
           topic,
           partition,
           offset,
@@ -160,21 +149,21 @@ class SinkRunner {
       if (isPaused) {
         control.counters.lagRecords = null;
         await control.changed(waitMs);
+      } else if (!this.pending.isEmpty) {
+        // Each `put` is a separate call, so that a slow sink delays no pause or rebalance for long.
+        await this.call((task) => this.deliverNext(task));
       } else {
         const fetched = await control.unlessStopped(
           consumer.pollBatches(Math.min(waitMs, POLL_MS_MAX)),
         );
-        if (fetched.length > 0) await this.call((task) => this.process(task, fetched));
+        if (fetched.length > 0) await this.call(() => this.receive(fetched));
         else if (this.offsets.partitions.length === 0) control.counters.lagRecords = 0;
       }
     }
   }
 
-  private async process(task: SinkTask, fetched: readonly FetchedPartition[]): Promise<void> {
-    const { control, consumer, offsets, overrides } = this;
-    // The positions have not advanced, so these records are fetched again after a resume.
-    if (control.isPaused) return;
-    const runs: (RecordRun & { nextOffset: number; response: FetchedPartition })[] = [];
+  private async receive(fetched: readonly FetchedPartition[]): Promise<void> {
+    const { control, consumer, offsets } = this;
     for (const response of fetched) {
       const { topic, partition, batches, offset } = response;
       const { records, nextOffset } = await decodeRecords(batches, offset).catch((error) => {
@@ -184,21 +173,30 @@ class SinkRunner {
       });
       if (!offsets.has(response) || !consumer.advance(response, nextOffset)) continue;
       offsets.checkTopicId(response);
-      runs.push({ topic, partition, records, nextOffset, response });
+      this.pending.add(response, records, nextOffset);
       this.updateLag(response, offset);
     }
     control.counters.lagRecords = offsets.lag;
-    for (const chunk of chunksOf(runs, overrides["consumer.override.max.poll.records"])) {
-      if (control.isStopping) return;
-      const { positions, failure } = await this.delivery.deliver(task, chunk);
-      for (const position of positions) offsets.setProcessed(position, position.offset);
-      if (failure !== null) return control.fail(failure);
-      if (control.clock.monotonic() >= this.commitDueMs) await this.commit(task);
+  }
+
+  private async deliverNext(task: SinkTask): Promise<void> {
+    const { control, offsets, overrides } = this;
+    const recordsMax = overrides["consumer.override.max.poll.records"];
+    const runs = this.pending.take(Math.min(recordsMax, task.recordsMax ?? Infinity));
+    const { positions, failure } = await this.delivery.deliver(task, runs).catch(async (error) => {
+      // Otherwise a server with a rate limit might receive the same records after every restart.
+      if (task.flush === undefined) await this.commit(task).catch((e) => this.logFailedCommit(e));
+      throw error;
+    });
+    for (const position of positions) offsets.setProcessed(position, position.offset);
+    if (failure !== null) {
+      // An operator who moves the offset past the bad record must not skip buffered records too.
+      await this.commit(task, true);
+      return control.fail(failure);
     }
     // Without a commit, a restart would look up the end again and skip what arrived meanwhile.
     const startsAtEnd = overrides["consumer.override.auto.offset.reset"] === "latest";
     for (const { response, nextOffset } of runs) {
-      // This passes transaction markers and aborted records, so that the group's lag reaches zero.
       if (nextOffset > response.offset || startsAtEnd) offsets.setProcessed(response, nextOffset);
       this.updateLag(response, nextOffset);
     }
@@ -224,23 +222,28 @@ class SinkRunner {
       .filter(({ topic, partition }) => !retained.get(topic)?.includes(partition));
     if (revoked.length === 0) return;
     if (!isLost) await this.commit(task);
-    for (const partition of revoked) this.offsets.remove(partition);
+    for (const partition of revoked) {
+      this.offsets.remove(partition);
+      this.pending.drop(partition);
+    }
     this.control.counters.lagRecords = this.offsets.lag;
     await task.revoked?.(revoked);
   }
 
-  private async commit(task: SinkTask): Promise<void> {
-    const notDurable = await task.flush?.() ?? [];
+  private async commit(task: SinkTask, isForced = false): Promise<void> {
+    const notDurable = await task.flush?.(isForced) ?? [];
     try {
       await this.commitPositions(this.offsets.toCommit(notDurable));
     } catch (error) {
       // The next heartbeat revokes the partitions of a fenced member and of a deleted topic.
-      if (!isFencingError(error) && codeOf(error) !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
-        throw error;
-      }
-      this.control.log("warn", "failed to commit sink offsets", { error: messageOf(error) });
+      if (!isFencingError(error) && !DELETED_TOPIC_ERRORS.includes(codeOf(error))) throw error;
+      this.logFailedCommit(error);
     }
     this.commitDueMs = this.control.clock.monotonic() + COMMIT_INTERVAL_MS;
+  }
+
+  private logFailedCommit(error: unknown): void {
+    this.control.log("warn", "failed to commit sink offsets", { error: messageOf(error) });
   }
 
   /** Implements `SinkTaskContext.commit`. The sink calls it during another call, so it bypasses the queue. */
@@ -250,13 +253,14 @@ class SinkRunner {
       const name = partitionName(lost.topic, lost.partition);
       throw new RetriableError(`cannot commit ${name}: the task no longer owns the partition`);
     }
+    this.delivery.checkCommit(positions);
     await this.commitPositions(positions);
   }
 
   private async commitPositions(positions: readonly SinkPosition[]): Promise<void> {
     if (positions.length === 0) return;
     await this.delivery.flushDeadLetters();
-    await this.consumer.commit(positions);
+    await this.consumer.commit(positions.map((each) => this.offsets.withTopicId(each)));
     for (const position of positions) this.offsets.setCommitted(position);
     this.control.counters.commits++;
     this.control.counters.lastCommitMs = this.control.clock.now();

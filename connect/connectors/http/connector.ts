@@ -15,7 +15,6 @@ import {
   validateDefinition,
 } from "../../plugins/typescript/adapters.ts";
 import { batchSize, checkHttpConfig, HTTP_KEYS, type HttpConfig } from "./config.ts";
-import { putWithCommits } from "./progress.ts";
 import { httpSink, type SinkDependencies } from "./sink.ts";
 
 const USE_PEM = "Put the CA's certificate in http.ssl.truststore.certificates.";
@@ -72,9 +71,10 @@ export const HTTP_SINK: SinkConnector = {
       now: () => clock.now(),
       sleep: (ms) => sleepUntilAborted(clock, ms, signal),
       encodeJson: jsonEncoding(parsed),
+      toleratesErrors: context.toleratesErrors,
     }));
-    const task = await openSink(sink, config, context);
-    const size = batchSize(parseValues(HTTP_KEYS, config));
-    return { ...task, put: (records) => putWithCommits(task, records, size, context) };
+    const { put, close } = await openSink(sink, config, context);
+    // One `put` is one request, so the runtime commits the progress of a slow or failing server.
+    return { put, close, recordsMax: batchSize(parseValues(HTTP_KEYS, config)) };
   },
 };

@@ -122,6 +122,9 @@ Deno.test("HTTP sink: only tombstones and the records that the server rejects ar
   server.task.toleratesErrors = false;
   await assertRejects(() => server.put(["x", "later"]), DataError, "status 422");
   assertEquals(server.bodies().at(-1), "x");
+  const batch = () => server.put(["earlier", null, "later"], { "batching.enabled": "true" });
+  await assertRejects(batch, DataError, "must not be null");
+  assertEquals(server.bodies().at(-1), "earlier\n");
 });
 
 Deno.test("HTTP sink: wrong credentials, a wrong URL or a redirect fail the task despite errors.tolerance", async () => {
@@ -154,13 +157,13 @@ Deno.test("HTTP sink: temporary failures are retried after the backoff or a boun
   assertEquals([server.bodies().slice(6), server.task.rejected], [["b", "b"], []]);
 });
 
-Deno.test("HTTP sink: a slow or failing put commits the records that were delivered", async () => {
-  await using server = serve(({ body }): Response => {
-    if (body === "slow") server.clock.time += 1000;
-    return status(body === "limited" ? 429 : 200);
-  });
-  await assertRejects(() => server.put(["a", "slow", "b", "limited", "c"]), RetriableError);
-  assertEquals(server.task.committed, [2, 3]);
+Deno.test("HTTP sink: a put is one request, and is durable without a flush", async () => {
+  await using server = serve();
+  const tasks = [await server.open(), await server.open({ "batching.enabled": "true" })];
+  assertEquals(tasks.map(({ recordsMax, flush }) => [recordsMax, flush]), [[1, undefined], [
+    500,
+    undefined,
+  ]]);
 });
 
 Deno.test("HTTP sink: a request times out, and stopping the task ends a backoff", async () => {

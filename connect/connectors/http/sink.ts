@@ -20,6 +20,7 @@ import { Endpoint, type Timing } from "./endpoint.ts";
 export interface SinkDependencies extends Timing {
   /** Returns a record's value as JSON, or the reason why it cannot be encoded. */
   encodeJson(record: SinkRecord): Uint8Array | Error;
+  readonly toleratesErrors: boolean;
 }
 
 type Context = SinkContext<typeof HTTP_KEYS> & SinkDependencies;
@@ -73,13 +74,16 @@ class HttpSinkTask {
   }
 
   async put(records: readonly SinkRecord[]): Promise<void> {
-    const { config, reject } = this.context;
+    const { config, reject, toleratesErrors } = this.context;
     const size = batchSize(config);
     const batch: EncodedRecord[] = [];
     for (const record of records) {
       const body = this.encode(record);
-      if (body instanceof Error) await reject(record, body);
-      else if (batch.push({ record, body }) === size) await this.deliver(batch.splice(0));
+      if (body instanceof Error) {
+        // An operator who moves the offset past the bad record must not skip earlier records too.
+        if (!toleratesErrors && batch.length > 0) await this.deliver(batch.splice(0));
+        await reject(record, body);
+      } else if (batch.push({ record, body }) === size) await this.deliver(batch.splice(0));
     }
     if (batch.length > 0) await this.deliver(batch);
   }

@@ -54,6 +54,8 @@ export class S3SinkTask implements SinkTask {
         result = this.add(writer, record, nowMs);
       }
       if (result instanceof DataError) rejections.push({ record, error: result });
+      // This throws for a bad record, so that no later record joins an upload that would pass it.
+      if (rejections.length > 0 && !this.context.toleratesErrors) await reject();
       if (writer.isComplete) await upload(writer);
       for (let largest = this.excess(); largest !== null; largest = this.excess()) {
         await upload(largest);
@@ -62,8 +64,8 @@ export class S3SinkTask implements SinkTask {
     await reject();
   }
 
-  async flush(): Promise<readonly SinkPosition[]> {
-    if (!this.context.signal.aborted) await this.uploadDue();
+  async flush(isForced = false): Promise<readonly SinkPosition[]> {
+    if (!this.context.signal.aborted) await this.uploadDue(isForced);
     return [...this.writers.values()].flatMap(({ position }) => position ?? []);
   }
 
@@ -108,8 +110,10 @@ export class S3SinkTask implements SinkTask {
     return writers.reduce((a, b) => b.byteCount > a.byteCount ? b : a);
   }
 
-  private async uploadDue(): Promise<void> {
-    for (const writer of this.writers.values()) if (writer.isDue) await this.upload(writer);
+  private async uploadDue(isForced = false): Promise<void> {
+    for (const writer of this.writers.values()) {
+      if (isForced ? writer.canUpload : writer.isDue) await this.upload(writer);
+    }
   }
 
   private async upload(writer: PartitionWriter): Promise<void> {

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import {
@@ -7,6 +7,7 @@ import {
   TestSinkContext,
 } from "../../../tests/support/connect/sink_context.ts";
 import type { RawConfig } from "../../config/config_def.ts";
+import { DataError } from "../../data/errors.ts";
 import type { SinkRecord } from "../../data/record.ts";
 import type { SinkPosition } from "../../plugins/plugin.ts";
 import { pathFormatter } from "./path_format.ts";
@@ -107,6 +108,23 @@ Deno.test("S3 sink: tombstones and field values that leave their directory are b
     await world.start({ ...BY_FIELD, ...config, "flush.size": "1" }).put(records);
     assertEquals([...world.objects.keys()], ["topics/t/f=a/t+0+5.json"]);
   }
+});
+
+Deno.test("S3 sink: a bad record that fails the task ends the upload, and the offset points at it", async () => {
+  const world = new World();
+  Object.assign(world.context, { toleratesErrors: false });
+  const task = world.start({ "rotate.max.age.ms": "0" });
+  const records = ["a", null, "b"].map((value, offset) => recordOf(offset, value));
+  await assertRejects(() => task.put(records), DataError, "tombstone");
+  await task.flush(true);
+  assertEquals([[...world.objects.values()], world.committed[0].offset], [['"a"\n'], 1]);
+});
+
+Deno.test("S3 sink: a forced flush uploads records that are not due", async () => {
+  const world = new World();
+  const task = world.start({});
+  await task.put([recordOf(0, "a")]);
+  assertEquals([await task.flush(true), world.objects.size], [[], 1]);
 });
 
 Deno.test("S3 sink: a quiet partition is uploaded by age or on schedule, and not earlier", async () => {

@@ -4,12 +4,7 @@ import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
 import type { JsonObject, SinkRecord } from "../../data/record.ts";
 import type { Schema } from "../../data/schema.ts";
 import type { Value } from "../../data/value.ts";
-import type {
-  SchemaRegistry,
-  SinkPosition,
-  SinkTaskContext,
-  SourceTaskContext,
-} from "../plugin.ts";
+import type { SchemaRegistry, SinkTaskContext, SourceTaskContext } from "../plugin.ts";
 
 export class FakeTask implements SourceTaskContext, SinkTaskContext {
   readonly connectorName = "test";
@@ -23,7 +18,6 @@ export class FakeTask implements SourceTaskContext, SinkTaskContext {
   readonly signal = this.stop.signal;
   /** The offset and the error message of each record that was tolerated. */
   readonly rejected: [number, string][] = [];
-  readonly committed: number[] = [];
   toleratesErrors = true;
   storedOffset: JsonObject | null = null;
 
@@ -41,8 +35,7 @@ export class FakeTask implements SourceTaskContext, SinkTaskContext {
     return Promise.resolve();
   }
 
-  commit({ offset }: SinkPosition): Promise<void> {
-    this.committed.push(offset);
+  commit(): Promise<void> {
     return Promise.resolve();
   }
 }

@@ -5,6 +5,7 @@ import { DataError, RetriableError } from "../../../connect/data/errors.ts";
 import type { SinkRecord } from "../../../connect/data/record.ts";
 import type { SinkPosition, SinkTask, SinkTaskContext } from "../../../connect/plugins/plugin.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
+import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import {
   runTaskCases,
   SMALL_INTERNAL_TOPICS,
@@ -40,8 +41,9 @@ class RecordingSink {
   }
 
   readonly open = (_config: unknown, context: SinkTaskContext): Promise<SinkTask> => {
-    const { put, flush } = this.overrides(context);
+    const { put, flush, ...others } = this.overrides(context);
     return Promise.resolve({
+      ...others,
       assigned: (positions) => positions.forEach((each) => this.owned.set(each.partition, each)),
       revoked: (partitions) => {
         this.events.push("revoked");
@@ -52,12 +54,31 @@ class RecordingSink {
         await put?.(records);
         this.records.push(...records);
       },
-      flush: async () => {
+      flush: async (isForced) => {
         this.events.push("flush");
-        return await flush?.() ?? [];
+        return await flush?.(isForced) ?? [];
       },
       close: () => Promise.resolve(void this.events.push("close")),
     });
+  };
+}
+
+/** Takes one record per `put`, and holds each until `release` is called. */
+function slowSink() {
+  const waiting: (() => void)[] = [];
+  let isOpen = false;
+  const sink = new RecordingSink(() => ({
+    put: () => isOpen ? Promise.resolve() : new Promise((resolve) => waiting.push(resolve)),
+  }));
+  return {
+    sink,
+    config: { "consumer.override.max.poll.records": "1" },
+    isBlocked: () => waiting.length > 0,
+    release: () => waiting.shift()?.(),
+    releaseAll() {
+      isOpen = true;
+      waiting.shift()?.();
+    },
   };
 }
 
@@ -182,6 +203,89 @@ const CASES: Record<string, (f: TaskFixture) => Promise<void>> = {
     const failure = await f.startSink(sink.open, { "consumer.override.max.poll.records": "1" })
       .ended;
     assertEquals([failure?.kind, await f.committed()], ["data", 1]);
+  },
+
+  async "after a rejection, the offset neither goes back nor passes the bad record"(f) {
+    await produceValues(f.cluster, f.name, ["a", "b", "c", "d", "bad", "e"]);
+    const at = (offset: number) => ({ topic: f.name, partition: 0, offset });
+    for (const flushesPast of [false, true]) {
+      const sink = new RecordingSink((context) => ({
+        async put(records) {
+          const bad = records.find(({ value }) => value === "bad");
+          if (bad === undefined) return;
+          await context.commit(at(4));
+          await context.reject(bad, new DataError("bad"));
+        },
+        flush: async () => (flushesPast && await context.commit(at(6)), []),
+      }));
+      const task = f.startSink(sink.open, { "consumer.override.max.poll.records": "3" });
+      assertEquals([(await task.ended)?.kind, await f.committed()], ["data", 4]);
+    }
+  },
+
+  async "a buffering sink must write the records before a bad one"(f) {
+    await produceValues(f.cluster, f.name, ["1", "2", "{"]);
+    let buffered = [{ topic: f.name, partition: 0, offset: 0 }];
+    const sink = new RecordingSink(() => ({
+      flush: (isForced) => Promise.resolve(buffered = isForced ? [] : buffered),
+    }));
+    const failure = await f.startSink(sink.open, JSON_VALUES).ended;
+    assertEquals([failure?.kind, await f.committed()], ["data", 2]);
+  },
+
+  async "if a sink without a buffer fails, its earlier puts are committed"(f) {
+    await produceValues(f.cluster, f.name, ["a", "b", "c"]);
+    const task = f.startSink(() =>
+      Promise.resolve({
+        recordsMax: 1,
+        put: ([{ value }]) =>
+          value === "c" ? Promise.reject(new RetriableError("down")) : Promise.resolve(),
+        close: () => Promise.resolve(),
+      })
+    );
+    assertEquals([(await task.ended)?.kind, await f.committed()], ["unavailable", 2]);
+  },
+
+  async "the offsets of a deleted topic are not committed to its successor"(f) {
+    await produceValues(f.cluster, f.name, ["old", "old"]);
+    const slow = slowSink();
+    const task = f.startSink(slow.sink.open);
+    await f.until(task, slow.isBlocked);
+    await f.cluster.request(DeleteTopics, { topics: [{ name: f.name }], timeoutMs: 30_000 });
+    f.cluster.invalidateTopic(f.name);
+    await produceValues(f.cluster, f.name, ["a", "b", "c"]);
+    const stopped = task.stop();
+    slow.releaseAll();
+    await stopped;
+    assertEquals(await f.committed(), null);
+  },
+
+  async "a pause takes effect in the middle of a fetched batch"(f) {
+    await produceValues(f.cluster, f.name, ["a", "b", "c"]);
+    const slow = slowSink();
+    const task = f.startSink(slow.sink.open, slow.config);
+    await f.until(task, slow.isBlocked);
+    task.pause();
+    slow.releaseAll();
+    await f.until(task, () => f.states.at(-1) === "PAUSED");
+    assertEquals([slow.sink.values, await f.committed()], [["a"], 1]);
+    task.resume();
+    await f.until(task, () => slow.sink.values.length === 3);
+    assertEquals(slow.sink.values, ["a", "b", "c"]);
+  },
+
+  async "a rebalance does not wait for the rest of a fetched batch"(f) {
+    await createTopicIfMissing(f.cluster, f.name, { partitions: 2 });
+    const values = [0, 1].map((i) => Array.from({ length: 2000 }, (_, n) => `${i}-${n}`));
+    await Promise.all(values.map((each, i) => produceValues(f.cluster, f.name, each, i)));
+    const [slow, other] = [slowSink(), new RecordingSink()];
+    const first = f.startSink(slow.sink.open, slow.config);
+    await f.until(first, slow.isBlocked);
+    const second = f.startSink(other.open, {}, { taskId: 1 });
+    await f.until(second, () => (slow.release(), other.values.length > 0));
+    slow.releaseAll();
+    await f.until(first, () => slow.sink.values.length + other.values.length >= 4000);
+    assertEquals([...slow.sink.values, ...other.values].sort(), values.flat().sort());
   },
 
   async "nothing is committed past a dead letter that cannot be written"(f) {
