@@ -72,7 +72,7 @@ async function sendPlain(url: URL, request: HttpRequest, signal: AbortSignal): P
   );
 }
 
-function headersFor(url: URL, { headers, body }: HttpRequest): Record<string, string> {
+export function headersFor(url: URL, { headers, body }: HttpRequest): Record<string, string> {
   const all = new Headers({ accept: "*/*", "user-agent": "takhin", host: url.host });
   if (url.username !== "") all.set("authorization", basicCredentials(url));
   for (const [name, value] of Object.entries(headers ?? {})) all.set(name, value);

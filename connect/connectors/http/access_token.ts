@@ -1,6 +1,6 @@
 /** Requests and caches the access token of OAuth 2.0's client credentials grant (RFC 6749, 4.4). */
 import { HEADER_VALUE } from "./config.ts";
-import { Endpoint, type HttpContext } from "./endpoint.ts";
+import { Endpoint, type HttpContext, type Reply } from "./endpoint.ts";
 
 /** A token is renewed once this share of its lifetime has passed. */
 const RENEWAL_SHARE = 0.8;
@@ -25,7 +25,11 @@ export class AccessToken {
     this.cached = null;
   }
 
-  private request(): Promise<Response> {
+  close(): void {
+    this.endpoint.close();
+  }
+
+  private request(): Promise<Reply> {
     const { config } = this.context;
     const [id, secret] = [config["oauth2.client.id"]!, config["oauth2.client.secret"]!];
     const headers: Record<string, string> = { "content-type": "application/x-www-form-urlencoded" };
@@ -42,14 +46,14 @@ export class AccessToken {
     return this.endpoint.post({ headers: () => Promise.resolve(headers), body });
   }
 
-  private async parse(response: Response): Promise<NonNullable<AccessToken["cached"]>> {
+  private async parse(response: Reply): Promise<NonNullable<AccessToken["cached"]>> {
     const failure = `failed to get an access token: ${this.endpoint.describe(response.status)}`;
-    if (!response.ok) {
+    if (response.status >= 300) {
       throw new Error(`${failure}; check oauth2.access.token.url and the oauth2.client settings`);
     }
     const property = this.context.config["oauth2.response.token.property"];
     // The parser's message could quote the token.
-    const fields = await response.json().catch(() => null);
+    const fields = await new Response(response.body.slice()).json().catch(() => null);
     const header = `${fields?.token_type ?? "Bearer"} ${fields?.[property]}`;
     if (typeof fields?.[property] !== "string" || !HEADER_VALUE.test(header)) {
       throw new Error(

@@ -1,5 +1,6 @@
 /** Posts to one URL, and retries after connection errors and temporary failures. */
 import { HttpClientError, httpRequest } from "../../../lib/net/http_client.ts";
+import { HttpsClient, type PostRequest } from "../../../lib/net/keep_alive/https_client.ts";
 import { RetriableError, type TaskContext } from "../../../sdk/connect/mod.ts";
 import type { HTTP_KEYS } from "./config.ts";
 
@@ -25,20 +26,35 @@ export interface Post {
   readonly finalStatuses?: readonly number[];
 }
 
+export interface Reply {
+  readonly status: number;
+  readonly retryAfter: string | null;
+  /** It is empty or truncated if it exceeds `RESPONSE_BYTES_MAX`. */
+  readonly body: Uint8Array;
+}
+
 const isRetriable = (status: number) => [408, 425, 429].includes(status) || status >= 500;
 
 /** Retry-After has seconds or a date (RFC 9110). */
-function retryAfterMs({ headers }: Response, nowMs: number): number {
-  const text = headers.get("retry-after") ?? "";
+function retryAfterMs({ retryAfter }: Reply, nowMs: number): number {
+  const text = retryAfter ?? "";
   const delayMs = /^\d+$/.test(text) ? Number(text) * 1000 : Date.parse(text) - nowMs;
   return delayMs > 0 ? Math.min(delayMs, RETRY_AFTER_MS_MAX) : 0;
 }
 
 export class Endpoint {
   private readonly url: URL;
+  /** Null for plain HTTP, whose connections the runtime keeps alive. */
+  private readonly https: HttpsClient | null;
 
   constructor(url: string, private readonly context: HttpContext) {
     this.url = new URL(url);
+    const truststore = context.config["http.ssl.truststore.certificates"] || null;
+    this.https = this.url.protocol === "https:" ? new HttpsClient(this.url, truststore) : null;
+  }
+
+  close(): void {
+    this.https?.close();
   }
 
   /** Messages omit the path, because a webhook's path is often its secret. */
@@ -46,19 +62,26 @@ export class Endpoint {
     return `${this.url.origin} responded with status ${status}`;
   }
 
+  private async send(request: PostRequest): Promise<Reply> {
+    if (this.https !== null) {
+      const { status, headers, body } = await this.https.post(request);
+      return { status, retryAfter: headers["retry-after"] ?? null, body: body ?? new Uint8Array() };
+    }
+    const options = { method: "POST", truncatesBody: true, followsRedirects: false } as const;
+    const response = await httpRequest(this.url, { ...request, ...options });
+    const { status, headers } = response;
+    return { status, retryAfter: headers.get("retry-after"), body: await response.bytes() };
+  }
+
   /** Returns the reason if no response arrived. */
-  private async attempt({ headers, body }: Post): Promise<Response | string> {
+  private async attempt({ headers, body }: Post): Promise<Reply | string> {
     const { config, signal } = this.context;
     try {
-      return await httpRequest(this.url, {
-        method: "POST",
+      return await this.send({
         headers: await headers(),
         body,
-        truststore: config["http.ssl.truststore.certificates"] || null,
         timeoutMs: config["http.timeout"] * 1000,
         bodyBytesMax: RESPONSE_BYTES_MAX,
-        truncatesBody: true,
-        followsRedirects: false,
         signal,
       });
     } catch (error) {
@@ -68,7 +91,7 @@ export class Endpoint {
   }
 
   /** Returns the first response that is not retriable. Throws `RetriableError` after the last retry. */
-  async post(post: Post): Promise<Response> {
+  async post(post: Post): Promise<Reply> {
     const { config, log, signal } = this.context;
     for (let retries = 0; !signal.aborted; retries++) {
       const result = await this.attempt(post);

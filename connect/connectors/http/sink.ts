@@ -15,7 +15,7 @@ import {
   HTTP_KEYS,
   type HttpConfig,
 } from "./config.ts";
-import { Endpoint, type Timing } from "./endpoint.ts";
+import { Endpoint, type Reply, type Timing } from "./endpoint.ts";
 
 export interface SinkDependencies extends Timing {
   /** Returns a record's value as JSON, or the reason why it cannot be encoded. */
@@ -88,6 +88,11 @@ class HttpSinkTask {
     if (batch.length > 0) await this.deliver(batch);
   }
 
+  close(): void {
+    this.endpoint.close();
+    this.token?.close();
+  }
+
   private encode(record: SinkRecord): Uint8Array | Error {
     const { value } = record;
     if (value === null) {
@@ -100,7 +105,7 @@ class HttpSinkTask {
     return value instanceof Uint8Array ? value : this.context.encodeJson(record);
   }
 
-  private async post(records: readonly EncodedRecord[]): Promise<Response> {
+  private async post(records: readonly EncodedRecord[]): Promise<Reply> {
     const { token, context: { config } } = this;
     const fixed = { ...this.headers, "idempotency-key": idempotencyKey(records) };
     const post = {
@@ -118,8 +123,8 @@ class HttpSinkTask {
 
   /** A rejected batch is bisected, so that only its bad records are reported. */
   private async deliver(records: readonly EncodedRecord[]): Promise<void> {
-    const { ok, status } = await this.post(records);
-    if (ok) return;
+    const { status } = await this.post(records);
+    if (status < 300) return;
     const reason = this.endpoint.describe(status);
     const advice = configAdvice(status);
     if (advice !== undefined) throw new Error(`${reason}; ${advice}`);

@@ -9,10 +9,14 @@ import {
   type StreamedBody,
 } from "../object_store.ts";
 import { BodyError, closedError, markBodyErrors, verifiedChunks } from "../store_rules.ts";
-import { ConnectionPool } from "./connection_pool.ts";
+import { ConnectionPool } from "../../net/keep_alive/connection_pool.ts";
 import { type Credentials, type CredentialSource, credentialSource } from "./credentials.ts";
 import { CREDENTIAL_CODES, diagnose } from "./errors.ts";
-import { Exchange, type ExchangeRequest, type ExchangeResponse } from "./exchange.ts";
+import {
+  Exchange,
+  type ExchangeRequest,
+  type ExchangeResponse,
+} from "../../net/keep_alive/exchange.ts";
 import {
   type BucketLocation,
   type BucketSettings,

@@ -8,7 +8,7 @@ import { StoreError, type StoreFailure } from "../object_store.ts";
 import { probeConditionalWrites } from "../probe.ts";
 import { GET_BYTES_MAX } from "../store_rules.ts";
 import { assertFails, streamed, utf8 } from "../testing/store_suite.ts";
-import { IDLE_TIMEOUT_MS } from "./connection_pool.ts";
+import { IDLE_TIMEOUT_MS } from "../../net/keep_alive/connection_pool.ts";
 import { INACTIVITY_TIMEOUT_MS } from "./s3_client.ts";
 import { S3Store } from "./s3_store.ts";
 import { bucketSettings } from "./settings.ts";

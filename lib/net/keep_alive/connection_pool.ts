@@ -1,9 +1,9 @@
 /** The keep-alive connections to one origin. They use the project's TLS client (ADR 15). */
 import type { Clock, Timer } from "../../async/clock.ts";
-import { connectTo } from "../../net/http_client.ts";
+import { connectTo } from "../http_client.ts";
 import { Connection } from "./connection.ts";
 
-/** The callers of a store bound the number of concurrent requests, and so of busy connections. */
+/** The callers bound the number of concurrent requests, and so of busy connections. */
 const IDLE_CONNECTIONS_MAX = 32;
 /** Shorter than the 20 seconds after which Amazon S3 closes an idle connection. */
 export const IDLE_TIMEOUT_MS = 15_000;

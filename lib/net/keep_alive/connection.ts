@@ -1,8 +1,8 @@
 /**
- * One connection to an S3 server. Unlike `node:http`, it reads a body directly into the caller's
+ * One connection to an HTTP server. Unlike `node:http`, it reads a body directly into the caller's
  * buffer: a buffer per read would triple the CPU time, and hold about 70 MiB until it is collected.
  */
-import type { Socket } from "../../net/sockets.ts";
+import type { Socket } from "../sockets.ts";
 import { closeSocket } from "../../tls/tls_stream.ts";
 
 /** Also the limit for the length of a line. */
