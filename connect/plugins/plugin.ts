@@ -90,6 +90,8 @@ export interface SinkTaskContext extends TaskContext {
   reject(record: SinkRecord, error: Error): Promise<void>;
   /** Commits positions with metadata now, as write-ahead notes. Rejects if the task lost a partition. */
   commit(...positions: readonly SinkPosition[]): Promise<void>;
+  /** Requests the current number of partitions of a topic that the task consumes. */
+  partitionCount(topic: string): Promise<number>;
 }
 
 export type SinkPartition = Omit<RecordOrigin, "offset">;

@@ -3,6 +3,7 @@
  * offset is committed only after its record is durable in the sink or in the dead-letter topic.
  */
 import { partitionName } from "../../client/admin/group_offsets.ts";
+import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { type Assigned, Consumer } from "../../client/consumer/consumer.ts";
 import type { FetchedPartition } from "../../client/consumer/fetcher.ts";
 import { decodeRecords } from "../../client/consumer/reader.ts";
@@ -63,6 +64,7 @@ export function startSinkTask(connector: SinkConnector, options: TaskOptions): R
 
 class SinkRunner {
   private readonly overrides: Parsed<typeof CONSUMER_OVERRIDES>;
+  private readonly cluster: ClusterClient;
   private readonly consumer: Consumer;
   private readonly offsets = new SinkOffsets();
   private readonly pending = new PendingRecords();
@@ -75,8 +77,9 @@ class SinkRunner {
   constructor(private readonly control: TaskControl, private readonly delivery: SinkDelivery) {
     const overrides = this.overrides = parseConfig(CONSUMER_OVERRIDES, control.options.config);
     const isCommitted = overrides["consumer.override.isolation.level"] === "read_committed";
+    this.cluster = control.createClient("connector-consumer", RETRY_TIMEOUT_MS);
     this.consumer = new Consumer({
-      cluster: control.createClient("connector-consumer", RETRY_TIMEOUT_MS),
+      cluster: this.cluster,
       fetchCluster: control.createClient("connector-consumer", RETRY_TIMEOUT_MS),
       groupId: sinkGroupId(control.options.connectorName),
       instanceId: `task-${control.options.taskId}`,
@@ -105,6 +108,7 @@ class SinkRunner {
       toleratesErrors,
       reject: (record, error) => this.delivery.reject(record, error),
       commit: (...positions) => this.commitNow(positions),
+      partitionCount: (topic) => this.partitionCount(topic),
     });
     await this.consume().catch(fail);
     await this.call((task) => this.revoke(task, new Map(), false));
@@ -244,6 +248,14 @@ class SinkRunner {
 
   private logFailedCommit(error: unknown): void {
     this.control.log("warn", "failed to commit sink offsets", { error: messageOf(error) });
+  }
+
+  private partitionCount(topic: string): Promise<number> {
+    return this.cluster.withRetries(async () => {
+      const { topics: [{ errorCode, partitions }] } = await this.cluster.metadata([topic]);
+      requireNoError(errorCode);
+      return partitions.length;
+    });
   }
 
   /** Implements `SinkTaskContext.commit`. The sink calls it during another call, so it bypasses the queue. */

@@ -25,6 +25,10 @@ export class FakeTask implements SourceTaskContext, SinkTaskContext {
 
   report(): void {}
 
+  partitionCount(): Promise<number> {
+    return Promise.resolve(1);
+  }
+
   offset(): JsonObject | null {
     return this.storedOffset;
   }

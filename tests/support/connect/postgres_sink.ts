@@ -4,7 +4,7 @@ import type { PostgresConnection } from "../../../connect/connectors/postgres/co
 import { debeziumSink } from "../../../connect/connectors/postgres/sink/connectors.ts";
 import type { SinkConnector } from "../../../connect/plugins/plugin.ts";
 import type { PostgresServer } from "./postgres.ts";
-import { type RecordParts, sinkRecord, TestSinkContext } from "./sink_context.ts";
+import { type RecordParts, schemaless, sinkRecord, TestSinkContext } from "./sink_context.ts";
 
 export const UPSERT: RawConfig = {
   "insert.mode": "upsert",
@@ -12,17 +12,46 @@ export const UPSERT: RawConfig = {
   "delete.enabled": "true",
 };
 
+export const TOAST = "__debezium_unavailable_value";
+
+export function row(id: number, fields: object | null, topic = "t"): RecordParts {
+  return { topic, key: schemaless({ id }), value: schemaless(fields && { id, ...fields }) };
+}
+
+export function event(op: string, id: number, fields: object | null = null): RecordParts {
+  const value = { op, after: fields && { id, ...fields }, source: { table: "t" } };
+  return { key: schemaless({ id }), value: schemaless(value) };
+}
+
+/** The delete, tombstone and create with which Debezium reports a new primary key. */
+export function keyChange(from: number, to: number, fields: object): RecordParts[] {
+  const header = (key: string, id: number) => [{ key, ...schemaless({ id }) }];
+  return [
+    { ...event("d", from), headers: header("__debezium.newkey", to) },
+    { ...row(from, null), headers: header("__debezium.newkey", to) },
+    { ...event("c", to, fields), headers: header("__debezium.oldkey", from) },
+  ];
+}
+
 export interface WriteOptions {
   readonly connector?: SinkConnector;
   readonly context?: TestSinkContext;
 }
 
 export class SinkDatabase {
-  constructor(readonly server: PostgresServer, readonly connection: PostgresConnection) {}
+  constructor(readonly server: PostgresServer, public connection: PostgresConnection) {}
 
   /** Drops the tables of the previous test. */
   async reset(sql = ""): Promise<void> {
     await this.connection.query(`DROP SCHEMA public CASCADE; CREATE SCHEMA public; ${sql}`);
+  }
+
+  /** Kills the server, and waits for its recovery. */
+  async crash(): Promise<void> {
+    await this.server.crash();
+    await this.connection.close();
+    await this.server.restart();
+    this.connection = await this.server.connect();
   }
 
   config(extra: RawConfig): RawConfig {

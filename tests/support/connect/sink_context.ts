@@ -24,10 +24,15 @@ export class TestSinkContext implements SinkTaskContext {
   readonly registry: SchemaRegistry = REGISTRY;
   readonly rejected: { readonly offset: number; readonly message: string }[] = [];
   readonly commits: SinkPosition[] = [];
+  partitions = 1;
 
   constructor(readonly toleratesErrors = false, readonly clock: Clock = systemClock) {}
 
   report(): void {}
+
+  partitionCount(): Promise<number> {
+    return Promise.resolve(this.partitions);
+  }
 
   reject(record: SinkRecord, error: Error): Promise<void> {
     if (!this.toleratesErrors) return Promise.reject(error);

@@ -1,10 +1,10 @@
 /** Writes a batch within the open transaction, and isolates its bad records by bisection. */
-import type { DataError } from "../../../data/errors.ts";
+import { DataError } from "../../../data/errors.ts";
 import type { SinkRecord } from "../../../data/record.ts";
 import type { PostgresConnection, PostgresError } from "../connection.ts";
 import type { InsertMode } from "./config/settings.ts";
 import { plan, planInOrder, type Step, withoutSupersededFirst } from "./plan.ts";
-import type { RowChange } from "./rows.ts";
+import { partitionOf, type RowChange } from "./rows.ts";
 import {
   isDataError,
   isForeignKeyViolation,
@@ -27,22 +27,18 @@ export interface BisectOptions {
 /** The changes that wait for other partitions, by partition. */
 type Postponed = Map<string, RowChange[]>;
 
-function partitionOf({ record: { origin } }: RowChange): string {
-  return `${origin.topic}:${origin.partition}`;
-}
-
 /** Returns the error, with the steps rolled back, if the data is at fault. */
 async function attempt(
   steps: readonly Step[],
   { database, writer }: BisectOptions,
-): Promise<PostgresError | null> {
+): Promise<PostgresError | DataError | null> {
   await database.query("SAVEPOINT attempt; SET CONSTRAINTS ALL DEFERRED");
   try {
     await writer.write(steps);
     await database.query("SET CONSTRAINTS ALL IMMEDIATE; RELEASE attempt");
     return null;
   } catch (error) {
-    if (!isDataError(error)) throw error;
+    if (!isDataError(error) && !(error instanceof DataError)) throw error;
     await database.query("ROLLBACK TO attempt; RELEASE attempt");
     return error;
   }
@@ -60,7 +56,7 @@ async function bisect(
   }
   if (changes.length === 0) return;
   let error = await attempt(plan(changes, options.insertMode), options);
-  if (error !== null && changes.length > 1 && isUniqueViolation(error)) {
+  if (isDataError(error) && changes.length > 1 && isUniqueViolation(error)) {
     error = await attempt(planInOrder(changes, options.insertMode), options);
   }
   if (error === null) return;
@@ -69,6 +65,11 @@ async function bisect(
     const middle = changes.length >> 1;
     await bisect(changes.slice(0, middle), postponed, options);
     await bisect(changes.slice(middle), postponed, options);
+  } else if (error instanceof DataError) {
+    await options.onBadRecord(first.record, error);
+  } else if (first.move?.isKeyOnly && !first.table.isReferenced) {
+    // A constraint may reject the new key until the create has changed the other columns.
+    await bisect([{ ...first, move: null }], postponed, options);
   } else if (postponed !== null && (isForeignKeyViolation(error) || isUniqueViolation(error))) {
     postponed.set(partitionOf(first), [first]);
   } else {

@@ -12,19 +12,28 @@ import type { SinkPartition, SinkPosition, SinkTaskContext } from "../../../plug
 import type { PostgresConnection } from "../connection.ts";
 
 const POLL_INTERVAL_MS = 100;
-const POLLS_MAX = 100;
+/** The wait exceeds the time after which the server ends an idle transaction. */
+const POLLS_MAX = 200;
 
 /**
- * Changes when the server restarts, fails over or recovers from a crash, which resets its statistics.
- * It may then reuse the ID of a transaction that was lost, so the status of an ID proves nothing.
+ * After a crash, PostgreSQL reuses the transaction IDs above the highest one in its flushed WAL, so the
+ * status of such an ID proves nothing. This transaction commits a higher ID. It must write WAL for its
+ * commit to be flushed, and a message that is rolled back does so without a privilege or a visible effect.
  */
-const SERVER_EPOCH = `concat_ws('/', extract(epoch FROM pg_postmaster_start_time()),
-  extract(epoch FROM pg_stat_get_bgwriter_stat_reset_time()))`;
+const COMMIT_HIGHER_ID = `BEGIN; SAVEPOINT s; SELECT pg_logical_emit_message(true, 'takhin', '');
+  ROLLBACK TO s; COMMIT`;
+
+const SERVER_ID = "(SELECT system_identifier::text FROM pg_control_system())";
+
+/** A server that was restored from a backup may not have reached the ID. */
+const STATUS =
+  `SELECT CASE WHEN ${SERVER_ID} = $1 AND $2 < txid_snapshot_xmax(txid_current_snapshot())
+  THEN txid_status($2) END AS status`;
 
 const NOTE = z.object({
   postgresCommit: z.object({
     xid: z.string().regex(/^\d{1,18}$/),
-    epoch: z.string(),
+    server: z.string(),
     /** The offset after the batch's last record in the partition. */
     end: z.int(),
   }),
@@ -47,11 +56,11 @@ function parseNote(metadata: string | undefined): Note | null {
 export class CommitNotes {
   /** The partitions whose records before `end` are in the database, but will be delivered again. */
   private readonly skipping = new Map<string, { position: SinkPosition; end: number }>();
-  /** For each partition, the end of its last batch if that is known to be committed. */
-  private readonly written = new Map<string, SinkPosition>();
 
   constructor(
     private readonly database: PostgresConnection,
+    /** A second connection, which commits while a transaction is open on the first. */
+    private readonly auxiliary: PostgresConnection,
     private readonly context: SinkTaskContext,
   ) {}
 
@@ -69,51 +78,53 @@ export class CommitNotes {
   }
 
   revoked(partitions: readonly SinkPartition[]): void {
-    for (const name of partitions.map(nameOf)) {
-      this.skipping.delete(name);
-      this.written.delete(name);
-    }
+    for (const partition of partitions) this.skipping.delete(nameOf(partition));
   }
 
   /** Returns the records that are not in the database yet. */
   unwritten(records: readonly SinkRecord[]): readonly SinkRecord[] {
     if (this.skipping.size === 0) return records;
-    return records.filter(({ origin }) => {
-      const skipped = this.skipping.get(nameOf(origin));
-      if (skipped === undefined) return true;
-      const isWritten = origin.offset >= skipped.position.offset && origin.offset < skipped.end;
-      if (!isWritten || origin.offset + 1 === skipped.end) this.skipping.delete(nameOf(origin));
-      return !isWritten;
-    });
+    return records.filter(({ origin }) => !this.isWritten(origin));
+  }
+
+  /** Must be called after a successful `put`. Until then, a restart still needs the notes. */
+  delivered(records: readonly SinkRecord[]): void {
+    if (this.skipping.size === 0) return;
+    for (const { origin } of records) {
+      const isLast = !this.isWritten({ ...origin, offset: origin.offset + 1 });
+      if (isLast || !this.isWritten(origin)) this.skipping.delete(nameOf(origin));
+    }
   }
 
   /** Commits the open transaction. The bad records among `records` must have been reported. */
   async commit(records: readonly SinkRecord[]): Promise<void> {
-    const { rows: [{ xid, epoch }] } = await this.database.query(
-      `SELECT txid_current() AS xid, ${SERVER_EPOCH} AS epoch`,
+    const { rows: [{ xid, server }] } = await this.database.query(
+      `SELECT txid_current() AS xid, ${SERVER_ID} AS server`,
     );
-    const ranges = [...Map.groupBy(records, ({ origin }) => nameOf(origin))]
-      .map(([name, run]) => ({ name, first: run[0].origin, end: run.at(-1)!.origin.offset + 1 }));
-    for (const { name } of ranges) this.written.delete(name);
-    await this.context.commit(...ranges.map(({ first, end }) => (
-      { ...first, metadata: JSON.stringify({ postgresCommit: { xid, epoch, end } }) }
-    )));
+    await this.auxiliary.query(COMMIT_HIGHER_ID);
+    // Through a pooler, the other connection can outlive the server that assigned the ID.
+    await this.database.query("SELECT");
+    const runs = [...Map.groupBy(records, ({ origin }) => nameOf(origin)).values()];
+    await this.context.commit(...runs.map((run) => {
+      const end = run.at(-1)!.origin.offset + 1;
+      return {
+        ...run[0].origin,
+        metadata: JSON.stringify({ postgresCommit: { xid, server, end } }),
+      };
+    }));
     await this.database.query("COMMIT");
-    for (const { name, first, end } of ranges) this.written.set(name, { ...first, offset: end });
   }
 
-  /** Replaces the notes of finished batches by offsets, because a restarted server cannot confirm them. */
-  async commitOffsets(): Promise<void> {
-    if (this.written.size > 0) await this.context.commit(...this.written.values());
+  private isWritten(origin: SinkPosition): boolean {
+    const skipped = this.skipping.get(nameOf(origin));
+    return skipped !== undefined && origin.offset >= skipped.position.offset &&
+      origin.offset < skipped.end;
   }
 
   /** Returns false if the outcome is unknown, so that no record is lost. */
-  private async isCommitted({ xid, epoch }: Note): Promise<boolean> {
+  private async isCommitted({ xid, server }: Note): Promise<boolean> {
     for (let poll = 0; poll < POLLS_MAX; poll++) {
-      const { rows: [{ status }] } = await this.database.query(
-        `SELECT CASE WHEN ${SERVER_EPOCH} = $1 THEN txid_status($2) END AS status`,
-        [epoch, xid],
-      );
+      const { rows: [{ status }] } = await this.database.query(STATUS, [server, xid]);
       if (status !== "in progress") return status === "committed";
       await sleep(this.context.clock, POLL_INTERVAL_MS);
     }

@@ -41,10 +41,7 @@ function sinkConnector(keys: ConfigDef, parse: (config: RawConfig) => SinkSettin
         return [{ key: error.key, severity: "error", message: error.message }];
       }
     },
-    async open(config, context) {
-      const settings = parse(config);
-      return new PostgresSinkTask(await connect(settings, context), settings, context);
-    },
+    open: async (config, context) => await PostgresSinkTask.open(parse(config), context),
   };
 }
 

@@ -1,97 +1,102 @@
 /**
  * Debezium sends a change of the primary key as a delete and a create, and the create lacks the
- * unchanged TOAST values. This file carries them over from the old row.
+ * unchanged TOAST values. This file turns the delete into a move of the stored row to its new key, so
+ * the values stay in the database, and the create is an ordinary update.
+ *
+ * That is correct only if both events are in one partition. Otherwise either key may be at any point of
+ * its history when the other key's event arrives, so the create is a bad record if it lacks a value.
  */
-import { LRUCache } from "lru-cache";
-import type { PostgresConnection, Row } from "../connection.ts";
-import { keyCells, type RowChange, rowId } from "./rows.ts";
-import { changeKeyStatement, selectToastableStatement } from "./statements.ts";
+import type { DataError } from "../../../data/errors.ts";
+import type { SinkRecord } from "../../../data/record.ts";
+import type { SinkSettings } from "./config/settings.ts";
+import { type Cell, idOf, partitionOf, type RowChange, rowId } from "./rows.ts";
+import { unavailableError } from "./sql_errors.ts";
 
-/** Bounds the old rows that wait for their create event, which another task may receive. */
-const OLD_ROW_CHARACTERS_MAX = 16 * 1024 * 1024;
-const OLD_ROW_OVERHEAD_CHARACTERS = 200;
-
-function changeId(change: RowChange, oldKey: readonly string[], newKey: readonly string[]): string {
-  return rowId(change.table, [...oldKey, ...newKey]);
+export interface KeyChangeOptions {
+  readonly settings: SinkSettings;
+  hasOnePartition(topic: string): Promise<boolean>;
+  onBadRecord(record: SinkRecord, error: DataError): Promise<void>;
 }
 
-function idOfCreate(create: RowChange): string | null {
-  return create.oldKey === null ? null : changeId(create, create.oldKey, keyCells(create));
+function isKeyChange(remove: RowChange | undefined, create: RowChange): boolean {
+  if (remove === undefined || remove.newKey === null || create.oldKey === null) return false;
+  return rowId(remove.table, remove.newKey) === idOf(create) &&
+    rowId(create.table, create.oldKey) === idOf(remove);
 }
 
-function sizeOf(row: Row): number {
-  const size = Object.values(row).reduce((sum, text) => sum + (text?.length ?? 0), 0);
-  // A row that exceeds the limit evicts all others, but is not dropped itself.
-  return Math.min(size + OLD_ROW_OVERHEAD_CHARACTERS, OLD_ROW_CHARACTERS_MAX);
+function isTombstoneOf(remove: RowChange, next: RowChange | undefined): boolean {
+  return next?.kind === "delete" && idOf(next) === idOf(remove);
 }
 
-export class KeyChanges {
-  private readonly oldRows = new LRUCache<string, Row>({
-    maxSize: OLD_ROW_CHARACTERS_MAX,
-    sizeCalculation: sizeOf,
-  });
-  /** The deletes of the current batch that become an UPDATE of the key. */
-  private updates = new Set<RowChange>();
-  private used: string[] = [];
+/** Represents a create that is in the next batch, and may lack any value that can be stored out of line. */
+function keyOnly(remove: RowChange, newKey: readonly string[]): RowChange {
+  const { table, keyColumns } = remove;
+  const cells = new Array<Cell>(table.columns.length).fill(undefined);
+  keyColumns.forEach(({ index }, position) => cells[index] = newKey[position]);
+  const unavailable = table.columns
+    .filter((column) => column.isToastable && !column.isGenerated && !keyColumns.includes(column));
+  return { ...remove, kind: "write", cells, unavailable, newKey: null };
+}
 
-  constructor(private readonly database: PostgresConnection, private readonly isUpsert: boolean) {}
+/** A delete would violate the foreign keys that refer to the row, or cascade through them. */
+function needsMove({ table, keyColumns, unavailable }: RowChange): boolean {
+  return unavailable.length > 0 ||
+    (table.isReferenced && !keyColumns.some(({ isIdentity }) => isIdentity));
+}
 
-  /** Starts a batch. Returns its changes, in which a delete keeps `newKey` only if the old row matters. */
-  start(changes: readonly RowChange[]): RowChange[] {
-    this.updates = new Set();
-    this.used = [];
-    const creates = Map.groupBy(changes.filter(({ oldKey }) => oldKey !== null), idOfCreate);
-    return changes.map((change, index) => {
-      if (change.newKey === null) return change;
-      const id = changeId(change, keyCells(change), change.newKey);
-      // A tombstone may be between the two events.
-      const isAdjacent = changes.slice(index + 1, index + 3)
-        .some((next) => idOfCreate(next) === id);
-      const canUpdate = this.isUpsert && !change.keyColumns.some(({ isIdentity }) => isIdentity);
-      if (isAdjacent && canUpdate && change.table.isReferenced) {
-        this.updates.add(change);
-        return change;
+/** `next` is the partition's next change after the delete and its tombstone. */
+async function moveOf(
+  remove: RowChange,
+  next: RowChange | undefined,
+  options: KeyChangeOptions,
+): Promise<RowChange["move"]> {
+  if (next !== undefined) {
+    return isKeyChange(remove, next) && needsMove(next) ? { to: next, isKeyOnly: false } : null;
+  }
+  const to = keyOnly(remove, remove.newKey!);
+  const follows = needsMove(to) && await options.hasOnePartition(remove.record.origin.topic);
+  return follows ? { to, isKeyOnly: true } : null;
+}
+
+/** Returns why the row was not moved to the key of a create, or null if it was. */
+async function whyNotMoved(
+  create: RowChange,
+  previous: RowChange | undefined,
+  { settings, hasOnePartition }: KeyChangeOptions,
+): Promise<string | null> {
+  if (settings.deletes !== "apply") return "delete.enabled is false";
+  if (isKeyChange(previous, create)) return null;
+  if (!await hasOnePartition(create.record.origin.topic)) return "the topic has several partitions";
+  return previous === undefined ? null : "the delete event of the old key is missing";
+}
+
+/** Returns the changes with `move` set where it is needed, and without the bad ones. */
+export async function resolveKeyChanges(
+  changes: readonly RowChange[],
+  options: KeyChangeOptions,
+): Promise<readonly RowChange[]> {
+  const hasKeyChange = changes.some(({ oldKey, newKey }) => oldKey !== null || newKey !== null);
+  if (!hasKeyChange || options.settings.insertMode !== "upsert") return changes;
+  const replacements = new Map<RowChange, RowChange[]>();
+  for (const run of Map.groupBy(changes, partitionOf).values()) {
+    let previous: RowChange | undefined;
+    for (let i = 0; i < run.length; i++) {
+      const change = run[i];
+      if (change.newKey !== null) {
+        const tombstone = isTombstoneOf(change, run[i + 1]) ? run[++i] : null;
+        const move = await moveOf(change, run.at(i + 1), options);
+        if (move !== null) replacements.set(change, [{ ...change, move }]);
+        if (move !== null && tombstone !== null) replacements.set(tombstone, []);
+      } else if (change.oldKey !== null && change.unavailable.length > 0) {
+        const reason = await whyNotMoved(change, previous, options);
+        if (reason !== null) {
+          replacements.set(change, []);
+          const error = unavailableError(change, `its primary key changed, but ${reason}`);
+          await options.onBadRecord(change.record, error);
+        }
       }
-      const isNeeded = creates.get(id)?.some(({ unavailable }) => unavailable.length > 0) ??
-        change.table.columns.some(({ isToastable }) => isToastable);
-      return isNeeded ? change : { ...change, newKey: null };
-    });
-  }
-
-  /** Must be called before the delete of the old row. */
-  async beforeDelete(change: RowChange, newKey: readonly string[]): Promise<void> {
-    const oldKey = keyCells(change);
-    if (this.updates.has(change)) {
-      // A delete would violate the foreign keys that refer to the row, or cascade through them.
-      const { sql, parameters } = changeKeyStatement(change, oldKey, newKey);
-      await this.database.query(sql, parameters);
-      return;
+      previous = change;
     }
-    const row = await this.select(change, oldKey);
-    if (row !== undefined) this.oldRows.set(changeId(change, oldKey, newKey), row);
   }
-
-  /** Fills in the unavailable values of a row that is about to be inserted, if the old row is known. */
-  async complete(change: RowChange): Promise<RowChange> {
-    const id = idOfCreate(change);
-    if (id === null) return change;
-    // The create can arrive before the delete, because its key may belong to another partition.
-    const oldRow = this.oldRows.get(id) ?? await this.select(change, change.oldKey!);
-    if (oldRow === undefined) return change;
-    this.used.push(id);
-    const cells = [...change.cells];
-    for (const { index, name } of change.unavailable) cells[index] = oldRow[name];
-    const unavailable = change.unavailable.filter(({ index }) => cells[index] === undefined);
-    return { ...change, cells, unavailable };
-  }
-
-  /** Must be called when the batch is committed. Until then, a retry needs the old rows again. */
-  committed(): void {
-    for (const id of this.used) this.oldRows.delete(id);
-  }
-
-  private async select(change: RowChange, key: readonly string[]): Promise<Row | undefined> {
-    const { sql, parameters } = selectToastableStatement(change, key);
-    return (await this.database.query(sql, parameters)).rows[0];
-  }
+  return changes.flatMap((change) => replacements.get(change) ?? change);
 }

@@ -1,14 +1,12 @@
 /** Groups the changes of a batch into few statements that have the same effect as one per change. */
 import type { InsertMode } from "./config/settings.ts";
-import { keyCells, type RowChange, rowId } from "./rows.ts";
+import { idOf, type RowChange } from "./rows.ts";
 
 /** Changes of one kind, table and set of columns, with distinct keys. */
 export type Step = readonly RowChange[];
 
 /** The types in which two keys are equal only if their literals are, unlike `numeric` or `citext`. */
 const EXACT_KEY_TYPE = /^(?:int[248]|text|varchar|uuid|bytea|bool|date|timestamp(?:tz)?)$/;
-
-const idOf = (change: RowChange): string => rowId(change.table, keyCells(change));
 
 function keyShape({ keyColumns }: RowChange): string {
   return keyColumns.map(({ index }) => index).join();
@@ -20,9 +18,9 @@ function shapeOf(change: RowChange): string {
   return change.unavailable.length > 0 ? `${shape} unavailable` : shape;
 }
 
-/** A truncate and the delete of a primary key change must see all earlier changes to their table. */
-function isBarrier({ kind, newKey }: RowChange): boolean {
-  return kind === "truncate" || newKey !== null;
+/** A truncate and a move must see all earlier changes to their table. */
+function isBarrier({ kind, move }: RowChange): boolean {
+  return kind === "truncate" || move !== null;
 }
 
 /** Keeps every change and the order, and joins only consecutive changes. */
@@ -50,7 +48,7 @@ function overlay(earlier: RowChange, later: RowChange): RowChange {
   const cells = later.cells.map((cell, index) => cell === undefined ? earlier.cells[index] : cell);
   const unavailable = [...new Set([...earlier.unavailable, ...later.unavailable])]
     .filter(({ index }) => cells[index] === undefined);
-  return { ...later, cells, unavailable, oldKey: earlier.oldKey ?? later.oldKey };
+  return { ...later, cells, unavailable };
 }
 
 /** Merges the first change into the next one of its row. Returns null if it is not a write or has none. */
@@ -67,10 +65,7 @@ function planMerged(changes: readonly RowChange[]): Step[] {
   const deletes = new Map<string, RowChange>();
   const writes = new Map<string, RowChange>();
   const flush = () => {
-    // A row with unavailable values may copy them from another row, so it is written last.
-    const rows = [...writes.values()]
-      .sort((a, b) => Math.sign(a.unavailable.length) - Math.sign(b.unavailable.length));
-    for (const step of Map.groupBy([...deletes.values(), ...rows], shapeOf).values()) {
+    for (const step of Map.groupBy([...deletes.values(), ...writes.values()], shapeOf).values()) {
       steps.push(step);
     }
     deletes.clear();

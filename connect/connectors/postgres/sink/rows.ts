@@ -24,6 +24,8 @@ export interface RowChange {
   readonly oldKey: readonly string[] | null;
   /** For the delete event of a primary key change, the literals of the new key. */
   readonly newKey: readonly string[] | null;
+  /** Set if that delete moves the row instead. `to` is the create, or only its key. */
+  readonly move: { readonly to: RowChange; readonly isKeyOnly: boolean } | null;
 }
 
 export function keyCells({ keyColumns, cells }: RowChange): readonly string[] {
@@ -33,6 +35,12 @@ export function keyCells({ keyColumns, cells }: RowChange): readonly string[] {
 /** Identifies a row. PostgreSQL does not allow U+0000 in a literal. */
 export function rowId(table: Table, key: readonly string[]): string {
   return `${table.oid}\0${key.join("\0")}`;
+}
+
+export const idOf = (change: RowChange): string => rowId(change.table, keyCells(change));
+
+export function partitionOf({ record: { origin } }: RowChange): string {
+  return `${origin.topic}:${origin.partition}`;
 }
 
 function literalOf(field: FieldValue, column: Column): string | null {
@@ -95,5 +103,5 @@ export function toRowChange(
   }
   const oldKey = kind === "write" ? keyInHeader(change, keyColumns, "__debezium.oldkey") : null;
   const newKey = kind === "delete" ? keyInHeader(change, keyColumns, "__debezium.newkey") : null;
-  return { record, kind, table, keyColumns, cells, unavailable, oldKey, newKey };
+  return { record, kind, table, keyColumns, cells, unavailable, oldKey, newKey, move: null };
 }

@@ -1,6 +1,6 @@
 /** The task of the PostgreSQL sink. It writes each batch in one transaction, and buffers nothing. */
 import { sleep } from "../../../../lib/async/clock.ts";
-import { DataError, RetriableError } from "../../../data/errors.ts";
+import { DataError } from "../../../data/errors.ts";
 import type { SinkRecord } from "../../../data/record.ts";
 import type {
   PluginContext,
@@ -16,7 +16,7 @@ import { toChange } from "./changes.ts";
 import { CommitNotes } from "./commit_notes.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import { Destinations } from "./destinations.ts";
-import { KeyChanges } from "./key_changes.ts";
+import { resolveKeyChanges } from "./key_changes.ts";
 import { type RowChange, toRowChange } from "./rows.ts";
 import { isDataError, isTransient, toDataError } from "./sql_errors.ts";
 import { StepWriter } from "./step_writer.ts";
@@ -29,8 +29,12 @@ const BACKOFF_MS = 50;
 const DURABLE_COMMITS = `SELECT set_config('synchronous_commit', 'local', false)
   WHERE current_setting('synchronous_commit') = 'off'`;
 
-/** The open transaction of a node that lost power would otherwise block the next task for hours. */
-const IDLE_LIMIT = "SET idle_in_transaction_session_timeout = '2min'";
+/** The open transaction of a frozen task, or of a node that lost power, blocks the next task until it ends. */
+const IDLE_LIMITS = `SET idle_in_transaction_session_timeout = '15s';
+  SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3`;
+
+/** A quota can delay the dead letters, which are written while the transaction is open. */
+const DEAD_LETTER_IDLE_LIMIT = "SET LOCAL idle_in_transaction_session_timeout = '2min'";
 
 export async function connect(
   { connection, tls, searchPath }: SinkSettings,
@@ -39,7 +43,7 @@ export async function connect(
   const certificates = await readTlsFiles(tls, "connection.", context);
   const database = await PostgresConnection.open({ ...connection, ...certificates }, context);
   try {
-    await database.query(`${DURABLE_COMMITS}; ${IDLE_LIMIT}`);
+    await database.query(`${DURABLE_COMMITS}; ${IDLE_LIMITS}`);
     const schemas = searchPath?.map((name) => quoteIdentifier(name)).join(", ");
     if (schemas !== undefined) await database.query(`SET search_path = ${schemas}`);
     return database;
@@ -51,19 +55,28 @@ export async function connect(
 
 export class PostgresSinkTask implements SinkTask {
   private readonly placeholder: Placeholder;
-  private readonly keyChanges: KeyChanges;
   private readonly writer: StepWriter;
   private readonly notes: CommitNotes;
 
-  constructor(
+  private constructor(
     private readonly database: PostgresConnection,
+    private readonly auxiliary: PostgresConnection,
     private readonly settings: SinkSettings,
     private readonly context: SinkTaskContext,
   ) {
     this.placeholder = new Placeholder(settings.placeholder);
-    this.keyChanges = new KeyChanges(database, settings.insertMode === "upsert");
-    this.writer = new StepWriter(database, settings, this.keyChanges, context.logger);
-    this.notes = new CommitNotes(database, context);
+    this.writer = new StepWriter(database, settings);
+    this.notes = new CommitNotes(database, auxiliary, context);
+  }
+
+  static async open(settings: SinkSettings, context: SinkTaskContext): Promise<PostgresSinkTask> {
+    const database = await connect(settings, context);
+    try {
+      return new PostgresSinkTask(database, await connect(settings, context), settings, context);
+    } catch (error) {
+      await database.close();
+      throw error;
+    }
   }
 
   assigned(positions: readonly SinkPosition[]): Promise<void> {
@@ -75,24 +88,16 @@ export class PostgresSinkTask implements SinkTask {
   }
 
   async put(records: readonly SinkRecord[]): Promise<void> {
-    try {
-      await this.writeWithRetries(this.notes.unwritten(records));
-    } catch (error) {
-      if (error instanceof RetriableError) {
-        await this.notes.commitOffsets().catch(({ message }) =>
-          this.context.logger.warn("failed to commit sink offsets", { error: message })
-        );
-      }
-      throw error;
-    }
+    await this.writeWithRetries(this.notes.unwritten(records));
+    this.notes.delivered(records);
   }
 
   flush(): Promise<readonly SinkPosition[]> {
     return Promise.resolve(this.notes.positions);
   }
 
-  close(): Promise<void> {
-    return this.database.close();
+  async close(): Promise<void> {
+    await Promise.all([this.database.close(), this.auxiliary.close()]);
   }
 
   private async writeWithRetries(records: readonly SinkRecord[]): Promise<void> {
@@ -109,23 +114,31 @@ export class PostgresSinkTask implements SinkTask {
 
   /** If a bad record stops the task, no row of the batch is committed, so a restart repeats none. */
   private async write(records: readonly SinkRecord[]): Promise<void> {
-    const { database, writer, context, settings: { insertMode } } = this;
+    const { database, writer, context, settings, settings: { insertMode } } = this;
     const errors = new Map<SinkRecord, DataError>();
     const onBadRecord: BisectOptions["onBadRecord"] = async (record, error) => {
       if (context.toleratesErrors) errors.set(record, error);
       else await context.reject(record, error);
     };
-    const changes = this.keyChanges.start(await this.toRowChanges(records, onBadRecord));
+    // A topic can gain partitions, so their number is cached only for this batch.
+    const partitionCounts = new Map<string, number>();
+    const hasOnePartition = async (topic: string) => {
+      if (!partitionCounts.has(topic)) {
+        partitionCounts.set(topic, await context.partitionCount(topic));
+      }
+      return partitionCounts.get(topic) === 1;
+    };
+    const rows = await this.toRowChanges(records, onBadRecord);
+    const changes = await resolveKeyChanges(rows, { settings, hasOnePartition, onBadRecord });
     if (changes.length > 0) {
       await database.query("BEGIN");
       await writeBisecting(changes, { database, writer, insertMode, onBadRecord });
+      if (errors.size > 0) await database.query(DEAD_LETTER_IDLE_LIMIT);
     }
     // A committed batch is not delivered again, so its dead letters must be written first.
     const bad = records.filter((record) => errors.has(record));
     await Promise.all(bad.map((record) => context.reject(record, errors.get(record)!)));
-    if (changes.length === 0) return;
-    await this.notes.commit(records);
-    this.keyChanges.committed();
+    if (changes.length > 0) await this.notes.commit(records);
   }
 
   private async toRowChanges(

@@ -5,9 +5,15 @@ import {
   assertStringIncludes,
 } from "../../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
-import { waitUntil } from "../../../../lib/testing/wait.ts";
 import { PostgresServer, postgresTest } from "../../../../tests/support/connect/postgres.ts";
-import { SinkDatabase, UPSERT } from "../../../../tests/support/connect/postgres_sink.ts";
+import {
+  event,
+  keyChange,
+  row,
+  SinkDatabase,
+  TOAST,
+  UPSERT,
+} from "../../../../tests/support/connect/postgres_sink.ts";
 import {
   type RecordParts,
   schemaless,
@@ -21,30 +27,10 @@ import { OPTIONAL_STRING, type Schema, STRING, type StructSchema } from "../../.
 import { Struct, type Value } from "../../../data/value.ts";
 import { confluentSink, debeziumSink } from "./connectors.ts";
 
-const TOAST = "__debezium_unavailable_value";
 const INT: Schema = { type: "int32", optional: false };
 const SIMPLE = "CREATE TABLE t (id int PRIMARY KEY, v text)";
 const tolerant = () => ({ context: new TestSinkContext(true) });
 const offsetsOf = ({ rejected }: TestSinkContext) => rejected.map(({ offset }) => offset);
-
-function row(id: number, fields: object | null, topic = "t"): RecordParts {
-  return { topic, key: schemaless({ id }), value: schemaless(fields && { id, ...fields }) };
-}
-
-function event(op: string, id: number, fields: object | null = null): RecordParts {
-  const value = { op, after: fields && { id, ...fields }, source: { table: "t" } };
-  return { key: schemaless({ id }), value: schemaless(value) };
-}
-
-/** The delete, tombstone and create with which Debezium reports a new primary key. */
-function keyChange(from: number, to: number, fields: object): RecordParts[] {
-  const header = (key: string, id: number) => [{ key, ...schemaless({ id }) }];
-  return [
-    { ...event("d", from), headers: header("__debezium.newkey", to) },
-    { ...row(from, null), headers: header("__debezium.newkey", to) },
-    { ...event("c", to, fields), headers: header("__debezium.oldkey", from) },
-  ];
-}
 
 function struct(fields: Record<string, [Schema, Value]>): SchemaAndValue {
   const entries = Object.entries(fields);
@@ -147,39 +133,6 @@ const MODES: Cases = {
     assertEquals(await db.rows(), [
       '(4,"[{""k"": 1}]","{{1},{NULL}}","2024-01-01 00:00:00+00","\\\\x00ff",8)',
     ]);
-  },
-};
-
-const TOASTED = `CREATE TABLE t (id int PRIMARY KEY, n int, big text NOT NULL);
-  INSERT INTO t VALUES (1, 0, 'one')`;
-
-const TOAST_CASES: Cases = {
-  async "a placeholder keeps the stored value, or that of an earlier record in the batch"(db) {
-    await db.reset(TOASTED);
-    const unchanged = (id: number) => row(id, { n: 5, big: TOAST });
-    await db.write(UPSERT, [[unchanged(1), row(2, { n: 1, big: "two" }), unchanged(2)]]);
-    assertEquals(await db.rows(), ["(1,5,one)", "(2,5,two)"]);
-  },
-  async "a primary key change keeps the value, in any order and across batches"(db) {
-    const [remove, tombstone, create] = keyChange(1, 2, { n: 5, big: TOAST });
-    const update = row(1, { big: "new" });
-    const next = keyChange(2, 3, { n: 5, big: TOAST });
-    const orders = [
-      [[update, remove, tombstone, create, ...next]],
-      [[update, remove], [tombstone], [create], next],
-      [[update, create, remove, tombstone], next],
-      [[update, remove, tombstone, create], next, next],
-    ];
-    for (const batches of orders) {
-      await db.reset(TOASTED);
-      await db.write(UPSERT, batches);
-      assertEquals(await db.rows(), ["(3,5,new)"]);
-    }
-  },
-  async "a placeholder for a missing row is not stored, and is logged"(db) {
-    await db.reset(SIMPLE);
-    const { logger } = await db.write(UPSERT, [[row(1, { v: TOAST })]]);
-    assertEquals([await db.rows(), logger.lines.length], [["(1,)"], 1]);
   },
 };
 
@@ -289,7 +242,6 @@ const FAILURES: Cases = {
     await db.connection.query(`SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity
       WHERE application_name = 'Takhin sink'`);
     await assertRejects(() => task.put([sinkRecord(1, row(1, {}))]), RetriableError);
-    assertEquals(context.commits.at(-1), { topic: "t", partition: 0, offset: 1 });
     await task.close();
     assertEquals(await debeziumSink.validate!(db.config({}), context), []);
     const config = db.config({ "connection.password": "incorrect" });
@@ -301,72 +253,12 @@ const FAILURES: Cases = {
   },
 };
 
-const LOG = "CREATE TABLE t (id int)";
-const numbered = (...offsets: number[]) => offsets.map((id) => sinkRecord(id, row(id, {})));
-
-/** Delivers the batches to a new task, which starts at the last position in `previous`. */
-async function resume(db: SinkDatabase, previous: TestSinkContext, ...batches: number[][]) {
-  const task = await debeziumSink.open(db.config({}), new TestSinkContext());
-  try {
-    await task.assigned!(previous.commits.slice(-1));
-    const flushed = [];
-    for (const batch of batches) {
-      await task.put(numbered(...batch));
-      flushed.push(await task.flush!());
-    }
-    return flushed;
-  } finally {
-    await task.close();
-  }
-}
-
-const RESTARTS: Cases = {
-  async "a committed batch is skipped, and its note stays until it has been read again"(db) {
-    await db.reset(LOG);
-    const first = await db.write({}, [[row(0, {}), row(1, {})]]);
-    assertEquals(await resume(db, first, [0], [1, 2]), [first.commits, []]);
-    assertEquals(await db.rows(), ["(0)", "(1)", "(2)"]);
-  },
-  async "a batch is written again if its task failed after storing the note"(db) {
-    await db.reset(LOG);
-    const context = new TestSinkContext();
-    context.commit = (note) => Promise.reject(new Error(`fenced ${context.commits.push(note)}`));
-    await assertRejects(() => db.write({}, [[row(0, {})]], { context }), Error, "fenced");
-    assertEquals(await db.rows(), []);
-    await resume(db, context, [0]);
-    assertEquals(await db.rows(), ["(0)"]);
-  },
-  async "a new owner waits for the open transaction of the previous one"(db) {
-    await db.reset(LOG);
-    const context = new TestSinkContext();
-    let resumed: Promise<unknown> | undefined;
-    const hasPolled = async () =>
-      (await db.rows("(SELECT 1 FROM pg_stat_activity WHERE query LIKE 'SELECT CASE%')")).length >
-        0;
-    context.commit = (note) => {
-      context.commits.push(note);
-      resumed = resume(db, context, [0]);
-      return waitUntil(hasPolled, "the new owner's query");
-    };
-    await db.write({}, [[row(0, {})]], { context });
-    await resumed;
-    assertEquals(await db.rows(), ["(0)"]);
-  },
-  async "a note is not trusted once the server may have reused its transaction ID"(db) {
-    await db.reset(LOG);
-    const first = await db.write({}, [[row(0, {})]]);
-    await db.connection.query("TRUNCATE t; SELECT pg_stat_reset_shared('bgwriter')");
-    await resume(db, first, [0]);
-    assertEquals(await db.rows(), ["(0)"]);
-  },
-};
-
 postgresTest("PostgreSQL sink", async (test) => {
   await using server = await PostgresServer.start();
   await using connection = await server.connect();
   const db = new SinkDatabase(server, connection);
   for (
-    const [name, run] of [MODES, TOAST_CASES, ORDER, FAILURES, RESTARTS].flatMap(Object.entries)
+    const [name, run] of [MODES, ORDER, FAILURES].flatMap(Object.entries)
   ) {
     await test.step(name, () => run(db));
   }

@@ -1,6 +1,7 @@
-/** Decides by SQLSTATE whether a failed statement is the fault of a record. */
+/** Decides by SQLSTATE whether a failed statement is the fault of a record, and describes bad records. */
 import { DataError, RetriableError } from "../../../data/errors.ts";
 import { PostgresError } from "../connection.ts";
+import type { RowChange } from "./rows.ts";
 
 /**
  * Data exceptions (22), constraint violations (23), two updates of one row (21000), a view's check
@@ -37,4 +38,12 @@ export function toDataError(error: PostgresError, table: string): DataError {
     ? error.message.replace(/".*"/s, "[value]")
     : error.message;
   return new DataError(`failed to write to ${table}: ${message}`);
+}
+
+export function unavailableError({ table, unavailable }: RowChange, reason: string): DataError {
+  const columns = unavailable.map(({ sql }) => sql).join(", ");
+  return new DataError(
+    `failed to write to ${table.sql}: the record lacks the unchanged TOAST value of ${columns}, ` +
+      `and ${reason}; set REPLICA IDENTITY FULL on the source table, and take a new snapshot`,
+  );
 }

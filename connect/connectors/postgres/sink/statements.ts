@@ -1,5 +1,5 @@
 /** Builds the SQL statements. Each takes one array of literals per column, so it handles many rows. */
-import type { RowChange } from "./rows.ts";
+import { keyCells, type RowChange } from "./rows.ts";
 import type { Column, Table } from "./table.ts";
 
 export interface Statement {
@@ -36,15 +36,20 @@ export function insertStatement(rows: readonly RowChange[], isUpsert: boolean): 
   return { sql: `${insert} ON CONFLICT (${namesOf(keyColumns)}) DO ${action}`, parameters };
 }
 
-/** The statement returns the `position` of each row that exists, counted from 1. */
+/** The statement returns the `position` of each row that exists. */
+export function existsStatement(rows: readonly RowChange[]): Statement {
+  const { from, matches, parameters } = inputOf(rows);
+  const sql = `SELECT input.position FROM ${rows[0].table.sql} AS target, ${from} WHERE ${matches}`;
+  return { sql, parameters };
+}
+
+/** The statement returns the `position` of each row that it has updated. */
 export function updateStatement(rows: readonly RowChange[]): Statement {
-  const [{ table }] = rows;
   const { updatable, from, matches, parameters } = inputOf(rows);
+  if (updatable.length === 0) return existsStatement(rows);
   const assignments = updatable.map((column) => `${column.sql} = ${valueOf(column)}`).join(", ");
-  const sql = updatable.length === 0
-    ? `SELECT input.position FROM ${table.sql} AS target, ${from} WHERE ${matches}`
-    : `UPDATE ${table.sql} AS target SET ${assignments} FROM ${from} WHERE ${matches} ` +
-      "RETURNING input.position";
+  const sql = `UPDATE ${rows[0].table.sql} AS target SET ${assignments} FROM ${from} ` +
+    `WHERE ${matches} RETURNING input.position`;
   return { sql, parameters };
 }
 
@@ -63,31 +68,46 @@ export function truncateStatement({ sql, isReferenced }: Table): Statement {
   return { sql: isReferenced ? `DELETE FROM ${sql}` : truncate, parameters: [] };
 }
 
-/** Compares or assigns the key columns, with parameters that start after `skipped` others. */
-function keyTerms(keyColumns: readonly Column[], skipped: number): string[] {
-  return keyColumns.map(({ sql, cast }, position) =>
-    `${sql} = ($${skipped + position + 1}::text[])[1]${cast}`
-  );
+/** The input is the row under its new key, and further parameters have the old key. */
+function moveInputOf(remove: RowChange, to: RowChange) {
+  const input = inputOf([to]);
+  const isOld = (alias: string) =>
+    remove.keyColumns.map(({ sql, cast }, position) =>
+      `${alias}.${sql} = ($${input.parameters.length + position + 1}::text[])[1]${cast}`
+    ).join(" AND ");
+  const parameters = [...input.parameters, ...keyCells(remove).map((literal) => [literal])];
+  return { ...input, isOld, parameters };
 }
 
-/** The statement returns the columns that can be stored out of line, in the syntax of their casts. */
-export function selectToastableStatement(change: RowChange, key: readonly string[]): Statement {
-  const { table, keyColumns } = change;
-  const outputs = table.columns.filter(({ isToastable }) => isToastable)
-    .map(({ sql, type }) => type.name === "money" ? `${sql}::numeric[] AS ${sql}` : sql);
-  const where = keyTerms(keyColumns, 0).join(" AND ");
-  const sql = `SELECT ${outputs.join(", ")} FROM ${table.sql} WHERE ${where}`;
-  return { sql, parameters: key.map((literal) => [literal]) };
+/** The statement returns a row unless the old key is missing, or another row has the new key. */
+export function moveStatement(remove: RowChange, to: RowChange): Statement {
+  const { table, keyColumns } = to;
+  const { columns, updatable, from, matches, isOld, parameters } = moveInputOf(remove, to);
+  const where = `${isOld("previous")} AND NOT EXISTS ` +
+    `(SELECT FROM ${table.sql} AS target WHERE ${matches} AND NOT (${isOld("target")}))`;
+  if (!keyColumns.some(({ isIdentity }) => isIdentity)) {
+    const assignments = [...keyColumns, ...updatable]
+      .map((column) => `${column.sql} = ${valueOf(column)}`).join(", ");
+    const sql = `UPDATE ${table.sql} AS previous SET ${assignments} FROM ${from} WHERE ${where}`;
+    return { sql: `${sql} RETURNING 1`, parameters };
+  }
+  const stored = table.columns.filter(({ isGenerated }) => !isGenerated);
+  const values = stored
+    .map((column) => columns.includes(column) ? valueOf(column) : `moved.${column.sql}`);
+  const sql =
+    `WITH moved AS (DELETE FROM ${table.sql} AS previous USING ${from} WHERE ${where} RETURNING previous.*) ` +
+    `INSERT INTO ${table.sql} (${namesOf(stored)}) OVERRIDING SYSTEM VALUE ` +
+    `SELECT ${values.join(", ")} FROM moved, ${from} RETURNING 1`;
+  return { sql, parameters };
 }
 
-/** The statement does nothing if the new key exists, as it does when records are delivered again. */
-export function changeKeyStatement(
-  { table, keyColumns }: RowChange,
-  oldKey: readonly string[],
-  newKey: readonly string[],
-): Statement {
-  const [isOld, isNew] = [keyTerms(keyColumns, 0), keyTerms(keyColumns, keyColumns.length)];
-  const sql = `UPDATE ${table.sql} SET ${isNew.join(", ")} WHERE ${isOld.join(" AND ")} ` +
-    `AND NOT EXISTS (SELECT FROM ${table.sql} WHERE ${isNew.join(" AND ")})`;
-  return { sql, parameters: [...oldKey, ...newKey].map((literal) => [literal]) };
+/** The statement returns a row if both keys exist, and their rows differ in an unavailable value. */
+export function moveConflictStatement(remove: RowChange, to: RowChange): Statement {
+  const { table, unavailable } = to;
+  const { from, matches, isOld, parameters } = moveInputOf(remove, to);
+  const textOf = (alias: string) =>
+    `ROW(${unavailable.map(({ sql }) => `${alias}.${sql}`).join(", ")})::text`;
+  const sql = `SELECT 1 FROM ${table.sql} AS previous, ${table.sql} AS target, ${from} ` +
+    `WHERE ${isOld("previous")} AND ${matches} AND ${textOf("previous")} <> ${textOf("target")}`;
+  return { sql, parameters };
 }

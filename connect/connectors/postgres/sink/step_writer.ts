@@ -1,14 +1,16 @@
 /** Executes the steps of a plan. */
-import type { LogOutput } from "../../../../lib/logging/log_output.ts";
 import { FatalError } from "../../../data/errors.ts";
 import { type PostgresConnection, PostgresError, type Row } from "../connection.ts";
 import type { SinkSettings } from "./config/settings.ts";
-import type { KeyChanges } from "./key_changes.ts";
-import { planInOrder, type Step } from "./plan.ts";
+import type { Step } from "./plan.ts";
 import type { RowChange } from "./rows.ts";
+import { unavailableError } from "./sql_errors.ts";
 import {
   deleteStatement,
+  existsStatement,
   insertStatement,
+  moveConflictStatement,
+  moveStatement,
   type Statement,
   truncateStatement,
   updateStatement,
@@ -20,10 +22,9 @@ export class StepWriter {
   constructor(
     private readonly database: PostgresConnection,
     private readonly settings: SinkSettings,
-    private readonly keyChanges: KeyChanges,
-    private readonly logger: LogOutput,
   ) {}
 
+  /** Throws `DataError` if a row lacks a value that the table cannot provide. */
   async write(steps: readonly Step[]): Promise<void> {
     const { statementRowsMax } = this.settings;
     for (const step of steps) {
@@ -38,41 +39,45 @@ export class StepWriter {
     const { insertMode } = this.settings;
     if (first.kind === "truncate") {
       await this.run(truncateStatement(first.table));
+    } else if (first.move !== null) {
+      await this.move(first, first.move.to);
     } else if (first.kind === "delete") {
-      if (first.newKey !== null) await this.keyChanges.beforeDelete(first, first.newKey);
       await this.run(deleteStatement(rows));
     } else if (insertMode === "update") {
       await this.run(updateStatement(rows));
     } else if (first.unavailable.length === 0) {
       await this.insert(rows);
+    } else if (insertMode === "insert") {
+      throw unavailableError(first, "insert.mode is insert");
     } else {
-      await this.insertIncomplete(insertMode === "upsert" ? await this.updateExisting(rows) : rows);
+      await this.updateExisting(rows);
     }
   }
 
   /**
-   * Returns the rows that do not exist. An upsert cannot omit a column that is NOT NULL, because
-   * PostgreSQL checks the proposed row before it looks for a conflict.
+   * An upsert cannot omit a column that is NOT NULL, because PostgreSQL checks the proposed row before
+   * it looks for a conflict.
    */
-  private async updateExisting(rows: Step): Promise<Step> {
-    const updated = await this.run(updateStatement(rows));
-    const positions = new Set(updated.map(({ position }) => Number(position)));
-    return rows.filter((_, index) => !positions.has(index + 1));
+  private async updateExisting(rows: Step): Promise<void> {
+    const returnsAll = async (statement: Statement) =>
+      new Set((await this.run(statement)).map(({ position }) => position)).size === rows.length;
+    // A trigger can skip the update of a row that exists.
+    if (await returnsAll(updateStatement(rows)) || await returnsAll(existsStatement(rows))) return;
+    throw unavailableError(rows[0], "the table does not have its row");
   }
 
-  private async insertIncomplete(rows: Step): Promise<void> {
-    const completed: RowChange[] = [];
-    for (const row of rows) completed.push(await this.keyChanges.complete(row));
-    for (const step of planInOrder(completed, this.settings.insertMode)) await this.insert(step);
-    const incomplete = completed.filter(({ unavailable }) => unavailable.length > 0);
-    if (incomplete.length === 0) return;
-    const [{ table, unavailable, record }] = incomplete;
-    this.logger.warn("inserted rows without their unavailable TOAST values", {
-      table: table.sql,
-      columns: unavailable.map(({ name }) => name).join(", "),
-      rows: incomplete.length,
-      ...record.origin,
-    });
+  private async move(remove: RowChange, to: RowChange): Promise<void> {
+    if ((await this.run(moveStatement(remove, to))).length > 0) return;
+    // A row with the new key is either outdated, or was written when these records were first
+    // delivered. If it differs from the old row, it is unknown which of them has the correct values.
+    const isAmbiguous = to.unavailable.length > 0 &&
+      (await this.run(moveConflictStatement(remove, to))).length > 0;
+    if (isAmbiguous) {
+      if (to.table.isReferenced) throw unavailableError(to, "the table has both of its keys");
+      // The create then either has all values, or fails.
+      await this.run(deleteStatement([to]));
+    }
+    await this.run(deleteStatement([remove]));
   }
 
   private async insert(rows: Step): Promise<void> {

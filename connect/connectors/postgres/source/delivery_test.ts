@@ -146,6 +146,34 @@ async function interruptedSnapshot(db: CdcDatabase): Promise<void> {
   await db.until("SELECT count(*) = 1 FROM pg_replication_slots");
 }
 
+async function toastAfterInterruptedSnapshot(db: CdcDatabase): Promise<void> {
+  await db.sql(`ALTER TABLE t ADD big text; ALTER TABLE t ALTER big SET STORAGE EXTERNAL;
+    INSERT INTO t SELECT i, 'a', repeat('x', 3000) FROM generate_series(1, 3) i;
+    CREATE TABLE unread (LIKE t INCLUDING ALL); INSERT INTO unread SELECT * FROM t`);
+  const config = {
+    "snapshot.include.collection.list": "public.t",
+    "unavailable.value.placeholder": "?",
+    "tombstones.on.delete": "false",
+  };
+  const committed = new Committed();
+  {
+    await using run = db.run(config, committed);
+    await run.untilCount(1);
+  }
+  const { length } = committed.records;
+  await db.sql(`UPDATE t SET v = 'b' WHERE id = 3; UPDATE t SET id = 4 WHERE id = 1;
+    UPDATE t SET big = 'y' WHERE id = 2; UPDATE unread SET v = 'b' WHERE id = 1`);
+  await using run = db.run(config, committed);
+  await run.untilStreaming();
+  const records = committed.records.slice(length);
+  const events = records.map((record) => summary(record).replace(/x+/, "x"));
+  assertEquals(events, ["d 1", "u 2 a y", "u 1 b ?", "r 3 b x", "r 4 a x", "r 2 a y"]);
+  assert(records[0].headers.every(({ key }) => key !== "__debezium.newkey"));
+  await db.sql("UPDATE t SET v = 'c' WHERE id = 3");
+  await run.untilCount(length + 7);
+  assertEquals(summary(committed.records.at(-1)!), "u 3 c ?");
+}
+
 async function snapshotModes(db: CdcDatabase): Promise<void> {
   await db.sql("INSERT INTO t VALUES (1, 'a'), (2, 'b')");
   const once = {
@@ -185,6 +213,8 @@ postgresTest("PostgreSQL source: delivery", async (t) => {
     "a missing or advanced slot fails the task, unless the config allows it": lostPosition,
     "writes during the snapshot are streamed after it, once": writesDuringSnapshot,
     "an interrupted snapshot first streams the deletes that it would miss": interruptedSnapshot,
+    "an interrupted snapshot is not followed by placeholders for rows that it may have missed":
+      toastAfterInterruptedSnapshot,
     "initial_only, never, always and reset offsets read the expected rows": snapshotModes,
   };
   for (const [name, step] of Object.entries(steps)) await db.step(t, name, () => step(db));

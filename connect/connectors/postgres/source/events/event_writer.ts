@@ -165,6 +165,13 @@ export class EventWriter {
     this.event(change, "c", null, after, headers("__debezium.oldkey", before));
   }
 
+  /** Writes only the delete of an update that changes the key, without the header that announces a create. */
+  deleteOldKey(change: Change, before: Tuple | null, after: Tuple): void {
+    if (before !== null && differ(change.table.keyColumns, before, after)) {
+      this.delete(change, before);
+    }
+  }
+
   message(origin: EventOrigin, lsn: bigint, prefix: string, content: Uint8Array): void {
     const { block, value } = this.messageSchemas;
     const values = [

@@ -1,8 +1,8 @@
 /** Turns pgoutput's messages into events, and tracks the position after each one. */
 import { FatalError, RetriableError } from "../../../../data/errors.ts";
-import { isCaptured, isIncluded } from "../config/source_config.ts";
+import { isCaptured, isIncluded, matchesAny } from "../config/source_config.ts";
 import { currentTime, type EventOrigin, eventTime } from "../events/event_writer.ts";
-import { UNCHANGED } from "../events/table_format.ts";
+import { type TableFormat, type Tuple, UNCHANGED } from "../events/table_format.ts";
 import { TransactionMetadata } from "../events/transaction_metadata.ts";
 import type { PartialTransaction, Position } from "../offset.ts";
 import type { Session } from "../session.ts";
@@ -177,7 +177,24 @@ export class ChangeProcessor {
       // A key column that was not logged must not look like a changed key.
       for (const { index } of table.unloggedKeyColumns) before[index] = after[index];
     }
+    if (this.awaitsSnapshot(table.format, after)) {
+      return writer.deleteOldKey(context, before, after);
+    }
     writer.update(context, before, after, change.isKeyOnly);
+  }
+
+  /**
+   * Whether an updated row is left to the snapshot that follows. The interrupted snapshot may not have
+   * reached the row, and then no consumer has the TOAST values that the update lacks.
+   */
+  private awaitsSnapshot({ qualifiedName, valueColumns }: TableFormat, after: Tuple): boolean {
+    if (!this.start.isSnapshotPending) return false;
+    const { config } = this.session;
+    const only = config["snapshot.include.collection.list"];
+    const readsAllRows = (only.length === 0 || matchesAny(only, qualifiedName)) &&
+      !config.selectOverrides.has(qualifiedName);
+    return readsAllRows &&
+      valueColumns.some(({ definition }) => after[definition.index] === UNCHANGED);
   }
 
   private onTruncate(lsn: bigint, oids: readonly number[]): void {
