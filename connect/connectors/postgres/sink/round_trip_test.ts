@@ -1,12 +1,16 @@
 /** Writes the records that Debezium produced for every column type, and compares the rows with the source's. */
 import { assertEquals } from "../../../../lib/testing/assert.ts";
-import { CDC_CASES, type CdcCase } from "../../../../tests/support/connect/cdc/cases.ts";
+import { CDC_CASES, type CdcCase, runsOn } from "../../../../tests/support/connect/cdc/cases.ts";
 import { CREATE_TYPES } from "../../../../tests/support/connect/cdc/columns.ts";
 import {
   type EncodedRecord,
   readRecording,
 } from "../../../../tests/support/connect/cdc/recording.ts";
-import { PostgresServer, postgresTest } from "../../../../tests/support/connect/postgres.ts";
+import {
+  POSTGRES_MAJOR_VERSION,
+  PostgresServer,
+  postgresTest,
+} from "../../../../tests/support/connect/postgres.ts";
 import { SinkDatabase, UPSERT } from "../../../../tests/support/connect/postgres_sink.ts";
 import { jsonDecoder, type RecordParts } from "../../../../tests/support/connect/sink_context.ts";
 import { quoteIdentifier } from "../connection.ts";
@@ -78,6 +82,7 @@ postgresTest("PostgreSQL sink: Debezium's records restore the source's rows", as
   const recording = await readRecording();
   const caseOf = (name: string) => CDC_CASES.find((each) => each.name === name)!;
   for (const [name, lossy] of Object.entries(LOSSY_COLUMNS)) {
+    if (!runsOn(caseOf(name), POSTGRES_MAJOR_VERSION)) continue;
     await test.step(name, async () => {
       await runSource(db, caseOf(name));
       await connection.query("TRUNCATE existing");

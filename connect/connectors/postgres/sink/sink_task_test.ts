@@ -5,6 +5,7 @@ import {
   assertStringIncludes,
 } from "../../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
+import { waitUntil } from "../../../../lib/testing/wait.ts";
 import { PostgresServer, postgresTest } from "../../../../tests/support/connect/postgres.ts";
 import {
   event,
@@ -239,8 +240,12 @@ const FAILURES: Cases = {
     const context = new TestSinkContext(true);
     const task = await debeziumSink.open(db.config({}), context);
     await task.put([sinkRecord(0, row(0, {}))]);
-    await db.connection.query(`SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity
-      WHERE application_name = 'Takhin sink'`);
+    const terminate = `(SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+      WHERE application_name = 'Takhin sink')`;
+    await waitUntil(
+      async () => (await db.rows(terminate)).length === 0,
+      "the sink's backends to exit",
+    );
     await assertRejects(() => task.put([sinkRecord(1, row(1, {}))]), RetriableError);
     await task.close();
     assertEquals(await debeziumSink.validate!(db.config({}), context), []);

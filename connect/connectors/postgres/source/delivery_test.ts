@@ -174,6 +174,16 @@ async function toastAfterInterruptedSnapshot(db: CdcDatabase): Promise<void> {
   assertEquals(summary(committed.records.at(-1)!), "u 3 c ?");
 }
 
+async function renamedTable(db: CdcDatabase): Promise<void> {
+  await using run = db.run({ "table.include.list": "public.t" });
+  await run.untilStreaming();
+  await db.sql(`INSERT INTO t VALUES (1); ALTER TABLE t RENAME TO u; INSERT INTO u VALUES (2);
+    ALTER TABLE u RENAME TO t; INSERT INTO t VALUES (3)`);
+  await run.untilCount(2);
+  assertEquals(run.committed.records.map(summary), ["c 1", "c 3"]);
+  assertEquals(run.warnings, ["a table was renamed, and is no longer captured public.t public.u"]);
+}
+
 async function snapshotModes(db: CdcDatabase): Promise<void> {
   await db.sql("INSERT INTO t VALUES (1, 'a'), (2, 'b')");
   const once = {
@@ -215,6 +225,7 @@ postgresTest("PostgreSQL source: delivery", async (t) => {
     "an interrupted snapshot first streams the deletes that it would miss": interruptedSnapshot,
     "an interrupted snapshot is not followed by placeholders for rows that it may have missed":
       toastAfterInterruptedSnapshot,
+    "a table that is renamed out of the include list is logged": renamedTable,
     "initial_only, never, always and reset offsets read the expected rows": snapshotModes,
   };
   for (const [name, step] of Object.entries(steps)) await db.step(t, name, () => step(db));

@@ -1,6 +1,6 @@
 /** Turns pgoutput's messages into events, and tracks the position after each one. */
 import { FatalError, RetriableError } from "../../../../data/errors.ts";
-import { isCaptured, isIncluded, matchesAny } from "../config/source_config.ts";
+import { isCaptured, isIncluded, matchesAny, qualifiedName } from "../config/source_config.ts";
 import { currentTime, type EventOrigin, eventTime } from "../events/event_writer.ts";
 import { type TableFormat, type Tuple, UNCHANGED } from "../events/table_format.ts";
 import { TransactionMetadata } from "../events/transaction_metadata.ts";
@@ -116,6 +116,12 @@ export class ChangeProcessor {
     const table = isCaptured(this.session.config, relation)
       ? await StreamedTable.load(this.session, relation, previous)
       : null;
+    if (previous !== null && table === null) {
+      this.session.context.logger.warn("a table was renamed, and is no longer captured", {
+        table: previous.format.qualifiedName,
+        newName: qualifiedName(relation),
+      });
+    }
     this.tables.set(relation.oid, table);
   }
 
@@ -187,14 +193,14 @@ export class ChangeProcessor {
    * Whether an updated row is left to the snapshot that follows. The interrupted snapshot may not have
    * reached the row, and then no consumer has the TOAST values that the update lacks.
    */
-  private awaitsSnapshot({ qualifiedName, valueColumns }: TableFormat, after: Tuple): boolean {
+  private awaitsSnapshot(table: TableFormat, after: Tuple): boolean {
     if (!this.start.isSnapshotPending) return false;
     const { config } = this.session;
     const only = config["snapshot.include.collection.list"];
-    const readsAllRows = (only.length === 0 || matchesAny(only, qualifiedName)) &&
-      !config.selectOverrides.has(qualifiedName);
+    const readsAllRows = (only.length === 0 || matchesAny(only, table.qualifiedName)) &&
+      !config.selectOverrides.has(table.qualifiedName);
     return readsAllRows &&
-      valueColumns.some(({ definition }) => after[definition.index] === UNCHANGED);
+      table.valueColumns.some(({ definition }) => after[definition.index] === UNCHANGED);
   }
 
   private onTruncate(lsn: bigint, oids: readonly number[]): void {
