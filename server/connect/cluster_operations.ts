@@ -16,9 +16,12 @@ const METADATA_POLL_MS = 10;
 /** The fencing producer starts no transaction, so any timeout that the broker accepts will do. */
 const TRANSACTION_TIMEOUT_MS = 1;
 
-export async function createConnectTopics({ services, host }: NodeParts): Promise<void> {
+export async function createConnectTopics(
+  { services, host }: NodeParts,
+  names = CONNECT_TOPICS,
+): Promise<void> {
   const { clock, config } = services;
-  const missing = () => CONNECT_TOPICS.filter((name) => !services.image.topicsByName.has(name));
+  const missing = () => names.filter((name) => !services.image.topicsByName.has(name));
   const deadlineMs = clock.monotonic() + CREATE_MS_MAX;
   using client = host.internalClient(RUNTIME_CLIENT_ID);
   while (missing().length > 0) {

@@ -17,7 +17,6 @@ export class NodeConnect implements ConnectHost {
 
   /** Starts the supervisor as soon as the config topic exists. Call it once the node serves clients. */
   start(loader: Pick<MetadataLoader, "onImage">): void {
-    if (!this.node.services.config.boolean("takhin.connect.enable")) return;
     loader.onImage(() => this.onImage());
     this.onImage();
   }

@@ -21,8 +21,6 @@ const SLOT_POLL_MS = 500;
 /** How long a shutdown waits for the last status. */
 const LAST_STATUS_MS_MAX = 1_000;
 
-const NO_SLOT = "The task waits for a free worker process. Increase takhin.connect.workers.max.";
-
 /** What all tasks of a node share. */
 export interface TaskRuntime {
   readonly node: NodeParts;
@@ -188,9 +186,9 @@ export class SupervisedTask {
     for (;;) {
       this.stopping.signal.throwIfAborted();
       const lease = this.runtime.workers.lease(this.connector);
-      if (lease !== null) return lease;
-      if (this.state.trace !== NO_SLOT) {
-        this.state.enter("UNASSIGNED", NO_SLOT);
+      if (typeof lease !== "string") return lease;
+      if (this.state.trace !== lease) {
+        this.state.enter("UNASSIGNED", lease);
         this.publisher.publish();
       }
       await this.delay(SLOT_POLL_MS);

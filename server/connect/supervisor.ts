@@ -1,7 +1,11 @@
 /** Follows the config topic, and runs the tasks whose status partition this node leads. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { TextRecord } from "../../client/sequenced_topic.ts";
-import { CONNECT_CONFIGS_TOPIC, CONNECT_OFFSETS_TOPIC } from "../../config/internal_topics.ts";
+import {
+  CONNECT_CONFIGS_TOPIC,
+  CONNECT_OFFSETS_TOPIC,
+  CONNECT_STATUS_TOPIC,
+} from "../../config/internal_topics.ts";
 import type { SourceOffset } from "../../connect/data/record.ts";
 import { ConfigStore } from "../../connect/store/config_store.ts";
 import { activeTasks, type StoredConnector } from "../../connect/store/connector.ts";
@@ -11,6 +15,7 @@ import type { StatusPartition } from "../../connect/store/status_records.ts";
 import { every, type Timer } from "../../lib/async/clock.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import type { TaskReport } from "../../services/host.ts";
+import { createConnectTopics } from "./cluster_operations.ts";
 import { type NodeParts, RUNTIME_CLIENT_ID } from "./node_parts.ts";
 import { StatusTopic } from "./status_topic.ts";
 import { SupervisedTask, type TaskRuntime } from "./supervised_task.ts";
@@ -88,7 +93,9 @@ export class Supervisor implements TaskRuntime {
   }
 
   reports(): TaskReport[] {
-    const { nodeId } = this.node.services;
+    const { nodeId, config } = this.node.services;
+    // The operator has disabled Connect on purpose, so the node's health stays unaffected.
+    if (!config.boolean("takhin.connect.enable")) return [];
     // This node cannot know whether it owns tasks of an unreadable connector, so it reports the first.
     const unreadable = [...this.configs.unreadable].map(([connector, reason]) => {
       const state = new LocalTaskState("FAILED");
@@ -119,6 +126,7 @@ export class Supervisor implements TaskRuntime {
 
   /** Loads the configs if necessary, and deletes the statuses of tasks that no longer exist. */
   private async refresh(): Promise<void> {
+    await this.restoreStatusTopic();
     const due = [...this.statuses.ledPartitions()]
       .filter(([partition, term]) => this.swept.get(partition) !== term);
     if (due.length === 0 && this.loadedTopicId === this.configTopicId) return;
@@ -129,6 +137,16 @@ export class Supervisor implements TaskRuntime {
         throw error;
       });
     }
+  }
+
+  /** No task runs without the status topic, which a deletion or a partial restore may have removed. */
+  private async restoreStatusTopic(): Promise<void> {
+    const { logger, services: { image } } = this.node;
+    const isLoaded = this.configTopicId !== undefined && this.loadedTopicId === this.configTopicId;
+    if (!isLoaded || image.topicsByName.has(CONNECT_STATUS_TOPIC)) return;
+    if (this.configs.connectors.size === 0) return;
+    await createConnectTopics(this.node, [CONNECT_STATUS_TOPIC]);
+    logger.warn("created Connect's missing status topic", { topic: CONNECT_STATUS_TOPIC });
   }
 
   /** A status is deleted only after its task has ended, because the REST API waits for that. */

@@ -5,6 +5,10 @@ import { connectorAccess } from "./connector_access.ts";
 import type { NodeParts } from "./node_parts.ts";
 import { WorkerProcess } from "./worker_process.ts";
 
+const NO_SLOT = "The task waits for a free worker process. Increase takhin.connect.workers.max.";
+const DISABLED =
+  "The task's broker has takhin.connect.enable=false. Enable Connect on all brokers.";
+
 export interface WorkerLease {
   readonly worker: WorkerProcess;
   /** Rejects if the worker fails to start. */
@@ -26,12 +30,13 @@ export class WorkerPool {
 
   constructor(private readonly node: NodeParts) {}
 
-  /** Returns null if the node has no free slot. Throws if the process cannot be created. */
-  lease(connector: StoredConnector): WorkerLease | null {
+  /** Returns the reason if the node starts no process for now. Throws if the process cannot be created. */
+  lease(connector: StoredConnector): WorkerLease | string {
+    if (!this.node.services.config.boolean("takhin.connect.enable")) return DISABLED;
     const key = JSON.stringify([connector.id, connector.owner, connector.config]);
     const entry = this.entries.values().find((each) => each.key === key && each.worker.isAlive) ??
       this.spawn(connector, key);
-    if (entry === null) return null;
+    if (entry === null) return NO_SLOT;
     const { worker, started } = entry;
     entry.leases++;
     const release = () => {

@@ -1,9 +1,9 @@
 /**
  * Keeps callers away from Connect's internal topics, with or without an authorizer. The configs contain
- * passwords, and a forged one would run as any principal.
+ * passwords, and a forged one would run as any principal. Statuses and offsets may quote configs and records.
  */
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
-import { CONNECT_CONFIGS_TOPIC, CONNECT_TOPICS } from "../../config/internal_topics.ts";
+import { CONNECT_TOPICS } from "../../config/internal_topics.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
@@ -30,18 +30,17 @@ export function deniedConnectAccess(
   connector?: ConnectorAccess,
 ): DeniedAccess | null {
   // The version decides whether the name or the ID is sent, so both are checked.
-  const namesOf = (name = "", id = "") => [name, image.topicsById.get(id)?.name ?? ""];
+  const connectTopicOf = (name = "", id = "") =>
+    CONNECT_TOPICS.find((each) => each === name || each === image.topicsById.get(id)?.name);
   if (key === Fetch.key || key === ShareFetch.key) {
     const { topics = [] } = body as Draft<typeof Fetch.request>;
-    const isRead = topics.some(({ topic, topicId }) =>
-      namesOf(topic, topicId).includes(CONNECT_CONFIGS_TOPIC)
-    );
-    return isRead ? { operation: "READ", topic: CONNECT_CONFIGS_TOPIC } : null;
+    const topic = topics.map(({ topic, topicId }) => connectTopicOf(topic, topicId)).find(Boolean);
+    return topic === undefined ? null : { operation: "READ", topic };
   }
   if (key !== Produce.key) return null;
   const { topicData = [] } = body as Draft<typeof Produce.request>;
   for (const { name, topicId, partitionData = [] } of topicData) {
-    const topic = namesOf(name, topicId).find((each) => CONNECT_TOPICS.includes(each));
+    const topic = connectTopicOf(name, topicId);
     if (topic === undefined) continue;
     const isAllowed = partitionData.every(({ records }) =>
       records instanceof Uint8Array && connector?.mayProduce(topic, records)

@@ -40,6 +40,11 @@ export function openConnectApp(host: ServiceHost): HttpServiceHandler {
     // The path stays encoded, so a connector name may contain a slash.
     getPath: (_, options) => pathOf(options!.env as HttpContext).replace(/(?<=.)\/$/, ""),
   });
+  // Configs and traces may contain passwords, which a browser or a proxy must not store.
+  app.use(async (context, next) => {
+    await next();
+    context.res.headers.set("cache-control", "no-store");
+  });
   addOperations(app, ROUTES, {
     run(route, { req, env: { caller, url, base } }) {
       requireJson(req.raw);

@@ -1,7 +1,11 @@
 /** Connect reveals no files, secrets or records that the operator did not grant (docs/security/connect.md). */
-import { CONNECT_CONFIGS_TOPIC, CONNECT_OFFSETS_TOPIC } from "../../../config/internal_topics.ts";
+import {
+  CONNECT_CONFIGS_TOPIC,
+  CONNECT_OFFSETS_TOPIC,
+  CONNECT_STATUS_TOPIC,
+} from "../../../config/internal_topics.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
-import { waitFor } from "../../../lib/testing/wait.ts";
+import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
@@ -249,5 +253,15 @@ Deno.test("connect isolation: a node without an authorizer", async (t) => {
     assertEquals(status, 403);
     assertStringIncludes(body.message, "takhin.connect.enable");
     assertEquals((await connect.node.broker.serviceHost.connect.taskReports()).tasks, []);
+  });
+
+  await t.step("the status of a task on a disabled broker names the config", async () => {
+    using client = connect.client();
+    const isExplained = async () =>
+      (await committedRecords(client, CONNECT_STATUS_TOPIC))
+        .some(({ value }) =>
+          value && decoder.decode(value).includes("takhin.connect.enable=false")
+        );
+    await waitUntil(isExplained);
   });
 });

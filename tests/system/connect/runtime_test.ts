@@ -149,10 +149,11 @@ async function checkInternalTopics(t: Deno.TestContext, connect: ConnectNode): P
 
 Deno.test("connect runtime: failures and limits", async (t) => {
   await using plugins = await TemporaryDirectory.create();
+  await using secrets = await TemporaryDirectory.create();
   await installPlugin(plugins);
   await using connect = await ConnectNode.start({
     "takhin.connect.plugin.dirs": plugins.path,
-    "takhin.connect.secret.dirs": plugins.path,
+    "takhin.connect.secret.dirs": secrets.path,
     "takhin.connect.workers.max": "1",
     "takhin.connect.worker.memory.bytes": String(300 * 2 ** 20),
   });
@@ -195,9 +196,9 @@ Deno.test("connect runtime: failures and limits", async (t) => {
   });
 
   await t.step("a resolved secret is hidden in the status and the log", async () => {
-    await Deno.writeTextFile(plugins.join("name"), "very-secret-name");
+    await Deno.writeTextFile(secrets.join("name"), "very-secret-name");
     await appendLines(files.join("in"), "a");
-    await api.put("secret", { ...fileSource(files.join("in"), "a"), ...invalidTopic(plugins) });
+    await api.put("secret", { ...fileSource(files.join("in"), "a"), ...invalidTopic(secrets) });
     const { trace } = await api.waitForTask("secret", "FAILED");
     assertStringIncludes(trace!, "[hidden]");
     assert(!JSON.stringify([trace, node.logger.lines]).includes("very-secret-name"));

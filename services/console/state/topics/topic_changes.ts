@@ -1,4 +1,5 @@
 /** Creates, alters, purges and deletes topics, with dry-run support. */
+import { findInternalTopic } from "../../../../config/internal_topics.ts";
 import type { ServiceHost, TopicImage } from "../../../host.ts";
 import { ascending } from "../../../../client/availability.ts";
 import { requireNoError } from "../../../../client/cluster.ts";
@@ -313,6 +314,10 @@ export async function purgeTopic(
   const topic = requireTopic(context, name);
   const policy = (await describeConfigs(cluster, { kind: "topic", name }, serviceHost.config))
     .find((config) => config.name === "cleanup.policy")?.value ?? "delete";
+  if (findInternalTopic(name, serviceHost.config)?.cleanupPolicy === "compact") {
+    const message = `Cannot delete records from ${name} because it is an internal topic`;
+    throw new KafkaError("POLICY_VIOLATION", message);
+  }
   if (!policy.includes("delete")) {
     throw new KafkaError(
       "POLICY_VIOLATION",
