@@ -2,7 +2,7 @@
 import { type ClusterClient, isRetriableError } from "../../../client/cluster.ts";
 import type { PostgresConnection } from "../../../connect/connectors/postgres/connection.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
-import { waitUntil } from "../../../lib/testing/wait.ts";
+import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 import { readCommitted } from "../../support/committed_records.ts";
 import type { ReadRecord } from "../../support/records.ts";
 import { sleep } from "../../support/sleep.ts";
@@ -14,6 +14,7 @@ export const PARTITIONS: Readonly<Record<TableName, number>> = { accounts: 3, do
 export const topicOf = (table: TableName): string => `shop.public.${table}`;
 
 const POLL_MS = 100;
+const PLACEHOLDER = "__debezium_unavailable_value";
 const TOMBSTONE = "tombstone";
 
 interface JournalEntry {
@@ -22,6 +23,8 @@ interface JournalEntry {
   readonly key: string;
   /** `c VERSION`, `u VERSION` or `d`. */
   readonly change: string;
+  /** `t` if the event has a TOAST placeholder. */
+  readonly lacksBody: string | null;
 }
 
 export interface EventCounts {
@@ -29,6 +32,16 @@ export interface EventCounts {
   snapshotRows: number;
   /** The rows that were read again because a snapshot was interrupted. */
   repeatedSnapshotRows: number;
+  /** The streamed events with a TOAST placeholder. */
+  placeholders: number;
+  /** The key changes among them. */
+  incompleteKeyChanges: number;
+}
+
+/** Journal positions from after the first snapshot had started, and after the last one had. */
+export interface SnapshotSpan {
+  readonly first: number;
+  readonly last: number;
 }
 
 const decoder = new TextDecoder();
@@ -38,28 +51,37 @@ const isSnapshotRow = (event: string) => event.startsWith("r ");
 const versionOf = (event?: string) => event?.split(" ")[1];
 
 /**
- * The streamed events must be the end of the key's history, with every change after `streamedAfter`. A snapshot
- * row must have the version that precedes the next streamed event.
+ * The streamed events must be the end of the key's history, with every change after the first snapshot, except
+ * those with a placeholder before the last one. A snapshot row must have the version that precedes the next event.
  */
-function checkKey(key: string, events: string[], history: JournalEntry[], streamedAfter: number) {
-  const expected = history.flatMap(({ position, change }) =>
-    (change === "d" ? [change, TOMBSTONE] : [change]).map((event) => ({ position, event }))
+function checkKey(key: string, events: string[], history: JournalEntry[], span: SnapshotSpan) {
+  const expected = history.flatMap(({ position, change, lacksBody }) =>
+    (change === "d" ? [change, TOMBSTONE] : [change]).map((event) => ({
+      event,
+      position: Number(position),
+      isOptional: lacksBody === "t" && Number(position) <= span.last,
+    }))
   );
-  const streamed = events.filter((event) => !isSnapshotRow(event));
-  let next = Math.max(0, expected.length - streamed.length);
-  const suffix = expected.slice(next).map(({ event }) => event);
-  assertEquals(streamed, suffix, `the events of ${key} differ from its changes`);
-  const omitted = expected[next - 1];
-  assert(Number(omitted?.position ?? 0) <= streamedAfter, `${key} lacks ${omitted?.event}`);
-  for (const event of events) {
-    if (!isSnapshotRow(event)) next++;
-    else assertEquals(versionOf(event), versionOf(expected[next - 1]?.event), `snapshot of ${key}`);
+  const message = `the events of ${key} (${events}) differ from its changes`;
+  for (const event of events.toReversed()) {
+    const matches = (other?: string) =>
+      isSnapshotRow(event) ? versionOf(other) === versionOf(event) : other === event;
+    while (expected.at(-1)?.isOptional && !matches(expected.at(-1)!.event)) expected.pop();
+    assert(
+      matches(expected.at(-1)?.event),
+      `${message}: ${event} is not ${expected.at(-1)?.event}`,
+    );
+    if (!isSnapshotRow(event)) expected.pop();
   }
+  const omitted = expected.find(({ position, isOptional }) => position > span.first && !isOptional);
+  assertEquals(omitted, undefined, message);
 }
 
 export class ChangeReader implements AsyncDisposable {
   /** By table and primary key, in the journal's notation. A snapshot row is `r VERSION`. */
   private readonly events = new Map<string, string[]>();
+  private readonly documentOffsets: number[] = [];
+  private readonly toastCounts = { placeholders: 0, incompleteKeyChanges: 0 };
   private readonly readers: Promise<void>[];
   private failure: unknown = null;
   private isStopped = false;
@@ -87,16 +109,26 @@ export class ChangeReader implements AsyncDisposable {
     return this.until(() => keys.every(isMarked), "the markers in the topics");
   }
 
-  /** `streamedAfter` is a journal position that was taken after the first snapshot had started. */
-  async check(source: PostgresConnection, streamedAfter: number): Promise<EventCounts> {
+  /** Waits until the log cleaner has removed records that this reader has seen, and returns how many. */
+  untilCompacted(): Promise<number> {
+    const countRemoved = async () => {
+      const { records } = await readCommitted(this.client, topicOf("documents"), 0, 0);
+      const remaining = new Set(records.map(({ offset }) => offset));
+      return this.documentOffsets.filter((offset) => !remaining.has(offset)).length || null;
+    };
+    return waitFor(countRemoved, "the log cleaner", { intervalMs: 5_000, timeoutMs: 240_000 });
+  }
+
+  async check(source: PostgresConnection, span: SnapshotSpan): Promise<EventCounts> {
     const { rows } = await source.query<JournalEntry>(
-      "SELECT position, name || ' ' || id AS key, change FROM journal ORDER BY position",
+      `SELECT position, name || ' ' || id AS key, change, lacks_body AS "lacksBody"
+       FROM journal ORDER BY position`,
     );
     const histories = Map.groupBy(rows, ({ key }) => key);
-    const counts = { streamed: 0, snapshotRows: 0, repeatedSnapshotRows: 0 };
+    const counts = { streamed: 0, snapshotRows: 0, repeatedSnapshotRows: 0, ...this.toastCounts };
     for (const key of new Set([...histories.keys(), ...this.events.keys()])) {
       const events = this.events.get(key) ?? [];
-      checkKey(key, events, histories.get(key) ?? [], streamedAfter);
+      checkKey(key, events, histories.get(key) ?? [], span);
       const snapshotRows = events.filter(isSnapshotRow).length;
       counts.streamed += events.length - snapshotRows;
       counts.snapshotRows += snapshotRows;
@@ -133,6 +165,11 @@ export class ChangeReader implements AsyncDisposable {
   private add(table: TableName, record: ReadRecord): void {
     const key = `${table} ${payloadOf(record.key!).id}`;
     const { op, after } = record.value === null ? { op: TOMBSTONE } : payloadOf(record.value);
+    if (table === "documents") this.documentOffsets.push(record.offset);
+    if (after?.body === PLACEHOLDER) {
+      this.toastCounts.placeholders++;
+      if (op === "c") this.toastCounts.incompleteKeyChanges++;
+    }
     if (!this.events.has(key)) this.events.set(key, []);
     this.events.get(key)!.push(after ? `${op} ${after.version}` : op);
   }

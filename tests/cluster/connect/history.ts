@@ -5,7 +5,7 @@ import { waitUntil } from "../../../lib/testing/wait.ts";
 import { PostgresServer } from "../../support/connect/postgres.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { ClusterProcesses } from "../processes.ts";
-import { ChangeReader, type EventCounts } from "./change_reader.ts";
+import { ChangeReader, type SnapshotSpan, topicOf } from "./change_reader.ts";
 import { type FaultName, FAULTS, killWorker } from "./faults.ts";
 import {
   brokerConfigs,
@@ -28,6 +28,17 @@ const PROGRESS = { intervalMs: 200, timeoutMs: 240_000 };
 
 /** A paused worker holds its slot until `wal_sender_timeout`, and writers deadlock often. */
 const SOURCE_SETTINGS = { wal_sender_timeout: "10s", deadlock_timeout: "100ms" };
+
+/** Fails the source at the first row of `documents`, after it has committed rows of `accounts`. */
+const FAIL_AT_DOCUMENTS = {
+  "transforms": "fail",
+  "transforms.fail.type": "org.apache.kafka.connect.transforms.ExtractField$Key",
+  "transforms.fail.field": "missing",
+  "transforms.fail.predicate": "documents",
+  "predicates": "documents",
+  "predicates.documents.type": "org.apache.kafka.connect.transforms.predicates.TopicNameMatches",
+  "predicates.documents.pattern": topicOf("documents"),
+};
 
 /** The sink creates the other table. This one records every write that replaces a newer version. */
 const SINK_SCHEMA = `
@@ -96,38 +107,63 @@ async function injectFaults(pipeline: Pipeline, writes: SourceWrites, options: H
     await context.progress();
     const label = step.map(([fault, name]) => `${fault} (${name})`).join(", ");
     console.log(`${label}: ${Math.round(performance.now() - startMs)} ms`);
-    const overwrites = await query(pipeline.databases.sink, "DELETE FROM overwrites RETURNING *");
-    // After a restart, PostgreSQL cannot confirm the last batch, so the sink may repeat it.
-    if (step.some(([fault, name]) => name === "sink" && fault.includes("PostgreSQL"))) continue;
+    const overwrites = await query(pipeline.databases.sink, "SELECT * FROM overwrites");
     assertEquals(overwrites, [], "the sink replaced newer rows with older ones");
   }
 }
 
+/** Interrupts the first snapshot, changes rows that it has not reached, and waits for the second one. */
+async function takeSnapshots(
+  pipeline: Pipeline,
+  writes: SourceWrites,
+  reader: ChangeReader,
+  seed: number,
+): Promise<SnapshotSpan> {
+  const journalPosition = async () => {
+    const sql = "SELECT nextval('journal_position_seq') AS position";
+    return Number((await query(pipeline.databases.source, sql))[0].position);
+  };
+  const hasFailed = async () => (await pipeline.statusesOf("source"))[0]?.state === "FAILED";
+  await pipeline.configure("source", FAIL_AT_DOCUMENTS);
+  await waitUntil(hasFailed, "the first snapshot to fail", PROGRESS);
+  await reader.untilFirstEvent();
+  const first = await journalPosition();
+  await writes.changeQuietRows();
+  await pipeline.configure("source");
+  const isRunning = async () => (await pipeline.statusesOf("source"))[0]?.state === "RUNNING";
+  await waitUntil(isRunning, "the source to restart", PROGRESS);
+  // Even seeds may also interrupt the second snapshot, or the changes that precede it.
+  if (seed % 2 === 0) killWorker(pipeline, await pipeline.ownerOf("source"), "source");
+  await progress(pipeline, writes);
+  return { first, last: await journalPosition() };
+}
+
 async function runPipeline(pipeline: Pipeline, options: HistoryOptions) {
   const { databases, cluster } = pipeline;
-  await using writes = await SourceWrites.start(databases.source, options.seed);
   await query(databases.sink, SINK_SCHEMA);
+  await using writes = await SourceWrites.start(databases.source, databases.sink, options.seed);
   await pipeline.createTopics();
   await using reader = new ChangeReader(cluster.client());
   await pipeline.configure("sink", { "tasks.max": "2" });
-  await pipeline.configure("source");
-  const owner = await pipeline.ownerOf("source");
-  await reader.untilFirstEvent();
-  // Odd seeds interrupt the snapshot.
-  if (options.seed % 2 === 1) killWorker(pipeline, owner, "source");
-  const [{ position }] = await query(
-    databases.source,
-    "SELECT nextval('journal_position_seq') AS position",
-  );
-  await progress(pipeline, writes);
+  const span = await takeSnapshots(pipeline, writes, reader, options.seed);
+  await writes.changeQuietRows();
   await injectFaults(pipeline, writes, options);
   await writes.stop();
   await reader.untilMarked(await progress(pipeline, writes));
   await using source = await databases.source.connect();
-  const counts: EventCounts = await reader.check(source, Number(position));
+  const counts = await reader.check(source, span);
   const { commits, rollbacks } = writes;
-  assert(commits > 0 && rollbacks > 0 && counts.streamed > 0, "the writers made no progress");
-  return { ...counts, commits, rollbacks, rows: await compareTables(pipeline) };
+  assert(commits > 0 && rollbacks > 0, "the writers made no progress");
+  assert(
+    Object.values(counts).every((count) => count > 0),
+    `a count is 0: ${Deno.inspect(counts)}`,
+  );
+  const figures = { ...counts, commits, rollbacks, faults: options.steps.flat().length };
+  return {
+    ...figures,
+    rows: await compareTables(pipeline),
+    ...options.features.includes("compaction") && { compacted: await reader.untilCompacted() },
+  };
 }
 
 /** Returns the figures of the run. Throws if a check fails. */

@@ -25,7 +25,7 @@ const POLL = { intervalMs: 200 };
 const ACL = { topic: 2, group: 3, prefixed: 4, all: 2, allow: 3 } as const;
 
 /** The reader and the sink must see each record before the cleaner can remove it. */
-const COMPACTION_LAG_MS = 150_000;
+const COMPACTION_LAG_MS = 120_000;
 
 export function brokerConfigs(features: readonly Feature[], keysFile: string) {
   return {
@@ -116,11 +116,16 @@ export class Pipeline {
     )!.pid as number;
   }
 
-  /** Returns none if the status is unavailable. Throws if a task needs a manual restart. */
-  async tasksOf(name: ConnectorName) {
+  /** Returns none if the status is unavailable. */
+  async statusesOf(name: ConnectorName) {
     type Status = Awaited<ReturnType<ConnectApi["status"]>>;
     const { status, body } = await this.api.send<Status>("GET", `/connectors/${name}/status`);
-    const tasks = status === 200 ? body.tasks : [];
+    return status === 200 ? body.tasks : [];
+  }
+
+  /** Throws if a task needs a manual restart. */
+  async tasksOf(name: ConnectorName) {
+    const tasks = await this.statusesOf(name);
     const failed = tasks.find(({ state }) => state === "FAILED");
     assert(failed === undefined, `a task of the ${name} failed: ${failed?.trace}`);
     return tasks;
@@ -155,6 +160,8 @@ export class Pipeline {
       "primary.key.mode": "record_key",
       "delete.enabled": "true",
       "schema.evolution": "basic",
+      // Small batches often end between the two events of a key change.
+      "consumer.override.max.poll.records": "100",
     };
   }
 }

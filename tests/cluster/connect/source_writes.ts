@@ -14,45 +14,54 @@ export const TABLES = ["accounts", "documents"] as const;
 export type TableName = typeof TABLES[number];
 
 const WRITERS = 3;
-const SNAPSHOT_ROWS = 4_000;
+const SNAPSHOT_ROWS = 2_400;
 /** Most writes go to these few keys, so that each has a long history. */
 const HOT_KEYS = 120;
 const STATEMENTS_MAX = 5;
 const ROLLBACK_SHARE = 0.15;
 const THINK_MS_MAX = 40;
 const RECONNECT_MS = 100;
+/** The writers wait while the sink lacks this many row versions, so a slow machine builds no backlog. */
+const LAG_VERSIONS_MAX = 1_500;
+const LAG_POLL_MS = 200;
 /** Two writers can move rows to the same key. */
 const UNIQUE_VIOLATION = "23505";
 
 /** Rows with negative keys mark progress. There are enough for every partition to have one. */
 export const MARKERS = 16;
 
+/** The random writes do not touch these rows, which have large values. */
+const QUIET_KEYS = [500_000, 500_020] as const;
+
 /** About 3 KB, which is stored out of line. */
 const LARGE_TEXT = "repeat(md5(random()::text), 96)";
 
 const SCHEMA = `
   CREATE SEQUENCE versions;
-  CREATE TABLE journal (position bigserial PRIMARY KEY, name text, id int, change text);
+  CREATE TABLE journal (position bigserial PRIMARY KEY, name text, id int, change text, lacks_body bool);
   CREATE FUNCTION record_change() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
     IF TG_OP = 'DELETE' OR NEW.id <> OLD.id THEN
       INSERT INTO journal (name, id, change) VALUES (TG_TABLE_NAME, OLD.id, 'd');
     END IF;
     IF TG_OP <> 'DELETE' THEN
-      INSERT INTO journal (name, id, change) VALUES
-        (TG_TABLE_NAME, NEW.id, CASE WHEN NEW.id = OLD.id THEN 'u ' ELSE 'c ' END || NEW.version);
+      INSERT INTO journal (name, id, change, lacks_body) VALUES
+        (TG_TABLE_NAME, NEW.id, CASE WHEN NEW.id = OLD.id THEN 'u ' ELSE 'c ' END || NEW.version,
+          TG_TABLE_NAME = 'documents' AND NEW.body = OLD.body AND length(NEW.body) > 1);
     END IF;
     RETURN NULL;
   END $$`;
 
-export const COLUMNS = "id int PRIMARY KEY, version bigint, amount numeric(12,2), body text";
+export const COLUMNS =
+  "id int PRIMARY KEY, version bigint, amount numeric(12,2), body text NOT NULL";
 
 const createTable = (table: TableName) => `
   CREATE TABLE ${table} (${COLUMNS});
   ALTER TABLE ${table} ALTER body SET STORAGE EXTERNAL, ALTER version SET DEFAULT nextval('versions');
   CREATE TRIGGER journal AFTER INSERT OR UPDATE OR DELETE ON ${table}
     FOR EACH ROW EXECUTE FUNCTION record_change();
-  INSERT INTO ${table} (id, body) SELECT id, CASE WHEN id % 20 = 0 THEN ${LARGE_TEXT} END
-    FROM generate_series(${-MARKERS}, ${SNAPSHOT_ROWS / TABLES.length}) AS id`;
+  INSERT INTO ${table} (id, body) SELECT id, CASE WHEN id % 20 = 0 THEN ${LARGE_TEXT} ELSE 'x' END
+    FROM generate_series(${-MARKERS}, ${SNAPSHOT_ROWS / TABLES.length}) AS id;
+  INSERT INTO ${table} (id, body) SELECT unnest(ARRAY[${QUIET_KEYS}]), ${LARGE_TEXT}`;
 
 export class SourceWrites implements AsyncDisposable {
   commits = 0;
@@ -61,21 +70,31 @@ export class SourceWrites implements AsyncDisposable {
   private readonly addedColumns: string[] = [];
   private nextCopiedKey = 1_000_000;
   private isStopped = false;
+  private isAhead = false;
 
-  private constructor(private readonly server: PostgresServer, seed: number) {
+  private constructor(
+    private readonly server: PostgresServer,
+    private readonly sink: PostgresServer,
+    seed: number,
+  ) {
     this.writers = Array.from(
       { length: WRITERS },
       (_, index) => this.write(new SeededRandom(seed * WRITERS + index)),
     );
+    this.writers.push(this.reconnecting(() => this.watchLag()));
     // `stop` reports the error.
     for (const writer of this.writers) writer.catch(() => {});
   }
 
-  static async start(server: PostgresServer, seed: number): Promise<SourceWrites> {
+  static async start(
+    server: PostgresServer,
+    sink: PostgresServer,
+    seed: number,
+  ): Promise<SourceWrites> {
     await using connection = await server.connect();
     await connection.query([SCHEMA, ...TABLES.map(createTable)].join(";"));
     await connection.query("ALTER TABLE accounts REPLICA IDENTITY FULL");
-    return new SourceWrites(server, seed);
+    return new SourceWrites(server, sink, seed);
   }
 
   /** Adds a column to both tables, which later updates fill. */
@@ -84,6 +103,16 @@ export class SourceWrites implements AsyncDisposable {
     await using connection = await this.server.connect();
     for (const table of TABLES) await connection.query(`ALTER TABLE ${table} ADD ${column} int`);
     this.addedColumns.push(column);
+  }
+
+  /** Updates a row and changes the key of another, both without changing their large values. */
+  async changeQuietRows(): Promise<void> {
+    await using connection = await this.server.connect();
+    const [updated, moved] = QUIET_KEYS;
+    await connection.query(`UPDATE documents SET version = DEFAULT WHERE id = ${updated};
+      UPDATE documents SET version = DEFAULT, id = id + 1 WHERE id BETWEEN ${moved} AND ${
+      moved + 9
+    }`);
   }
 
   /** Updates the marker rows, and returns a version that only their new versions exceed. */
@@ -105,11 +134,35 @@ export class SourceWrites implements AsyncDisposable {
     return this.stop();
   }
 
-  private async write(random: SeededRandom): Promise<void> {
+  private write(random: SeededRandom): Promise<void> {
+    return this.reconnecting(async () => {
+      await using connection = await this.server.connect();
+      while (!this.isStopped) {
+        if (this.isAhead) await sleep(LAG_POLL_MS);
+        else await this.transact(connection, random);
+      }
+    });
+  }
+
+  /** Until the sink has rows, the lag counts from the first version that the writers have created. */
+  private async watchLag(): Promise<void> {
+    await using source = await this.server.connect();
+    await using sink = await this.sink.connect();
+    for (; !this.isStopped; await sleep(LAG_POLL_MS)) {
+      const { rows: [{ written }] } = await source.query(
+        "SELECT last_value AS written FROM versions",
+      );
+      const { rows: [{ copied }] } = await sink.query(
+        `SELECT greatest(max(version), ${SNAPSHOT_ROWS}) AS copied FROM shop_public_accounts`,
+      );
+      this.isAhead = Number(written) - Number(copied) > LAG_VERSIONS_MAX;
+    }
+  }
+
+  private async reconnecting(run: () => Promise<void>): Promise<void> {
     while (!this.isStopped) {
       try {
-        await using connection = await this.server.connect();
-        while (!this.isStopped) await this.transact(connection, random);
+        await run();
       } catch (error) {
         const isConflict = (error as { code?: string }).code === UNIQUE_VIOLATION;
         if (!isConflict && !(error instanceof RetriableError)) throw error;
@@ -153,7 +206,8 @@ export class SourceWrites implements AsyncDisposable {
     // The rows of a COPY share their LSN.
     const first = this.nextCopiedKey;
     this.nextCopiedKey += between(random, 2, 150);
-    const keys = `i=${first}; while [ $i -lt ${this.nextCopiedKey} ]; do echo $i; i=$((i+1)); done`;
-    return `COPY ${table} (id) FROM PROGRAM '${keys}'`;
+    const keys =
+      `i=${first}; while [ $i -lt ${this.nextCopiedKey} ]; do echo $i,x; i=$((i+1)); done`;
+    return `COPY ${table} (id, body) FROM PROGRAM '${keys}' CSV`;
   }
 }
