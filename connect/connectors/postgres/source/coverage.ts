@@ -2,8 +2,10 @@
 import { type PostgresConnection, quoteIdentifier } from "../connection.ts";
 import { isCaptured, qualifiedName, type SourceConfig } from "./config/source_config.ts";
 import { type CatalogTable, describeTables, type ListedTable } from "./database/catalog.ts";
+import type { ServerFacts } from "./database/database.ts";
 import {
   configuredIdentity,
+  GENERATED_COLUMNS_SINCE_VERSION,
   OPERATION_NAMES,
   type Publication,
   publishedOperations,
@@ -102,10 +104,36 @@ function identityWarning(table: CatalogTable): FormatWarning {
   return { key: "publication.autocreate.mode", message };
 }
 
+function generatedIdentityWarning(
+  table: CatalogTable,
+  publication: Publication | null,
+): FormatWarning[] {
+  const column = table.columns.find(({ name, isGenerated, isVirtual }) =>
+    isGenerated && (isVirtual || !publication?.hasGeneratedColumns) &&
+    (table.identityColumns?.includes(name) ?? true)
+  );
+  if (column === undefined) return [];
+  const fix = column.isVirtual
+    ? "Use the primary key as the replica identity."
+    : "Use a publication with publish_generated_columns = stored.";
+  const message = `The replica identity of ${qualifiedName(table)} has the generated column ` +
+    `${column.name}, so PostgreSQL will reject each UPDATE and DELETE on the table once it is ` +
+    `published. ${fix}`;
+  return [{ key: "publication.autocreate.mode", message }];
+}
+
+/** Applies `replica.identity.autoset.values`. The key approximates `DEFAULT` and `USING INDEX`. */
+function withIdentity(table: CatalogTable, clause: string | null): CatalogTable {
+  if (clause === null || clause === table.identityClause) return table;
+  const identityColumns = clause === "FULL" ? null : clause === "NOTHING" ? [] : table.keyColumns;
+  return { ...table, identityClause: clause, identityColumns };
+}
+
 /** `publication` is null if the task has yet to create it. */
 export async function publicationWarnings(
   connection: PostgresConnection,
   config: SourceConfig,
+  server: ServerFacts,
   publication: Publication | null,
   tables: readonly ListedTable[],
 ): Promise<FormatWarning[]> {
@@ -120,12 +148,14 @@ export async function publicationWarnings(
     .flatMap((table) => coverage.findGap(table) ?? []);
   const warnings = [...omitted, ...gaps].map((message) => ({ key: "publication.name", message }));
   if (!operations.includes("u") && !operations.includes("d")) return warnings;
-  const unmanaged = [...coverage.members].filter((table) =>
-    !table.isPartitioned && configuredIdentity(config, table) === null
-  );
-  const described = await describeTables(connection, unmanaged);
-  const blocked = described.filter(({ identityColumns }) => identityColumns?.length === 0);
-  return [...warnings, ...blocked.map(identityWarning)];
+  const withRows = [...coverage.members].filter((table) => !table.isPartitioned);
+  const blocked = (await describeTables(connection, withRows)).flatMap((current) => {
+    const table = withIdentity(current, configuredIdentity(config, current));
+    if (table.identityColumns?.length === 0) return [identityWarning(table)];
+    if (server.version < GENERATED_COLUMNS_SINCE_VERSION) return [];
+    return generatedIdentityWarning(table, publication);
+  });
+  return [...warnings, ...blocked];
 }
 
 /** Finds patterns that match no table, and tables that share a topic. */

@@ -71,6 +71,22 @@ async function publishedParts(db: CdcDatabase): Promise<void> {
   assertEquals(await db.sql("SELECT tablename FROM pg_publication_tables ORDER BY 1"), ["t", "u"]);
 }
 
+async function sharedPublication(db: CdcDatabase): Promise<void> {
+  await db.sql("CREATE TABLE u (id int PRIMARY KEY)");
+  const only = (table: string) => ({
+    "publication.autocreate.mode": "filtered",
+    "table.include.list": `public.${table}`,
+    "slot.name": table,
+  });
+  const committed = await db.initialize(only("t"));
+  await db.initialize(only("u"));
+  await db.sql("INSERT INTO t VALUES (1)");
+  await using run = db.run(only("t"), committed);
+  await db.sql("INSERT INTO t VALUES (2)");
+  assertEquals(await db.sql("SELECT tablename FROM pg_publication_tables ORDER BY 1"), ["t", "u"]);
+  await expectRecords(run, "t: c 1", "t: c 2");
+}
+
 async function inheritance(db: CdcDatabase): Promise<void> {
   await db.sql(`CREATE TABLE u (PRIMARY KEY (id)) INHERITS (t);
     INSERT INTO t VALUES (1, 'parent'); INSERT INTO u VALUES (1, 'child')`);
@@ -93,6 +109,16 @@ async function partialIndex(db: CdcDatabase): Promise<void> {
   await db.sql(`ALTER TABLE t DROP CONSTRAINT t_pkey; INSERT INTO t VALUES (1, 'old'), (1, NULL);
     CREATE UNIQUE INDEX ON t (id) WHERE v IS NULL`);
   assertEquals((await db.initialize()).records.map(({ key }) => key), [null, null]);
+}
+
+async function identityIndex(db: CdcDatabase): Promise<void> {
+  await db.sql(`CREATE TABLE u (a int NOT NULL UNIQUE, b int NOT NULL UNIQUE);
+    ALTER TABLE u REPLICA IDENTITY USING INDEX u_b_key; INSERT INTO u VALUES (1, 2)`);
+  await using run = db.run();
+  await run.untilStreaming();
+  await db.sql("DELETE FROM u");
+  await run.untilCount(3);
+  assertEquals(run.committed.records.map(({ key }) => (key as Struct).values), [[2], [2], [2]]);
 }
 
 async function renames(db: CdcDatabase): Promise<void> {
@@ -135,9 +161,11 @@ postgresTest("PostgreSQL source: roles, publications and tables", async (t) => {
       {
         "column lists and row filters apply to the snapshot, and survive an update": publishedParts,
       },
+    "a filtered publication retains the tables of another connector": sharedPublication,
     "inherited rows appear only in the topic that gets their changes": inheritance,
     "the task warns of a captured table that the publication omits": unpublishedTable,
     "a partial unique index is not a key": partialIndex,
+    "without a primary key, the replica identity is the key": identityIndex,
     "changes have the names from before and after a rename": renames,
     "other encodings are converted, and invalid bytes fail the task": encodings,
   };

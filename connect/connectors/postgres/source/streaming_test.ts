@@ -195,7 +195,14 @@ async function publicationUpdates(db: CdcDatabase): Promise<void> {
 async function shadowedFunction(db: CdcDatabase): Promise<void> {
   await db.sql(`INSERT INTO t VALUES (1);
     CREATE FUNCTION unnest(oid[]) RETURNS SETOF oid LANGUAGE plpgsql AS 'BEGIN RAISE ''shadowed''; END'`);
-  assertEquals((await db.initialize()).records.map(summary), ["r 1"]);
+  const committed = await db.initialize();
+  await db.sql("INSERT INTO t VALUES (2)");
+  await using run = db.run({
+    "heartbeat.interval.ms": "9999999",
+    "heartbeat.action.query": "SET search_path = public -- comment",
+  }, committed);
+  await run.untilCount(3);
+  assertEquals(committed.records.map(summary), ["r 1", "__debezium-heartbeat.shop", "c 2"]);
 }
 
 async function lostCatalogConnection(db: CdcDatabase): Promise<void> {

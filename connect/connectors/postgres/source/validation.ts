@@ -10,6 +10,7 @@ import {
   qualifiedName,
   type SourceConfig,
 } from "./config/source_config.ts";
+import { REMOVED_KEYS } from "./config/unsupported_keys.ts";
 import { filterWarnings, limitWarnings, publicationWarnings } from "./coverage.ts";
 import {
   type CatalogTable,
@@ -23,6 +24,7 @@ import { Database, readServerFacts, type ServerFacts } from "./database/database
 import {
   findPublication,
   findPublishedParts,
+  GENERATED_COLUMNS_SINCE_VERSION,
   type Publication,
   publicationStatement,
   type PublishedPart,
@@ -35,7 +37,6 @@ import { rowSecurityProblem } from "./snapshot.ts";
 const TIMEOUT_MS = 10_000;
 const VERSION_MIN = 130000;
 const FAILOVER_VERSION_MIN = 170000;
-const GENERATED_COLUMNS_VERSION_MIN = 180000;
 
 const error = (key: string, message: string): ConfigProblem => ({
   key,
@@ -122,12 +123,12 @@ function checkPublicationRights(
 }
 
 async function checkPublication(target: Target): Promise<ConfigProblem[]> {
-  const { config, connection, tables } = target;
+  const { config, connection, server, tables } = target;
   const publication = await findPublication(connection, config);
   const statement = publicationStatement(config, publication, tables);
   return [
     ...statement === null ? [] : checkPublicationRights(target, publication, statement),
-    ...(await publicationWarnings(connection, config, publication, tables)).map(asProblem),
+    ...(await publicationWarnings(connection, config, server, publication, tables)).map(asProblem),
   ];
 }
 
@@ -153,7 +154,8 @@ function checkStream(
   const unlogged = keyNames.find((column) => !identity.includes(column));
   if (identity.length > 0 && unlogged !== undefined) {
     const message = `The key column ${unlogged} is not in the replica identity of ${name}, so ` +
-      "delete events will have an incomplete key. Set REPLICA IDENTITY to FULL.";
+      "deletes will have null, zero or a default in it, which may be the key of another row. " +
+      "Set REPLICA IDENTITY to FULL, or message.key.columns to the identity's columns.";
     problems.push(warning("message.key.columns", message));
   }
   const unpublished = keyNames.find((column) => !isStreamed(column));
@@ -181,7 +183,7 @@ function checkTable(
   const isStreamed = (name: string) =>
     published.columns.some((column) =>
       column.name === name && (!column.isGenerated ||
-        (server.version >= GENERATED_COLUMNS_VERSION_MIN && part?.columns.includes(name)))
+        (server.version >= GENERATED_COLUMNS_SINCE_VERSION && part?.columns.includes(name)))
     );
   problems.push(...checkStream(table, published === table ? format : compile(table), isStreamed));
   for (const { definition: { name, index } } of format.valueColumns) {
@@ -205,6 +207,12 @@ async function checkTables(target: Target): Promise<ConfigProblem[]> {
   ];
 }
 
+function removedKeyWarnings(raw: RawConfig): ConfigProblem[] {
+  return Object.entries(REMOVED_KEYS).filter(([removed]) => removed in raw).map(([removed, key]) =>
+    warning(key, `${removed} has no effect, as in Debezium 3. Use ${key}.`)
+  );
+}
+
 export function validate(raw: RawConfig, context: PluginContext): Promise<ConfigProblem[]> {
   return attempt("database.hostname", async () => {
     const config = parseSourceConfig(raw);
@@ -218,6 +226,7 @@ export function validate(raw: RawConfig, context: PluginContext): Promise<Config
     const target = { config, database, connection, server, tables: await listTables(connection) };
     const streams = config["snapshot.mode"] !== "initial_only";
     const problems = [
+      ...removedKeyWarnings(raw),
       ...streams ? await attempt("database.user", () => checkReplication(target)) : [],
       ...streams ? await attempt("publication.name", () => checkPublication(target)) : [],
       ...await attempt("table.include.list", () => checkTables(target)),

@@ -1,7 +1,10 @@
 import { assert, assertEquals, assertThrows } from "../../../../lib/testing/assert.ts";
 import { CdcDatabase } from "../../../../tests/support/connect/cdc/cdc_database.ts";
 import { PLUGIN_CONTEXT } from "../../../../tests/support/connect/cdc/source_run.ts";
-import { postgresTest } from "../../../../tests/support/connect/postgres.ts";
+import {
+  POSTGRES_MAJOR_VERSION,
+  postgresTest,
+} from "../../../../tests/support/connect/postgres.ts";
 import type { RawConfig } from "../../../config/config_def.ts";
 import { ConfigError, DataError } from "../../../data/errors.ts";
 import { parseSourceConfig } from "./config/source_config.ts";
@@ -73,8 +76,26 @@ async function expectProblems(db: CdcDatabase, config: RawConfig, ...expected: R
   assert(matches, `unexpected problems:\n${lines.join("\n")}`);
 }
 
-async function coverageSteps(t: Deno.TestContext, db: CdcDatabase): Promise<void> {
+async function privilegeSteps(t: Deno.TestContext, db: CdcDatabase): Promise<void> {
   const expect = expectProblems.bind(null, db);
+
+  await db.step(t, "reports missing privileges, and accepts the least that suffice", async () => {
+    await db.sql("CREATE ROLE reader LOGIN PASSWORD 'p'");
+    const reader = { "database.user": "reader", "database.password": "p" };
+    await expect({ ...reader, "database.password": "x" }, /^error database\.hostname: .*28P01/);
+    await expect(
+      reader,
+      /^error database\.user: .*42501/,
+      /^error publication\.name: .*CREATE PUBLICATION/,
+      /^warning .*SELECT privilege on public\.t/,
+    );
+    await db.sql(`ALTER ROLE reader REPLICATION; GRANT USAGE ON SCHEMA public TO reader;
+      GRANT SELECT (id) ON t TO reader; CREATE PUBLICATION dbz_publication FOR TABLE t;
+      INSERT INTO t VALUES (1)`);
+    const config = { ...reader, "column.exclude.list": "public.t.v" };
+    await expect(config);
+    assertEquals((await db.initialize(config)).records.length, 1);
+  });
 
   await db.step(t, "warns if the role may not set up the publication", async () => {
     await db.sql(`CREATE ROLE creator LOGIN REPLICATION PASSWORD 'p';
@@ -90,6 +111,10 @@ async function coverageSteps(t: Deno.TestContext, db: CdcDatabase): Promise<void
     await db.sql("CREATE PUBLICATION dbz_publication");
     await expect(filtered, /^warning .*Only its owner can update.*ADD TABLE/);
   });
+}
+
+async function coverageSteps(t: Deno.TestContext, db: CdcDatabase): Promise<void> {
+  const expect = expectProblems.bind(null, db);
 
   await db.step(t, "warns of each table whose topic will lack changes", async () => {
     await db.sql(`CREATE TABLE p (id int PRIMARY KEY) PARTITION BY LIST (id);
@@ -114,6 +139,19 @@ async function coverageSteps(t: Deno.TestContext, db: CdcDatabase): Promise<void
     await expect(only("p"), /public\.p1 has REPLICA IDENTITY NOTHING/);
   });
 
+  await db.step(t, "warns if a generated column will block updates", async () => {
+    await db.sql("ALTER TABLE t ADD g int GENERATED ALWAYS AS (id) STORED");
+    const config = { "column.exclude.list": "public.t.g" };
+    const full = { ...config, "replica.identity.autoset.values": "public.t:FULL" };
+    await expect(config);
+    if (POSTGRES_MAJOR_VERSION < 18) return await expect(full);
+    await expect(full, /generated column g, so PostgreSQL will reject each UPDATE/);
+    await db.sql(
+      "CREATE PUBLICATION dbz_publication FOR TABLE t WITH (publish_generated_columns = stored)",
+    );
+    await expect({ "replica.identity.autoset.values": "public.t:FULL" });
+  });
+
   await db.step(t, "warns if different rows get the same topic and key", async () => {
     await db.sql(
       `CREATE TABLE "订单" (id int PRIMARY KEY); CREATE TABLE "用户" (id int PRIMARY KEY);
@@ -121,7 +159,7 @@ async function coverageSteps(t: Deno.TestContext, db: CdcDatabase): Promise<void
         DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, g)`,
     );
     await expect(
-      { "column.exclude.list": "public.t.g" },
+      { "column.exclude.list": "public.t.g", "skipped.operations": "u,d" },
       /share the topic shop\.public\.__,/,
       /key column public\.t\.g is not published/,
     );
@@ -165,24 +203,11 @@ postgresTest("PostgreSQL source: validation", async (t) => {
     );
   });
 
-  await db.step(t, "reports missing privileges, and accepts the least that suffice", async () => {
-    await db.sql("CREATE ROLE reader LOGIN PASSWORD 'p'");
-    const reader = { "database.user": "reader", "database.password": "p" };
-    await expect({ ...reader, "database.password": "x" }, /^error database\.hostname: .*28P01/);
-    await expect(
-      reader,
-      /^error database\.user: .*42501/,
-      /^error publication\.name: .*CREATE PUBLICATION/,
-      /^warning .*SELECT privilege on public\.t/,
-    );
-    await db.sql(`ALTER ROLE reader REPLICATION; GRANT USAGE ON SCHEMA public TO reader;
-      GRANT SELECT (id) ON t TO reader; CREATE PUBLICATION dbz_publication FOR TABLE t;
-      INSERT INTO t VALUES (1)`);
-    const config = { ...reader, "column.exclude.list": "public.t.v" };
-    await expect(config);
-    assertEquals((await db.initialize(config)).records.length, 1);
+  await db.step(t, "warns of a key that Debezium has removed", async () => {
+    await expect({ "truncate.handling.mode": "include" }, /no effect.*Use skipped\.operations/);
   });
 
+  await privilegeSteps(t, db);
   await coverageSteps(t, db);
 
   await db.step(t, "reports a publication or slot that does not match the config", async () => {

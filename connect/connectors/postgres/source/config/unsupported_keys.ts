@@ -12,6 +12,14 @@ const REMOVED_FILTERS = ["schema", "table", "column"].flatMap((subject) => [
   [`${subject}.blacklist`, key.unsupported(`Rename it to ${subject}.exclude.list.`)],
 ]);
 
+/** Keys that changed the records of earlier Debezium releases, and their replacements. */
+export const REMOVED_KEYS: Readonly<Record<string, string>> = {
+  "sanitize.field.names": "field.name.adjustment.mode",
+  "toasted.value.placeholder": "unavailable.value.placeholder",
+  "transaction.topic": "topic.transaction",
+  "truncate.handling.mode": "skipped.operations",
+};
+
 export const UNSUPPORTED_KEYS: ConfigDef = {
   ...Object.fromEntries(REMOVED_FILTERS),
   "plugin.name": key.unsupported("Only pgoutput is available.", "pgoutput"),

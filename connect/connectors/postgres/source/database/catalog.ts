@@ -21,12 +21,17 @@ export interface CatalogColumn {
   readonly isOptional: boolean;
   readonly defaultExpression: string | null;
   readonly isGenerated: boolean;
+  /** Whether it is generated when it is read, and so is never in the WAL. */
+  readonly isVirtual: boolean;
 }
 
 export interface CatalogTable extends TableName {
   readonly oid: number;
   readonly columns: readonly CatalogColumn[];
-  /** The primary key, or else the first unique index on plain columns that covers all rows. */
+  /**
+   * The primary key, or else the first unique index on plain columns that covers all rows. An index
+   * within the replica identity is preferred, because deletes have no other columns.
+   */
   readonly keyColumns: readonly string[];
   /** The columns that PostgreSQL logs for a deleted row, or null for all (`FULL`). */
   readonly identityColumns: readonly string[] | null;
@@ -68,7 +73,10 @@ const LIST_TABLES = `
 const indexColumns = (condition: string) => `
   ARRAY(SELECT a.attname FROM (
       SELECT i.indkey, i.indnkeyatts FROM pg_index i JOIN pg_class ic ON ic.oid = i.indexrelid
-      WHERE i.indrelid = c.oid AND ${condition} ORDER BY i.indisprimary DESC, ic.relname LIMIT 1
+      WHERE i.indrelid = c.oid AND ${condition} 
+      ORDER BY i.indisprimary DESC, EXISTS (
+        SELECT FROM pg_index r WHERE r.indrelid = c.oid AND r.indisreplident
+          AND i.indkey::int2[] <@ r.indkey::int2[]) DESC, ic.relname LIMIT 1
     ) i, unnest(i.indkey::int2[]) WITH ORDINALITY k(attnum, position), pg_attribute a
     WHERE a.attrelid = c.oid AND a.attnum = k.attnum AND k.position <= i.indnkeyatts
     ORDER BY k.position)`;
@@ -85,7 +93,7 @@ const DESCRIBE_TABLES = `
     ARRAY(SELECT json_build_object(
         'name', a.attname, 'typeOid', a.atttypid::int8, 'modifier', a.atttypmod,
         'isOptional', NOT (a.attnotnull OR t.typnotnull), 'isGenerated', a.attgenerated <> '',
-        'defaultExpression', pg_get_expr(d.adbin, d.adrelid))
+        'isVirtual', a.attgenerated = 'v', 'defaultExpression', pg_get_expr(d.adbin, d.adrelid))
       FROM pg_attribute a JOIN pg_type t ON t.oid = a.atttypid
         LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
       WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum

@@ -26,6 +26,11 @@ const RESTRICT_SEARCH_PATH = `
 export const RESTORE_SEARCH_PATH =
   "SELECT set_config('search_path', current_setting('takhin.search_path'), true)";
 
+/** Wraps the user's SQL for a catalog connection. A `SET search_path` in it does not outlast it. */
+export function withRoleSearchPath(sql: string): string {
+  return `${RESTORE_SEARCH_PATH}; ${sql}\n; SET search_path = pg_catalog`;
+}
+
 /** Splits at semicolons, except for `;;`, which is a semicolon within a statement. */
 function splitStatements(text: string): string[] {
   const statements = text.match(/(?:;;|[^;])+/g) ?? [];

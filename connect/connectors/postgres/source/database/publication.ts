@@ -2,13 +2,20 @@
 import { ConfigError, FatalError, RetriableError } from "../../../../data/errors.ts";
 import { type PostgresConnection, PostgresError, quoteIdentifier } from "../../connection.ts";
 import type { Operation } from "../config/keys.ts";
-import { isCaptured, qualifiedName, type SourceConfig } from "../config/source_config.ts";
+import {
+  isCaptured,
+  qualifiedName,
+  type SourceConfig,
+  type TableName,
+} from "../config/source_config.ts";
 import { type CatalogTable, describeTables, type ListedTable, queryJson } from "./catalog.ts";
 import type { ServerFacts } from "./database.ts";
 
 const MODE = "publication.autocreate.mode";
 /** The version that added column lists and row filters. */
 const PARTS_SINCE_VERSION = 150000;
+/** The version that can publish generated columns, and requires that for those in a replica identity. */
+export const GENERATED_COLUMNS_SINCE_VERSION = 180000;
 const INSUFFICIENT_PRIVILEGE = "42501";
 /** Another connector created or changed the same publication concurrently. */
 const ALREADY_EXISTS = ["42710", "23505"];
@@ -22,7 +29,10 @@ export const OPERATION_NAMES: ReadonlyMap<Operation, string> = new Map([
 
 export interface Publication {
   readonly isForAllTables: boolean;
+  /** Whether the database has another slot, whose reader may use this publication. */
+  readonly mayBeShared: boolean;
   readonly isViaRoot: boolean;
+  readonly hasGeneratedColumns: boolean;
   /** Whether the role may alter it. */
   readonly isOwned: boolean;
   readonly operations: Readonly<Record<Operation, boolean>>;
@@ -35,6 +45,9 @@ export interface Publication {
 const FIND_PUBLICATION = `
   SELECT puballtables AS "isForAllTables", pubviaroot AS "isViaRoot",
     pg_has_role(pubowner, 'USAGE') AS "isOwned",
+    EXISTS (SELECT FROM pg_replication_slots WHERE database = current_database()
+      AND plugin = 'pgoutput' AND NOT temporary AND slot_name <> $2) AS "mayBeShared",
+    to_jsonb(p) @> '{"pubgencols": "s"}' AS "hasGeneratedColumns",
     json_build_object('c', pubinsert, 'u', pubupdate, 'd', pubdelete, 't', pubtruncate) AS operations,
     ARRAY(SELECT prrelid::int8 FROM pg_publication_rel WHERE prpubid = p.oid) AS "listedTables",
     ARRAY(SELECT relid::int8 FROM pg_get_publication_tables(p.pubname::text)) AS "publishedTables"
@@ -48,6 +61,7 @@ export async function findPublication(
     connection,
     FIND_PUBLICATION,
     config["publication.name"],
+    config["slot.name"],
   );
   return rows[0] ?? null;
 }
@@ -147,7 +161,9 @@ export function publicationStatement(
   // `SET TABLE` would remove the column lists and row filters of the tables that stay.
   const listed = new Set(publication.listedTables);
   const changes = {
-    DROP: tables.filter(({ oid }) => listed.has(oid) && !wanted.has(oid)),
+    DROP: tables.filter(({ oid }) =>
+      listed.has(oid) && !wanted.has(oid) && !publication.mayBeShared
+    ),
     ADD: captured.filter(({ oid }) => !listed.has(oid)),
   };
   return Object.entries(changes).filter(([, changed]) => changed.length > 0)
@@ -176,7 +192,7 @@ export async function runPublicationStatement(
 }
 
 /** Returns the clause that `replica.identity.autoset.values` has for a table. Throws `ConfigError`. */
-export function configuredIdentity(config: SourceConfig, table: ListedTable): string | null {
+export function configuredIdentity(config: SourceConfig, table: TableName): string | null {
   const key = "replica.identity.autoset.values";
   if (!isCaptured(config, table)) return null;
   const rules = config[key].filter(({ tables }) => tables.matches(qualifiedName(table)));

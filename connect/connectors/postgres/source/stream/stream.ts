@@ -3,7 +3,7 @@ import { every, type Timer } from "../../../../../lib/async/clock.ts";
 import type { SourceBatch } from "../../../../plugins/plugin.ts";
 import { filterWarnings, limitWarnings, publicationWarnings } from "../coverage.ts";
 import { listTables } from "../database/catalog.ts";
-import { RESTORE_SEARCH_PATH } from "../database/database.ts";
+import { withRoleSearchPath } from "../database/database.ts";
 import { findPublication } from "../database/publication.ts";
 import type { Position } from "../offset.ts";
 import { BATCH_RECORDS_MAX, type Session } from "../session.ts";
@@ -29,7 +29,7 @@ class Heartbeats implements Disposable {
     const { config, catalog, writer } = this.session;
     this.isDue = false;
     const query = config["heartbeat.action.query"];
-    if (query !== "") await catalog.query(`${RESTORE_SEARCH_PATH}; ${query}`);
+    if (query !== "") await catalog.query(withRoleSearchPath(query));
     writer.heartbeat();
   }
 
@@ -46,12 +46,12 @@ function reaches(message: Message, lsn: bigint): boolean {
 }
 
 /** Tables and the publication may have changed since the config was validated. */
-async function logGaps({ catalog, config, context }: Session): Promise<void> {
+async function logGaps({ catalog, config, context, server }: Session): Promise<void> {
   const tables = await listTables(catalog);
   const publication = await findPublication(catalog, config);
   const warnings = [
     ...filterWarnings(config, tables),
-    ...await publicationWarnings(catalog, config, publication, tables),
+    ...await publicationWarnings(catalog, config, server, publication, tables),
   ];
   for (const { message } of limitWarnings(warnings)) context.logger.warn(message);
 }
