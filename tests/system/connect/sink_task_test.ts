@@ -101,6 +101,15 @@ const CASES: Record<string, (f: TaskFixture) => Promise<void>> = {
     assertEquals(sink.events.slice(-3), ["flush", "revoked", "close"]);
   },
 
+  async "it provides the partition count of a topic"(f) {
+    await createTopicIfMissing(f.cluster, f.name, { partitions: 3 });
+    let count: Promise<number> | undefined;
+    const sink = new RecordingSink((context) => (count = context.partitionCount(f.name), {}));
+    const task = f.startSink(sink.open);
+    await f.until(task, () => sink.owned.size === 3);
+    assertEquals([await count, await task.stop()], [3, null]);
+  },
+
   async "it commits no further than the sink's first record that is not durable"(f) {
     await produceValues(f.cluster, f.name, ["a", "b", "c"]);
     const position = { topic: f.name, partition: 0, offset: 1 };

@@ -145,22 +145,20 @@ const ORDER: Cases = {
     await db.reset("CREATE TABLE t (id int PRIMARY KEY, v int UNIQUE, big text NOT NULL)");
     const random = new SeededRandom(1);
     const model = new Map<number, { v: number; big: string }>();
-    const batches = Array.from(
-      { length: 12 },
-      () =>
-        Array.from({ length: 40 }, (_, step): RecordParts[] => {
-          const [id, other, v] = [random.below(8), random.below(8), random.below(10)];
-          const old = model.get(id);
-          if ([...model.values()].some((row) => row.v === v)) {
-            return model.delete(id) ? [event("d", id), row(id, null)] : [];
-          }
-          const big = old !== undefined && step % 3 > 0 ? TOAST : `b${random.below(1000)}`;
-          const isMove = old !== undefined && !model.has(other);
-          model.delete(id);
-          model.set(isMove ? other : id, { v, big: big === TOAST ? old!.big : big });
-          return isMove ? keyChange(id, other, { v, big }) : [event("u", id, { v, big })];
-        }).flat(),
-    );
+    const records = Array.from({ length: 480 }, (_, step): RecordParts[] => {
+      const [id, other, v] = [random.below(8), random.below(8), random.below(10)];
+      const old = model.get(id);
+      if ([...model.values()].some((row) => row.v === v)) {
+        return model.delete(id) ? [event("d", id), row(id, null)] : [];
+      }
+      const big = old !== undefined && step % 3 > 0 ? TOAST : `b${random.below(1000)}`;
+      const isMove = old !== undefined && !model.has(other);
+      model.delete(id);
+      model.set(isMove ? other : id, { v, big: big === TOAST ? old!.big : big });
+      return isMove ? keyChange(id, other, { v, big }) : [event("u", id, { v, big })];
+    }).flat();
+    const batches = [];
+    while (records.length > 0) batches.push(records.splice(0, 1 + random.below(60)));
     await db.write(UPSERT, batches);
     assertEquals(
       await db.rows(),

@@ -1,6 +1,6 @@
 /** Turns pgoutput's messages into events, and tracks the position after each one. */
 import { FatalError, RetriableError } from "../../../../data/errors.ts";
-import { isCaptured, isIncluded, matchesAny, qualifiedName } from "../config/source_config.ts";
+import { isCaptured, isIncluded, isInSnapshot, qualifiedName } from "../config/source_config.ts";
 import { currentTime, type EventOrigin, eventTime } from "../events/event_writer.ts";
 import { type TableFormat, type Tuple, UNCHANGED } from "../events/table_format.ts";
 import { TransactionMetadata } from "../events/transaction_metadata.ts";
@@ -196,11 +196,8 @@ export class ChangeProcessor {
   private awaitsSnapshot(table: TableFormat, after: Tuple): boolean {
     if (!this.start.isSnapshotPending) return false;
     const { config } = this.session;
-    const only = config["snapshot.include.collection.list"];
-    const readsAllRows = (only.length === 0 || matchesAny(only, table.qualifiedName)) &&
-      !config.selectOverrides.has(table.qualifiedName);
-    return readsAllRows &&
-      table.valueColumns.some(({ definition }) => after[definition.index] === UNCHANGED);
+    return table.valueColumns.some(({ definition }) => after[definition.index] === UNCHANGED) &&
+      isInSnapshot(config, table) && !config.selectOverrides.has(table.qualifiedName);
   }
 
   private onTruncate(lsn: bigint, oids: readonly number[]): void {
