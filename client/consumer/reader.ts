@@ -149,11 +149,13 @@ async function fetchFromLeader(
 /**
  * Decodes the records from `offset` on, and returns them with the next offset to fetch. Omits control records and
  * the aborted transactions that the response lists, which it does only under read_committed. Throws
- * CORRUPT_MESSAGE if a batch fails its CRC check.
+ * CORRUPT_MESSAGE if a batch fails its CRC check. It subtracts each batch's decompressed size from `budget`, and
+ * stops after the batch that exhausts it.
  */
 export async function decodeRecords(
   { bytes, aborted, lastStableOffset }: FetchedBatches,
   offset: number,
+  budget: { bytes: number } = { bytes: Infinity },
 ): Promise<{ records: Record[]; nextOffset: number }> {
   const outcomes = new TransactionOutcomes(aborted, lastStableOffset);
   const records: Record[] = [];
@@ -173,6 +175,8 @@ export async function decodeRecords(
     for (const record of recordsOf(batch, data)) {
       if (record.offset >= offset) records.push(record);
     }
+    budget.bytes -= data.length;
+    if (budget.bytes <= 0 && nextOffset > offset) break;
   }
   return { records, nextOffset };
 }

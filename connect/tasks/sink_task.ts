@@ -37,6 +37,9 @@ const HEARTBEAT_MS_MAX = 1_000;
 /** Kafka's `default.api.timeout.ms`. */
 const RETRY_TIMEOUT_MS = 60_000;
 
+/** Bounds the decompressed records in memory, because a fetch of 1 MiB can expand a thousandfold. */
+const DECODED_BYTES_MAX = 8 * 1024 * 1024;
+
 const DELETED_TOPIC_ERRORS: readonly unknown[] = [
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.UNKNOWN_TOPIC_ID,
@@ -168,13 +171,21 @@ class SinkRunner {
 
   private async receive(fetched: readonly FetchedPartition[]): Promise<void> {
     const { control, consumer, offsets } = this;
+    const budget = { bytes: DECODED_BYTES_MAX };
     for (const response of fetched) {
+      // The remaining partitions are fetched again, ahead of those that advanced.
+      if (budget.bytes <= 0) break;
       const { topic, partition, batches, offset } = response;
-      const { records, nextOffset } = await decodeRecords(batches, offset).catch((error) => {
-        throw new Error(`failed to read ${partitionName(topic, partition)}: ${messageOf(error)}`, {
-          cause: error,
-        });
-      });
+      const { records, nextOffset } = await decodeRecords(batches, offset, budget).catch(
+        (error) => {
+          throw new Error(
+            `failed to read ${partitionName(topic, partition)}: ${messageOf(error)}`,
+            {
+              cause: error,
+            },
+          );
+        },
+      );
       if (!offsets.has(response) || !consumer.advance(response, nextOffset)) continue;
       offsets.checkTopicId(response);
       this.pending.add(response, records, nextOffset);

@@ -251,6 +251,8 @@ export interface SourceTestOptions extends TestOptions {
   readonly offsets?: readonly SourceOffset[];
   /** Stops the source after the batch that reaches this number of records (default: 10,000). */
   readonly count?: number;
+  /** The test fails if the source has neither ended nor reached `count` by then (default: 10,000). */
+  readonly timeoutMs?: number;
 }
 
 export interface SourceTestResult {

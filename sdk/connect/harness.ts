@@ -17,15 +17,30 @@ import type {
 } from "./api.d.ts";
 import { BadRecordError } from "./classes.ts";
 import { parseValues } from "./config.ts";
-import { completeBatch, completeRecord, FOREIGN_RECORD, rejectionError } from "./records.ts";
+import { checkDefinition } from "./define.ts";
+import {
+  completeBatch,
+  completeRecord,
+  completeResult,
+  FOREIGN_RECORD,
+  rejectionError,
+} from "./records.ts";
 
 const DEFAULT_RECORD_COUNT = 10_000;
+const DEFAULT_TIMEOUT_MS = 10_000;
+const HARNESSES = { source: "testSource", sink: "testSink", transform: "testTransform" };
 const TASK = { connectorName: "test", taskId: 0, taskCount: 1 };
 
 async function createContext<K extends ConfigKeys>(
+  type: keyof typeof HARNESSES,
   plugin: Pick<Sink<K>, "config" | "validate">,
   options: TestOptions,
 ): Promise<Context<K>> {
+  const definition: unknown = plugin;
+  checkDefinition(definition);
+  if (definition.type !== type) {
+    throw new TypeError(`The plugin is a ${definition.type}; use ${HARNESSES[definition.type]}`);
+  }
   const texts = Object.entries(options.config ?? {}).map(([name, value]) => [name, String(value)]);
   const context = { config: parseValues(plugin.config, Object.fromEntries(texts)), log: console };
   for (const [name, message] of Object.entries(await plugin.validate?.(context) ?? {})) {
@@ -66,7 +81,7 @@ export async function testSource<K extends ConfigKeys>(
   source: Source<K>,
   options: SourceTestOptions = {},
 ): Promise<SourceTestResult> {
-  const context = await createContext(source, options);
+  const context = await createContext("source", source, options);
   const committed = new Map<string, SourceOffset>();
   const commit = ({ partition, offset }: SourceOffset) => {
     if (offset === null) committed.delete(partitionId(partition));
@@ -78,18 +93,30 @@ export async function testSource<K extends ConfigKeys>(
     Promise.resolve(initial.get(partitionId(partition))?.offset ?? null);
   const stop = new AbortController();
   const records: ConnectRecord[] = [];
-  try {
+  const { count = DEFAULT_RECORD_COUNT, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  const read = async () => {
     for await (const batch of source.read({ ...context, ...TASK, signal: stop.signal, offset })) {
       const completed = completeBatch(batch);
       for (const record of completed.records) records.push(record);
       completed.offsets.forEach(commit);
       await batch.onCommit?.();
-      if (records.length < (options.count ?? DEFAULT_RECORD_COUNT)) continue;
+      if (records.length < count) continue;
       // The source's cleanup runs before the loop exits, and may wait for the signal.
       stop.abort();
       break;
     }
+  };
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const timeout = new Promise<never>((_, reject) => {
+    const message = () =>
+      `The source yielded ${records.length} of ${count} records in ${timeoutMs} ms; ` +
+      "set count to the number that you expect, or raise timeoutMs";
+    timer = setTimeout(() => reject(new Error(message())), timeoutMs);
+  });
+  try {
+    await Promise.race([read(), timeout]);
   } finally {
+    clearTimeout(timer);
     stop.abort();
   }
   return { records, offsets: [...committed.values()] };
@@ -100,7 +127,7 @@ export async function testSink<K extends ConfigKeys>(
   records: readonly TestRecord[],
   options: TestOptions = {},
 ): Promise<{ readonly rejected: RejectedRecord[] }> {
-  const context = await createContext(sink, options);
+  const context = await createContext("sink", sink, options);
   const current = new Set(toSinkRecords(records));
   const rejected: RejectedRecord[] = [];
   const reject = (record: SinkRecord, reason: string | Error) => {
@@ -126,13 +153,13 @@ export async function testTransform<K extends ConfigKeys>(
   inputs: readonly TestRecord[],
   options: TestOptions = {},
 ): Promise<{ readonly records: ConnectRecord[]; readonly rejected: RejectedRecord[] }> {
-  const apply = await transform.create(await createContext(transform, options));
+  const apply = await transform.create(await createContext("transform", transform, options));
   const records: ConnectRecord[] = [];
   const rejected: RejectedRecord[] = [];
   for (const record of toSinkRecords(inputs)) {
     try {
-      const result = await apply(record);
-      if (result !== null) records.push(completeRecord(result, record.origin));
+      const result = completeResult(await apply(record), record.origin);
+      if (result !== null) records.push(result);
     } catch (error) {
       if (!(error instanceof BadRecordError)) throw error;
       rejected.push({ record, error });

@@ -150,9 +150,14 @@ Deno.test("a value that does not match its schema is a bad record", async () => 
 });
 
 Deno.test("a transform that returns nothing or omits the value fails instead of dropping data", async () => {
-  for (const result of [undefined, { topic: "orders" }]) {
+  for (
+    const [result, message] of [[undefined, "or null to drop"], [
+      { topic: "orders" },
+      "and a value",
+    ]] as const
+  ) {
     const transform = defineTransform({ create: () => () => result as never });
-    await assertRejects(() => testTransform(transform, [{ value: 1 }]), TypeError, "and a value");
+    await assertRejects(() => testTransform(transform, [{ value: 1 }]), TypeError, message);
   }
 });
 
@@ -162,4 +167,16 @@ Deno.test("a subclass of BadRecordError matches only its own instances", () => {
     [new TooLarge() instanceof BadRecordError, new BadRecordError() instanceof TooLarge],
     [true, false],
   );
+});
+
+Deno.test("the harness names a plugin of another type, and an idle source", async () => {
+  const transform = defineTransform({ create: () => () => null });
+  await assertRejects(() => testSink(transform as never, []), TypeError, "use testTransform");
+  const idle = defineSource({
+    async *read({ signal }) {
+      yield { records: [{ topic: "t", value: 1 }] };
+      await new Promise((_, reject) => signal.onabort = () => reject(signal.reason));
+    },
+  });
+  await assertRejects(() => testSource(idle, { count: 2, timeoutMs: 1 }), Error, "1 of 2 records");
 });

@@ -47,6 +47,17 @@ export function completeRecord(record: NewRecord, origin: RecordOrigin | null): 
   };
 }
 
+/** Returns null if the transform dropped the record. Throws as `completeRecord` does. */
+export function completeResult(
+  result: NewRecord | null,
+  origin: RecordOrigin | null,
+): ConnectRecord | null {
+  if (result === undefined) {
+    throw new TypeError("The transform returned undefined; return the record, or null to drop it");
+  }
+  return result === null ? null : completeRecord(result, origin);
+}
+
 function isOffsetFields(fields: unknown): boolean {
   return isPlainObject(fields) &&
     Object.values(fields).every((value) =>

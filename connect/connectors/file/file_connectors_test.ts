@@ -19,12 +19,16 @@ import { LINE_BYTES_MAX } from "./line_reader.ts";
 interface Scenario {
   readonly config?: RawConfig;
   readonly position?: number;
+  readonly logger?: LogRecorder;
   /** Each step runs when the source has nothing to read. The task stops after the last one. */
   readonly steps?: (() => void)[];
 }
 
 /** Returns the lines of each batch, followed by its position. */
-async function read(directory: string, { config, position, steps = [] }: Scenario = {}) {
+async function read(
+  directory: string,
+  { config, position, steps = [], logger = new LogRecorder() }: Scenario = {},
+) {
   const stop = new AbortController();
   const context = {
     clock: {
@@ -34,7 +38,7 @@ async function read(directory: string, { config, position, steps = [] }: Scenari
         return systemClock.schedule(0, run);
       },
     },
-    logger: new LogRecorder(),
+    logger,
     fileDirectories: [directory],
     protectedPaths: [],
     signal: stop.signal,
@@ -55,7 +59,7 @@ const append = (path: string, text: string) => () =>
 
 const sinkContext = (
   ...fileDirectories: string[]
-) => ({ fileDirectories, protectedPaths: [] } as unknown as SinkTaskContext);
+) => ({ fileDirectories, protectedPaths: [], taskCount: 1 } as unknown as SinkTaskContext);
 
 Deno.test("file source: waits for the file and for the end of a line, with any terminator", async () => {
   await using directory = await TemporaryDirectory.create();
@@ -93,20 +97,23 @@ Deno.test("file source: finishes a rotated file, and continues in a copy without
   append(path, "1\n")();
   const rotate = () => {
     Deno.renameSync(path, other);
-    append(other, "2\n")();
+    append(other, "2\nincomplete")();
     append(path, "new 1\n")();
   };
   const save = () => {
     Deno.writeTextFileSync(other, "new 1\nnew 2\n");
     Deno.renameSync(other, path);
   };
-  assertEquals(await read(directory.path, { steps: [rotate, save] }), [
+  const logger = new LogRecorder();
+  assertEquals(await read(directory.path, { steps: [rotate, save], logger }), [
     ["1", 2],
     ["2", 4],
     [0],
     ["new 1", 6],
     ["new 2", 12],
   ]);
+  const warnings = logger.of("replaced file ends in an incomplete line, which is not read");
+  assertEquals(warnings.map(({ fields }) => fields.bytes), [10]);
 });
 
 Deno.test("file source: reads a long line, and fails at one beyond the limit", async () => {
@@ -142,6 +149,15 @@ Deno.test("file sink: appends Java's text of each value, and bytes as they are",
   assertEquals(await Deno.readTextFile(directory.join("a")), "é\nnull\n{a=[1, 2.0]}\nA\n");
   const missing = () => fileSink.open({ file: "b/c" }, sinkContext(directory.path));
   await assertRejects(missing, ConfigError, "its directory does not exist");
+});
+
+Deno.test("file sink: ends a partial line before it appends a record", async () => {
+  await using directory = await TemporaryDirectory.create();
+  append(directory.join("a"), "rec")();
+  const task = await fileSink.open({ file: "a" }, sinkContext(directory.path));
+  await task.put([{ valueSchema: null, value: "record" } as SinkRecord]);
+  await task.close();
+  assertEquals(await Deno.readTextFile(directory.join("a")), "rec\nrecord\n");
 });
 
 Deno.test("file connectors: reject every path that leaves the directories or is not a regular file", async () => {

@@ -25,9 +25,18 @@ async function syncDirectory(path: string): Promise<void> {
   }
 }
 
+/** A crash or a full disk can leave part of a line, which would otherwise corrupt the next record. */
+async function endsInPartialLine(handle: FileHandle): Promise<boolean> {
+  const { size } = await handle.stat();
+  if (size === 0) return false;
+  const { buffer } = await handle.read(new Uint8Array(1), 0, 1, size - 1);
+  return buffer[0] !== NEWLINE[0];
+}
+
 class FileSinkTask implements SinkTask {
   private isDirty = false;
   private isDirectorySynced = false;
+  private isFirstPut = true;
 
   constructor(
     private readonly path: string,
@@ -37,6 +46,11 @@ class FileSinkTask implements SinkTask {
 
   async put(records: readonly SinkRecord[]): Promise<void> {
     const parts: Uint8Array[] = [];
+    // With several tasks, a partial line may be a write that is in progress.
+    if (this.isFirstPut && this.context.taskCount === 1) {
+      if (await endsInPartialLine(this.handle).catch(this.failure("read"))) parts.push(NEWLINE);
+    }
+    this.isFirstPut = false;
     for (const record of records) {
       const { valueSchema, value } = record;
       try {
@@ -87,7 +101,7 @@ export const fileSink: SinkConnector = {
   async open(config, context) {
     const { file } = parseConfig(CONFIG, config);
     const { path } = await findAllowedFile(file, context);
-    const flags = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT;
+    const flags = constants.O_RDWR | constants.O_APPEND | constants.O_CREAT;
     const handle = await openAllowedFile(file, context, flags);
     if (handle !== null) return new FileSinkTask(path, handle, context);
     throw new ConfigError("file", `failed to create ${file}: its directory does not exist`);

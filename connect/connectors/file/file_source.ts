@@ -81,7 +81,8 @@ async function* follow(
   while (!context.signal.aborted) {
     const lines = await reader.read(handle, batchSize);
     const { position } = reader;
-    context.report({ lagBytes: Math.max(0, (await handle.stat()).size - position) });
+    const lagBytes = Math.max(0, (await handle.stat()).size - position);
+    context.report({ lagBytes });
     if (lines === null) {
       context.logger.warn("file was truncated or replaced; reading it from the start", { file });
     }
@@ -89,8 +90,14 @@ async function* follow(
       const now = context.clock.now();
       const records = (lines ?? []).map((line) => recordOf(topic, line, now));
       yield { records, offsets: [{ partition: { filename: file }, offset: { position } }] };
-    } else if (isReplaced) return;
-    else {
+    } else if (isReplaced) {
+      if (lagBytes === 0) return;
+      const fields = { file, position, bytes: lagBytes };
+      return context.logger.warn(
+        "replaced file ends in an incomplete line, which is not read",
+        fields,
+      );
+    } else {
       await waitForPoll(context);
       const { info } = await findAllowedFile(file, context);
       isReplaced = info !== null && !await isSameFile(handle, info);

@@ -31,5 +31,9 @@ export async function evaluateBundle(code: string, url: string): Promise<unknown
     initializeImportMeta: (meta) => void Object.assign(meta, { url }),
     importModuleDynamically: async (specifier) => await evaluated(builtinModule(specifier)),
   });
-  return Reflect.get((await evaluated(module)).namespace, "default");
+  const { namespace } = await evaluated(module).catch((error) => {
+    if (!/^ReferenceError: (?:module|exports) is not defined$/.test(String(error))) throw error;
+    throw new Error("it is a CommonJS module; bundle it with --format=esm");
+  });
+  return Reflect.get(namespace, "default");
 }

@@ -254,6 +254,7 @@ Deno.test("sandbox: a broken bundle is rejected with the reason", async () => {
     ['import "./other.js"; fail("Ran");', 'imports "./other.js"'],
     ["export default {", "Unexpected end of input"],
     ["export const sink = {};", "default export"],
+    ["module.exports = {};", "--format=esm"],
     ['export default { type: "source", read() {} };', 'plugin.json has the type "sink"'],
   ];
   for (const [code, message] of cases) {

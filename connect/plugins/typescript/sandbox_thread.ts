@@ -5,7 +5,7 @@ import type { LogFields, LogOutput } from "../../../lib/logging/log_output.ts";
 import type * as api from "../../../sdk/connect/api.d.ts";
 import { parseValues } from "../../../sdk/connect/config.ts";
 import { checkDefinition, type Definition } from "../../../sdk/connect/define.ts";
-import { completeBatch, completeRecord } from "../../../sdk/connect/records.ts";
+import { completeBatch, completeResult } from "../../../sdk/connect/records.ts";
 import type { RawConfig } from "../../config/config_def.ts";
 import type { ConnectRecord, SinkRecord } from "../../data/record.ts";
 import { openSink, type TaskIdentity, validateDefinition } from "./adapters.ts";
@@ -152,8 +152,11 @@ class PluginThread implements SandboxCalls {
     for (const record of records) {
       try {
         const returned = this.apply!(toPlainRecord(restoreRecord(record)));
-        const result = returned instanceof Promise ? await returned : returned;
-        results.push(result === null ? null : toConnectRecord(completeRecord(result, null)));
+        const result = completeResult(
+          returned instanceof Promise ? await returned : returned,
+          null,
+        );
+        results.push(result && toConnectRecord(result));
       } catch (error) {
         results.push(encodeError(error));
       }

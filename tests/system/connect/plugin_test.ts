@@ -56,13 +56,14 @@ function startServer() {
 async function startNode(directory: TemporaryDirectory): Promise<NodeProcess> {
   const example = (file: string) => Deno.readTextFileSync(`${ROOT}examples/connect/${file}`);
   const manifest = (name: string, type: string) => JSON.stringify({ name, type, version: "1" });
-  const [sink, transform] = codeBlocks("ts");
+  const [sink, transform, counter] = codeBlocks("ts");
   await Deno.mkdir(directory.join("output"));
   await install(directory, [
     [example("plugin.ts"), example("plugin.json")],
     [sink, codeBlocks("json")[0].replace("/var/lib/lines", directory.join("output"))],
     // Printing must not corrupt the worker's channel to the node.
     [`${transform}\nconsole.log("loaded");`, manifest("uppercase", "transform")],
+    [counter, manifest("counter", "source")],
     ["throw new Error('a bug');", manifest("broken", "sink")],
   ]);
   return await NodeProcess.start({
@@ -116,6 +117,12 @@ Deno.test("TypeScript plugins and the HTTP sink run on a node", async (t) => {
   const values = (topic: string, count: number) =>
     node.withClient((client) => waitForValues(client, topic, count));
   const { state } = server;
+
+  await t.step("the guide's source produces records", async () => {
+    await api.put("counter", { ...STRINGS, "connector.class": "counter", "topic": "ticks" });
+    assertEquals((await values("ticks", 1))[0], "tick 1");
+    await api.delete("counter");
+  });
 
   await t.step("a broken bundle fails validation with its error", async () => {
     const config = { "connector.class": "broken", "topics": "events" };

@@ -5,6 +5,7 @@ import { DataError, RetriableError } from "../../../connect/data/errors.ts";
 import type { SinkRecord } from "../../../connect/data/record.ts";
 import type { SinkPosition, SinkTask, SinkTaskContext } from "../../../connect/plugins/plugin.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
+import { Compression } from "../../../protocol/records/compression/codecs.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import {
   runTaskCases,
@@ -267,6 +268,26 @@ const CASES: Record<string, (f: TaskFixture) => Promise<void>> = {
     slow.releaseAll();
     await stopped;
     assertEquals(await f.committed(), null);
+  },
+
+  async "highly compressed batches are decoded a few at a time, and no partition starves"(f) {
+    await createTopicIfMissing(f.cluster, f.name, { partitions: 2 });
+    await using producer = new Producer(f.cluster, {
+      topic: f.name,
+      compression: Compression.ZSTD,
+    });
+    await producer.start();
+    for (const partition of [0, 0, 0, 1, 1, 1]) {
+      await producer.send({ value: new Uint8Array(5_000_000), timestamp: 0 }, partition);
+      await producer.flush();
+    }
+    const puts: number[][] = [];
+    const sink = new RecordingSink(() => ({
+      put: (records) => Promise.resolve(void puts.push(records.map(({ partition }) => partition!))),
+    }));
+    const task = f.startSink(sink.open, { "value.converter": "ByteArrayConverter" });
+    await f.until(task, () => sink.values.length === 6);
+    assertEquals(puts, [[0, 0], [1, 1], [0, 1]]);
   },
 
   async "a pause takes effect in the middle of a fetched batch"(f) {
