@@ -30,6 +30,8 @@ export interface ConnectRecord {
   readonly headers: readonly Header[];
   /** Where a sink's record was read. Transforms do not change it. Null for a source's record. */
   readonly origin: RecordOrigin | null;
+  /** For the tombstone of a CDC source: the preceding delete event, as the source emitted it. */
+  readonly deleteEvent?: ConnectRecord;
 }
 
 export interface SinkRecord extends ConnectRecord {

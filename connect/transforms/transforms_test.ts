@@ -168,6 +168,22 @@ Deno.test("ExtractNewRecordState: the removed keys apply as in Debezium 2, with 
   }
 });
 
+Deno.test("ExtractNewRecordState: a tombstone repeats the headers of its delete event, unless that was copied", async () => {
+  const apply = await createPlugin("ExtractNewRecordState", {
+    "delete.tombstone.handling.mode": "rewrite-with-tombstone",
+    "add.headers": "op,table",
+  });
+  const deleteEvent = recordOf(changeEvent("d", ROW));
+  const tombstoneHeaders = (event: ConnectRecord, tombstone: ConnectRecord) => {
+    apply(event);
+    return (apply(tombstone) as ConnectRecord).headers.map(({ key, value }) => `${key}=${value}`);
+  };
+  const tombstone = { ...recordOf(TOMBSTONE), deleteEvent };
+  assertEquals(tombstoneHeaders(deleteEvent, tombstone), ["__op=d", "__table=orders", "__op=d"]);
+  assertEquals(tombstoneHeaders({ ...deleteEvent }, tombstone), ["__op=d"]);
+  assertEquals(tombstoneHeaders(deleteEvent, recordOf(TOMBSTONE)), ["__op=d"]);
+});
+
 Deno.test("ExtractNewRecordState: add.fields can add a struct", async () => {
   const [{ value }] = await applyAll("ExtractNewRecordState", { "add.fields": "before" }, [
     changeEvent("u", ROW),

@@ -309,11 +309,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
   debezium: {
     run: debezium,
     lane: "parallel",
-    seconds: { small: 0, full: 120 },
+    seconds: { small: 30, full: 180 },
     protects: [
       "connect/connectors/postgres/source/",
       "connect/converters/",
       "connect/transforms/debezium/",
+      "tests/compat/connect/avro_registry.ts",
       "tests/compat/connect/debezium_",
       "tests/support/connect/cdc/",
     ],

@@ -21,6 +21,9 @@ export const cached = (name: string) => joinPath(CACHE, name);
 export const KAFKA_CLASS_PATH = `${cached("kafka")}/*`;
 export const CLASS_PATH = `${cached("classes/own.jar")}:${KAFKA_CLASS_PATH}`;
 
+/** The `plugin.path` with Debezium and Confluent's AvroConverter. */
+export const CONNECT_PLUGIN_PATH = ["debezium-plugin", "avro-converter"].map(cached);
+
 /** The Python interpreter of the virtual environment with the clients. */
 export const PYTHON = cached("python/bin/python");
 

@@ -76,6 +76,7 @@ class RowExtractor {
     structSchema([...row.fields, DELETED_FIELD], inheritedMetadata(row))
   );
   readonly #tombstoneHeaders: readonly Header[];
+  #lastDelete: { readonly record: ConnectRecord; readonly added: readonly Header[] } | null = null;
 
   constructor(
     private readonly settings: NewRecordStateSettings,
@@ -106,10 +107,7 @@ class RowExtractor {
   }
 
   apply(record: ConnectRecord): ConnectRecord | null {
-    if (record.value === null) {
-      if (!this.handling.keepsTombstones) return null;
-      return { ...record, headers: [...record.headers, ...this.#tombstoneHeaders] };
-    }
+    if (record.value === null) return this.#tombstone(record);
     if (!isChangeEvent(record)) return record;
     const event = requireStruct(record.value, PURPOSE);
     const after = fieldValue(event, requireField(event.schema, "after"), true);
@@ -119,10 +117,11 @@ class RowExtractor {
     const row = requireStruct(image, PURPOSE);
     const plan = this.#planOf(event.schema);
     const topic = this.#topic(row) ?? record.topic;
-    const headers = plan.headers.length === 0 ? record.headers : [
-      ...record.headers,
-      ...plan.headers.map(({ name, schema, read }) => ({ key: name, schema, value: read(event) })),
-    ];
+    const added = plan.headers.map(({ name, schema, read }) => (
+      { key: name, schema, value: read(event) }
+    ));
+    const headers = added.length === 0 ? record.headers : [...record.headers, ...added];
+    if (after === null) this.#lastDelete = { record, added };
     const withValue = (valueSchema: Schema | null, value: Value): ConnectRecord => (
       { ...record, topic, headers, valueSchema, value }
     );
@@ -139,6 +138,17 @@ class RowExtractor {
     const dropped = this.#dropFields(withValue(marked.schema, marked));
     const value = addFields(dropped.value as Struct, event, plan);
     return { ...dropped, valueSchema: value.schema, value };
+  }
+
+  /**
+   * In Debezium, a delete event and its tombstone share one mutable list of headers. The tombstone
+   * therefore also gets the headers of the event, unless an earlier transform has copied the event.
+   */
+  #tombstone(record: ConnectRecord): ConnectRecord | null {
+    if (!this.handling.keepsTombstones) return null;
+    const last = this.#lastDelete;
+    const shared = last !== null && last.record === record.deleteEvent ? last.added : [];
+    return { ...record, headers: [...record.headers, ...shared, ...this.#tombstoneHeaders] };
   }
 
   #topic(row: Struct): string | null {

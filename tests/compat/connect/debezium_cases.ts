@@ -1,6 +1,8 @@
 /** The configs and SQL that the `debezium` part gives to both runtimes. */
 import { CDC_CASES, type CdcCase } from "../../support/connect/cdc/cases.ts";
 
+export const AVRO = "io.confluent.connect.avro.AvroConverter";
+
 const NO_SCHEMAS = {
   "key.converter": "org.apache.kafka.connect.json.JsonConverter",
   "key.converter.schemas.enable": "false",
@@ -32,15 +34,30 @@ const PARTITIONED = {
   "topic.creation.default.replication.factor": "1",
 };
 
-export const DEBEZIUM_CASES: readonly CdcCase[] = [
+/** The test tables have column names that are invalid in Avro. */
+function withAvro(testCase: CdcCase): CdcCase {
+  const config = {
+    "key.converter": AVRO,
+    "value.converter": AVRO,
+    "field.name.adjustment.mode": "avro_unicode",
+  };
+  return { ...testCase, name: `avro_${testCase.name}`, config: { ...testCase.config, ...config } };
+}
+
+/** The cases that run with JSON and with Avro. */
+const FORMAT_CASES: readonly CdcCase[] = [
   types("types", DEFAULT_MODES),
-  types("no_schemas", DEFAULT_MODES, { ...NO_SCHEMAS, ...PARTITIONED }),
   types("doubles", ["decimal_double", "time_connect", "binary_base64", "unknown"]),
   types("strings", ["decimal_string", "time_isostring", "binary_hex"]),
   types("micros", ["time_microseconds", "binary_base64_url_safe"]),
   types("nanos", ["time_nanoseconds"]),
   types("micro_times", ["time_adaptive_time_microseconds"]),
-  recorded("keys"),
+  ...["keys", "not_null", "toast"].map(recorded),
+  // Avro 1.10 widens the default of a float to a double, so the default must be exact in both.
+  {
+    ...recorded("defaults"),
+    setup: recorded("defaults").setup.replace("real DEFAULT 1.1", "real DEFAULT 1.5"),
+  },
   {
     ...recorded("identity_full"),
     name: "transforms",
@@ -49,6 +66,7 @@ export const DEBEZIUM_CASES: readonly CdcCase[] = [
       "transforms": "unwrap,rename,insert,route",
       "transforms.unwrap.delete.tombstone.handling.mode": "rewrite-with-tombstone",
       "transforms.unwrap.add.fields": "op,table",
+      "transforms.unwrap.add.headers": "op,table",
       "transforms.rename.type": "org.apache.kafka.connect.transforms.ReplaceField$Value",
       "transforms.rename.renames": "note:comment",
       "transforms.insert.type": "org.apache.kafka.connect.transforms.InsertField$Value",
@@ -56,6 +74,26 @@ export const DEBEZIUM_CASES: readonly CdcCase[] = [
       "transforms.route.type": "org.apache.kafka.connect.transforms.RegexRouter",
       "transforms.route.regex": "(.*)\\.public\\.(.*)",
       "transforms.route.replacement": "$1.$2",
+    },
+  },
+];
+
+export const DEBEZIUM_CASES: readonly CdcCase[] = [
+  ...FORMAT_CASES.flatMap((each) => [each, withAvro(each)]),
+  // AvroConverter 7.0.1 fails on these schemas with "Can't redefine".
+  recorded("source_types"),
+  types("no_schemas", DEFAULT_MODES, { ...NO_SCHEMAS, ...PARTITIONED }),
+  {
+    ...recorded("identity_full"),
+    name: "routed_first",
+    config: {
+      ...UNWRAP,
+      "transforms": "route,unwrap",
+      "transforms.route.type": "org.apache.kafka.connect.transforms.RegexRouter",
+      "transforms.route.regex": "(.*)\\.public\\.(items)",
+      "transforms.route.replacement": "$1.$2",
+      "transforms.unwrap.delete.tombstone.handling.mode": "rewrite-with-tombstone",
+      "transforms.unwrap.add.headers": "op,table",
     },
   },
   {

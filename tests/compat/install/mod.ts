@@ -1,7 +1,7 @@
 /**
- * Installs the parts' dependencies: system programs with apt, Apache Kafka and its clients with
- * Maven, Python clients with pip, and franz-go if Go is installed. kafkajs is a dependency of the
- * project itself. Installations are cached in `.cache/compat` until their version lists change.
+ * Installs the parts' dependencies: system programs with apt, Apache Kafka, its clients and Connect
+ * plugins with Maven, Python clients with pip, and franz-go if Go is installed. kafkajs is a dependency
+ * of the project itself. Installations are cached in `.cache/compat` until their version lists change.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import {
@@ -45,6 +45,7 @@ async function installJava(log: (line: string) => void): Promise<void> {
     log,
     installTieredStorage,
   );
+  await installConnectPlugins(log);
   const sources = (await filesBelow(compatFile("."))).filter((path) => path.endsWith(".java"));
   // This file is an input too, because it has the build options.
   const inputs = ["install/pom.xml", "install/mod.ts"].map(compatFile).concat(sources);
@@ -123,16 +124,19 @@ export async function installPythonGssapi(log: (line: string) => void): Promise<
   return cached("python-gssapi");
 }
 
-/** Returns a `plugin.path` with Debezium. */
-export async function installDebeziumPlugin(log: (line: string) => void): Promise<string> {
-  const pom = compatFile("install/debezium.xml");
-  await buildIfChanged("debezium-plugin", [pom], log, async (directory) => {
-    const plugin = joinPath(directory, "debezium");
-    const copy = ["dependency:copy-dependencies", "-DincludeScope=runtime"];
-    const maven = ["mvn", "--batch-mode", "--quiet", `--file=${pom}`];
-    await mustDownload([...maven, ...copy, `-DoutputDirectory=${plugin}`]);
+/** Installs Debezium and Confluent's AvroConverter in the directories of `CONNECT_PLUGIN_PATH`. */
+async function installConnectPlugins(log: (line: string) => void): Promise<void> {
+  const maven = (pom: string, ...args: string[]) =>
+    mustDownload(["mvn", "--batch-mode", "--quiet", `--file=${pom}`, ...args]);
+  const debezium = compatFile("install/debezium.xml");
+  await buildIfChanged("debezium-plugin", [debezium], log, async (directory) => {
+    const output = `-DoutputDirectory=${joinPath(directory, "debezium")}`;
+    await maven(debezium, "dependency:copy-dependencies", "-DincludeScope=runtime", output);
   });
-  return cached("debezium-plugin");
+  const avro = ["install/avro_converter.xml", "install/avro_converter.txt"].map(compatFile);
+  await buildIfChanged("avro-converter", avro, log, async (directory) => {
+    await maven(avro[0], "shade:shade", `-DoutputDirectory=${directory}`);
+  });
 }
 
 /** Compiles into a JAR, because a class data sharing archive supports only classes from JARs. */

@@ -220,7 +220,8 @@ export class EventWriter {
     const key = tuple && table.key(tuple);
     this.add(table.topic, key, new Struct(table.envelopeSchema, values), headers);
     if (op === "d" && this.config["tombstones.on.delete"]) {
-      this.add(table.topic, key, null, headers);
+      const deleteEvent = this.records.at(-1)!;
+      this.records.push({ ...deleteEvent, valueSchema: null, value: null, deleteEvent });
     }
   }
 
