@@ -18,6 +18,25 @@ export const PRODUCE_TIMEOUT_MS = 30_000;
 const scratch = new Writer();
 const SCRATCH_BYTES_MAX = 2 * 1024 * 1024;
 
+/** The buffer of a batch that is no longer in flight. It is reused for the same reason. */
+let spare: ArrayBufferLike | null = null;
+
+/** The headroom lets the buffer also hold the following batches, whose sizes vary slightly. */
+const HEADROOM = 1.125;
+
+function allocateBatch(length: number): Uint8Array {
+  const isReused = spare !== null && length <= spare.byteLength;
+  if (!isReused) return new Uint8Array(Math.ceil(length * HEADROOM)).subarray(0, length);
+  const batch = new Uint8Array(spare!, 0, length);
+  spare = null;
+  return batch;
+}
+
+function keepAsSpare(buffer: ArrayBufferLike): void {
+  const { byteLength } = buffer;
+  if (byteLength > (spare?.byteLength ?? 0) && byteLength <= SCRATCH_BYTES_MAX) spare = buffer;
+}
+
 /** After these errors, the batch may succeed if it is split. */
 const TOO_LARGE: readonly number[] = [ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE];
 
@@ -127,19 +146,26 @@ export class BatchWriter {
     const { sendTransactional } = this.options;
     const send = sendTransactional ?? ((batch: PartitionBatch) => this.send(batch));
     scratch.reset(SCRATCH_BYTES_MAX);
-    const batch = buildBatch(records, {
-      compression,
-      transactional: sendTransactional !== undefined,
-      producerId: identity.producerId,
-      producerEpoch: identity.producerEpoch,
-      baseSequence: identity.sequence(topic, partition),
-    }, scratch);
+    const batch = buildBatch(
+      records,
+      {
+        compression,
+        transactional: sendTransactional !== undefined,
+        producerId: identity.producerId,
+        producerEpoch: identity.producerEpoch,
+        baseSequence: identity.sequence(topic, partition),
+      },
+      scratch,
+      allocateBatch,
+    );
+    let attempts = 0;
     let attemptsInDoubt = 0;
     const failed = (code: number) => {
       if (NOT_APPENDED.includes(code) && --attemptsInDoubt === 0) outcome.inDoubt?.(records, false);
     };
     try {
-      return await cluster.withRetries(async () => {
+      const response = await cluster.withRetries(async () => {
+        attempts++;
         const { topicId } = await cluster.topic(topic);
         attemptsInDoubt++;
         outcome.inDoubt?.(records, true);
@@ -151,6 +177,9 @@ export class BatchWriter {
         if (isRetriable(result.errorCode)) requireNoError(result.errorCode, result.errorMessage);
         return result;
       });
+      // An abandoned attempt could still read the batch.
+      if (attempts === 1) keepAsSpare(batch.buffer);
+      return response;
     } catch (error) {
       identity.isInvalid = true;
       throw error;

@@ -4,11 +4,10 @@
 export function murmur2(bytes: Uint8Array): number {
   const m = 0x5bd1e995;
   const length = bytes.length;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, length);
   let hash = 0x9747b28c ^ length;
   const alignedLength = length & ~3;
   for (let i = 0; i < alignedLength; i += 4) {
-    let k = Math.imul(view.getInt32(i, true), m);
+    let k = Math.imul(bytes[i] | bytes[i + 1] << 8 | bytes[i + 2] << 16 | bytes[i + 3] << 24, m);
     k ^= k >>> 24;
     hash = Math.imul(hash, m) ^ Math.imul(k, m);
   }

@@ -85,11 +85,9 @@ interface PartitionQueue {
 export function estimateRecordSize(
   { key, value, headers = [] }: Omit<RecordInput, "timestamp">,
 ): number {
-  const inHeaders = headers.reduce(
-    (sum, [name, value]) => sum + name.length + (value?.length ?? 0),
-    0,
-  );
-  return RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0) + inHeaders;
+  let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += header[0].length + (header[1]?.length ?? 0);
+  return bytes;
 }
 
 export class Producer implements AsyncDisposable {

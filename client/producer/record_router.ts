@@ -27,7 +27,10 @@ export class RecordRouter {
   private refreshes = 0;
   private refreshedMs: number;
 
-  constructor(private readonly cluster: ClusterClient) {
+  constructor(
+    private readonly cluster: ClusterClient,
+    private readonly batchBytesMax = BATCH_BYTES_MAX,
+  ) {
     this.refreshedMs = cluster.clock.monotonic();
   }
 
@@ -44,8 +47,9 @@ export class RecordRouter {
       this.calls.set(topic, calls + 1);
       const byPartition: (RoutedRecords<R> | undefined)[] = new Array(count);
       for (const record of same) {
+        const { key } = record;
         const partition = record.partition ??
-          (record.key == null ? calls % count : partitionForKey(record.key, count));
+          (key == null ? calls % count : partitionForKey(key, count));
         if (!Number.isInteger(partition) || partition < 0 || partition >= count) {
           const message = `Invalid partition ${partition}: topic ${topic} has ${count} partitions`;
           reject(record, new KafkaError("INVALID_RECORD", message));
@@ -58,7 +62,7 @@ export class RecordRouter {
           );
         }
         const bytes = estimateRecordSize(record);
-        if (target.bytes + bytes > BATCH_BYTES_MAX) {
+        if (target.bytes + bytes > this.batchBytesMax) {
           target.batches.push([]);
           target.bytes = 0;
         }

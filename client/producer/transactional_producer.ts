@@ -40,6 +40,8 @@ export interface TransactionalProducerOptions {
   readonly transactionalId: string;
   /** The coordinator aborts a transaction that is open for longer (default: 60,000). */
   readonly transactionTimeoutMs?: number;
+  /** The uncompressed size of a batch with several records (`batch.size`, default: 1,000,000). */
+  readonly batchBytesMax?: number;
   readonly compressionOf?: (topic: string) => CompressionId;
 }
 
@@ -84,7 +86,7 @@ export class TransactionalProducer {
     private readonly requests: TransactionRequests,
     private identity: ProducerIdentity,
   ) {
-    this.router = new RecordRouter(cluster);
+    this.router = new RecordRouter(cluster, options.batchBytesMax);
     const versionMax = requests.versionMax("produce");
     this.produceRequests = new ProduceRequests(cluster, options.transactionalId, versionMax);
   }

@@ -8,10 +8,24 @@ export class Output {
   bytes = new Uint8Array(0);
   position = 0;
   private first = 0;
+  /** It is replaced instead of cleared, because V8 would retain its old entries until a full collection. */
+  private states = new Map<() => unknown, unknown>();
 
   /** Starts a record, and discards an unfinished one. */
   start(): void {
+    if (this.position === this.first) return;
     this.position = this.first;
+    this.states = new Map();
+  }
+
+  /**
+   * Returns the result of `create`, which is cached for as long as the positions in `bytes` stay valid.
+   * The size of a slab therefore bounds the cache.
+   */
+  slabState<T>(create: () => T): T {
+    let state = this.states.get(create);
+    if (state === undefined) this.states.set(create, state = create());
+    return state as T;
   }
 
   finish(): Uint8Array {
@@ -20,6 +34,7 @@ export class Output {
     if (this.bytes.length > SLAB_BYTES) {
       this.bytes = new Uint8Array(0);
       this.first = this.position = 0;
+      this.states = new Map();
     }
     return record;
   }
@@ -32,6 +47,7 @@ export class Output {
     this.bytes.set(written);
     this.first = 0;
     this.position = written.length;
+    this.states = new Map();
   }
 
   byte(byte: number): void {
@@ -47,6 +63,14 @@ export class Output {
     if (length > 16) bytes.set(source, position);
     else for (let i = 0; i < length; i++) bytes[position + i] = source[i];
     this.position += length;
+  }
+
+  /** Appends a range of the current or an earlier slab. */
+  repeat(slab: Uint8Array, start: number, end: number): void {
+    this.reserve(end - start);
+    if (slab === this.bytes) slab.copyWithin(this.position, start, end);
+    else this.bytes.set(slab.subarray(start, end), this.position);
+    this.position += end - start;
   }
 
   ascii(text: string): void {

@@ -5,6 +5,16 @@ import { DataError } from "./errors.ts";
 const SCALE_MAX = 200_000;
 const DECIMAL = /^([+-]?(?=\.?\d)\d*)(?:\.(\d*))?(?:[eE]([+-]?\d+))?$/;
 
+/** This is several times faster than `fromHex`, which allocates outside V8's heap. */
+function safeIntegerBytes(integer: number): Uint8Array {
+  let length = 1;
+  for (let limit = 128; integer >= limit || integer < -limit; limit *= 256) length++;
+  const bytes = new Uint8Array(length);
+  // The array stores each value modulo 256.
+  for (let rest = integer; length > 0; rest = Math.floor(rest / 256)) bytes[--length] = rest;
+  return bytes;
+}
+
 /** The number `unscaled` * 10^-`scale`. */
 export class Decimal {
   constructor(readonly unscaled: bigint, readonly scale: number) {
@@ -30,6 +40,8 @@ export class Decimal {
   /** Returns the unscaled value as the shortest big-endian two's complement. */
   toBytes(): Uint8Array {
     const { unscaled } = this;
+    const approximate = Number(unscaled);
+    if (Number.isSafeInteger(approximate)) return safeIntegerBytes(approximate);
     const magnitude = (unscaled < 0n ? ~unscaled : unscaled).toString(16);
     const needsSignByte = magnitude.length % 2 === 0 && magnitude >= "8";
     const length = Math.ceil(magnitude.length / 2) + (needsSignByte ? 1 : 0);

@@ -28,8 +28,11 @@ const COMMIT_INTERVAL_MS = 50;
 /** Kafka's `offset.flush.interval.ms`, the default for `transaction.boundary=interval`. */
 const BOUNDARY_INTERVAL_MS = 60_000;
 
+/** The broker appends a batch in one step, during which its other clients wait. */
+const BATCH_BYTES_MAX = 256 * 1024;
+
 /** A source that always has data lets the writer and the other tasks run this often. */
-const SLICE_MS_MAX = 10;
+const SLICE_MS_MAX = 2;
 
 export function startSourceTask(
   connector: SourceConnector,
@@ -88,6 +91,7 @@ class SourceRunner {
     const producer = await TransactionalProducer.create(cluster, {
       transactionalId,
       transactionTimeoutMs: overrides["producer.override.transaction.timeout.ms"],
+      batchBytesMax: BATCH_BYTES_MAX,
       // The node inspects the keys of offset records.
       compressionOf: (topic) => topic === offsets.topic ? Compression.NONE : compression,
     });

@@ -13,6 +13,7 @@ import type { KafkaError } from "../../protocol/errors.ts";
 import { DataError } from "../data/errors.ts";
 import type { SourceBatch } from "../plugins/plugin.ts";
 import { BadRecord, type ErrorPolicy, type Stage } from "./error_policy.ts";
+import { RecordArena } from "./record_arena.ts";
 import type { SourceTopics } from "./source_topics.ts";
 import type { SourceOffsetStore } from "./task.ts";
 import type { TaskControl } from "./task_control.ts";
@@ -56,6 +57,7 @@ export interface SourceWriterOptions {
 }
 
 export class SourceWriter {
+  private readonly arena = new RecordArena();
   private pending: EncodedBatch[] = [];
   private pendingBytes = 0;
   private bytesMax = BUFFER_BYTES_MIN;
@@ -68,7 +70,7 @@ export class SourceWriter {
   }
 
   add(batch: EncodedBatch): void {
-    this.pending.push(batch);
+    this.pending.push({ ...batch, records: batch.records.map((each) => this.arena.copy(each)) });
     this.pendingBytes += (1 + batch.records.length + batch.offsets.length) * OBJECT_OVERHEAD_BYTES;
     for (const record of batch.records) this.pendingBytes += estimateRecordSize(record);
     if (this.pending.length === 1 || this.isFull) this.options.control.notify();
@@ -90,11 +92,13 @@ export class SourceWriter {
         continue;
       }
       const { pending: batches, isFull } = this;
+      const release = this.arena.seal();
       this.pending = [];
       this.pendingBytes = 0;
       this.startedMs = control.clock.monotonic();
       control.notify();
       await this.commit(batches);
+      release();
       this.adjustLimit(control.clock.monotonic() - this.startedMs, isFull);
     }
   }

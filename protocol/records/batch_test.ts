@@ -94,3 +94,14 @@ Deno.test("batch builder: the log append time applies to all records, and the ba
   assertEquals([batch.baseTimestamp, batch.maxTimestamp], [5, 900]);
   assertEquals(readRecords(batch).map(({ timestamp }) => timestamp), [900, 900]);
 });
+
+Deno.test("buildBatch() gives the same bytes for shared headers and for a used buffer", () => {
+  const header = (byte: number) => [[Uint8Array.of(byte), Uint8Array.of(byte, byte)] as const];
+  const [a, b] = [header(1), header(2)];
+  const records = [a, a, a, b, a, b, b, b, undefined, b].map((headers, i) => (
+    { timestamp: i, value: new Uint8Array(i * 200), headers }
+  ));
+  const unshared = records.map((each) => ({ ...each, headers: each.headers?.slice() }));
+  const allocate = (length: number) => new Uint8Array(length).fill(0xee);
+  assertEquals(buildBatch(records, {}, undefined, allocate), buildBatch(unshared));
+});

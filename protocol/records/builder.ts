@@ -16,11 +16,14 @@ import {
   DEFAULT_LEVELS,
 } from "./compression/compression.ts";
 
+type Headers = readonly (readonly [key: Uint8Array, value: Uint8Array | null])[];
+
 /** One record to be written. */
 export interface RecordInput {
   readonly key?: Uint8Array | null;
   readonly value?: Uint8Array | null;
-  readonly headers?: readonly (readonly [key: Uint8Array, value: Uint8Array | null])[];
+  /** They must not change while a batch is being built. */
+  readonly headers?: Headers;
   /** Unix time in milliseconds, or -1 for none. */
   readonly timestamp: number;
 }
@@ -39,12 +42,17 @@ export interface BatchOptions {
   readonly baseSequence?: number;
 }
 
+/** Returns an array of exactly this length, with any contents. */
+export type Allocator = (length: number) => Uint8Array;
+
 /** Collects records into one batch with consecutive offsets. */
 export class BatchBuilder {
   private readonly record = new Writer(1024);
   private count = 0;
   private baseTimestamp = NO_TIMESTAMP;
   private maxTimestamp = NO_TIMESTAMP;
+  private lastHeaders: Headers | null = null;
+  private lastHeaderBytes: Uint8Array | null = null;
 
   /** `writer` must be empty. */
   constructor(
@@ -71,15 +79,25 @@ export class BatchBuilder {
     r.varint(this.count);
     this.blob(input.key ?? null);
     this.blob(input.value ?? null);
-    const headers = input.headers ?? [];
+    this.headers(input.headers ?? []);
+    this.writer.varint(r.pos);
+    this.writer.raw(r.finish());
+    this.count++;
+  }
+
+  /** Consecutive records often share one array of headers, which is then encoded only twice. */
+  private headers(headers: Headers): void {
+    const r = this.record;
+    const isRepeated = headers === this.lastHeaders;
+    if (isRepeated && this.lastHeaderBytes !== null) return r.raw(this.lastHeaderBytes);
+    const start = r.pos;
     r.varint(headers.length);
     for (const [key, value] of headers) {
       this.blob(key);
       this.blob(value);
     }
-    this.writer.varint(r.pos);
-    this.writer.raw(r.finish());
-    this.count++;
+    this.lastHeaders = headers;
+    this.lastHeaderBytes = isRepeated ? r.bytes.slice(start, r.pos) : null;
   }
 
   private blob(bytes: Uint8Array | null): void {
@@ -88,11 +106,11 @@ export class BatchBuilder {
     this.record.raw(bytes);
   }
 
-  /** Returns the finished batch in a new buffer. */
-  build(): Uint8Array {
+  /** Returns the finished batch, in a buffer from `allocate` (default: a new one). */
+  build(allocate?: Allocator): Uint8Array {
     const { count, baseTimestamp, maxTimestamp } = this;
     const data = this.writer.finish();
-    return buildEncodedBatch({ data, count, baseTimestamp, maxTimestamp }, this.options);
+    return buildEncodedBatch({ data, count, baseTimestamp, maxTimestamp }, this.options, allocate);
   }
 }
 
@@ -104,14 +122,15 @@ export interface EncodedRecords {
   readonly maxTimestamp: number;
 }
 
-/** Compresses the records and adds a header, in a new buffer. */
+/** Compresses the records and adds a header, by default in a new buffer. */
 export function buildEncodedBatch(
   { data, count, baseTimestamp, maxTimestamp }: EncodedRecords,
   options: BatchOptions,
+  allocate: Allocator = (length) => new Uint8Array(length),
 ): Uint8Array {
   const compression = options.compression ?? Compression.NONE;
   const records = compress(compression, data, options.levels ?? DEFAULT_LEVELS);
-  const bytes = new Uint8Array(BATCH_HEADER_BYTES + records.length);
+  const bytes = allocate(BATCH_HEADER_BYTES + records.length);
   bytes.set(records, BATCH_HEADER_BYTES);
   writeBatchHeader(bytes, {
     baseOffset: options.baseOffset ?? 0,
@@ -136,8 +155,9 @@ export function buildBatch(
   records: readonly RecordInput[],
   options: BatchOptions = {},
   scratch?: Writer,
+  allocate?: Allocator,
 ): Uint8Array {
   const builder = new BatchBuilder(options, scratch);
   for (const record of records) builder.append(record);
-  return builder.build();
+  return builder.build(allocate);
 }

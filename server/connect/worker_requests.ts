@@ -1,4 +1,5 @@
 /** Serves a worker's requests to Kafka and to the schema registry, as the worker's principal. */
+import { free } from "../../broker/network/buffer_pool.ts";
 import type { Address } from "../../client/address.ts";
 import type { RegistryResponse } from "../../connect/converters/registry/registry_client.ts";
 import { handOver } from "../../lib/ipc/pipe.ts";
@@ -56,11 +57,15 @@ export class WorkerRequests {
     this.connections.set(id, this.node.host.frameConnection(address, identity));
   }
 
+  /** `frame` must have its own buffer, which is freed. */
   async request(id: number, frame: Uint8Array): Promise<Uint8Array> {
     const connection = this.connections.get(id);
     if (connection === undefined) throw new ConnectionError("the connection is closed");
     try {
-      return handOver(await this.counted(frame.length, connection.exchange(frame)));
+      const response = await this.counted(frame.length, connection.exchange(frame));
+      // Left to the garbage collector, the frames of a busy source cause frequent full collections.
+      free(frame);
+      return handOver(response);
     } catch (error) {
       // The client negotiates versions again, because the other broker may have been replaced.
       if (connection.isBroken) this.onBroken(id);

@@ -159,3 +159,44 @@ Deno.test("JsonConverter: an invalid schema.content fails validation", () => {
   const [problem] = checkConfig(jsonConverter.config, { "schema.content": '{"type":"text"}' });
   assertStringIncludes(problem.message, "schema.content: Unknown schema type: text");
 });
+
+Deno.test("JsonConverter: a struct's bytes do not depend on the records before it", () => {
+  const text: Schema = { type: "string", optional: true };
+  const inner: StructSchema = { ...ROW, optional: true };
+  const schemas: Schema[] = [text, { type: "float64", optional: false }, inner, text, STRING];
+  const fields = schemas.map((schema, i) => ({ name: `f${i}`, schema }));
+  const outer: StructSchema = { ...ROW, fields };
+  // The long strings end slabs within a record, and the last null makes a record fail.
+  const choices: Value[][] = [
+    [null, "a", "a", "é".repeat(3_000)],
+    [0, -0, 1.5, 1.5, NaN],
+    [null, new Struct(inner, ["x"]), new Struct(inner, ["y"])],
+    ["b", "b", "b", null, "c".repeat(9_000)],
+    [...new Array(20).fill("d"), "e".repeat(140_000), null],
+  ];
+  let seed = 1;
+  const random = (count: number) => (seed = seed * 48_271 % 0x7fffffff) % count;
+  const records = Array.from(
+    { length: 600 },
+    () => new Struct(outer, choices.map((values) => values[random(values.length)])),
+  );
+  const attempt = ({ encode }: ReturnType<typeof open>, record: Struct) => {
+    if (record.values.at(-1) !== null) return encode(outer, record);
+    return assertThrows(() => encode(outer, record), DataError).message;
+  };
+  const shared = open(PLAIN);
+  const actual = records.map((record) => attempt(shared, record));
+  records.forEach((record, i) => assertStrictEquals(actual[i], attempt(open(PLAIN), record)));
+});
+
+Deno.test("JsonConverter: bytes of any length are Base64, also if the array was changed", () => {
+  const { encode } = open(PLAIN);
+  const fields = [{ name: "a", schema: { type: "bytes", optional: false } as const }];
+  const schema: StructSchema = { ...ROW, fields };
+  for (const length of [0, 1, 2, 3, 4, 5, 256]) {
+    const bytes = Uint8Array.from({ length }, (_, i) => 255 - i);
+    for (let round = 0; round < 2; round++, bytes.reverse()) {
+      assertEquals(encode(schema, new Struct(schema, [bytes])), `{"a":"${bytes.toBase64()}"}`);
+    }
+  }
+});

@@ -8,7 +8,8 @@ import type { Struct, Value } from "../../data/value.ts";
 import { Output } from "../output.ts";
 import { checkedWriter, decimalBytes, type ValueWriter } from "../value_writer.ts";
 import { DEPTH_MAX } from "./json_parser.ts";
-import { writeString } from "./json_text.ts";
+import { writeBytes, writeString } from "./json_text.ts";
+import { structWriter } from "./struct_writer.ts";
 
 export interface JsonEncoderOptions {
   /** `schemas.enable`. */
@@ -26,8 +27,6 @@ const [COMMA, COLON, ARRAY_START, ARRAY_END, OBJECT_START, OBJECT_END] = new Tex
 const output = new Output();
 const writeNull = (output: Output) => output.ascii("null");
 const writeLiteral: ValueWriter = (output, value) => output.ascii(String(value));
-const writeBytes: ValueWriter<Uint8Array> = (output, value) =>
-  writeString(output, value.toBase64());
 
 function floatWriter(format: (value: number) => string): ValueWriter<number> {
   return (output, value) => {
@@ -176,22 +175,14 @@ export class JsonEncoder {
   }
 
   private compileStruct({ fields }: StructSchema): ValueWriter<Struct> {
-    const writers = fields.map(({ name, schema }) => this.compile(schema, name));
-    const labels = fields.map(({ name }, index) =>
-      constant(() => {
+    return structWriter(fields.map(({ name, schema }, index) => ({
+      write: this.compile(schema, name),
+      label: constant(() => {
         if (index > 0) output.byte(COMMA);
         writeString(output, name);
         output.byte(COLON);
-      })
-    );
-    return (output, { values }) => {
-      output.byte(OBJECT_START);
-      for (let i = 0; i < writers.length; i++) {
-        output.raw(labels[i]);
-        writers[i](output, values[i]);
-      }
-      output.byte(OBJECT_END);
-    };
+      }),
+    })));
   }
 
   /** Returns a writer of a schema's object without its closing brace, before which a field adds its name. */

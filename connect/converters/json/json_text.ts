@@ -11,6 +11,29 @@ const SHORT_ESCAPES = new Map([...'\b\t\n\f\r"\\'].map((character, index) => [
   'btnfr"\\'.charCodeAt(index),
 ]));
 
+const BASE64_DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+const BASE64_PADDING = 0x3d;
+
+/** Writes Base64. `toBase64` would move a short array, such as a decimal's, out of V8's heap, which is slow. */
+export function writeBytes(output: Output, value: Uint8Array): void {
+  const { length } = value;
+  output.reserve(Math.ceil(length / 3) * 4 + 2);
+  const { bytes } = output;
+  let { position } = output;
+  bytes[position++] = QUOTE;
+  for (let i = 0; i < length; i += 3) {
+    const [hasSecond, hasThird] = [i + 1 < length, i + 2 < length];
+    const bits = value[i] << 16 | (hasSecond ? value[i + 1] << 8 : 0) |
+      (hasThird ? value[i + 2] : 0);
+    bytes[position++] = BASE64_DIGITS.charCodeAt(bits >> 18);
+    bytes[position++] = BASE64_DIGITS.charCodeAt(bits >> 12 & 63);
+    bytes[position++] = hasSecond ? BASE64_DIGITS.charCodeAt(bits >> 6 & 63) : BASE64_PADDING;
+    bytes[position++] = hasThird ? BASE64_DIGITS.charCodeAt(bits & 63) : BASE64_PADDING;
+  }
+  bytes[position++] = QUOTE;
+  output.position = position;
+}
+
 function writeEscape(bytes: Uint8Array, position: number, code: number): number {
   const letter = SHORT_ESCAPES.get(code);
   bytes[position++] = BACKSLASH;

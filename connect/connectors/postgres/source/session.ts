@@ -9,8 +9,11 @@ import { EventWriter } from "./events/event_writer.ts";
 import { type FormatSettings, type TableDefinition, TableFormat } from "./events/table_format.ts";
 import { type Position, sourcePartition, toOffset } from "./offset.ts";
 
-/** A batch also ends with each read from the socket, which bounds its bytes. */
-export const BATCH_RECORDS_MAX = 1024;
+/**
+ * The garbage collector copies the batch in progress, so larger ones are slower. A batch also ends
+ * with each read from the socket, which bounds its bytes.
+ */
+export const BATCH_RECORDS_MAX = 256;
 
 export class Session implements FormatSettings {
   readonly writer: EventWriter;
