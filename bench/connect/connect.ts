@@ -41,22 +41,24 @@ const POSTGRES_SETTINGS = {
 interface ConnectLoad extends Load {
   readonly measure: (trial: Trial) => Promise<void>;
   readonly rows: number;
+  /** Only Debezium gets a warm-up round, because Takhin starts new processes for each connector. */
   readonly isWarmedUp?: true;
   readonly isMeasuredOnce?: true;
-  readonly skipsDebezium?: true;
+  /** Fewer rounds shorten the run if no target depends on Debezium's result (default: all). */
+  readonly debeziumRounds?: number;
 }
 
 const LOADS: readonly ConnectLoad[] = [
   { name: "snapshot and streaming", measure: snapshotAndStreaming, rows: ROWS, isWarmedUp: true },
   { name: "schemas and sink", measure: schemasAndSink, rows: ROWS_WITH_SCHEMAS, isWarmedUp: true },
-  { name: "producer", measure: producerLatency, rows: ROWS },
+  { name: "producer", measure: producerLatency, rows: ROWS, debeziumRounds: 1 },
   { name: "idle", measure: idle, rows: 1, isMeasuredOnce: true },
   {
     name: "large transaction",
     measure: largeTransaction,
     rows: LARGE_TRANSACTION_ROWS,
     isMeasuredOnce: true,
-    skipsDebezium: true,
+    debeziumRounds: 0,
   },
 ];
 
@@ -68,7 +70,8 @@ const describe = (context: PartContext) =>
   `${scaled(context, ROWS_WITH_SCHEMAS)} with schemas, which Takhin's sink then upserts into ` +
   `another table. Streaming reads a backlog of ${scaled(context, ROWS)} inserts in transactions ` +
   `of ${TRANSACTION_ROWS}. The large transaction has ${scaled(context, LARGE_TRANSACTION_ROWS)} ` +
-  "inserts, and runs only on Takhin. It and the idle connector are measured once.\n" +
+  "inserts, and runs only on Takhin. It, the idle connector and the producer alongside " +
+  "Debezium are measured once.\n" +
   "- **Debezium** runs in one warmed-up JVM with the options of Kafka's start script (2 GiB " +
   "heap), larger batches than the default, and at-least-once delivery. Takhin writes in " +
   "transactions, and starts new processes for each connector.\n" +
@@ -86,17 +89,18 @@ async function measureLoads(
 ): Promise<void> {
   const periodMs = scaledSeconds(context, PERIOD_SECONDS) * 1000;
   for (const load of selectedLoads(context, LOADS)) {
-    const { measure, rows, isWarmedUp, isMeasuredOnce, skipsDebezium } = load;
-    const measured = runtimes.filter(({ name }) => !skipsDebezium || name !== DEBEZIUM);
+    const { measure, rows, isWarmedUp, isMeasuredOnce, debeziumRounds = Infinity } = load;
     const rounds = isMeasuredOnce ? 1 : context.rounds;
     const warmupRounds = isWarmedUp ? context.warmupRounds : 0;
-    await inRounds({ rounds, warmupRounds }, measured, (runtime, _round, isMeasured) => {
+    await inRounds({ rounds, warmupRounds }, runtimes, async (runtime, round, isMeasured) => {
+      const isDue = runtime.name === DEBEZIUM ? round - warmupRounds < debeziumRounds : isMeasured;
+      if (!isDue) return;
       const record = (figure: Figure, value: number) => {
         if (!isMeasured) return;
         results.record(figure, runtime.name, value);
         console.log(`${runtime.name}, ${figure.name}: ${value.toFixed(2)} ${figure.unit}`);
       };
-      return measure({ services, runtime, rows: scaled(context, rows), periodMs, record });
+      await measure({ services, runtime, rows: scaled(context, rows), periodMs, record });
     });
   }
 }
