@@ -5,7 +5,7 @@ import { appendLines, fileSink, waitForLines } from "../support/connect/connect_
 import { runProgram } from "../support/program.ts";
 import { accessibilityProblems, type Page } from "./browser.ts";
 import type { ConsoleFixture } from "./console_fixture.ts";
-import { button, choose, expectText, inDialog, row, type Scenarios } from "./steps.ts";
+import { api, button, choose, expectText, inDialog, row, type Scenarios } from "./steps.ts";
 
 const PHONE = { width: 390, height: 844 };
 
@@ -199,5 +199,31 @@ export const CONNECTORS: Scenarios = {
     });
     await expectText(page, "1 connector");
     assertEquals(await connectApi(fixture).call("GET", "/connectors"), ["lines"]);
+  },
+
+  "connectors: a config of a later release shows the reason, and can only be deleted": async (
+    fixture,
+  ) => {
+    const error = "The config has format version 2.";
+    const { result: details } = await api<object>(fixture, "connectors/lines");
+    const unknown = {
+      type: "unknown",
+      class: "",
+      targetState: "UNKNOWN",
+      tasks: [],
+      taskStates: [],
+    };
+    const json = { ...details, ...unknown, problem: { task: 0, code: "failed", error } };
+    const page = await fixture.page("connectors");
+    await page.route(
+      (url) => url.pathname.endsWith("/connectors/lines"),
+      (route) => route.fulfill({ json }),
+    );
+    await link(page, "lines").click();
+    await expectText(page.getByRole("alert"), error);
+    await expectState(page, "Unknown");
+    await button(page, "Delete").waitFor();
+    assertEquals(await button(page, "Resume").count(), 0);
+    await expectAccessible(page);
   },
 };

@@ -6,12 +6,12 @@ import { useResource } from "../../data/resource.ts";
 import { linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { Button } from "../../ui/button.tsx";
-import { EmptyState, PageError } from "../../ui/notice.tsx";
+import { EmptyState, Notice, PageError } from "../../ui/notice.tsx";
 import { Page, Tabs } from "../../ui/page.tsx";
 import { ConfigView } from "./config.tsx";
 import { DeleteConnector } from "./delete.tsx";
 import { Offsets } from "./offsets.tsx";
-import { simpleName, TaskStates, useConnectorText } from "./parts.tsx";
+import { simpleName, TaskStates, typeOf, useConnectorText } from "./parts.tsx";
 import { Status } from "./status.tsx";
 import { type Commands, useCommands } from "./use_commands.ts";
 
@@ -62,6 +62,10 @@ function Actions(
   const text = useText();
   const { isBusy, setState, restart } = commands;
   const isRunning = targetState === "RUNNING";
+  const deleteButton = (
+    <Button icon="delete" aria-label={text.delete} title={text.delete} onClick={onDelete} />
+  );
+  if (targetState === "UNKNOWN") return deleteButton;
   // Unlike `disabled`, `aria-disabled` keeps the keyboard focus on the button.
   return (
     <>
@@ -87,7 +91,7 @@ function Actions(
           {text.restart}
         </Button>
       )}
-      <Button icon="delete" aria-label={text.delete} title={text.delete} onClick={onDelete} />
+      {deleteButton}
     </>
   );
 }
@@ -100,7 +104,14 @@ interface ContentProps extends ConnectorProps {
 
 function Content({ connector, commands, tab, isStale }: ContentProps) {
   const text = useText();
-  const { name, canReadConfig } = connector;
+  const { name, type, problem, canReadConfig } = connector;
+  if (type === "unknown") {
+    return (
+      <div className="page-body">
+        <Notice kind="bad">{problem?.error}</Notice>
+      </div>
+    );
+  }
   const tabs = TABS.filter((id) => id !== "settings" || canReadConfig);
   const current = tabs.find((id) => id === tab) ?? "status";
   return (
@@ -140,7 +151,7 @@ export function ConnectorPage({ name, tab }: { readonly name: string; readonly t
   if (error?.status === 404 && !isDeleting) return <ConnectorNotFound name={name} />;
   const summary = connector && (
     <>
-      <span className="tag" data-kind="accent">{common[connector.type]}</span>
+      <span className="tag" data-kind="accent">{typeOf(connector, common)}</span>
       {error === null
         ? <TaskStates connector={connector} />
         : <span className="state warn">{common.UNKNOWN}</span>}

@@ -15,6 +15,7 @@ import {
   rateOf,
   simpleName,
   TaskStates,
+  typeOf,
   useConnectorText,
 } from "./parts.tsx";
 
@@ -80,7 +81,7 @@ function columnsOf(text: ReturnType<typeof useText>, common: ConnectorText): Col
     width: "76px",
     sort: "type",
     minGridWidth: 620,
-    cell: ({ type }) => common[type],
+    cell: (row) => typeOf(row, common),
   }, {
     id: "class",
     title: text.class,

@@ -103,6 +103,10 @@ export function lagOf({ lagRecords, lagBytes, lagMs }: Figures, text: ConnectorT
   return parts.filter(Boolean).join(", ") || "–";
 }
 
+export function typeOf({ type }: Connector, text: ConnectorText): string {
+  return type === "unknown" ? text.UNKNOWN : text[type];
+}
+
 export function simpleName(className: string): string {
   return className.replace(/^.*\.(?=.)/, "");
 }
