@@ -1,10 +1,10 @@
 /** The controller's part in tiered storage: which topics are tiered, and the first incarnation. */
 import type { BrokerConfig, ConfigValues } from "../../config/broker_config.ts";
 import {
+  AUDIT,
   CLEANUP_POLICY,
+  CONNECT_TOPICS,
   findInternalTopic,
-  isCoordinatorTopic,
-  SCHEMAS_TOPIC,
 } from "../../config/internal_topics.ts";
 import { listOf } from "../../config/parse.ts";
 import { remoteStoreOf } from "../../config/remote_store.ts";
@@ -53,14 +53,17 @@ export function checkInternalTiering(
   before: ConfigValues,
   config: BrokerConfig,
 ): void {
-  if (!isCoordinatorTopic(topic) && topic !== SCHEMAS_TOPIC) return;
+  const internal = findInternalTopic(topic, config);
+  if (internal === undefined || internal === AUDIT) return;
   const isTiered = (values: ConfigValues) =>
     new TopicConfig(values, config).boolean(REMOTE_STORAGE);
   if (!isTiered(after) || isTiered(before)) return;
+  const reason = CONNECT_TOPICS.includes(topic)
+    ? "to back up connectors, create a snapshot"
+    : "with tiered storage, committed offsets and schemas are copied to the object store automatically";
   throw new KafkaError(
     "INVALID_CONFIG",
-    `The internal topic ${topic} does not accept ${REMOTE_STORAGE}=true. Omit the config: with ` +
-      "tiered storage, committed offsets and schemas are copied to the object store automatically.",
+    `The internal topic ${topic} does not accept ${REMOTE_STORAGE}=true. Omit the config: ${reason}.`,
   );
 }
 

@@ -1,3 +1,4 @@
+import { CONNECT_CONFIGS_TOPIC } from "../../config/internal_topics.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { errorName } from "../../protocol/errors.ts";
 import { CreateTopicsRequest } from "../../protocol/messages/19_create_topics.ts";
@@ -57,7 +58,9 @@ Deno.test("takhin.remote.new.topics tiers new topics, except internal ones and t
 
 Deno.test("the audit topic is the only internal topic that can be tiered", () => {
   const cluster = newCluster(ENABLED);
-  for (const name of ["_schemas", "__consumer_offsets", "__transaction_state"]) {
+  for (
+    const name of ["_schemas", "__consumer_offsets", "__transaction_state", CONNECT_CONFIGS_TOPIC]
+  ) {
     assertEquals(create(cluster, name, TIERED), "INVALID_CONFIG");
     assertEquals(create(cluster, name), "NONE");
     assertEquals(alter(cluster, TOPIC, name, TIERED), "INVALID_CONFIG");

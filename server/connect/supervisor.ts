@@ -6,6 +6,7 @@ import {
   CONNECT_OFFSETS_TOPIC,
   CONNECT_STATUS_TOPIC,
 } from "../../config/internal_topics.ts";
+import { FatalError } from "../../connect/data/errors.ts";
 import type { SourceOffset } from "../../connect/data/record.ts";
 import { ConfigStore } from "../../connect/store/config_store.ts";
 import { activeTasks, type StoredConnector } from "../../connect/store/connector.ts";
@@ -24,6 +25,9 @@ import { WorkerPool } from "./worker_pool.ts";
 
 /** Retries failed reads and writes, and notices that the node is isolated, which no metadata change reports. */
 const CHECK_INTERVAL_MS = 1_000;
+
+const MISSING_OFFSETS = `The topic ${CONNECT_OFFSETS_TOPIC} does not exist. To start all sources ` +
+  "without their offsets, write a connector's config, which creates it, and restart the failed tasks.";
 
 interface OwnedTask {
   readonly connector: StoredConnector;
@@ -89,6 +93,9 @@ export class Supervisor implements TaskRuntime {
   }
 
   async readOffsets(connector: string): Promise<SourceOffset[]> {
+    const { topicsByName } = this.node.services.image;
+    // Creating it here would silently make every source start over.
+    if (!topicsByName.has(CONNECT_OFFSETS_TOPIC)) throw new FatalError(MISSING_OFFSETS);
     return (await this.offsets.read()).offsets(connector);
   }
 

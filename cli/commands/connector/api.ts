@@ -83,7 +83,10 @@ export class ConnectApi {
       timeoutMs,
     }).catch((error) => {
       if (!(error instanceof HttpClientError)) throw error;
-      throw new ConnectApiError(null, `${error.message} (${this.addressHint()})`);
+      const hint = error.message.includes("certificate is rejected")
+        ? "--ca-file sets the trusted CAs"
+        : this.addressHint();
+      throw new ConnectApiError(null, `${error.message} (${hint})`);
     });
     const content = parseBody(await response.text());
     if (!response.ok) throw this.failure(response.status, content);

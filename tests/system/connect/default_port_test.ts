@@ -7,6 +7,7 @@ import { HTTP_SERVICES } from "../../../server/service_process/services.ts";
 import { TestBroker } from "../../support/test_broker.ts";
 
 const CONNECT_PORT_OFFSET = 3;
+const WARNING = "takhin.connect.address is disabled: failed to bind the default address";
 
 for (const key of ["takhin.grpc.address", "takhin.registry.address"]) {
   Deno.test(`connect address: the default yields its port to ${key}`, async () => {
@@ -15,10 +16,21 @@ for (const key of ["takhin.grpc.address", "takhin.registry.address"]) {
       { [key]: `127.0.0.1:${ports.first + CONNECT_PORT_OFFSET}` },
       { httpAddress: `127.0.0.1:${ports.first}`, mounts: HTTP_SERVICES },
     );
-    const warning = "takhin.connect.address is disabled: failed to bind the default address";
-    assertEquals(node.logger.of(warning).length, 1);
+    assertEquals(node.logger.of(WARNING).length, 1);
   });
 }
+
+Deno.test("connect address: a node starts although another process has the default port", async () => {
+  using ports = ReservedPorts.find([0, 1, 2, CONNECT_PORT_OFFSET], systemRandom);
+  using _worker = Deno.listen({ hostname: "127.0.0.1", port: ports.first + CONNECT_PORT_OFFSET });
+  await using node = await TestBroker.start(
+    {},
+    { httpAddress: `127.0.0.1:${ports.first}`, mounts: HTTP_SERVICES },
+  );
+  assertEquals(node.logger.of(WARNING).length, 1);
+  const response = await fetch(`${node.broker.httpUrl}/connect/connectors`);
+  assertEquals(await response.json(), []);
+});
 
 Deno.test("connect address: there is no default if the main HTTP address is disabled", async () => {
   await using node = await TestBroker.start(

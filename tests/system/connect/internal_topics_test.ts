@@ -1,5 +1,9 @@
 /** Connect's topics stay closed to HTTP callers of any role, even without an authorizer. */
-import { CONNECT_STATUS_TOPIC, CONNECT_TOPICS } from "../../../config/internal_topics.ts";
+import {
+  CONNECT_OFFSETS_TOPIC,
+  CONNECT_STATUS_TOPIC,
+  CONNECT_TOPICS,
+} from "../../../config/internal_topics.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { appendLines, ConnectNode, fileSource } from "../../support/connect/connect_node.ts";
 
@@ -66,6 +70,13 @@ async function statusTopicIsRecreated(connect: ConnectNode): Promise<void> {
   assertEquals(await connect.waitForValues("lines", 2), ["a", "b"]);
 }
 
+async function missingOffsetsAreExplained(connect: ConnectNode): Promise<void> {
+  await send(connect, "DELETE", `/api/v1/topics/${CONNECT_OFFSETS_TOPIC}`);
+  await connect.api.call("POST", "/connectors/source/tasks/0/restart");
+  const { trace } = await connect.api.waitForTask("source", "FAILED");
+  assertStringIncludes(trace!, `${CONNECT_OFFSETS_TOPIC} does not exist`);
+}
+
 Deno.test("connect internal topics", async (t) => {
   await using connect = await ConnectNode.start();
   await appendLines(connect.files.join("in"), "a");
@@ -80,4 +91,8 @@ Deno.test("connect internal topics", async (t) => {
     assertEquals(response.headers.get("cache-control"), "no-store");
   });
   await t.step("a deleted status topic is created again", () => statusTopicIsRecreated(connect));
+  await t.step(
+    "a source fails if the offsets topic is missing",
+    () => missingOffsetsAreExplained(connect),
+  );
 });
