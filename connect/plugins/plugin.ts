@@ -88,6 +88,8 @@ export interface SinkTaskContext extends TaskContext {
    * topic or skipped, and rejects with the error, which `put` must pass on, unless errors are tolerated.
    */
   reject(record: SinkRecord, error: Error): Promise<void>;
+  /** Returns the ID of a partition's topic, which changes if the topic is recreated. Throws before its first record. */
+  topicId(partition: SinkPartition): string;
   /** Commits positions with metadata now, as write-ahead notes. Rejects if the task lost a partition. */
   commit(...positions: readonly SinkPosition[]): Promise<void>;
   /** Requests the current number of partitions of a topic that the task consumes. */

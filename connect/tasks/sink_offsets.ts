@@ -55,6 +55,12 @@ export class SinkOffsets {
     this.states.delete(nameOf(partition));
   }
 
+  topicId(partition: SinkPartition): string {
+    const topicId = this.states.get(nameOf(partition))?.topicId ?? null;
+    if (topicId === null) throw new Error(`${nameOf(partition)} has not been fetched by this task`);
+    return topicId;
+  }
+
   /** Throws if the topic was recreated, because the position then belongs to another log. */
   checkTopicId(fetched: FetchedPartition): void {
     const state = this.states.get(nameOf(fetched))!;

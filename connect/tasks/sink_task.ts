@@ -110,6 +110,7 @@ class SinkRunner {
       ...control.context,
       toleratesErrors,
       reject: (record, error) => this.delivery.reject(record, error),
+      topicId: (partition) => this.offsets.topicId(partition),
       commit: (...positions) => this.commitNow(positions),
       partitionCount: (topic) => this.partitionCount(topic),
     });

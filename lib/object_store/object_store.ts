@@ -24,6 +24,8 @@ export interface PutOptions {
   readonly condition?: WriteCondition;
   /** An S3 storage class, such as `STANDARD_IA`. Other stores ignore it. */
   readonly storageClass?: string;
+  /** S3's user-defined metadata, with lowercase names and ASCII values. Other stores ignore it. */
+  readonly metadata?: Readonly<Record<string, string>>;
 }
 
 export interface StoredObject {

@@ -4,21 +4,26 @@ import { isStoreError, type ObjectStore } from "./object_store.ts";
 const ATTEMPTS_MAX = 5;
 const FIRST_BACKOFF_MS = 200;
 
+export async function retryRequest<T>(
+  request: () => Promise<T>,
+  sleep: (ms: number) => Promise<void>,
+): Promise<T> {
+  for (let attempt = 1;; attempt++) {
+    try {
+      return await request();
+    } catch (error) {
+      if (!isStoreError(error, "unavailable") || attempt === ATTEMPTS_MAX) throw error;
+    }
+    await sleep(FIRST_BACKOFF_MS * 2 ** (attempt - 1));
+  }
+}
+
 /** A conditional write that is repeated after a lost response reports a conflict with itself. */
 export function retryingStore(
   store: ObjectStore,
   sleep: (ms: number) => Promise<void>,
 ): ObjectStore {
-  async function retry<T>(request: () => Promise<T>): Promise<T> {
-    for (let attempt = 1;; attempt++) {
-      try {
-        return await request();
-      } catch (error) {
-        if (!isStoreError(error, "unavailable") || attempt === ATTEMPTS_MAX) throw error;
-      }
-      await sleep(FIRST_BACKOFF_MS * 2 ** (attempt - 1));
-    }
-  }
+  const retry = <T>(request: () => Promise<T>) => retryRequest(request, sleep);
   return {
     put: (key, body, options) => retry(() => store.put(key, body, options)),
     get: (key) => retry(() => store.get(key)),

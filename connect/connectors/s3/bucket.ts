@@ -1,11 +1,7 @@
 /** The connector's bucket. Credentials come only from the config, never from the node's environment. */
 import { type Clock, sleep } from "../../../lib/async/clock.ts";
-import {
-  isStoreError,
-  type ObjectStore,
-  StoreError,
-} from "../../../lib/object_store/object_store.ts";
-import { retryingStore } from "../../../lib/object_store/retrying_store.ts";
+import { isStoreError, StoreError } from "../../../lib/object_store/object_store.ts";
+import { retryRequest } from "../../../lib/object_store/retrying_store.ts";
 import { S3Store } from "../../../lib/object_store/s3/s3_store.ts";
 import { ConfigError, FatalError, RetriableError } from "../../data/errors.ts";
 import type { S3Config } from "./s3_config.ts";
@@ -21,6 +17,9 @@ const KEYS_BY_VARIABLE = new Map(
 
 /** A listing of this prefix is empty, so it is cheap in a bucket of any size. */
 const PROBE_PREFIX = "takhin-connect-probe/";
+
+/** The name of the object metadata that identifies the topic, whose name and offsets can be reused. */
+const TOPIC_ID = "kafka-topic-id";
 
 function translated(error: unknown): unknown {
   if (!(error instanceof StoreError)) return error;
@@ -45,7 +44,7 @@ function putHeadersOf(config: S3Config): Record<string, string> {
 
 /** The methods reject with `RetriableError` or `FatalError`. */
 export class Bucket {
-  private readonly store: ObjectStore;
+  private readonly store: S3Store;
 
   /** Sends no request. Throws `ConfigError`. */
   constructor(config: S3Config, private readonly clock: Clock) {
@@ -83,13 +82,40 @@ export class Bucket {
     }
   }
 
-  async put(key: string, bytes: Uint8Array, keepsExisting: boolean): Promise<void> {
-    const store = retryingStore(this.store, (ms) => sleep(this.clock, ms));
+  /** Throws `FatalError` if the object exists and is not known to have records of this topic. */
+  async checkOverwrite(key: string, topicId: string): Promise<void> {
+    const metadata = await this.retry(() => this.store.metadataOf(key)).catch((error) => {
+      // The permission to read is optional, and without that to list, S3 also denies a missing key.
+      if (isStoreError(error, "misconfigured")) return null;
+      throw translated(error);
+    });
+    if (metadata === null || metadata.get(TOPIC_ID) === topicId) return;
+    const origin = metadata.has(TOPIC_ID)
+      ? "has records of an earlier topic or another cluster"
+      : "was written by another program";
+    throw new FatalError(
+      `the object ${key} already exists and ${origin}. Change topics.dir, or set ` +
+        "enable.conditional.writes=false to overwrite it.",
+    );
+  }
+
+  async put(
+    key: string,
+    bytes: Uint8Array,
+    topicId: string,
+    keepsExisting: boolean,
+  ): Promise<void> {
+    const condition = keepsExisting ? { version: null } : undefined;
+    const options = { condition, metadata: { [TOPIC_ID]: topicId } };
     try {
-      await store.put(key, bytes, keepsExisting ? { condition: { version: null } } : {});
+      await this.retry(() => this.store.put(key, bytes, options));
     } catch (error) {
       if (!isStoreError(error, "conflict")) throw translated(error);
     }
+  }
+
+  private retry<T>(request: () => Promise<T>): Promise<T> {
+    return retryRequest(request, (ms) => sleep(this.clock, ms));
   }
 
   /** Fails the requests in flight. */

@@ -3,6 +3,7 @@ import type { SinkRecord } from "../../data/record.ts";
 import type { SinkPosition, SinkTaskContext } from "../../plugins/plugin.ts";
 import type { Bucket } from "./bucket.ts";
 import type { Format } from "./formats.ts";
+import type { ObjectBuffer } from "./object_buffer.ts";
 import type { ObjectKeys } from "./object_keys.ts";
 import { type Entry, OpenRange } from "./open_range.ts";
 import type { Partitioner } from "./partitioner.ts";
@@ -19,7 +20,18 @@ export interface SinkParts {
   readonly partitioner: Partitioner;
   readonly keys: ObjectKeys;
   readonly rotation: Rotation;
-  readonly bucket: Pick<Bucket, "put" | "close">;
+  readonly bucket: Pick<Bucket, "checkOverwrite" | "put" | "close">;
+}
+
+async function forEachObject(
+  range: OpenRange,
+  run: (object: ObjectBuffer) => Promise<void>,
+): Promise<void> {
+  const queue = range.objects.values();
+  const runQueued = async () => {
+    for (const object of queue) await run(object);
+  };
+  await Promise.all(Array.from({ length: CONCURRENT_UPLOADS_MAX }, runQueued));
 }
 
 export class PartitionWriter {
@@ -96,6 +108,7 @@ export class PartitionWriter {
     if (range !== null) {
       const end = plan?.end ?? range.last.offset + 1;
       if (plan === null) {
+        await this.checkOverwrites(range);
         const { recordCount: records, wallclockMs, objects } = range;
         const metadata = formatPlan({ end, records, wallclockMs }, objects);
         // The commit fails if the partition has a new owner, which might end the range elsewhere.
@@ -108,19 +121,28 @@ export class PartitionWriter {
     this.plan = null;
   }
 
+  /** A recreated topic has the same offsets, so its objects would replace those of its predecessor. */
+  private async checkOverwrites(range: OpenRange): Promise<void> {
+    const { config, keys, bucket } = this.parts;
+    if (!config["enable.conditional.writes"]) return;
+    const topicId = this.context.topicId(this.committed);
+    await forEachObject(
+      range,
+      ({ directory, firstOffset }) =>
+        bucket.checkOverwrite(keys.keyOf(directory, this.positionAt(firstOffset)), topicId),
+    );
+  }
+
   /** `original` is set if compaction or retention has removed records since the first attempt. */
   private async uploadObjects(range: OpenRange, original: UploadPlan | null): Promise<void> {
     const { config, format, keys, bucket } = this.parts;
     const keepsExisting = original !== null && config["enable.conditional.writes"];
-    const queue = range.objects.values();
-    const uploadQueued = async () => {
-      for (const object of queue) {
-        const offset = original?.firstOffsets[objectId(object)] ?? object.firstOffset;
-        const key = keys.keyOf(object.directory, this.positionAt(offset));
-        await bucket.put(key, await format.finish(object), keepsExisting);
-      }
-    };
-    await Promise.all(Array.from({ length: CONCURRENT_UPLOADS_MAX }, uploadQueued));
+    const topicId = this.context.topicId(this.committed);
+    await forEachObject(range, async (object) => {
+      const offset = original?.firstOffsets[objectId(object)] ?? object.firstOffset;
+      const key = keys.keyOf(object.directory, this.positionAt(offset));
+      await bucket.put(key, await format.finish(object), topicId, keepsExisting);
+    });
   }
 
   private positionAt(offset: number): SinkPosition {

@@ -89,7 +89,8 @@ const STORE_KEYS = {
     "bucket-owner-full-control",
   ], { doc: "Canned ACL of the objects.", default: "" }),
   "enable.conditional.writes": key.boolean({
-    doc: "Keep an existing object if some of its records are no longer in Kafka after a restart.",
+    doc:
+      "Never overwrite an object of another topic, or one whose records are no longer all in Kafka.",
     default: "true",
   }),
 };

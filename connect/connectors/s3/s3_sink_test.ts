@@ -23,7 +23,10 @@ const FORMATS = "io.confluent.connect.s3.format";
 const START: SinkPosition = { topic: "t", partition: 0, offset: -1 };
 const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 
-function configOf(server: S3Server, extra: RawConfig): RawConfig {
+function configOf(
+  server: Pick<S3Server, "endpoint" | "bucket" | "accessKeyId" | "secretAccessKey">,
+  extra: RawConfig,
+): RawConfig {
   return {
     "store.url": server.endpoint,
     "s3.bucket.name": server.bucket,
@@ -127,6 +130,25 @@ const CASES: Record<string, (server: S3Server) => Promise<void>> = {
     assertEquals([...(await objectsOf(server, "again")).values()].map(text), ["0\n1\n"]);
   },
 
+  async "a replay overwrites its objects, but a recreated topic fails before it plans an upload"(
+    server,
+  ) {
+    const run = async (topicId: string, value: string, extra: RawConfig = {}) => {
+      const config = configOf(server, { "topics.dir": "recreated", "flush.size": "1", ...extra });
+      const task = await s3Sink.open(config, Object.assign(context, { topicId: () => topicId }));
+      await task.assigned!([START]);
+      await task.put([sinkRecord(0, { value: schemaless(value) })]).finally(() => task.close());
+    };
+    const context = new TestSinkContext();
+    const stored = async () => [...(await objectsOf(server, "recreated")).values()].map(text);
+    await run("old", "first");
+    await run("old", "replayed");
+    await assertRejects(() => run("new", "other"), FatalError, "an earlier topic");
+    assertEquals([await stored(), context.commits.length], [['"replayed"\n'], 4]);
+    await run("new", "other", { "enable.conditional.writes": "false" });
+    assertEquals(await stored(), ['"other"\n']);
+  },
+
   async "encryption is requested, so a server without a key service rejects the upload"(server) {
     const values = [1, 2].map(schemaless);
     const config = { "topics.dir": "encrypted", "s3.acl.canned": "private" };
@@ -163,4 +185,22 @@ const CASES: Record<string, (server: S3Server) => Promise<void>> = {
 s3Test("S3 sink", async (test) => {
   await using server = await startS3Server();
   for (const [name, run] of Object.entries(CASES)) await test.step(name, () => run(server));
+});
+
+Deno.test("S3 sink: it uploads without the permission to list or read", async () => {
+  const methods: string[] = [];
+  const options = { hostname: "127.0.0.1", port: 0, onListen() {} };
+  await using server = Deno.serve(options, async (request) => {
+    methods.push(request.method);
+    await request.bytes();
+    return request.method === "PUT"
+      ? new Response(null, { headers: { etag: "1" } })
+      : new Response("<Error><Code>AccessDenied</Code></Error>", { status: 403 });
+  });
+  const endpoint = `http://127.0.0.1:${server.addr.port}`;
+  const access = { endpoint, bucket: "bucket", accessKeyId: "id", secretAccessKey: "secret" };
+  const task = await s3Sink.open(configOf(access, { "flush.size": "1" }), new TestSinkContext());
+  await task.assigned!([START]);
+  await task.put([sinkRecord(0, { value: schemaless(1) })]).finally(() => task.close());
+  assertEquals(methods, ["GET", "GET", "PUT"]);
 });

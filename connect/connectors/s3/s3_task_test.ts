@@ -50,7 +50,8 @@ class World {
       this.write(() => this.objects.set(key, new TextDecoder().decode(bytes)));
     this.context.commit = (position) =>
       this.write(() => this.committed[position.partition] = position);
-    const task = new S3SinkTask({ ...parts, bucket: { put, close() {} } }, this.context);
+    const bucket = { put, checkOverwrite: () => Promise.resolve(), close() {} };
+    const task = new S3SinkTask({ ...parts, bucket }, this.context);
     task.assigned([...this.committed]);
     return task;
   }

@@ -25,6 +25,10 @@ export class FakeTask implements SourceTaskContext, SinkTaskContext {
 
   report(): void {}
 
+  topicId(): string {
+    return "topic-id";
+  }
+
   partitionCount(): Promise<number> {
     return Promise.resolve(1);
   }

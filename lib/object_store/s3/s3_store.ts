@@ -30,6 +30,8 @@ export interface S3StoreOptions extends S3ClientOptions {
 /** Enough for a page of keys of the maximum length, 1,024 bytes, even if they are escaped. */
 const XML_BYTES_MAX = 8 * 1024 * 1024;
 
+const METADATA_PREFIX = "x-amz-meta-";
+
 function checksumHeader(crc: number): string {
   const bytes = new Uint8Array(4);
   new DataView(bytes.buffer).setUint32(0, crc);
@@ -63,7 +65,7 @@ export class S3Store implements ObjectStore {
   async put(
     key: string,
     body: Uint8Array | StreamedBody,
-    { condition, storageClass }: PutOptions = {},
+    { condition, storageClass, metadata = {} }: PutOptions = {},
   ): Promise<string> {
     const crc = body instanceof Uint8Array ? crc32c(body) : body.crc32c;
     const headers: Record<string, string> = {
@@ -71,6 +73,7 @@ export class S3Store implements ObjectStore {
       "x-amz-checksum-crc32c": checksumHeader(crc),
     };
     if (storageClass !== undefined) headers["x-amz-storage-class"] = storageClass;
+    for (const [name, value] of Object.entries(metadata)) headers[METADATA_PREFIX + name] = value;
     if (condition?.version === null) headers["if-none-match"] = "*";
     else if (condition !== undefined) headers["if-match"] = condition.version;
     const response = await this.client.send({
@@ -104,6 +107,22 @@ export class S3Store implements ObjectStore {
     if (response.body !== null) return { bytes: response.body, version: this.versionOf(response) };
     const problem = `the object is larger than ${GET_BYTES_MAX} bytes`;
     throw this.client.error(response.request, "corrupt", problem);
+  }
+
+  /** Returns an object's user-defined metadata, or null if the object does not exist or is empty. */
+  async metadataOf(key: string): Promise<Map<string, string> | null> {
+    // Unlike HEAD, a GET has an error body, which distinguishes a missing key from a missing bucket.
+    const response = await this.client.send({
+      operation: "GET",
+      key: this.fullKey(key),
+      headers: { range: "bytes=0-0" },
+      bodyBytesMax: 1,
+    });
+    const { status, headers } = response;
+    if (status === 416 || isNoSuchKey(response)) return null;
+    if (status !== 200 && status !== 206) throw this.client.responseError(response);
+    const names = Object.keys(headers).filter((name) => name.startsWith(METADATA_PREFIX));
+    return new Map(names.map((name) => [name.slice(METADATA_PREFIX.length), headers[name]!]));
   }
 
   async readRange(key: string, position: number, target: Uint8Array): Promise<void> {

@@ -30,6 +30,10 @@ export class TestSinkContext implements SinkTaskContext {
 
   report(): void {}
 
+  topicId(): string {
+    return "topic-id";
+  }
+
   partitionCount(): Promise<number> {
     return Promise.resolve(this.partitions);
   }
