@@ -121,6 +121,19 @@ async function identityIndex(db: CdcDatabase): Promise<void> {
   assertEquals(run.committed.records.map(({ key }) => (key as Struct).values), [[2], [2], [2]]);
 }
 
+async function unloggedKey(db: CdcDatabase): Promise<void> {
+  await db.sql("ALTER TABLE t ADD n int NOT NULL; INSERT INTO t VALUES (1, 'a', 0), (2, 'b', 5)");
+  const committed = await db.initialize();
+  await db.sql("DELETE FROM t WHERE id = 2");
+  {
+    await using run = db.run({ "message.key.columns": "public.t:n" }, committed);
+    await assertRejects(() => run.untilCount(3), FatalError, "lacks the key column n");
+  }
+  await using run = db.run({}, committed);
+  await run.untilCount(3);
+  assertEquals((committed.records[2].key as Struct).values, [2]);
+}
+
 async function renames(db: CdcDatabase): Promise<void> {
   await db.sql("CREATE TYPE color AS ENUM ('red'); ALTER TABLE t ADD c color");
   await using run = db.run();
@@ -166,6 +179,7 @@ postgresTest("PostgreSQL source: roles, publications and tables", async (t) => {
     "the task warns of a captured table that the publication omits": unpublishedTable,
     "a partial unique index is not a key": partialIndex,
     "without a primary key, the replica identity is the key": identityIndex,
+    "a delete that lacks a NOT NULL key column stops the task": unloggedKey,
     "changes have the names from before and after a rename": renames,
     "other encodings are converted, and invalid bytes fail the task": encodings,
   };

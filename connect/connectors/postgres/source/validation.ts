@@ -154,7 +154,7 @@ function checkStream(
   const unlogged = keyNames.find((column) => !identity.includes(column));
   if (identity.length > 0 && unlogged !== undefined) {
     const message = `The key column ${unlogged} is not in the replica identity of ${name}, so ` +
-      "deletes will have null, zero or a default in it, which may be the key of another row. " +
+      "a delete will stop the task, or have null in it if it is nullable. " +
       "Set REPLICA IDENTITY to FULL, or message.key.columns to the identity's columns.";
     problems.push(warning("message.key.columns", message));
   }

@@ -167,13 +167,7 @@ export class ChangeProcessor {
     const context = { table: table.format, origin, lsn };
     if (change.op === "c") return writer.insert(context, after!);
     if (after === null) {
-      const [unlogged] = table.unloggedKeyColumns;
-      if (unlogged !== undefined && !config["skipped.operations"].has("d")) {
-        this.session.onLostValue(
-          `a row that was deleted from ${table.format.qualifiedName} lacks the key column ` +
-            `${unlogged.name}; set the table's REPLICA IDENTITY to FULL`,
-        );
-      }
+      if (!config["skipped.operations"].has("d")) this.checkDeletedKey(table);
       return writer.delete(context, before!);
     }
     if (before !== null) {
@@ -187,6 +181,21 @@ export class ChangeProcessor {
       return writer.deleteOldKey(context, before, after);
     }
     writer.update(context, before, after, change.isKeyOnly);
+  }
+
+  /** A `NOT NULL` key column that was not logged would become zero, which may be another row's key. */
+  private checkDeletedKey({ unloggedKeyColumns, format }: StreamedTable): void {
+    for (const { name, isOptional } of unloggedKeyColumns) {
+      const problem = `a row that was deleted from ${format.qualifiedName} lacks the key column ` +
+        `${name}; set the table's REPLICA IDENTITY to FULL`;
+      if (isOptional) this.session.onLostValue(problem);
+      else {
+        throw new FatalError(
+          `${problem}. To pass the deletes that are already in the WAL, set message.key.columns ` +
+            "to the identity's columns, or add d to skipped.operations",
+        );
+      }
+    }
   }
 
   /**
