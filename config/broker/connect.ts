@@ -62,7 +62,7 @@ export const CONNECT_CONFIGS = {
     isPath: true,
     internal: true,
   }),
-  [PROTECTED_PATHS_KEY]: list("", {
+  "takhin.connect.protected.paths": list("", {
     doc: "Files and directories that connectors cannot use, even inside takhin.connect.file.dirs " +
       "or takhin.connect.secret.dirs. The node's data, config files, keys and logs need no entry.",
     isPath: true,
