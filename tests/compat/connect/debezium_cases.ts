@@ -119,9 +119,10 @@ export const DEBEZIUM_CASES: readonly CdcCase[] = [
   {
     name: "ddl",
     config: {},
+    // The child starts empty, because only Debezium's snapshot repeats its rows in the parent's topic.
     setup: `CREATE TABLE "Größe" ("ü" int PRIMARY KEY, old text, m mood);
       CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (v text) INHERITS (parent);
-      INSERT INTO "Größe" VALUES (1, 'a', 'ok'); INSERT INTO child VALUES (1, 'a')`,
+      INSERT INTO "Größe" VALUES (1, 'a', 'ok'); INSERT INTO parent VALUES (1)`,
     changes: [
       `ALTER TABLE "Größe" DROP old, ADD added numeric(4,1); UPDATE "Größe" SET added = 1.5`,
       "CREATE TABLE late (a text, b int, PRIMARY KEY (b, a)); INSERT INTO late VALUES ('a', 1)",
