@@ -14,7 +14,7 @@ import {
   type Feature,
   Pipeline,
 } from "./pipeline.ts";
-import { COLUMNS, MARKERS, SourceWrites, TABLES } from "./source_writes.ts";
+import { COLUMNS, hasMarkers, SourceWrites, TABLES } from "./source_writes.ts";
 
 export interface HistoryOptions {
   readonly seed: number;
@@ -60,15 +60,9 @@ async function query(server: PostgresServer, sql: string) {
 async function progress(pipeline: Pipeline, writes: SourceWrites): Promise<string> {
   const version = await writes.mark();
   await using sink = await pipeline.databases.sink.connect();
-  const hasMarkers = async (table: string) => {
-    const { rows: [{ name }] } = await sink.query("SELECT to_regclass($1) AS name", [table]);
-    const sql = `SELECT FROM ${table} WHERE id < 0 AND version > ${version}`;
-    return name !== null && (await sink.query(sql)).rowCount === MARKERS;
-  };
   const hasArrived = async () => {
     for (const name of CONNECTORS) await pipeline.tasksOf(name);
-    for (const table of TABLES) if (!await hasMarkers(`shop_public_${table}`)) return false;
-    return true;
+    return await hasMarkers(sink, version);
   };
   await waitUntil(hasArrived, "the markers in the sink's tables", PROGRESS);
   return version;
@@ -134,8 +128,14 @@ async function takeSnapshots(
   await waitUntil(isRunning, "the source to restart", PROGRESS);
   // Even seeds may also interrupt the second snapshot, or the changes that precede it.
   if (seed % 2 === 0) killWorker(pipeline, await pipeline.ownerOf("source"), "source");
+  const isComplete = async () => {
+    await pipeline.tasksOf("source");
+    return await pipeline.isSnapshotComplete();
+  };
+  await waitUntil(isComplete, "the second snapshot", PROGRESS);
+  const last = await journalPosition();
   await progress(pipeline, writes);
-  return { first, last: await journalPosition() };
+  return { first, last };
 }
 
 async function runPipeline(pipeline: Pipeline, options: HistoryOptions) {

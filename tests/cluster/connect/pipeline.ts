@@ -116,6 +116,12 @@ export class Pipeline {
     )!.pid as number;
   }
 
+  async isSnapshotComplete(): Promise<boolean> {
+    type Offsets = { offsets: { offset: { snapshot?: string } }[] };
+    const { status, body } = await this.api.send<Offsets>("GET", "/connectors/source/offsets");
+    return status === 200 && body.offsets.some(({ offset }) => offset.snapshot === undefined);
+  }
+
   /** Returns none if the status is unavailable. */
   async statusesOf(name: ConnectorName) {
     type Status = Awaited<ReturnType<ConnectApi["status"]>>;

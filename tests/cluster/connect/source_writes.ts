@@ -14,7 +14,7 @@ export const TABLES = ["accounts", "documents"] as const;
 export type TableName = typeof TABLES[number];
 
 const WRITERS = 3;
-const SNAPSHOT_ROWS = 2_400;
+const SNAPSHOT_ROWS = 1_200;
 /** Most writes go to these few keys, so that each has a long history. */
 const HOT_KEYS = 120;
 const STATEMENTS_MAX = 5;
@@ -22,7 +22,7 @@ const ROLLBACK_SHARE = 0.15;
 const THINK_MS_MAX = 40;
 const RECONNECT_MS = 100;
 /** The writers wait while the sink lacks this many row versions, so a slow machine builds no backlog. */
-const LAG_VERSIONS_MAX = 1_500;
+const LAG_VERSIONS_MAX = 1_000;
 const LAG_POLL_MS = 200;
 /** Two writers can move rows to the same key. */
 const UNIQUE_VIOLATION = "23505";
@@ -63,6 +63,16 @@ const createTable = (table: TableName) => `
     FROM generate_series(${-MARKERS}, ${SNAPSHOT_ROWS / TABLES.length}) AS id;
   INSERT INTO ${table} (id, body) SELECT unnest(ARRAY[${QUIET_KEYS}]), ${LARGE_TEXT}`;
 
+/** Whether the sink has every change from before the markers with this version. */
+export async function hasMarkers(sink: PostgresConnection, version: string): Promise<boolean> {
+  for (const table of TABLES.map((table) => `shop_public_${table}`)) {
+    const { rows: [{ name }] } = await sink.query("SELECT to_regclass($1) AS name", [table]);
+    const sql = `SELECT FROM ${table} WHERE id BETWEEN ${-MARKERS} AND -1 AND version > ${version}`;
+    if (name === null || (await sink.query(sql)).rowCount < MARKERS) return false;
+  }
+  return true;
+}
+
 export class SourceWrites implements AsyncDisposable {
   commits = 0;
   rollbacks = 0;
@@ -71,6 +81,8 @@ export class SourceWrites implements AsyncDisposable {
   private nextCopiedKey = 1_000_000;
   private isStopped = false;
   private isAhead = false;
+  /** The version of the last markers that have reached the sink. */
+  private copiedVersion = SNAPSHOT_ROWS;
 
   private constructor(
     private readonly server: PostgresServer,
@@ -119,9 +131,9 @@ export class SourceWrites implements AsyncDisposable {
   async mark(): Promise<string> {
     await using connection = await this.server.connect();
     const { rows: [{ version }] } = await connection.query("SELECT nextval('versions') AS version");
-    for (const table of TABLES) {
-      await connection.query(`UPDATE ${table} SET version = DEFAULT WHERE id < 0`);
-    }
+    const updates = TABLES.map((table) => `UPDATE ${table} SET version = DEFAULT WHERE id < 0`);
+    // The lock keeps concurrent calls from deadlocking.
+    await connection.query(`SELECT pg_advisory_xact_lock(1); ${updates.join(";")}`);
     return version!;
   }
 
@@ -144,18 +156,18 @@ export class SourceWrites implements AsyncDisposable {
     });
   }
 
-  /** Until the sink has rows, the lag counts from the first version that the writers have created. */
   private async watchLag(): Promise<void> {
     await using source = await this.server.connect();
     await using sink = await this.sink.connect();
+    let marked: string | null = null;
     for (; !this.isStopped; await sleep(LAG_POLL_MS)) {
-      const { rows: [{ written }] } = await source.query(
-        "SELECT last_value AS written FROM versions",
-      );
-      const { rows: [{ copied }] } = await sink.query(
-        `SELECT greatest(max(version), ${SNAPSHOT_ROWS}) AS copied FROM shop_public_accounts`,
-      );
-      this.isAhead = Number(written) - Number(copied) > LAG_VERSIONS_MAX;
+      if (marked !== null && await hasMarkers(sink, marked)) {
+        [this.copiedVersion, marked] = [Number(marked), null];
+      }
+      const { rows } = await source.query("SELECT last_value FROM versions");
+      const lag = Number(rows[0].last_value) - this.copiedVersion;
+      this.isAhead = lag > LAG_VERSIONS_MAX;
+      if (lag > LAG_VERSIONS_MAX / 2) marked ??= await this.mark();
     }
   }
 
