@@ -1,11 +1,8 @@
 /** `start --nodes N`: runs a local cluster with one process per node. */
-import {
-  hasDefaultConnectAddress,
-  PROTECTED_PATHS_KEY,
-  withProtectedPaths,
-} from "../../config/broker/connect.ts";
+import { hasDefaultConnectAddress } from "../../config/broker/connect.ts";
 import { checkNodeConfig } from "../../broker/configs/node_config.ts";
 import { ConfigError } from "../../config/parse.ts";
+import { PROTECTED_PATHS_KEY, withProtectedPaths } from "../../config/protected_paths.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { lockFile } from "../../lib/fs/file_lock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";

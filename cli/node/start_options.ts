@@ -1,5 +1,5 @@
 /** The options of `start`, and how they map to the configuration. */
-import { PROTECTED_PATHS_KEY, withProtectedPaths } from "../../config/broker/connect.ts";
+import { PROTECTED_PATHS_KEY, withProtectedPaths } from "../../config/protected_paths.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { ArgumentError, type Arguments, type Options } from "../../lib/text/args.ts";
 import { NODES_MAX, withPort } from "../../server/local_cluster/node_configs.ts";

@@ -1,5 +1,4 @@
 /** The configs of Kafka Connect. */
-import { dirname, resolve } from "node:path";
 import { boolean, type ConfigKeys, int, list, long } from "../define.ts";
 import { listOf } from "../parse.ts";
 import { httpAddress } from "./takhin.ts";
@@ -19,25 +18,6 @@ export function hasDefaultConnectAddress(
   const main = valueOf("takhin.http.address")?.trim();
   return valueOf("takhin.connect.enable")?.trim().toLowerCase() !== "false" && main !== "" &&
     !main?.startsWith("https:");
-}
-
-export const PROTECTED_PATHS_KEY = "takhin.connect.protected.paths";
-
-/** A list entry cannot contain a comma, so such a path is replaced by a directory above it. */
-function listablePath(path: string): string {
-  return path.includes(",") ? listablePath(dirname(path)) : path;
-}
-
-/** Returns `PROTECTED_PATHS_KEY` with more paths, or null if connectors cannot reach any file. */
-export function withProtectedPaths(
-  valueOf: (key: string) => string | undefined,
-  paths: Iterable<string>,
-): string | null {
-  const hasDirectories = ["takhin.connect.file.dirs", "takhin.connect.secret.dirs"]
-    .some((key) => valueOf(key)?.trim());
-  if (!hasDirectories) return null;
-  const added = Array.from(paths, (path) => listablePath(resolve(path)));
-  return [...new Set([...listOf(valueOf(PROTECTED_PATHS_KEY) ?? ""), ...added])].join(",");
 }
 
 export const CONNECT_CONFIGS = {

@@ -5,7 +5,7 @@
  */
 import { basename } from "node:path";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
-import { PROTECTED_PATHS_KEY, withProtectedPaths } from "../../config/broker/connect.ts";
+import { PROTECTED_PATHS_KEY, withProtectedPaths } from "../../config/protected_paths.ts";
 import type { BrokerConfigName } from "../../config/broker/mod.ts";
 import { ConfigError, listOf } from "../../config/parse.ts";
 import { remoteStoreOf } from "../../config/remote_store.ts";
