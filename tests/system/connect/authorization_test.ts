@@ -67,6 +67,26 @@ async function checkDeniedTopics(admin: ConnectApi, file: string): Promise<void>
   }));
 }
 
+async function checkDeniedDeadLetters(
+  secured: SecuredBroker,
+  alice: ConnectApi,
+  file: string,
+): Promise<void> {
+  await createTopic(secured.admin, "dead");
+  await secured.allow({ name: "dead", operation: "DESCRIBE" });
+  await alice.put("bad", {
+    ...fileSink(file, "lines"),
+    "value.converter": "JsonConverter",
+    "errors.tolerance": "all",
+    "errors.deadletterqueue.topic.name": "dead",
+  });
+  assertStringIncludes(
+    (await alice.waitForTask("bad", "FAILED")).trace!,
+    "to the dead-letter topic dead",
+  );
+  assertEquals(await alice.call("GET", "/connectors/bad/offsets"), { offsets: [] });
+}
+
 Deno.test("connect authorization: tasks run with their owner's ACLs", async (t) => {
   await using files = await TemporaryDirectory.create();
   await using secured = await SecuredBroker.start({
@@ -117,6 +137,10 @@ Deno.test("connect authorization: tasks run with their owner's ACLs", async (t) 
     assertEquals(await waitForLines(output, (lines) => lines.length > 0), ["a"]);
   });
 
+  await t.step(
+    "a sink needs Write on its dead-letter topic, and skips nothing without it",
+    () => checkDeniedDeadLetters(secured, alice, output),
+  );
   await t.step(
     "a super user's tasks reach neither masked fields nor the configs",
     () => checkDeniedTopics(apiOf("admin"), input),
