@@ -1,9 +1,10 @@
 /** The connector's bucket. Credentials come only from the config, never from the node's environment. */
-import { type Clock, sleep } from "../../../lib/async/clock.ts";
+import { sleep } from "../../../lib/async/clock.ts";
 import { isStoreError, StoreError } from "../../../lib/object_store/object_store.ts";
 import { retryRequest } from "../../../lib/object_store/retrying_store.ts";
 import { S3Store } from "../../../lib/object_store/s3/s3_store.ts";
 import { ConfigError, FatalError, RetriableError } from "../../data/errors.ts";
+import type { PluginContext } from "../../plugins/plugin.ts";
 import type { S3Config } from "./s3_config.ts";
 
 /** The config keys that replace the store's environment variables. */
@@ -20,6 +21,9 @@ const PROBE_PREFIX = "takhin-connect-probe/";
 
 /** The name of the object metadata that identifies the topic, whose name and offsets can be reused. */
 const TOPIC_ID = "kafka-topic-id";
+
+const UNCHECKED = "S3 denied the check for an existing object, so an upload may overwrite one; " +
+  "grant s3:GetObject and s3:ListBucket";
 
 function translated(error: unknown): unknown {
   if (!(error instanceof StoreError)) return error;
@@ -42,12 +46,15 @@ function putHeadersOf(config: S3Config): Record<string, string> {
   return Object.fromEntries(headers.filter(([, value]) => value !== ""));
 }
 
+export type BucketContext = Pick<PluginContext, "clock" | "logger">;
+
 /** The methods reject with `RetriableError` or `FatalError`. */
 export class Bucket {
   private readonly store: S3Store;
+  private hasWarned = false;
 
   /** Sends no request. Throws `ConfigError`. */
-  constructor(config: S3Config, private readonly clock: Clock) {
+  constructor(config: S3Config, private readonly context: BucketContext) {
     // Without both keys, the store would fall back to the node's profile or instance role.
     for (const key of ["aws.access.key.id", "aws.secret.access.key"] as const) {
       if (config[key] === "") throw new ConfigError(key, `${key} must not be empty.`);
@@ -61,6 +68,7 @@ export class Bucket {
       endpoint: config["store.url"] || null,
       region: config["s3.region"],
     };
+    const { clock } = context;
     const putHeaders = putHeadersOf(config);
     try {
       this.store = new S3Store(location, { clock, putHeaders, env: (name) => variables.get(name) });
@@ -86,8 +94,10 @@ export class Bucket {
   async checkOverwrite(key: string, topicId: string): Promise<void> {
     const metadata = await this.retry(() => this.store.metadataOf(key)).catch((error) => {
       // The permission to read is optional, and without that to list, S3 also denies a missing key.
-      if (isStoreError(error, "misconfigured")) return null;
-      throw translated(error);
+      if (!isStoreError(error, "misconfigured")) throw translated(error);
+      if (!this.hasWarned) this.context.logger.warn(UNCHECKED, { key });
+      this.hasWarned = true;
+      return null;
     });
     if (metadata === null || metadata.get(TOPIC_ID) === topicId) return;
     const origin = metadata.has(TOPIC_ID)
@@ -115,7 +125,7 @@ export class Bucket {
   }
 
   private retry<T>(request: () => Promise<T>): Promise<T> {
-    return retryRequest(request, (ms) => sleep(this.clock, ms));
+    return retryRequest(request, (ms) => sleep(this.context.clock, ms));
   }
 
   /** Fails the requests in flight. */

@@ -3,7 +3,7 @@ import { awaitWithTimeout, type Clock } from "../../../lib/async/clock.ts";
 import { type ConfigProblem, parseConfig, type RawConfig } from "../../config/config_def.ts";
 import { ConfigError, FatalError, RetriableError } from "../../data/errors.ts";
 import type { SinkConnector } from "../../plugins/plugin.ts";
-import { Bucket } from "./bucket.ts";
+import { Bucket, type BucketContext } from "./bucket.ts";
 import { createFormat } from "./formats.ts";
 import { ObjectKeys } from "./object_keys.ts";
 import type { SinkParts } from "./partition_writer.ts";
@@ -15,13 +15,16 @@ import { S3SinkTask } from "./s3_task.ts";
 const VALIDATION_TIMEOUT_MS = 5_000;
 
 /** Sends no request. Throws `ConfigError`. */
-export function createParts(raw: RawConfig, clock: Clock): SinkParts & { readonly bucket: Bucket } {
+export function createParts(
+  raw: RawConfig,
+  context: BucketContext,
+): SinkParts & { readonly bucket: Bucket } {
   const config = parseConfig(S3_KEYS, raw);
   const format = createFormat(config, raw);
   const partitioner = createPartitioner(config);
   const keys = new ObjectKeys(config, format.extension);
-  const rotation = new Rotation(config, partitioner.usesTime, clock);
-  return { config, format, partitioner, keys, rotation, bucket: new Bucket(config, clock) };
+  const rotation = new Rotation(config, partitioner.usesTime, context.clock);
+  return { config, format, partitioner, keys, rotation, bucket: new Bucket(config, context) };
 }
 
 /** A connector can be created before its bucket is ready, so problems are warnings. */
@@ -44,9 +47,9 @@ export const s3Sink: SinkConnector = {
   type: "sink",
   config: S3_KEYS,
 
-  async validate(config, { clock }) {
+  async validate(config, context) {
     try {
-      return await checkBucket(createParts(config, clock).bucket, clock);
+      return await checkBucket(createParts(config, context).bucket, context.clock);
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
       return [{ key: error.key, severity: "error", message: error.message }];
@@ -54,7 +57,7 @@ export const s3Sink: SinkConnector = {
   },
 
   async open(config, context) {
-    const parts = createParts(config, context.clock);
+    const parts = createParts(config, context);
     const task = new S3SinkTask(parts, context);
     try {
       // Otherwise incorrect credentials would go unnoticed until the first upload.

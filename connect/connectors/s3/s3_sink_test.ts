@@ -187,7 +187,7 @@ s3Test("S3 sink", async (test) => {
   for (const [name, run] of Object.entries(CASES)) await test.step(name, () => run(server));
 });
 
-Deno.test("S3 sink: it uploads without the permission to list or read", async () => {
+Deno.test("S3 sink: without the permission to list or read, it uploads and warns", async () => {
   const methods: string[] = [];
   const options = { hostname: "127.0.0.1", port: 0, onListen() {} };
   await using server = Deno.serve(options, async (request) => {
@@ -199,8 +199,10 @@ Deno.test("S3 sink: it uploads without the permission to list or read", async ()
   });
   const endpoint = `http://127.0.0.1:${server.addr.port}`;
   const access = { endpoint, bucket: "bucket", accessKeyId: "id", secretAccessKey: "secret" };
-  const task = await s3Sink.open(configOf(access, { "flush.size": "1" }), new TestSinkContext());
+  const context = new TestSinkContext();
+  const task = await s3Sink.open(configOf(access, { "flush.size": "1" }), context);
   await task.assigned!([START]);
   await task.put([sinkRecord(0, { value: schemaless(1) })]).finally(() => task.close());
   assertEquals(methods, ["GET", "GET", "PUT"]);
+  assertStringIncludes(context.logger.lines[0].message, "grant s3:GetObject");
 });

@@ -44,7 +44,7 @@ class World {
       "flush.size": "1000",
       "filename.offset.zero.pad.width": "0",
       ...config,
-    }, this.clock);
+    }, this.context);
     parts.bucket.close();
     const put = (key: string, bytes: Uint8Array) =>
       this.write(() => this.objects.set(key, new TextDecoder().decode(bytes)));
