@@ -11,7 +11,7 @@ import { Page, Tabs } from "../../ui/page.tsx";
 import { ConfigView } from "./config.tsx";
 import { DeleteConnector } from "./delete.tsx";
 import { Offsets } from "./offsets.tsx";
-import { simpleName, TaskStates, typeOf, useConnectorText } from "./parts.tsx";
+import { isKnown, simpleName, TaskStates, typeOf, useConnectorText } from "./parts.tsx";
 import { Status } from "./status.tsx";
 import { type Commands, useCommands } from "./use_commands.ts";
 
@@ -104,8 +104,8 @@ interface ContentProps extends ConnectorProps {
 
 function Content({ connector, commands, tab, isStale }: ContentProps) {
   const text = useText();
-  const { name, type, problem, canReadConfig } = connector;
-  if (type === "unknown") {
+  const { name, problem, canReadConfig } = connector;
+  if (!isKnown(connector)) {
     return (
       <div className="page-body">
         <Notice kind="bad">{problem?.error}</Notice>

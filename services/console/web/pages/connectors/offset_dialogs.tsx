@@ -1,10 +1,6 @@
 /** The dialogs that edit and reset the offsets of a stopped connector. */
 import { useState } from "react";
-import type {
-  ConnectorChanged,
-  ConnectorDetails,
-  ConnectorOffset,
-} from "../../../api/connectors.ts";
+import type { ConnectorChanged, ConnectorOffset } from "../../../api/connectors.ts";
 import { type Change, usePlan } from "../../data/change.ts";
 import { path } from "../../data/request.ts";
 import { count } from "../../format.ts";
@@ -13,6 +9,7 @@ import { ChangeDialog } from "../../ui/change_dialog.tsx";
 import { Field, TextField } from "../../ui/field.tsx";
 import { indentJson } from "../../ui/json.tsx";
 import { showToast } from "../../ui/toast.tsx";
+import type { KnownConnector } from "./parts.tsx";
 
 const useText = texts({
   editTitle: "Edit offset",
@@ -62,7 +59,7 @@ const useText = texts({
   wasReset: "位移已重置。",
 });
 
-type ConnectorType = ConnectorDetails["type"];
+type ConnectorType = KnownConnector["type"];
 
 /** Returns `TOPIC-N` for a sink, and the JSON for a source. */
 export function partitionText(type: ConnectorType, { partition }: ConnectorOffset): string {
@@ -77,7 +74,7 @@ export function offsetText(type: ConnectorType, { offset }: ConnectorOffset): st
 }
 
 interface DialogProps {
-  readonly connector: ConnectorDetails;
+  readonly connector: KnownConnector;
   readonly onClose: () => void;
   readonly onDone: () => void;
 }

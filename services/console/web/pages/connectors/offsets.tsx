@@ -1,10 +1,6 @@
 /** A connector's committed offsets. */
 import { useState } from "react";
-import type {
-  ConnectorDetails,
-  ConnectorOffset,
-  ConnectorOffsets,
-} from "../../../api/connectors.ts";
+import type { ConnectorOffset, ConnectorOffsets } from "../../../api/connectors.ts";
 import { path } from "../../data/request.ts";
 import { refresh, useResource } from "../../data/resource.ts";
 import { pluralize, texts } from "../../text.ts";
@@ -13,6 +9,7 @@ import { Filter } from "../../ui/field.tsx";
 import { ErrorNotice } from "../../ui/notice.tsx";
 import { Table, type TableColumn } from "../brokers/table.tsx";
 import { EditOffset, offsetText, partitionText, ResetOffsets } from "./offset_dialogs.tsx";
+import type { KnownConnector } from "./parts.tsx";
 
 const useText = texts({
   offsets: "Offsets",
@@ -50,7 +47,7 @@ const POLL_INTERVAL_MS = 3_000;
 const ROWS_MAX = 200;
 
 interface OffsetTableProps {
-  readonly type: ConnectorDetails["type"];
+  readonly type: KnownConnector["type"];
   readonly offsets: readonly ConnectorOffset[];
   readonly onEdit?: (entry: ConnectorOffset) => void;
 }
@@ -100,7 +97,7 @@ function OffsetTable({ type, offsets, onEdit }: OffsetTableProps) {
   );
 }
 
-export function Offsets({ connector }: { readonly connector: ConnectorDetails }) {
+export function Offsets({ connector }: { readonly connector: KnownConnector }) {
   const text = useText();
   const { name, type, targetState, canAlter } = connector;
   const resource = path("connectors", name, "offsets");

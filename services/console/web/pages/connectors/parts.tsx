@@ -1,7 +1,14 @@
 /** The terms, states and figures that the connector pages share. */
-import type { Connector, TaskState } from "../../../api/connectors.ts";
+import type { Connector, ConnectorDetails, TaskState } from "../../../api/connectors.ts";
 import { bytes, count, duration, rate } from "../../format.ts";
 import { pluralize, texts } from "../../text.ts";
+
+/** A connector whose config this node can read. */
+export type KnownConnector = ConnectorDetails & { readonly type: "source" | "sink" };
+
+export function isKnown(connector: ConnectorDetails): connector is KnownConnector {
+  return connector.type !== "unknown";
+}
 
 export const useConnectorText = texts({
   connectors: "Connectors",

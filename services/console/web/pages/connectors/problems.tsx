@@ -1,11 +1,11 @@
 /** Explains why tasks are not working, and what to do about it. */
-import type { ConnectorDetails, ConnectorTask } from "../../../api/connectors.ts";
+import type { ConnectorTask } from "../../../api/connectors.ts";
 import { linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { useTime } from "../../time.ts";
 import { Button, LinkButton } from "../../ui/button.tsx";
 import { Notice } from "../../ui/notice.tsx";
-import { useConnectorText } from "./parts.tsx";
+import { type KnownConnector, useConnectorText } from "./parts.tsx";
 import type { Commands } from "./use_commands.ts";
 
 const tasksOf = (ids: readonly number[]) => `Task${ids.length === 1 ? "" : "s"} ${ids.join(", ")}`;
@@ -72,7 +72,7 @@ const useRemedies = texts({
 
 const IDLE_CODES = ["failed", "restarting", "unassigned"];
 
-function remedyOf({ problem, failureKind }: ConnectorTask, type: ConnectorDetails["type"]) {
+function remedyOf({ problem, failureKind }: ConnectorTask, type: KnownConnector["type"]) {
   const { code } = problem!;
   if (code !== "failed" && code !== "restarting") return code;
   if (failureKind === "data") return `${type}Data` as const;
@@ -80,7 +80,7 @@ function remedyOf({ problem, failureKind }: ConnectorTask, type: ConnectorDetail
 }
 
 interface ProblemsProps {
-  readonly connector: ConnectorDetails;
+  readonly connector: KnownConnector;
   readonly commands: Commands;
 }
 

@@ -1,12 +1,12 @@
 /** A connector's problems, totals, tasks and topics. */
-import type { ConnectorDetails, ConnectorTask } from "../../../api/connectors.ts";
+import type { ConnectorTask } from "../../../api/connectors.ts";
 import { bytes } from "../../format.ts";
 import { linkTo } from "../../router.ts";
 import { texts } from "../../text.ts";
 import { useTime } from "../../time.ts";
 import { Button } from "../../ui/button.tsx";
 import { Table, type TableColumn } from "../brokers/table.tsx";
-import { figure, lagOf, rateOf, State, useConnectorText } from "./parts.tsx";
+import { figure, type KnownConnector, lagOf, rateOf, State, useConnectorText } from "./parts.tsx";
 import { Problems } from "./problems.tsx";
 import type { Commands } from "./use_commands.ts";
 
@@ -75,7 +75,7 @@ const useText = texts({
 type Counter = Exclude<keyof NonNullable<ConnectorTask["counters"]>, "lastCommitAt">;
 
 interface StatusProps {
-  readonly connector: ConnectorDetails;
+  readonly connector: KnownConnector;
   readonly commands: Commands;
 }
 
