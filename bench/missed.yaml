@@ -96,3 +96,12 @@ Three nodes with many partitions:
   idle CPU of the busiest node: >-
     The measurement starts 15 s after a write to every partition. In a separate profile, most 5-second intervals
     cost 1.5 to 2 % of a core, and garbage collection took over half of the busy time, in spikes of about 250 ms.
+Kafka Connect:
+  "streaming: CPU of both": >-
+    The broker reads the worker's requests from a 64 KiB pipe and coordinates its transactions, while Debezium
+    writes to a socket without transactions.
+  "snapshot with schemas: CPU of Connect": &schemas >-
+    Each record repeats its schema, so most of the work is probably copying and checksumming bytes, and relaying them
+    through a 64 KiB pipe. This workload was not profiled separately.
+  "snapshot with schemas: CPU of both": *schemas
+  "snapshot with schemas: rows": *schemas
