@@ -20,6 +20,8 @@ export class CondaPackage {
     private readonly name: string,
     private readonly version: string,
     private readonly cache = CACHE,
+    /** Packages that it needs but does not declare. */
+    private readonly extras: readonly string[] = [],
   ) {
     this.prefix = `${cache}${name}-${version}`;
     this.marker = `${this.prefix}/installed`;
@@ -51,7 +53,14 @@ export class CondaPackage {
     if (existsSync(this.marker)) return;
     if (existsSync(this.prefix)) await Deno.remove(this.prefix, { recursive: true });
     const source = ["--override-channels", "--channel=conda-forge", `${this.name}=${this.version}`];
-    const args = ["create", "--yes", "--quiet", `--prefix=${this.prefix}`, ...source];
+    const args = [
+      "create",
+      "--yes",
+      "--quiet",
+      `--prefix=${this.prefix}`,
+      ...source,
+      ...this.extras,
+    ];
     const { success, stderr } = await new Deno.Command("micromamba", { args }).output();
     if (!success) {
       throw new Error(`failed to install ${this.name}: ${new TextDecoder().decode(stderr)}`);

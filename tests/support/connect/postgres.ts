@@ -29,7 +29,8 @@ function isPublic(path: string): boolean {
 // `nobody` cannot run programs below a private directory such as /root.
 const cache = IS_ROOT && !isPublic(CACHE) ? `${tmpdir()}/takhin-cache/` : CACHE;
 const VERSION = Deno.env.get("TEST_POSTGRES_VERSION") ?? "18.6";
-const POSTGRES = new CondaPackage("postgresql", VERSION, cache);
+// The builds of PostgreSQL 12 need tzdata, but do not depend on it.
+const POSTGRES = new CondaPackage("postgresql", VERSION, cache, ["tzdata"]);
 /** A data directory that each server starts from, because `initdb` takes about a second. */
 const TEMPLATE = POSTGRES.program("../data-template");
 const SUPERUSER = { user: "postgres", password: "made-up-password" } as const;
