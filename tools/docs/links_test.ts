@@ -5,7 +5,15 @@ const ROOT = new URL("../../", import.meta.url);
 const INDEX = "docs/README.md";
 
 /** Directories that hold no files written for this project. */
-const SKIPPED = new Set([".git", ".cache", "node_modules", "dist", "api_docs", "assets"]);
+const SKIPPED = new Set([
+  ".git",
+  ".cache",
+  "node_modules",
+  "coverage",
+  "dist",
+  "api_docs",
+  "assets",
+]);
 
 const TEXT_FILE = /\.(md|tsx?|m?js|json|ya?ml|proto|sh|py|java|go|service)$|(^|\/)Dockerfile$/;
 
