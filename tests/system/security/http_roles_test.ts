@@ -26,6 +26,8 @@ const SCHEMA = '{"type":"string"}';
 const DRY = "?dryRun=true";
 const move = { partitions: [{ topic: "t", partition: 0, replicas: [1] }] };
 const quota = { entity: { user: "app" }, values: { producer_byte_rate: 1000 } };
+/** It lacks required keys, so that no connector is created. */
+const connector = { name: "t", "connector.class": "HttpSink" };
 
 /** Every operation of the console API, ordered so that the resources it needs already exist. */
 const API: Readonly<Record<string, RouteCase>> = {
@@ -107,6 +109,22 @@ const API: Readonly<Record<string, RouteCase>> = {
   "put /users/{user}": { needs: "admin", body: { password: "secret" } },
   "get /users": { needs: "admin" },
   "delete /users/{user}": { needs: "admin", query: DRY },
+  "get /connector-plugins": { needs: "view" },
+  "get /connector-plugins/{plugin}/keys": { needs: "view" },
+  "post /connector-plugins/validate": { needs: "admin", body: { config: connector } },
+  "get /connectors": { needs: "view" },
+  "post /connectors": { needs: "admin", body: { name: "t", config: connector }, status: 409 },
+  "get /connectors/{name}": { needs: "view", status: 404 },
+  "delete /connectors/{name}": { needs: "admin", status: 404 },
+  "get /connectors/{name}/config": { needs: "admin", status: 404 },
+  "patch /connectors/{name}/config": { needs: "admin", body: { config: {} }, status: 404 },
+  "put /connectors/{name}/state": { needs: "admin", body: { state: "PAUSED" }, status: 404 },
+  "post /connectors/{name}/restart": { needs: "admin", body: {}, status: 404 },
+  "get /connectors/{name}/offsets": { needs: "view", status: 404 },
+  "patch /connectors/{name}/offsets": {
+    ...{ needs: "admin", body: { offsets: [{ partition: "{}", offset: "null" }] }, status: 404 },
+  },
+  "delete /connectors/{name}/offsets": { needs: "admin", status: 404 },
   "post /batch": { needs: "view", body: { operations: [{ method: "GET", path: "/me" }] } },
 };
 
@@ -114,7 +132,7 @@ const API: Readonly<Record<string, RouteCase>> = {
 const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   ...{ topic: "t", partition: "0", offset: "0", group: "g", kind: "topic", name: "t" },
   ...{ user: "alice", transactionalId: "nobody" },
-  ...{ part: "value", subject: "s" },
+  ...{ part: "value", subject: "s", plugin: "HttpSink" },
 };
 
 /** Routes outside the console API. */
@@ -123,6 +141,8 @@ const OTHER_ROUTES: Readonly<Record<string, RouteCase>> = {
   "get /health": { needs: "view" },
   "get /metrics": { needs: "view" },
   "get /registry/subjects": { needs: "view" },
+  "get /connect/connectors": { needs: "view" },
+  "get /connect/connectors/c/config": { needs: "admin", status: 404 },
   "get /proxy/topics": { needs: "view" },
   "post /proxy/topics/t": {
     ...{ needs: "write", type: BINARY, body: { records: [{ value: "YQ==" }] } },
@@ -221,7 +241,7 @@ Deno.test("roles: every console API operation requires its documented role", asy
   }
 });
 
-Deno.test("roles: metrics, the schema registry and the REST proxy enforce the same roles", async () => {
+Deno.test("roles: metrics, the schema registry, the REST proxy and Connect enforce the same roles", async () => {
   await using node = await start();
   await node.send("post /api/v1/topics", API["post /topics"], "admin");
   for (const [route, routeCase] of Object.entries(OTHER_ROUTES)) {
