@@ -76,7 +76,7 @@ function parseBoolean(text: string): boolean {
   return text.toLowerCase() === "true";
 }
 
-function parseList(text: string): readonly string[] {
+export function parseList(text: string): readonly string[] {
   return text === "" ? [] : text.split(",").map((item) => item.trim());
 }
 
@@ -100,7 +100,7 @@ export const key = {
 
   /**
    * A key of the Java plugin that would change the data and is not implemented. It accepts only an
-   * empty value and `harmless` ones, such as its default. `advice` says what to do instead.
+   * empty value and `harmless` ones, such as its default. `advice` describes the alternative.
    */
   unsupported(advice: string, ...harmless: readonly string[]): ConfigKey<null> {
     const options = { doc: `Not supported. ${advice}`, default: null, isUnsupported: true };

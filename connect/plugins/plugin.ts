@@ -34,7 +34,7 @@ export interface RegisteredSchema {
   readonly id: number;
   readonly type: string;
   readonly schema: string;
-  /** The texts of the schemas that it refers to, dependencies first. */
+  /** The definitions of the schemas that it refers to, dependencies first. */
   readonly references: readonly string[];
 }
 
@@ -128,7 +128,7 @@ interface Configurable {
 }
 
 interface Connector extends Configurable {
-  /** Checks key combinations and the external system. It is called only if every key is valid by itself. */
+  /** Checks key combinations and the external system. It is called only after per-key validation passes. */
   validate?(config: RawConfig, context: PluginContext): Promise<readonly ConfigProblem[]>;
 }
 

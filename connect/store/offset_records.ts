@@ -7,7 +7,7 @@ import { isExactNumber, parseExactJson } from "../../lib/text/exact_json.ts";
 import type { Json, JsonObject, SourceOffset } from "../data/record.ts";
 import { isObject, parseStored, UnreadableRecordError } from "./versioned_json.ts";
 
-/** Writes `bigint` exactly and sorts the keys, so equal values have equal texts. */
+/** Writes `bigint` exactly and sorts the keys, so equal values serialize identically. */
 export function canonicalJson(value: Json): string {
   if (typeof value === "bigint") return String(value);
   if (typeof value !== "object" || value === null) return JSON.stringify(value);

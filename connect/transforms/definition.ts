@@ -9,6 +9,7 @@ import {
   type KeyOptions,
   parseConfig,
   type Parsed,
+  parseList,
 } from "../config/config_def.ts";
 import type { JavaPattern } from "../config/java_pattern.ts";
 import { ConfigError } from "../data/errors.ts";
@@ -76,10 +77,6 @@ export function nonEmpty(text: string): string {
   return text;
 }
 
-export function splitList(text: string): string[] {
-  return text === "" ? [] : text.split(",").map((item) => item.trim());
-}
-
 /** Splits like Java's `String.split`, which drops empty strings at the end. */
 export function splitAt(text: string, separator: string): string[] {
   const parts = text.split(separator);
@@ -89,7 +86,7 @@ export function splitAt(text: string, separator: string): string[] {
 
 /** Parses a list of distinct, non-empty names. */
 export function parseNames(text: string): readonly string[] {
-  const names = [...new Set(splitList(text))];
+  const names = [...new Set(parseList(text))];
   if (names.includes("")) throw new InvalidValue("Values must not be empty");
   return names;
 }

@@ -60,7 +60,7 @@ export class ConfigCheck {
     }
   }
 
-  /** Defines the keys and checks each by itself. Returns whether all are valid. */
+  /** Defines the keys and validates each individually. Returns whether all are valid. */
   checkKeys(definitions: ConfigDef, prefix = "", group?: string): boolean {
     this.define(definitions, prefix, group);
     const prefixed = Object.entries(definitions).map(([name, key]) =>

@@ -1,5 +1,5 @@
 /** Describes config keys and their values in the format of Kafka Connect's REST API. */
-import type { ConfigDef, ConfigKey, KeyType } from "../config/config_def.ts";
+import { type ConfigDef, type ConfigKey, type KeyType, parseList } from "../config/config_def.ts";
 
 export interface KeyInfo {
   readonly name: string;
@@ -71,7 +71,7 @@ export function formatValue({ type }: ConfigKey<unknown>, value: string | null):
     case "LONG":
       return /^[+-]?\d{1,32}$/.test(text) ? String(BigInt(text)) : text;
     case "LIST":
-      return text.split(",").map((item) => item.trim()).join(",");
+      return parseList(text).join(",");
     default:
       return text;
   }

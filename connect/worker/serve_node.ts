@@ -3,7 +3,7 @@ import process from "node:process";
 import type { Clock } from "../../lib/async/clock.ts";
 import { Channel } from "../../lib/ipc/channel.ts";
 import type { Pipe } from "../../lib/ipc/pipe.ts";
-import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
+import { forwardingLog } from "../../lib/logging/forwarding_log.ts";
 import { VERSION } from "../../lib/version.ts";
 import { RegistryClient } from "../converters/registry/registry_client.ts";
 import { FatalError } from "../data/errors.ts";
@@ -19,20 +19,15 @@ import {
 } from "./protocol.ts";
 import { TaskRuns } from "./task_runs.ts";
 
-function remoteLogger(channel: Channel<NodeCalls>): LogOutput {
-  const at = (level: keyof LogOutput) => (message: string, fields: LogFields = {}) =>
-    channel.notify("log", level, message, fields);
-  return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
-}
-
 function environmentOf(
   { fileDirectories, protectedPaths, pluginDirectories }: WorkerSettings,
   channel: Channel<NodeCalls>,
   clock: Clock,
 ): JobEnvironment {
   const registry = new RegistryClient((path, body) => channel.call("requestRegistry", path, body));
+  const logger = forwardingLog((...line) => channel.notify("log", ...line));
   return {
-    context: { clock, logger: remoteLogger(channel), fileDirectories, protectedPaths, registry },
+    context: { clock, logger, fileDirectories, protectedPaths, registry },
     pluginDirectories,
     resolve: (config) => channel.call("resolveConfig", config),
   };

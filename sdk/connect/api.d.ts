@@ -193,7 +193,7 @@ export interface SinkTask {
 
 interface ConnectorOptions<K extends ConfigKeys> {
   readonly config?: K;
-  /** Called when a config is submitted and each of its keys is valid by itself. */
+  /** Called when a config is submitted and has passed per-key validation. */
   validate?(context: Context<K>): ConfigErrors<K> | void | Promise<ConfigErrors<K> | void>;
 }
 

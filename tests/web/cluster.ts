@@ -6,11 +6,12 @@ import { waitUntil } from "../../lib/testing/wait.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import type { Brokers, ClusterPartitions } from "../../services/console/api/brokers.ts";
 import type { Cluster } from "../../services/console/api/cluster.ts";
-import { accessibilityProblems, type Locator, type Page } from "./browser.ts";
+import type { Locator, Page } from "./browser.ts";
 import type { ClusterFixture } from "./cluster_fixture.ts";
 import {
   api,
   button,
+  expectAccessible,
   expectNoText,
   expectText,
   inDialog,
@@ -49,10 +50,6 @@ export async function fillCluster(fixture: ClusterFixture): Promise<void> {
       .status,
     200,
   );
-}
-
-async function expectAccessible(page: Page): Promise<void> {
-  assertEquals(await accessibilityProblems(page), [], page.url());
 }
 
 const link = (page: Page, name: string): Locator => page.getByRole("link", { name, exact: true });

@@ -3,9 +3,18 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { ConnectApi } from "../support/connect/connect_api.ts";
 import { appendLines, fileSink, waitForLines } from "../support/connect/connect_node.ts";
 import { runProgram } from "../support/program.ts";
-import { accessibilityProblems, type Page } from "./browser.ts";
+import type { Page } from "./browser.ts";
 import type { ConsoleFixture } from "./console_fixture.ts";
-import { api, button, choose, expectText, inDialog, row, type Scenarios } from "./steps.ts";
+import {
+  api,
+  button,
+  choose,
+  expectAccessible,
+  expectText,
+  inDialog,
+  row,
+  type Scenarios,
+} from "./steps.ts";
 
 const PHONE = { width: 390, height: 844 };
 
@@ -13,10 +22,6 @@ const connectApi = (fixture: ConsoleFixture) => new ConnectApi(`${fixture.url}/c
 const link = (page: Page, name: string) => page.getByRole("link", { name, exact: true }).first();
 const field = (page: Page, key: string) => page.getByLabel(key, { exact: true });
 const expectState = (page: Page, state: string) => expectText(page.locator(".page-summary"), state);
-
-async function expectAccessible(page: Page): Promise<void> {
-  assertEquals(await accessibilityProblems(page), [], page.url());
-}
 
 async function pasteJson(page: Page, value: unknown): Promise<void> {
   await page.evaluate(`navigator.clipboard.writeText(${JSON.stringify(JSON.stringify(value))})`);

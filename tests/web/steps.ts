@@ -3,7 +3,7 @@
  */
 import { Producer } from "../../client/producer/producer.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
-import type { Locator, Page } from "./browser.ts";
+import { accessibilityProblems, type Locator, type Page } from "./browser.ts";
 import type { ConsoleFixture, PageFixture } from "./console_fixture.ts";
 
 /** Tests by name. */
@@ -91,4 +91,8 @@ export async function produce(
 ): Promise<void> {
   const { status, result } = await api(fixture, `topics/${topic}/records`, { records });
   assertEquals(status < 300, true, JSON.stringify(result));
+}
+
+export async function expectAccessible(page: Page): Promise<void> {
+  assertEquals(await accessibilityProblems(page), [], page.url());
 }

@@ -18,7 +18,7 @@ const CHANGE_OPTIONS = {
 
 const offsetsPath = (name: string) => `${connectorPath(name)}/offsets`;
 
-/** Sorts the keys, so that equal partitions have equal texts. */
+/** Sorts the keys, so that equal partitions serialize identically. */
 function fieldsText(fields: Entry["offset"]): string | null {
   if (fields === null) return null;
   const entries = Object.entries(fields).sort(([a], [b]) => a < b ? -1 : 1);

@@ -205,7 +205,7 @@ class Mapper {
     if (schema.name !== undefined) fieldTypeNames.add(schema.name);
     const type = this.type(schema);
     const node = defaultToJson(schema, schema.defaultValue ?? null, options);
-    // A reference to a named type cannot have properties, so its parameters go on the field.
+    // A reference to a named type cannot have properties, so the field carries its parameters.
     const parameters = parametersOf(schema);
     const hasParameters = options["connect.meta.data"] && isRepeated && parameters.size > 0 &&
       membersOf(type).some(isNamed);

@@ -9,6 +9,7 @@ import {
   InvalidValue,
   key,
   parseConfig,
+  parseList,
   type RawConfig,
 } from "../../config/config_def.ts";
 import { JavaPattern } from "../../config/java_pattern.ts";
@@ -48,13 +49,9 @@ function parseDeadLetterTopic(text: string): string {
   return parseTopic(text);
 }
 
-function splitList(text: string): string[] {
-  return text === "" ? [] : text.split(",").map((item) => item.trim());
-}
-
 function aliasesKey(group: string, doc: string) {
   return customKey("LIST", { group, doc, default: "", importance: "LOW" }, (text) => {
-    const aliases = splitList(text);
+    const aliases = parseList(text);
     if (new Set(aliases).size < aliases.length) throw new InvalidValue("Duplicate alias provided.");
     return aliases;
   });
@@ -175,7 +172,7 @@ export const SINK_CONFIG = {
   "topics": customKey(
     "LIST",
     { ...COMMON, importance: "HIGH", default: "", doc: "The topics to consume." },
-    (text) => [...new Set(splitList(text))].map(parseTopic),
+    (text) => [...new Set(parseList(text))].map(parseTopic),
   ),
   "topics.regex": customKey("STRING", {
     ...COMMON,

@@ -1,7 +1,7 @@
 /** The config keys of ExtractNewRecordState. */
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
-import { customKey, InvalidValue, key, type Parsed } from "../../config/config_def.ts";
-import { NULL_DEFAULT_CONFIG, splitAt, splitList } from "../definition.ts";
+import { customKey, InvalidValue, key, type Parsed, parseList } from "../../config/config_def.ts";
+import { NULL_DEFAULT_CONFIG, splitAt } from "../definition.ts";
 
 /** An entry of `add.fields` or `add.headers`. */
 export interface FieldReference {
@@ -18,7 +18,7 @@ function impliedParent(field: string): string | null {
 }
 
 function parseReferences(text: string): readonly FieldReference[] {
-  return splitList(text).filter((entry) => entry !== "").map((entry) => {
+  return parseList(text).filter((entry) => entry !== "").map((entry) => {
     const [path = "", alias, ...excess] = splitAt(entry, ":");
     const [first, second] = splitAt(path, ".");
     if (excess.length > 0 || !first) throw new InvalidValue(`Unexpected field name: ${entry}`);

@@ -1,7 +1,7 @@
 /** The config keys of the outbox event router. */
-import { customKey, InvalidValue, key, type Parsed } from "../../config/config_def.ts";
+import { customKey, InvalidValue, key, type Parsed, parseList } from "../../config/config_def.ts";
 import { patternKey } from "../../config/java_pattern.ts";
-import { splitAt, splitList } from "../definition.ts";
+import { splitAt } from "../definition.ts";
 
 const PLACEMENTS = ["header", "envelope", "partition"] as const;
 
@@ -12,7 +12,7 @@ export interface AdditionalField {
 }
 
 function parsePlacements(text: string): readonly AdditionalField[] {
-  return splitList(text).filter((entry) => entry !== "").map((entry) => {
+  return parseList(text).filter((entry) => entry !== "").map((entry) => {
     const [column, where, alias = column, ...excess] = splitAt(entry, ":").map((part) =>
       part.trim()
     );

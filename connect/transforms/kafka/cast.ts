@@ -1,5 +1,5 @@
 /** Cast, which converts fields, or a whole key or value, to another primitive type. */
-import { customKey, InvalidValue } from "../../config/config_def.ts";
+import { customKey, InvalidValue, parseList } from "../../config/config_def.ts";
 import { typeName } from "../../data/check_value.ts";
 import { Decimal } from "../../data/decimal.ts";
 import { DataError } from "../../data/errors.ts";
@@ -11,7 +11,6 @@ import {
   type PartTransform,
   partTransformation,
   splitAt,
-  splitList,
 } from "../definition.ts";
 import {
   checkedStruct,
@@ -48,7 +47,7 @@ function parseType(text: string): CastType {
 }
 
 function parseSpec(text: string): CastType | FieldCasts {
-  const entries = splitList(text).map((entry) => splitAt(entry, ":"));
+  const entries = parseList(text).map((entry) => splitAt(entry, ":"));
   if (entries.length === 0) throw new InvalidValue("Must specify at least one field to cast.");
   if (entries.length === 1 && entries[0].length === 1) return parseType(entries[0][0]);
   if (entries.some((parts) => parts.length !== 2)) {

@@ -1,5 +1,5 @@
 /** The transformations that rearrange fields without changing them: ReplaceField, HoistField, ValueToKey and SetSchemaMetadata. */
-import { customKey, InvalidValue, key } from "../../config/config_def.ts";
+import { customKey, InvalidValue, key, parseList } from "../../config/config_def.ts";
 import { ConfigError, DataError } from "../../data/errors.ts";
 import { fieldIndex, type Schema, type StructSchema } from "../../data/schema.ts";
 import type { Value } from "../../data/value.ts";
@@ -10,7 +10,6 @@ import {
   parseNames,
   partTransformation,
   splitAt,
-  splitList,
   transformation,
 } from "../definition.ts";
 import {
@@ -28,7 +27,7 @@ import {
 
 function parseRenames(text: string): ReadonlyMap<string, string> {
   return new Map(
-    splitList(text).map((mapping) => {
+    parseList(text).map((mapping) => {
       const parts = splitAt(mapping, ":");
       if (parts.length !== 2) throw new InvalidValue(`Invalid rename mapping: ${mapping}`);
       return [parts[0], parts[1]];

@@ -1,5 +1,11 @@
 /** The transformations of headers: InsertHeader, DropHeaders and HeaderFrom. */
-import { type ConfigKey, customKey, InvalidValue, key } from "../../config/config_def.ts";
+import {
+  type ConfigKey,
+  customKey,
+  InvalidValue,
+  key,
+  parseList,
+} from "../../config/config_def.ts";
 import { ConfigError } from "../../data/errors.ts";
 import { parseString } from "../../data/parse_string.ts";
 import type { StructSchema } from "../../data/schema.ts";
@@ -8,7 +14,6 @@ import {
   namesKey,
   NULL_DEFAULT_CONFIG,
   partTransformation,
-  splitList,
   transformation,
 } from "../definition.ts";
 import {
@@ -44,7 +49,7 @@ export const dropHeaders = transformation({
 function pairedListKey(doc: string): ConfigKey<readonly string[]> {
   return customKey("LIST", { doc, importance: "HIGH" }, (text) => {
     if (text === "") throw new InvalidValue("Empty list");
-    return splitList(text);
+    return parseList(text);
   });
 }
 

@@ -4,6 +4,7 @@ import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { afterIoPoll, type Clock } from "../../../lib/async/clock.ts";
 import { Pacer } from "../../../lib/async/pacer.ts";
 import { type Channel, ignoreClosed } from "../../../lib/ipc/channel.ts";
+import { forwardingLog } from "../../../lib/logging/forwarding_log.ts";
 import type { LogFields, LogOutput } from "../../../lib/logging/log_output.ts";
 import { ChannelConnection } from "../../../peers/channel_connection.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
@@ -33,12 +34,6 @@ class HoldingClient extends ClusterClient {
     super.close();
     this.release();
   }
-}
-
-function remoteLogger(channel: Channel<NodeCalls>): LogOutput {
-  const at = (level: keyof LogOutput) => (message: string, fields: LogFields = {}) =>
-    channel.notify("log", level, message, fields);
-  return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
 }
 
 function remoteReports(channel: Channel<NodeCalls>, handles: CredentialHandles): ClusterReports {
@@ -88,7 +83,7 @@ export class RemoteHost implements ServiceHost {
     this.state = new MirroredState(settings);
     this.config = this.state.config;
     this.pacer = new Pacer(clock, (run) => afterIoPoll(clock, run));
-    this.logger = remoteLogger(channel);
+    this.logger = forwardingLog((...line) => channel.notify("log", ...line));
     this.credentials = new CredentialHandles(channel);
     this.reports = remoteReports(channel, this.credentials);
     this.connect = remoteConnect(channel, this.credentials);

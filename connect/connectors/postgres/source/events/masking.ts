@@ -13,7 +13,7 @@ export interface Masking {
 
 /** Returns the bytes that Java's `ObjectOutputStream` writes for a string without U+0000. */
 function javaSerialization(text: string): Uint8Array {
-  // Modified UTF-8 encodes each surrogate by itself, in three bytes.
+  // Modified UTF-8 encodes each surrogate separately, in three bytes.
   const parts = text.split(/([\ud800-\udfff])/).map((part, index) => {
     if (index % 2 === 0) return Buffer.from(part);
     const unit = part.charCodeAt(0);

@@ -15,7 +15,7 @@ function yearOf(text: string, end: number): number {
   return text.endsWith("C") ? 1 - year : year;
 }
 
-/** Returns the days since 1970 of a date or timestamp. `Date` covers too few years for this. */
+/** Returns the epoch day of a date or timestamp. `Date` covers too few years for this. */
 export function epochDays(text: string): number {
   const end = yearEnd(text);
   const month = twoDigits(text, end + 1);
