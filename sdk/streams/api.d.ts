@@ -1,0 +1,605 @@
+/** Stream processing with the results of Kafka Streams. It works with Takhin and Apache Kafka. */
+import type { ConnectionOptions } from "../connection.d.ts";
+
+export type { ConnectionOptions, SaslOptions, TlsOptions } from "../connection.d.ts";
+
+// # Topics and codecs
+
+/** Milliseconds, or a number with a unit, such as `"5m"`. */
+export type Duration = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;
+
+/** Converts a key or a value to and from bytes. A codec never receives null. */
+export interface Codec<T> {
+  /** Names the byte format, such as `"json"`. Joined keys and existing state must have the same format. */
+  readonly format: string;
+  readonly encode: (value: T) => Uint8Array;
+  /** A record is undecodable if this throws. The result must not be a view into `bytes`. */
+  readonly decode: (bytes: Uint8Array) => T;
+  /** Called at startup for each topic and store. It returns the codec to use there. The test driver skips it. */
+  readonly bind?: (target: CodecTarget) => Promise<Codec<T>>;
+  /** Called before an input record is decoded. If it returns a promise, the task waits. A rejection stops the application. */
+  readonly load?: (bytes: Uint8Array) => Promise<void> | undefined;
+}
+
+export interface CodecTarget {
+  /** The topic, or the changelog topic of a store. */
+  readonly topic: string;
+  readonly part: "key" | "value";
+  /** `"store"` encodes, and decodes earlier values without a call to `load`. */
+  readonly use: "source" | "sink" | "store";
+}
+
+/** The part of [Standard Schema](https://standardschema.dev) that codecs use. Zod, Valibot and ArkType implement it. */
+export interface StandardSchema<T> {
+  readonly "~standard": {
+    readonly version: 1;
+    readonly validate: (value: unknown) => unknown;
+    readonly types?: { readonly output: T } | undefined;
+  };
+}
+
+export interface Codecs {
+  /** UTF-8. */
+  readonly string: Codec<string>;
+  /** A number as JSON text. */
+  readonly number: Codec<number>;
+  /** Java's `Serdes.Integer()`. */
+  readonly int32: Codec<number>;
+  /** Java's `Serdes.Long()`. Values outside the safe integer range are rejected. */
+  readonly int64: Codec<number>;
+  /** Java's `Serdes.Double()`. */
+  readonly double: Codec<number>;
+  readonly bytes: Codec<Uint8Array>;
+  /** JSON. Without a schema, the type is not checked at run time. */
+  json<T = unknown>(schema?: StandardSchema<T>): Codec<T>;
+}
+
+export const codec: Codecs;
+
+export interface Topic<in out K, in out V> {
+  readonly name: string;
+  readonly key: Codec<K>;
+  readonly value: Codec<V>;
+}
+
+/** Declares a topic and the formats of its keys and values. */
+export function topic<K, V>(name: string, key: Codec<K>, value: Codec<V>): Topic<K, V>;
+
+// # Topology
+
+export interface SourceOptions<K, V> {
+  /** Returns a record's event time as Unix time in milliseconds (default: its timestamp). It is not called for tombstones. */
+  readonly time?: (value: V, key: K | null) => number;
+}
+
+export interface StreamOptions<K, V> extends SourceOptions<K, V> {
+  /** Passes records with a null value on. By default, they are dropped and counted. */
+  readonly tombstones?: boolean;
+}
+
+export interface TableOptions<K, V> extends SourceOptions<K, V> {
+  /** The name of the table's store (default: the topic's name). */
+  readonly name?: string;
+}
+
+export class Topology {
+  /** `applicationId` is the consumer group, and the prefix of the internal topics. */
+  constructor(applicationId: string);
+  readonly applicationId: string;
+  /** Reads a topic as a sequence of events. */
+  stream<K, V>(
+    topic: Topic<K, V>,
+    options?: StreamOptions<K, V> & { readonly tombstones?: false },
+  ): Stream<K | null, V>;
+  stream<K, V>(topic: Topic<K, V>, options: StreamOptions<K, V>): Stream<K | null, V | null>;
+  /** Reads a topic as the latest value of each key. A tombstone deletes its key. */
+  table<K, V>(topic: Topic<K, V>, options?: TableOptions<K, V>): StoredTable<K, V>;
+  /** Like `table`, but every instance holds all partitions, so that a stream can look up any key. */
+  globalTable<K, V>(topic: Topic<K, V>, options?: { readonly name?: string }): GlobalTable<K, V>;
+  /** Declares a key-value store for `Stream.process`. */
+  store<K, V>(name: string, key: Codec<K>, value: Codec<V>): Store<K, V>;
+  /** Lists the sub-topologies with their topics, operators and stores. */
+  describe(): string;
+  /** Checks the topics, creates the internal ones and joins the group. It resolves once the first tasks are restored. */
+  start(options?: StartOptions): Promise<Application>;
+  /** Deletes the internal topics and the group's offsets, so that the next start reprocesses all input. No instance may be running. */
+  reset(options?: ConnectionOptions): Promise<void>;
+  /** Runs the topology in memory, on one partition, without a broker or timers. */
+  test(options?: TestOptions): TestDriver;
+}
+
+// # Streams
+
+/** `window` is set only after a windowed aggregation. */
+export type Callback<K, V, W, R> = (value: V, key: K, window: W) => R;
+
+export interface AsyncOptions {
+  /** The maximum number of calls in flight in each task (default: 16). */
+  readonly concurrency?: number;
+  /** A call that takes longer stops the application (default: 30 seconds). */
+  readonly timeout?: Duration;
+}
+
+/** `undefined` counts as null wherever a callback returns a key or a value. */
+export interface Stream<K, V, W = void> {
+  filter<N extends V>(predicate: (value: V, key: K, window: W) => value is N): Stream<K, N, W>;
+  filter(predicate: Callback<K, V, W, boolean>): Stream<K, V, W>;
+  /** Replaces each value and keeps the key (`mapValues`). */
+  map<R>(mapper: Callback<K, V, W, R>): Stream<K, R, W>;
+  flatMap<R>(mapper: Callback<K, V, W, Iterable<R>>): Stream<K, R, W>;
+  /** Like `map`, with the same results in the same order, but the calls overlap. A call can be repeated after a failure. */
+  mapAsync<R>(
+    mapper: (value: V, key: K, window: W, signal: AbortSignal) => PromiseLike<R>,
+    options?: AsyncOptions,
+  ): Stream<K, R, W>;
+  /** Runs a side effect, which can be repeated after a failure. */
+  peek(action: Callback<K, V, W, void>): Stream<K, V, W>;
+  merge(other: Stream<K, V, W>): Stream<K, V, W>;
+  /**
+   * Replaces each key. If a join, an aggregation or a store follows, the records pass through the topic
+   * `APP-NAME-repartition`, which needs `value` unless the values still have their source's codec.
+   */
+  keyBy<N>(
+    name: string,
+    selector: Callback<K, V, W, NoInfer<N> | null | undefined>,
+    key: Codec<N>,
+    value?: Codec<NonNullable<V>>,
+  ): Stream<N | null, V>;
+  /** Sets the codec for storing the values, which operators such as `reduce` need after `map`. */
+  withCodec(value: Codec<NonNullable<V>>): Stream<K, V, W>;
+
+  /** Joins each record with its key's current row. Records without a row are omitted. */
+  join<T, R>(
+    table: Table<NonNullable<K>, T>,
+    joiner: (value: NonNullable<V>, row: T, key: NonNullable<K>) => R,
+  ): Stream<NonNullable<K>, R, W>;
+  /** Joins each record with the row that `selector` names. */
+  join<G, T, R>(
+    table: GlobalTable<G, T>,
+    selector: (value: NonNullable<V>, key: K) => NoInfer<G> | null | undefined,
+    joiner: (value: NonNullable<V>, row: T, key: K) => R,
+  ): Stream<K, R, W>;
+  /** Joins records that have the same key and are close in time. */
+  join<L extends K | null, T, X, R>(
+    name: string,
+    other: Stream<L, T, X>,
+    window: JoinWindow,
+    joiner: (left: NonNullable<V>, right: NonNullable<T>, key: NonNullable<K>) => R,
+  ): Stream<NonNullable<K>, R>;
+
+  /** Like `join`, but `row` is null if there is none. */
+  leftJoin<T, R>(
+    table: Table<NonNullable<K>, T>,
+    joiner: (value: NonNullable<V>, row: T | null, key: K) => R,
+  ): Stream<K, R, W>;
+  leftJoin<G, T, R>(
+    table: GlobalTable<G, T>,
+    selector: (value: NonNullable<V>, key: K) => NoInfer<G> | null | undefined,
+    joiner: (value: NonNullable<V>, row: T | null, key: K) => R,
+  ): Stream<K, R, W>;
+  /** An unmatched left record is emitted when its window closes. */
+  leftJoin<L extends K | null, T, X, R>(
+    name: string,
+    other: Stream<L, T, X>,
+    window: JoinWindow,
+    joiner: (left: NonNullable<V>, right: NonNullable<T> | null, key: K) => R,
+  ): Stream<K, R>;
+  /** An unmatched record of either side is emitted when its window closes. */
+  outerJoin<L extends K | null, T, X, R>(
+    name: string,
+    other: Stream<L, T, X>,
+    window: JoinWindow,
+    joiner: (left: NonNullable<V> | null, right: NonNullable<T> | null, key: K | L) => R,
+  ): Stream<K | L, R>;
+
+  /** Aggregations drop and count records with a null key or a null value. */
+  count(name: string): StoredTable<NonNullable<K>, number>;
+  reduce(
+    name: string,
+    reducer: Reducer<NonNullable<V>>,
+  ): StoredTable<NonNullable<K>, NonNullable<V>>;
+  /** If `add` returns null, the key is deleted. */
+  aggregate<A>(
+    name: string,
+    codec: Codec<A>,
+    initial: () => NoInfer<A>,
+    add: Aggregator<NonNullable<K>, NonNullable<V>, NoInfer<A>>,
+  ): StoredTable<NonNullable<K>, A>;
+  window(windows: TimeWindows): TimeWindowedStream<NonNullable<K>, NonNullable<V>>;
+  window(windows: SessionWindows): SessionWindowedStream<NonNullable<K>, NonNullable<V>>;
+  /** Keeps the latest value of each key. */
+  toTable(name: string): StoredTable<NonNullable<K>, NonNullable<V>>;
+
+  /**
+   * Runs custom code with stores and timers. `setup` is called whenever a task starts, also after a failure,
+   * and returns the function that processes each record. Keep all state in stores. The processor may change keys,
+   * so its output is repartitioned like that of `keyBy`.
+   */
+  process<R>(
+    name: string,
+    options: ProcessorOptions<R>,
+    setup: (context: ProcessorContext<K, R>) => (record: StreamRecord<K, V>) => void,
+  ): Stream<K, R>;
+
+  /** Writes to a topic, partitioned by key as in Java. A null value is a tombstone. */
+  to<TK, TV>(
+    this: { readonly [RECORDS]?: [NoInfer<TK> | null, NoInfer<TV> | null | undefined] },
+    topic: Topic<TK, TV>,
+  ): void;
+  readonly [RECORDS]?: [K, V];
+}
+
+/** Carries type information only. */
+declare const RECORDS: unique symbol;
+
+export type Reducer<V> = (aggregate: V, value: V) => V | null;
+export type Aggregator<K, V, A> = (aggregate: A, value: V, key: K) => A | null;
+
+// # Tables
+
+/** Stores an operator's result, so that it can be queried. */
+export interface Materialized<V> {
+  readonly name: string;
+  /** Required unless the values still have their source's codec. */
+  readonly codec?: Codec<V>;
+}
+
+/** A null result of a mapper or a joiner deletes the key. */
+export interface Table<in out K, V> {
+  filter(predicate: (value: V, key: K) => boolean): Table<K, V>;
+  filter(predicate: (value: V, key: K) => boolean, store: Materialized<V>): StoredTable<K, V>;
+  map<R>(mapper: (value: V, key: K) => R): Table<K, NonNullable<R>>;
+  map<R>(
+    mapper: (value: V, key: K) => NoInfer<R> | null,
+    store: Required<Materialized<R>>,
+  ): StoredTable<K, R>;
+  readonly join: TableJoin<K, V, never>;
+  readonly leftJoin: TableJoin<K, V, null>;
+  readonly outerJoin: TableJoin<K, V | null, null>;
+  /** Regroups the rows through the topic `APP-NAME-repartition`. A row with a null group is omitted. */
+  groupBy<N>(
+    name: string,
+    selector: (value: V, key: K) => NoInfer<N> | null | undefined,
+    key: Codec<N>,
+    value?: Codec<V>,
+  ): GroupedTable<N, V>;
+  /** Emits every update. A deletion has a null value. */
+  toStream(): Stream<K, V | null>;
+}
+
+/** Joins two tables by key. */
+export interface TableJoin<K, Left, Missing> {
+  <T, R>(
+    other: Table<K, T>,
+    joiner: (left: Left, right: T | Missing) => R,
+  ): Table<K, NonNullable<R>>;
+  <T, R>(
+    other: Table<K, T>,
+    joiner: (left: Left, right: T | Missing) => NoInfer<R> | null,
+    store: Required<Materialized<R>>,
+  ): StoredTable<K, R>;
+}
+
+export interface StoredTable<K, V> extends Table<K, V> {
+  readonly storeName: string;
+}
+
+export interface GlobalTable<in out K, V> {
+  readonly storeName: string;
+  readonly isGlobal: true;
+  readonly [RECORDS]?: [(key: K) => K, V];
+}
+
+/** When a row changes, its old value is subtracted and its new value is added. */
+export interface GroupedTable<K, V> {
+  count(name: string): StoredTable<K, number>;
+  reduce(name: string, add: Reducer<V>, subtract: Reducer<V>): StoredTable<K, V>;
+  aggregate<A>(
+    name: string,
+    codec: Codec<A>,
+    initial: () => NoInfer<A>,
+    add: Aggregator<K, V, NoInfer<A>>,
+    subtract: Aggregator<K, V, NoInfer<A>>,
+  ): StoredTable<K, A>;
+}
+
+// # Windows
+
+/** Unix times in milliseconds. A time window excludes `end`, and a session includes it. */
+export interface Window {
+  readonly start: number;
+  readonly end: number;
+}
+
+export interface WindowOptions {
+  /** How long after its end a window accepts records, in stream time. Later records are dropped and counted. */
+  readonly grace: Duration;
+  /** How long a window stays queryable after it has closed, in stream time (default: 0). */
+  readonly keep?: Duration;
+}
+
+export interface TimeWindows {
+  readonly kind: "time";
+  readonly sizeMs: number;
+  readonly advanceMs: number;
+  readonly graceMs: number;
+  readonly keepMs: number;
+}
+
+export interface SessionWindows {
+  readonly kind: "session";
+  readonly gapMs: number;
+  readonly graceMs: number;
+  readonly keepMs: number;
+}
+
+/** Adjacent windows of one size, aligned to the Unix epoch. */
+export function tumbling(options: WindowOptions & { readonly size: Duration }): TimeWindows;
+/** Overlapping windows. One starts every `advance`. */
+export function hopping(
+  options: WindowOptions & { readonly size: Duration; readonly advance: Duration },
+): TimeWindows;
+/** Windows that end when a key has had no record for longer than `gap`. */
+export function sessions(options: WindowOptions & { readonly gap: Duration }): SessionWindows;
+
+export interface JoinWindow {
+  /** How much earlier or later than the left record the right one may be, inclusive. */
+  readonly within: Duration | { readonly before: Duration; readonly after: Duration };
+  /** How long a window accepts out-of-order records, in stream time. */
+  readonly grace: Duration;
+}
+
+export interface TimeWindowedStream<K, V> {
+  count(name: string): WindowedTable<K, number>;
+  reduce(name: string, reducer: Reducer<V>): WindowedTable<K, V>;
+  aggregate<A>(
+    name: string,
+    codec: Codec<A>,
+    initial: () => NoInfer<A>,
+    add: Aggregator<K, V, NoInfer<A>>,
+  ): WindowedTable<K, A>;
+}
+
+export interface SessionWindowedStream<K, V> {
+  count(name: string): WindowedTable<K, number>;
+  reduce(name: string, reducer: (aggregate: V, value: V) => V): WindowedTable<K, V>;
+  /** `merge` combines two sessions that a record connects. */
+  aggregate<A>(
+    name: string,
+    codec: Codec<A>,
+    initial: () => NoInfer<A>,
+    add: (aggregate: NoInfer<A>, value: V, key: K) => NoInfer<A>,
+    merge: (left: NoInfer<A>, right: NoInfer<A>, key: K) => NoInfer<A>,
+  ): WindowedTable<K, A>;
+}
+
+export interface WindowedTable<K, V> {
+  readonly storeName: string;
+  /** Emits every update. A session that is merged into another one has a null value. */
+  toStream(): Stream<K, V | null, Window>;
+  /** Emits each window's result once, when stream time passes the end of its grace period. */
+  final(): Stream<K, V, Window>;
+}
+
+// # Processor API
+
+export interface Header {
+  readonly key: string;
+  readonly value: Uint8Array | null;
+}
+
+export interface StreamRecord<K, V> {
+  readonly key: K;
+  readonly value: V;
+  /** Unix time in milliseconds. */
+  readonly timestamp: number;
+  readonly headers: readonly Header[];
+}
+
+export interface Store<in out K, in out V> {
+  readonly storeName: string;
+  readonly key: Codec<K>;
+  readonly value: Codec<V>;
+}
+
+/** One task's part of a store. Values are copied, so a change to an object takes effect only with `set`. */
+export interface KeyValueStore<K, V> {
+  get(key: K): V | undefined;
+  set(key: K, value: V): void;
+  delete(key: K): void;
+  /** Iterates in the order of the encoded keys. Both bounds are inclusive. The loop may change the store. */
+  entries(range?: { readonly from?: K; readonly to?: K }): Iterable<[K, V]>;
+}
+
+export interface ProcessorOptions<R> {
+  /** The stores that the processor uses. */
+  readonly stores?: readonly { readonly storeName: string }[];
+  /** The codec of the forwarded values, if they are repartitioned or stored. */
+  readonly codec?: Codec<NonNullable<R>>;
+}
+
+export interface Timer {
+  cancel(): void;
+}
+
+export interface ProcessorContext<K, R> {
+  readonly partition: number;
+  /** The largest timestamp that the task has processed, or -1. It survives restarts. */
+  readonly streamTime: number;
+  /** Unix time in milliseconds. The test driver controls it. */
+  readonly wallClock: number;
+  store<SK, SV>(store: Store<SK, SV>): KeyValueStore<SK, SV>;
+  /** Emits a record, by default with the timestamp and headers of the current record or timer. */
+  forward(
+    key: K,
+    value: R,
+    options?: { readonly timestamp?: number; readonly headers?: readonly Header[] },
+  ): void;
+  /** Calls `callback` periodically, between records (a punctuator). Missed intervals are skipped. */
+  schedule(
+    interval: Duration,
+    clock: "streamTime" | "wallClock",
+    callback: (timestamp: number) => void,
+  ): Timer;
+}
+
+// # Running
+
+export type DropReason = "late" | "undecodable" | "invalidTimestamp" | "nullKey" | "nullValue";
+
+export interface DroppedRecord {
+  readonly reason: DropReason;
+  /** The operator that dropped the record. */
+  readonly operator: string;
+  /** The input record that was being processed; null in a timer. */
+  readonly source:
+    | { readonly topic: string; readonly partition: number; readonly offset: number }
+    | null;
+  /** Set if the record is undecodable or has an invalid timestamp. */
+  readonly error?: Error;
+}
+
+/** Options of both an application and the test driver. */
+export interface ProcessingOptions {
+  /** The topic that receives input records that are undecodable or have an invalid timestamp. Without it, such a record stops the application. */
+  readonly deadLetters?: string;
+  /** A timestamp further ahead of the wall clock is invalid, because it would close all windows (default: no limit). */
+  readonly maxFutureTime?: Duration;
+  /** Called for each dropped record. It can be repeated after a failure. */
+  readonly onDropped?: (record: DroppedRecord) => void;
+}
+
+export interface Logger {
+  info(message: string): void;
+  warn(message: string): void;
+}
+
+export interface StartOptions extends ConnectionOptions, ProcessingOptions {
+  /** Default: `"exactly-once"`. */
+  readonly guarantee?: "exactly-once" | "at-least-once";
+  /** Keeps the stores on disk, which requires the `lmdb` package. Each instance needs its own directory (default: in memory). */
+  readonly stateDirectory?: string;
+  /** Where other instances reach this one, for `ownerOf`. The library does not listen on it. */
+  readonly address?: string;
+  /** Where to start in a partition without a committed offset (default: `"earliest"`). Tables always start at the earliest. */
+  readonly startAt?: "earliest" | "latest";
+  /** Default: 100 ms. */
+  readonly commitInterval?: Duration;
+  /** How long an instance may be unresponsive before its tasks fail over (default: 45 seconds). */
+  readonly sessionTimeout?: Duration;
+  /** The replication factor of the internal topics (default: the broker's). */
+  readonly replicationFactor?: number;
+  /** The stores, repartition topics and source topics that may differ from the previous start. */
+  readonly acceptChanges?: readonly string[];
+  /** Default: warnings go to `console.warn`. */
+  readonly logger?: Logger;
+}
+
+/** Counters cover the committed work of this instance since it started. */
+export interface Metrics {
+  readonly processed: number;
+  readonly dropped: Readonly<Record<DropReason, number>>;
+}
+
+export interface TaskStatus {
+  /** The source topics whose partition `partition` the task reads. */
+  readonly topics: readonly string[];
+  readonly partition: number;
+  readonly state: "restoring" | "running";
+  /** Input offsets that are not yet processed, or null if that is not known yet. */
+  readonly lag: number | null;
+  readonly streamTime: number;
+}
+
+export interface ApplicationMetrics extends Metrics {
+  readonly commits: number;
+  readonly aborts: number;
+  /** Changelog records that were read. */
+  readonly restored: number;
+  readonly tasks: readonly TaskStatus[];
+}
+
+export interface Application extends Queries, AsyncDisposable {
+  /** `"recovering"` means that the instance is retrying after a failed commit or a lost connection. */
+  readonly state: "rebalancing" | "restoring" | "running" | "recovering" | "stopped" | "failed";
+  /** Resolves after `stop`, and rejects if an error stops the application. An unhandled rejection ends the process. */
+  readonly finished: Promise<void>;
+  metrics(): ApplicationMetrics;
+  /** Commits, leaves the group and disconnects. */
+  stop(): Promise<void>;
+}
+
+// # Queries
+
+/** Queries read the committed state of this instance. */
+export interface Queries {
+  query<K, V>(table: WindowedTable<K, V>): WindowQuery<K, V>;
+  query<K, V>(table: StoredTable<K, V> | GlobalTable<K, V> | Store<K, V>): KeyValueQuery<K, V>;
+}
+
+export interface Owner {
+  readonly partition: number;
+  readonly isLocal: boolean;
+  /** The owner's `address` option; null if it has none, or if the partition is between owners. */
+  readonly address: string | null;
+}
+
+export interface KeyValueQuery<K, V> {
+  /** Rejects with `NotAvailableError` unless this instance has the key's partition and has restored it. */
+  get(key: K): Promise<V | undefined>;
+  /** Iterates over the partitions of this instance. It throws `NotAvailableError` if one is restoring or moves away. */
+  entries(): AsyncIterable<[K, V]>;
+  ownerOf(key: K): Owner;
+}
+
+export interface WindowQuery<K, V> {
+  /** Returns the value of the last window to start that contains `at`. It rejects like `KeyValueQuery.get`. */
+  get(key: K, options: { readonly at: number }): Promise<V | undefined>;
+  /** Returns the retained windows that overlap an inclusive range of time, oldest first. */
+  windows(key: K, range?: { readonly from?: number; readonly to?: number }): Promise<[Window, V][]>;
+  ownerOf(key: K): Owner;
+}
+
+// # Test driver
+
+export interface TestOptions extends ProcessingOptions {
+  /** The initial wall clock, as Unix time in milliseconds (default: 0). */
+  readonly wallClock?: number;
+}
+
+/** Every key and value passes through its codec. Topics are matched by name. */
+export interface TestDriver extends Queries {
+  /** Processes a record completely. Its timestamp defaults to the wall clock. */
+  send<K, V>(
+    topic: Topic<K, V>,
+    key: NoInfer<K> | null,
+    value: NoInfer<V> | null,
+    options?: { readonly timestamp?: number; readonly headers?: readonly Header[] },
+  ): Promise<void>;
+  /** Returns the keys and values that were written to a topic since it was last read. */
+  read<K, V>(topic: Topic<K, V>): [K | null, V | null][];
+  /** Like `read`, with timestamps and headers. */
+  readRecords<K, V>(topic: Topic<K, V>): StreamRecord<K | null, V | null>[];
+  /** Advances stream time without a record, which closes windows and fires timers. Only records do that in production. */
+  advanceStreamTime(duration: Duration): Promise<void>;
+  advanceWallClock(duration: Duration): Promise<void>;
+  metrics(): Metrics;
+}
+
+// # Errors
+
+/** The topology is invalid, or does not match the cluster's topics or the existing state. */
+export class TopologyError extends Error {}
+
+/** A callback or a codec failed. `cause` is its error. Nothing since the last commit takes effect. */
+export class ProcessingError extends Error {
+  private constructor();
+  readonly operator: string;
+  readonly source: DroppedRecord["source"];
+}
+
+/** The queried partition belongs to another instance, or is being restored. */
+export class NotAvailableError extends Error {
+  private constructor();
+  readonly owner: Owner;
+}

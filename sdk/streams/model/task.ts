@@ -1,0 +1,71 @@
+/** The boundary between a task, which only computes, and its host: the runtime or the test driver. */
+import type { Clock } from "../../../lib/async/clock.ts";
+import type { DroppedRecord } from "../api.d.ts";
+import type { Codecs, CodecUse, RawHeaders, SourcePlan, StorePlan } from "./plan.ts";
+import type { KeyValueReader, TaskState } from "./stores.ts";
+
+export interface InputRecord {
+  readonly offset: number;
+  readonly timestamp: number;
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+  readonly headers: RawHeaders;
+}
+
+export interface OutputRecord {
+  readonly topic: string;
+  readonly timestamp: number;
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+  readonly headers: RawHeaders;
+}
+
+export interface TaskHost {
+  readonly partition: number;
+  readonly sources: readonly SourcePlan[];
+  /** The committed stream time, or -1. */
+  readonly streamTime: number;
+  readonly state: TaskState;
+  /** `now` is the wall clock. `schedule` is used only for the timeout of `mapAsync`. */
+  readonly clock: Clock;
+  readonly deadLetters: string | undefined;
+  readonly futureMsMax: number;
+  codecs(use: CodecUse): Codecs;
+  global(store: StorePlan): KeyValueReader;
+  emit(record: OutputRecord): void;
+  /** Whether a source's partition may have records that are not enqueued yet. The task then waits for them (KIP-695). */
+  hasLag(topic: string): boolean;
+  /** Whether the host must commit before the task takes another record. */
+  isFull(): boolean;
+  onDropped(record: DroppedRecord): void;
+  /** Called after one operator blocked the event loop for a second or longer. */
+  onSlow(operator: string, elapsedMs: number): void;
+  /** Called when a promise that the task was waiting for has settled, so that `process` can continue. */
+  wake(): void;
+}
+
+/** After a method throws, the host must close the task and roll its state back. Errors are `ProcessingError`s. */
+export interface Task {
+  /** The records must be in offset order. */
+  enqueue(topic: string, records: readonly InputRecord[]): void;
+  /** The number of enqueued records that the task has not started to process. */
+  queued(topic: string): number;
+  /** The offset of the first such record. */
+  nextOffset(topic: string): number | undefined;
+  /**
+   * Processes records, lowest timestamp first, and fires stream-time timers. Returns the number of records that it
+   * started, once it has none left, must wait, or has run for `budgetMs`.
+   */
+  process(budgetMs: number): number;
+  /** Fires the wall-clock timers that are due. */
+  punctuate(): void;
+  /** Whether `process` cannot continue until `TaskHost.wake`, or has results of `mapAsync` outstanding. */
+  readonly isWaiting: boolean;
+  /** Completes the records that were started and flushes the operators, so that the host can commit. */
+  flush(): Promise<void>;
+  readonly streamTime: number;
+  /** For the test driver. Call `flush` afterward. */
+  advanceStreamTime(streamTime: number): void;
+  /** Aborts the calls of `mapAsync` that are in flight. */
+  close(): void;
+}
