@@ -178,7 +178,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   console: {
     run: console,
     lane: "parallel",
-    seconds: { small: 60, full: 120 },
+    seconds: { small: 60, full: 330 },
     protects: ["services/console/", "tests/web/", ...HTTP_SERVICES],
   },
   registry: {

@@ -22,14 +22,11 @@ const SUITES: readonly SuiteName[] = [
 /** The number of suites that run at small size. */
 const SUITES_SMALL = 3;
 
-export async function console(report: Report): Promise<void> {
-  if (!await succeeds([Deno.env.get("CHROMIUM") ?? "chromium", "--version"])) {
-    return report.skip("console pages", "Chromium is not installed; set CHROMIUM to its path");
-  }
-  const suites = report.sample(SUITES, SUITES_SMALL);
+/** Each suite has its own process, because all of them together exceed a process's timeout. */
+async function runSuite(report: Report, suite: SuiteName): Promise<void> {
   const { code, stdout, stderr } = await run([
     ...[Deno.execPath(), "run", "--allow-all", "--no-check", "tests/web/main.ts"],
-    ...suites,
+    suite,
   ]);
   const lines = new TextDecoder().decode(stdout).split("\n").filter((line) => line !== "");
   for (const line of lines) {
@@ -39,7 +36,14 @@ export async function console(report: Report): Promise<void> {
       return `${seconds} s`;
     });
   }
-  await report.check("the browser tests complete", () => {
+  await report.check(`the ${suite} suite completes`, () => {
     if (code !== 0) throw new CheckError(stderr.slice(-2_000));
   });
+}
+
+export async function console(report: Report): Promise<void> {
+  if (!await succeeds([Deno.env.get("CHROMIUM") ?? "chromium", "--version"])) {
+    return report.skip("console pages", "Chromium is not installed; set CHROMIUM to its path");
+  }
+  for (const suite of report.sample(SUITES, SUITES_SMALL)) await runSuite(report, suite);
 }
