@@ -50,8 +50,17 @@ export interface Codecs {
   /** Java's `Serdes.Double()`. */
   readonly double: Codec<number>;
   readonly bytes: Codec<Uint8Array>;
-  /** JSON. Without a schema, the type is not checked at run time. */
-  json<T = unknown>(schema?: StandardSchema<T>): Codec<T>;
+  /**
+   * JSON. Values that JSON would change are rejected, such as `NaN`, a `Map`, or a `Date` that no schema restores.
+   * A schema validates in both directions, and must accept its own output unchanged in order to write it.
+   * Without a schema, the type is not checked at run time.
+   */
+  json<T = unknown>(schema?: StandardSchema<T>, options?: JsonOptions): Codec<T>;
+}
+
+export interface JsonOptions {
+  /** `"string"` reads integers beyond 2^53 as strings. By default, a record is undecodable if one would lose digits. */
+  readonly largeNumbers?: "reject" | "string";
 }
 
 export const codec: Codecs;

@@ -1,0 +1,71 @@
+/** The JSON codec. Whatever it encodes, it decodes to an equal value, because stores rely on that. */
+import { requireKnownOptions } from "../../runtime/options.ts";
+import type { Codec, JsonOptions, StandardSchema } from "../api.d.ts";
+import { formatPath } from "./describe.ts";
+import { findUnsupported, isPlainObject, parseJson, unsupportedError } from "./json_text.ts";
+import { validatorOf } from "./standard_schema.ts";
+import { encodeUtf8 } from "./utf8.ts";
+
+/** Returns the path of a value that the schema changed. It may add defaults and strip unknown properties. */
+function findChange(written: unknown, read: unknown): PropertyKey[] | undefined {
+  if (written === read || written === undefined) return;
+  if (Array.isArray(written)) {
+    if (!Array.isArray(read) || read.length !== written.length) return [];
+    for (let index = 0; index < read.length; index++) {
+      const path = findChange(written[index], read[index]);
+      if (path !== undefined) return [index, ...path];
+    }
+  } else if (isPlainObject(written)) {
+    if (!isPlainObject(read)) return [];
+    for (const key in read) {
+      const path = findChange(written[key], read[key]);
+      if (path !== undefined) return [key, ...path];
+    }
+  } else if (
+    written?.constructor !== read?.constructor || JSON.stringify(written) !== JSON.stringify(read)
+  ) {
+    return [];
+  }
+}
+
+function requireSupported(value: unknown, allowsToJson: boolean): void {
+  const unsupported = findUnsupported(value, allowsToJson);
+  if (unsupported !== undefined) throw unsupportedError(unsupported);
+}
+
+/** Returns the value as a consumer with the same schema would read it. */
+function readBack<T>(value: T, validate: (value: unknown) => T): T {
+  const isPlain = findUnsupported(value, false) === undefined;
+  if (!isPlain) requireSupported(value, true);
+  const read = validate(isPlain ? value : JSON.parse(JSON.stringify(value)));
+  const changed = findChange(value, read);
+  if (changed === undefined) return read;
+  throw new TypeError(
+    `The schema would change ${formatPath(changed)} when the value is read again: ` +
+      "write with a schema that does not transform it, and transform it with map() instead",
+  );
+}
+
+export function json<T>(schema?: StandardSchema<T>, options: JsonOptions = {}): Codec<T> {
+  requireKnownOptions("the JSON codec", options, ["largeNumbers"]);
+  const { largeNumbers = "reject" } = options;
+  if (largeNumbers !== "reject" && largeNumbers !== "string") {
+    throw new TypeError(`Invalid largeNumbers "${largeNumbers}": use "reject" or "string"`);
+  }
+  if (schema === undefined) {
+    return {
+      format: "json",
+      encode(value) {
+        requireSupported(value, false);
+        return encodeUtf8(JSON.stringify(value));
+      },
+      decode: (bytes) => parseJson(bytes, largeNumbers) as T,
+    };
+  }
+  const validate = validatorOf(schema);
+  return {
+    format: "json",
+    encode: (value) => encodeUtf8(JSON.stringify(readBack(value, validate))),
+    decode: (bytes) => validate(parseJson(bytes, largeNumbers)),
+  };
+}

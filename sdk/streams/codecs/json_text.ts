@@ -1,0 +1,105 @@
+/** JSON that never changes data silently, as `JSON.stringify` and `JSON.parse` do for some values. */
+import { describe, formatPath } from "./describe.ts";
+import { decodeUtf8 } from "./utf8.ts";
+
+/** Also ends the search in a circular structure. */
+const DEPTH_MAX = 256;
+const TOKEN_CHARACTERS_SHOWN_MAX = 40;
+const BYTE_ORDER_MARK = 0xfeff;
+
+/** Matches every text with a number that may not fit into a double, and few others. */
+const LARGE_NUMBER = /(?:^|[:,[\s])-?(?:\d{16}|\d+(?:\.\d+)?[eE])/;
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+export interface Unsupported {
+  readonly path: PropertyKey[];
+  readonly value: unknown;
+}
+
+/** Also accepts the objects of another realm, such as a Jest test. */
+export function isPlainObject(value: unknown): value is Record<string, unknown> {
+  if (typeof value !== "object" || value === null) return false;
+  const prototype = Object.getPrototypeOf(value);
+  return prototype === Object.prototype || prototype === null ||
+    Object.getPrototypeOf(prototype) === null;
+}
+
+/** Returns the first value that JSON would change. An undefined property equals an absent one, so it is supported. */
+export function findUnsupported(
+  value: unknown,
+  allowsToJson: boolean,
+  depth = 0,
+): Unsupported | undefined {
+  if (typeof value === "string" || typeof value === "boolean" || value === null) return;
+  if (typeof value === "number" && Number.isFinite(value)) return;
+  if (depth > DEPTH_MAX) {
+    throw new TypeError(`The value is circular, or nested deeper than ${DEPTH_MAX} levels`);
+  }
+  if (Array.isArray(value)) {
+    for (let index = 0; index < value.length; index++) {
+      const found = findUnsupported(value[index], allowsToJson, depth + 1);
+      if (found !== undefined) return { path: [index, ...found.path], value: found.value };
+    }
+  } else if (isPlainObject(value)) {
+    for (const key in value) {
+      if (value[key] === undefined) continue;
+      const found = findUnsupported(value[key], allowsToJson, depth + 1);
+      if (found !== undefined) return { path: [key, ...found.path], value: found.value };
+    }
+  } else if (!allowsToJson || !hasToJson(value)) {
+    return { path: [], value };
+  }
+}
+
+function hasToJson(value: unknown): boolean {
+  return typeof value === "object" && typeof (value as Date).toJSON === "function";
+}
+
+export function unsupportedError({ path, value }: Unsupported): TypeError {
+  const remedy = hasToJson(value)
+    ? "convert it to a string or a number, or use a schema that restores it, such as z.coerce.date()"
+    : "use only plain objects, arrays, strings, finite numbers, booleans and null";
+  return new TypeError(
+    `JSON cannot represent ${describe(value)} at ${formatPath(path)}: ${remedy}`,
+  );
+}
+
+/** An integer is exact if it is written back with the same digits. */
+export function isInexact(token: string): boolean {
+  if (token[0] === '"') return false;
+  const number = Number(token);
+  if (!Number.isFinite(number)) return true;
+  return !Number.isSafeInteger(number) && /^-?\d+$/.test(token) && String(number) !== token;
+}
+
+function rejectInexact(token: string): string {
+  if (!isInexact(token)) return token;
+  throw new RangeError(
+    `The number ${token.slice(0, TOKEN_CHARACTERS_SHOWN_MAX)} is too large for JavaScript: ` +
+      'read it as a string with the JSON codec\'s option { largeNumbers: "string" }',
+  );
+}
+
+/** Quotes every unsafe integer, so that a field's type does not depend on its last digits. */
+function quoteLarge(token: string): string {
+  const isUnsafe = /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token));
+  return isUnsafe || isInexact(token) ? `"${token}"` : token;
+}
+
+/** Ignores a byte order mark (RFC 8259, section 8.1). */
+export function parseJson(bytes: Uint8Array, largeNumbers: "reject" | "string"): unknown {
+  let text = decodeUtf8(bytes);
+  if (text.charCodeAt(0) === BYTE_ORDER_MARK) text = text.slice(1);
+  if (bytes[0] === 0) {
+    throw new SyntaxError(
+      "The bytes are not JSON: they start with 0, like those of a schema registry codec",
+    );
+  }
+  const value = JSON.parse(text);
+  if (!LARGE_NUMBER.test(text)) return value;
+  const exact = text.replace(
+    STRING_OR_NUMBER,
+    largeNumbers === "string" ? quoteLarge : rejectInexact,
+  );
+  return exact === text ? value : JSON.parse(exact);
+}
