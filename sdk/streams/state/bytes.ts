@@ -1,0 +1,76 @@
+/** Operations on ranges of bytes that are faster than the built-in ones for the short keys and values of a store. */
+
+/** Up to this length, a loop is faster than creating a view and calling `set`. */
+const LOOP_BYTES_MAX = 32;
+const POOL_BYTES = 8192;
+
+export const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+let pool = new ArrayBuffer(0);
+let poolUsed = 0;
+
+/** Returns zeroed bytes. Short arrays share an `ArrayBuffer`, like Node's buffers, because creating one is slow. */
+export function allocate(length: number): Uint8Array {
+  if (length > POOL_BYTES / 4) return new Uint8Array(length);
+  if (poolUsed + length > pool.byteLength) {
+    pool = new ArrayBuffer(POOL_BYTES);
+    poolUsed = 0;
+  }
+  const bytes = new Uint8Array(pool, poolUsed, length);
+  // The alignment lets a codec view its bytes as a `Float64Array`.
+  poolUsed += (length + 7) & ~7;
+  return bytes;
+}
+
+export function copyRange(
+  source: Uint8Array,
+  start: number,
+  end: number,
+  target: Uint8Array,
+  at: number,
+): void {
+  if (end - start <= LOOP_BYTES_MAX) {
+    for (let i = start; i < end; i++) target[at++] = source[i];
+  } else target.set(end - start === source.length ? source : source.subarray(start, end), at);
+}
+
+export function copyOf(source: Uint8Array, start: number, end: number): Uint8Array {
+  const copy = allocate(end - start);
+  copyRange(source, start, end, copy, 0);
+  return copy;
+}
+
+/** Compares as unsigned bytes. A prefix comes first. */
+export function compareRanges(
+  a: Uint8Array,
+  aStart: number,
+  aEnd: number,
+  b: Uint8Array,
+  bStart: number,
+  bEnd: number,
+): number {
+  const length = Math.min(aEnd - aStart, bEnd - bStart);
+  for (let i = 0; i < length; i++) {
+    const difference = a[aStart + i] - b[bStart + i];
+    if (difference !== 0) return difference;
+  }
+  return aEnd - aStart - (bEnd - bStart);
+}
+
+export function writeUint32(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value >>> 24;
+  bytes[at + 1] = value >>> 16;
+  bytes[at + 2] = value >>> 8;
+  bytes[at + 3] = value;
+}
+
+export function writeUint64(bytes: Uint8Array, at: number, value: number): void {
+  writeUint32(bytes, at, Math.floor(value / 2 ** 32));
+  writeUint32(bytes, at + 4, value >>> 0);
+}
+
+export function readUint64(bytes: Uint8Array, at: number): number {
+  let value = 0;
+  for (let i = 0; i < 8; i++) value = value * 256 + bytes[at + i];
+  return value;
+}
