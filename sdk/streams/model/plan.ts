@@ -122,6 +122,8 @@ export interface SubtopologyPlan {
   readonly sinks: readonly CodecUse[];
   /** Sets of source topics that must have the same partition count, with the operator that requires it. */
   readonly copartitioned: readonly { readonly topics: readonly string[]; readonly by: string }[];
+  /** For each store, a source topic whose partition count places the store's keys. Other sources may have more partitions. */
+  readonly storeSources: ReadonlyMap<string, string>;
 }
 
 export interface GlobalTablePlan {
