@@ -74,6 +74,49 @@ export interface Topic<in out K, in out V> {
 /** Declares a topic and the formats of its keys and values. */
 export function topic<K, V>(name: string, key: Codec<K>, value: Codec<V>): Topic<K, V>;
 
+// # Schema registry
+
+export interface SchemaRegistryOptions {
+  /** The registry's address, such as `"http://localhost:8081"`. */
+  readonly url: string;
+  /** Basic authentication, or a function that returns a bearer token for each request. */
+  readonly auth?:
+    | { readonly username: string; readonly password: string }
+    | { readonly token: () => string | Promise<string> };
+  /** If false, the schemas of output and internal topics must be registered before the start (default: true). */
+  readonly autoRegister?: boolean;
+  /** Returns the subject of a topic's keys or values (default: `TOPIC-key` and `TOPIC-value`). */
+  readonly subject?: (topic: string, part: "key" | "value") => string;
+  /** How long a request is retried. After that, the application stops (default: 1 minute). */
+  readonly retryTimeout?: Duration;
+  /** Replaces the global `fetch`, for example to trust a private CA. */
+  readonly fetch?: typeof fetch;
+}
+
+/** Codecs in Confluent's wire format. The test driver does not contact the registry, and uses the schema ID 0. */
+export interface SchemaRegistry {
+  /**
+   * Avro. `schema` is an object or its JSON text, and defines all its named types. Records of other schemas are
+   * resolved to it. `T` is not checked against it, but each written value is.
+   */
+  avro<T = unknown>(schema: object | string, options?: AvroOptions): Codec<T>;
+  /** JSON Schema. `schema` validates the values, as in `codec.json`. */
+  json<T>(schema: StandardSchema<T>, options?: JsonSchemaOptions): Codec<T>;
+}
+
+export interface AvroOptions {
+  /** The type of a `long`. With `"number"`, the default, a value outside the safe integer range is rejected. */
+  readonly longs?: "number" | "bigint";
+}
+
+export interface JsonSchemaOptions extends JsonOptions {
+  /** The JSON Schema to register (default: derived from `schema`, which needs Standard JSON Schema, as in Zod 4.2). */
+  readonly jsonSchema?: object | string;
+}
+
+/** Declares a schema registry: Takhin's, Confluent's or a compatible one. It is first contacted by `Topology.start`. */
+export function schemaRegistry(options: SchemaRegistryOptions): SchemaRegistry;
+
 // # Topology
 
 export interface SourceOptions<K, V> {

@@ -1,0 +1,223 @@
+/** Compiles a writer's and a reader's Avro schema to a function that decodes values (schema resolution). */
+import { Input, invalidData } from "./binary.ts";
+import { defaultOf } from "./defaults.ts";
+import {
+  type AvroEnum,
+  type AvroField,
+  type AvroRecord,
+  type AvroType,
+  type AvroUnion,
+  branchName,
+  simpleName,
+} from "./schema.ts";
+import { compileWriter } from "./writer.ts";
+
+type Read = (input: Input) => unknown;
+
+/** The reader's types that can hold each type of the writer, apart from the same one. */
+const PROMOTIONS: Readonly<Record<string, readonly string[]>> = {
+  int: ["long", "float", "double"],
+  long: ["float", "double"],
+  float: ["double"],
+  string: ["bytes"],
+  bytes: ["string"],
+};
+
+/** Only values that take the failing path are undecodable, as in Java. */
+function failing(reason: string): Read {
+  return () => {
+    throw new TypeError(`The writer's Avro schema does not match the codec's: ${reason}`);
+  };
+}
+
+function isSameType(writer: AvroType, reader: AvroType): boolean {
+  if (writer.kind !== reader.kind) return false;
+  if (!("name" in writer && "name" in reader)) return true;
+  if (writer.kind === "fixed" && reader.kind === "fixed" && writer.size !== reader.size) {
+    return false;
+  }
+  return [reader.name, ...reader.aliases].map(simpleName).includes(simpleName(writer.name));
+}
+
+const isPromoted = (writer: AvroType, reader: AvroType) =>
+  PROMOTIONS[writer.kind]?.includes(reader.kind) === true;
+
+/** An assignment to `__proto__` would replace the prototype. */
+function set(object: Record<string, unknown>, key: string, value: unknown): void {
+  if (key !== "__proto__") object[key] = value;
+  else {Object.defineProperty(object, key, {
+      value,
+      enumerable: true,
+      writable: true,
+      configurable: true,
+    });}
+}
+
+function readSafeLong(input: Input): number {
+  const value = input.long();
+  if (typeof value === "number") return value;
+  throw new RangeError(
+    `The Avro long ${value} is too large for a number: set the codec's option { longs: "bigint" }, ` +
+      "or omit the field from its schema",
+  );
+}
+
+function readEnum(writer: AvroEnum, reader: AvroEnum): Read {
+  const symbols = writer.symbols.map((written): Read => {
+    const symbol = reader.symbols.includes(written) ? written : reader.default;
+    return symbol === undefined ? failing(`${reader.name} has no symbol ${written}`) : () => symbol;
+  });
+  return (input) => input.choice(symbols)(input);
+}
+
+class Resolver {
+  /** The records that are compiled or being compiled, which ends the recursion of recursive types. */
+  private readonly records = new Map<AvroRecord, Map<AvroRecord, Read>>();
+  /** Reads the fields that the reader lacks. Their longs may have any size. */
+  private readonly skipper: Resolver;
+
+  constructor(private readonly longs: "number" | "bigint") {
+    this.skipper = longs === "bigint" ? this : new Resolver("bigint");
+  }
+
+  /** `location` names the field in errors. */
+  compile(writer: AvroType, reader: AvroType, location: string): Read {
+    if (writer.kind === "union") {
+      const branches = writer.branches.map((branch) => this.compile(branch, reader, location));
+      return (input) => input.choice(branches)(input);
+    }
+    const read = reader.kind === "union"
+      ? this.intoUnion(writer, reader, location)
+      : (isSameType(writer, reader) || isPromoted(writer, reader)) &&
+        this.matched(writer, reader, location);
+    return read || failing(`${location} is ${branchName(writer)}, not ${branchName(reader)}`);
+  }
+
+  private intoUnion(
+    writer: AvroType,
+    { branches, isWrapped }: AvroUnion,
+    location: string,
+  ): Read | false {
+    const same = branches.filter((branch) => isSameType(writer, branch));
+    const branch = same.find((branch) => branchName(branch) === branchName(writer)) ?? same[0] ??
+      branches.find((branch) => isPromoted(writer, branch));
+    if (branch === undefined) return false;
+    const read = this.matched(writer, branch, location);
+    const name = branchName(branch);
+    return isWrapped && branch.kind !== "null" ? (input) => ({ [name]: read(input) }) : read;
+  }
+
+  private matched(writer: AvroType, reader: AvroType, location: string): Read {
+    switch (writer.kind) {
+      case "null":
+        return () => null;
+      case "boolean":
+        return (input) => input.boolean();
+      case "int":
+      case "long":
+        if (reader.kind === "int") return (input) => input.int();
+        if (reader.kind !== "long") return (input) => Number(input.long());
+        return this.longs === "bigint" ? (input) => BigInt(input.long()) : readSafeLong;
+      case "float":
+        return (input) => input.float();
+      case "double":
+        return (input) => input.double();
+      case "string":
+      case "bytes":
+        if (reader.kind === "string") return (input) => input.string();
+        return (input) => new Uint8Array(input.view(input.int()));
+      case "fixed":
+        return (input) => new Uint8Array(input.view(writer.size));
+      case "enum":
+        return readEnum(writer, reader as AvroEnum);
+      case "array":
+      case "map": {
+        const read = this.compile(
+          writer.items,
+          (reader as typeof writer).items,
+          `an item of ${location}`,
+        );
+        return writer.kind === "array" ? readArray(read) : readMap(read);
+      }
+      default:
+        return this.record(writer as AvroRecord, reader as AvroRecord);
+    }
+  }
+
+  private record(writer: AvroRecord, reader: AvroRecord): Read {
+    const known = this.records.get(writer) ?? new Map<AvroRecord, Read>();
+    if (known.has(reader)) return known.get(reader)!;
+    const steps: { readonly name: string | undefined; readonly read: Read }[] = [];
+    // The template gives the fields the reader's order, so that JSON of the value does not depend on the writer.
+    const template = Object.fromEntries(reader.fields.map(({ name }) => [name, null]));
+    const readRecord: Read = (input) => {
+      const record = { ...template };
+      for (const { name, read } of steps) {
+        const value = read(input);
+        if (name !== undefined) set(record, name, value);
+      }
+      return record;
+    };
+    this.records.set(writer, known.set(reader, readRecord));
+
+    const missing = new Set(reader.fields);
+    const writtenNames = new Set(writer.fields.map(({ name }) => name));
+    for (const { name, type } of writer.fields) {
+      const field = reader.fields.find((field) => field.name === name) ??
+        [...missing].find((field) => field.aliases.includes(name) && !writtenNames.has(field.name));
+      if (field !== undefined) missing.delete(field);
+      const resolver = field === undefined ? this.skipper : this;
+      const read = resolver.compile(type, field?.type ?? type, `${reader.name}.${name}`);
+      steps.push({ name: field?.name, read });
+    }
+    for (const field of missing) {
+      steps.push({ name: field.name, read: this.fallback(reader, field) });
+    }
+    return readRecord;
+  }
+
+  /** Decodes the default for each record, so that records never share a mutable value. */
+  private fallback(record: AvroRecord, field: AvroField): Read {
+    const location = `${record.name}.${field.name}`;
+    const value = defaultOf(field);
+    if (value === undefined) return failing(`${location} is missing, and has no default`);
+    const bytes = compileWriter(field.type, "bigint")(value);
+    const read = this.compile(field.type, field.type, location);
+    return () => read(new Input(bytes));
+  }
+}
+
+function readArray(read: Read): Read {
+  return (input) => {
+    const items: unknown[] = [];
+    for (let count = input.block(); count > 0; count = input.block()) {
+      while (count-- > 0) items.push(read(input));
+    }
+    return items;
+  };
+}
+
+function readMap(read: Read): Read {
+  return (input) => {
+    const map: Record<string, unknown> = {};
+    for (let count = input.block(); count > 0; count = input.block()) {
+      while (count-- > 0) set(map, input.string(), read(input));
+    }
+    return map;
+  };
+}
+
+/** The function returns plain objects and copies of bytes. */
+export function compileReader(
+  writer: AvroType,
+  reader: AvroType,
+  longs: "number" | "bigint",
+): (bytes: Uint8Array) => unknown {
+  const read = new Resolver(longs).compile(writer, reader, "the value");
+  return (bytes) => {
+    const input = new Input(bytes);
+    const value = read(input);
+    if (input.remaining > 0) throw invalidData(`${input.remaining} bytes follow the value`);
+    return value;
+  };
+}

@@ -1,0 +1,65 @@
+/** The decoders for the schemas that records were written with. */
+import type { RegistryClient, WriterSchema } from "./client.ts";
+import type { Decode, Format } from "./formats.ts";
+
+/** The maximum number of cached decoders of one codec. */
+export const DECODERS_MAX = 1_000;
+
+/** A schema that the codec cannot use makes its records undecodable. It does not stop the application. */
+export function decoderFor<T>(format: Format<T>, writer: WriterSchema): Decode<T> {
+  try {
+    if (writer.type === format.type) return format.resolve?.(writer) ?? format.decode;
+    throw new TypeError(
+      `Schema ${writer.id} has the type ${writer.type}, but the codec reads ${format.type}`,
+    );
+  } catch (error) {
+    return () => {
+      throw error;
+    };
+  }
+}
+
+/** Loads decoders by schema ID, and evicts the least recently used ones. */
+export class DecoderCache<T> {
+  private readonly decoders = new Map<number, Decode<T>>();
+  private readonly requests = new Map<number, Promise<void>>();
+  private lastId: number | undefined;
+
+  constructor(private readonly client: RegistryClient, private readonly format: Format<T>) {}
+
+  /** Returns undefined if `get` can be called immediately. It rejects if the registry fails. */
+  load(id: number): Promise<void> | undefined {
+    const decoder = this.decoders.get(id);
+    if (decoder !== undefined) {
+      if (id !== this.lastId) this.add(id, decoder);
+      return undefined;
+    }
+    let request = this.requests.get(id);
+    if (request === undefined) {
+      request = this.client.byId(id)
+        .then((writer) => this.add(id, writer ? decoderFor(this.format, writer) : this.unknown(id)))
+        .finally(() => this.requests.delete(id));
+      this.requests.set(id, request);
+    }
+    return request;
+  }
+
+  get(id: number): Decode<T> {
+    return this.decoders.get(id) ?? this.unknown(id);
+  }
+
+  /** It serves only one record, because the registry may assign the ID later. */
+  private unknown(id: number): Decode<T> {
+    return () => {
+      this.decoders.delete(id);
+      throw new Error(`The schema registry has no schema with the ID ${id}`);
+    };
+  }
+
+  private add(id: number, decoder: Decode<T>): void {
+    this.decoders.delete(id);
+    this.decoders.set(id, decoder);
+    this.lastId = id;
+    if (this.decoders.size > DECODERS_MAX) this.decoders.delete(this.decoders.keys().next().value!);
+  }
+}

@@ -1,0 +1,133 @@
+/** Sends requests to a schema registry, and retries them while it is unavailable. */
+import { Buffer } from "node:buffer";
+import type { Clock } from "../../../../lib/async/clock.ts";
+import { requireKnownOptions } from "../../../runtime/options.ts";
+import type { SchemaRegistryOptions } from "../../api.d.ts";
+import { toMilliseconds } from "../../model/duration.ts";
+
+const MEDIA_TYPE = "application/vnd.schemaregistry.v1+json";
+const RESPONSE_BYTES_MAX = 16 * 1024 * 1024;
+const REQUEST_TIMEOUT_MS = 10_000;
+const BACKOFF_MS_MIN = 100;
+const BACKOFF_MS_MAX = 5_000;
+
+export interface RegistryResponse {
+  readonly status: number;
+  /** Undefined if it is not JSON, which a proxy or another service may cause. */
+  readonly body: unknown;
+}
+
+/** Sends a POST if there is a body. It resolves with any response that is not retriable. */
+export type Send = (path: string, body?: object) => Promise<RegistryResponse>;
+
+/** The errors omit the text, because it may contain a password. */
+function parseUrl(text: string): string {
+  const url = URL.canParse(text) ? new URL(text) : null;
+  if (url === null || !/^https?:$/.test(url.protocol)) {
+    throw new TypeError("The schema registry's url must start with http:// or https://");
+  }
+  if (url.username !== "" || url.password !== "") {
+    throw new TypeError(
+      "The schema registry's url must not contain credentials: use the option auth",
+    );
+  }
+  return url.origin + url.pathname.replace(/\/+$/, "");
+}
+
+function authorizationOf(
+  auth: SchemaRegistryOptions["auth"],
+): () => Promise<Record<string, string>> {
+  if (auth === undefined) return () => Promise.resolve({});
+  if (typeof auth === "object" && auth !== null && "token" in auth) {
+    requireKnownOptions("auth", auth, ["token"]);
+    if (typeof auth.token !== "function") {
+      throw new TypeError("auth.token must be a function that returns a bearer token");
+    }
+    return async () => {
+      const token = await auth.token();
+      // The error of `fetch` would quote an invalid header.
+      if (typeof token === "string" && /^[!-~]+$/.test(token)) {
+        return { authorization: `Bearer ${token}` };
+      }
+      throw new TypeError("auth.token did not return a valid bearer token");
+    };
+  }
+  requireKnownOptions("auth", auth, ["username", "password"]);
+  if (typeof auth.username !== "string" || typeof auth.password !== "string") {
+    throw new TypeError("auth.username and auth.password must be strings");
+  }
+  const credentials = Buffer.from(`${auth.username}:${auth.password}`).toString("base64");
+  return () => Promise.resolve({ authorization: `Basic ${credentials}` });
+}
+
+async function readBody(response: Response): Promise<unknown> {
+  const chunks: Uint8Array[] = [];
+  let length = 0;
+  for await (const chunk of response.body ?? []) {
+    length += chunk.length;
+    if (length > RESPONSE_BYTES_MAX) {
+      throw new Error(`the response exceeds ${RESPONSE_BYTES_MAX} bytes`);
+    }
+    chunks.push(chunk);
+  }
+  try {
+    return JSON.parse(Buffer.concat(chunks).toString());
+  } catch {
+    return undefined;
+  }
+}
+
+/** `fetch` reports the reason in the error's cause. */
+function reasonOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const cause = error.cause as { message?: string; code?: string } | undefined;
+  return cause?.message || cause?.code || error.message;
+}
+
+/** Throws `TypeError` if an option is invalid. */
+export function createTransport(options: SchemaRegistryOptions, clock: Clock): Send {
+  const url = parseUrl(options.url);
+  const authorize = authorizationOf(options.auth);
+  const retryMs = toMilliseconds("retryTimeout", options.retryTimeout ?? "1m");
+
+  async function attempt(path: string, body: object | undefined): Promise<RegistryResponse> {
+    const headers = { accept: MEDIA_TYPE, "content-type": MEDIA_TYPE, ...await authorize() };
+    const content = body === undefined ? {} : { method: "POST", body: JSON.stringify(body) };
+    const timeout = new AbortController();
+    const timer = clock.schedule(
+      REQUEST_TIMEOUT_MS,
+      () => timeout.abort(new Error(`no response within ${REQUEST_TIMEOUT_MS} ms`)),
+    );
+    try {
+      const init = { headers, ...content, redirect: "manual", signal: timeout.signal } as const;
+      const response = await (options.fetch ?? fetch)(url + path, init);
+      const { status } = response;
+      const result = { status, body: await readBody(response) };
+      if (status < 500 && status !== 408 && status !== 429) return result;
+      throw new Error(`it responded with status ${status}`);
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  return async (path, body) => {
+    const deadline = clock.monotonic() + retryMs;
+    for (let backoffMs = BACKOFF_MS_MIN;; backoffMs = Math.min(2 * backoffMs, BACKOFF_MS_MAX)) {
+      try {
+        return await attempt(path, body);
+      } catch (cause) {
+        const leftMs = deadline - clock.monotonic();
+        if (leftMs <= 0) {
+          throw new Error(
+            `The schema registry at ${url} was unavailable for ${retryMs} ms: ${
+              reasonOf(cause)
+            }. ` +
+              "Check its url, or increase retryTimeout.",
+            { cause },
+          );
+        }
+        await new Promise<void>((resolve) => clock.schedule(Math.min(backoffMs, leftMs), resolve));
+      }
+    }
+  };
+}
