@@ -121,6 +121,7 @@ export const WRAPPERS: Readonly<Record<string, string>> = {
   "hdr-histogram-js": "bench/histogram.ts",
   jose: "lib/crypto/jwt.ts",
   "node-forge": "lib/crypto/legacy_crypto.ts",
+  lmdb: "sdk/streams/state/lmdb.ts",
   "lz4-napi": "lib/compression/lz4.ts",
   pg: "connect/connectors/postgres/connection.ts",
   pino: "lib/logging/log_output.ts",

@@ -53,3 +53,12 @@ export function identityOf(definition: StateDefinition): string {
   const stores = sortedStores(definition).map(({ name, kind }) => [name, kind]);
   return JSON.stringify([definition.identity, stores]);
 }
+
+export function isReusable(
+  state: { readonly identity: string; readonly committedAt: number },
+  definition: StateDefinition,
+  now: number,
+): boolean {
+  return state.identity === identityOf(definition) &&
+    now - state.committedAt <= definition.ageMsMax;
+}

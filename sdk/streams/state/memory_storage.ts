@@ -8,7 +8,7 @@ import type {
   StateStorage,
   TaskState,
 } from "../model/stores.ts";
-import { type Backend, type Entries, identityOf, sumOf } from "./backend.ts";
+import { type Backend, type Entries, identityOf, isReusable, sumOf } from "./backend.ts";
 import { ByteMap } from "./byte_map.ts";
 import { ORDERS } from "./key_layout.ts";
 import { BufferedTaskState } from "./task_state.ts";
@@ -20,7 +20,11 @@ class MemoryBackend implements Backend {
   /** Undefined while the task is open. */
   closedAt: number | undefined;
 
-  constructor(stores: StateDefinition["stores"], private readonly clock: Pick<Clock, "now">) {
+  constructor(
+    readonly identity: string,
+    stores: StateDefinition["stores"],
+    private readonly clock: Pick<Clock, "now">,
+  ) {
     this.#maps = new Map(stores.map(({ name, kind }) => [name, new ByteMap(ORDERS[kind])]));
     this.committedAt = clock.now();
   }
@@ -53,33 +57,31 @@ class MemoryBackend implements Backend {
 }
 
 export function memoryTaskState(stores: StateDefinition["stores"]): TaskState {
-  return new BufferedTaskState(new MemoryBackend(stores, portableClock), stores);
+  return new BufferedTaskState(new MemoryBackend("", stores, portableClock), stores);
 }
 
 export function memoryStorage(
   processId: string,
   clock: Pick<Clock, "now"> = portableClock,
 ): StateStorage {
-  const tasks = new Map<string, { readonly identity: string; readonly backend: MemoryBackend }>();
+  const tasks = new Map<string, MemoryBackend>();
   return {
     processId,
     open(taskId, definition) {
       const previous = tasks.get(taskId);
-      if (previous !== undefined && previous.backend.closedAt === undefined) {
+      if (previous !== undefined && previous.closedAt === undefined) {
         return Promise.reject(new Error(`The state of task ${taskId} is already open`));
       }
-      const identity = identityOf(definition);
-      const isUsable = previous?.identity === identity &&
-        clock.now() - previous.backend.committedAt <= definition.ageMsMax;
-      const backend = isUsable ? previous.backend : new MemoryBackend(definition.stores, clock);
+      const backend = previous !== undefined && isReusable(previous, definition, clock.now())
+        ? previous
+        : new MemoryBackend(identityOf(definition), definition.stores, clock);
       backend.closedAt = undefined;
-      tasks.set(taskId, { identity, backend });
+      tasks.set(taskId, backend);
       return Promise.resolve(new BufferedTaskState(backend, definition.stores));
     },
-    localTasks: () =>
-      new Map([...tasks].map(([id, { backend }]) => [id, sumOf(backend.positions)])),
+    localTasks: () => new Map([...tasks].map(([id, backend]) => [id, sumOf(backend.positions)])),
     removeUnused(idleMs) {
-      for (const [id, { backend: { closedAt } }] of tasks) {
+      for (const [id, { closedAt }] of tasks) {
         if (closedAt !== undefined && clock.now() - closedAt >= idleMs) tasks.delete(id);
       }
       return Promise.resolve();
