@@ -22,7 +22,7 @@ import {
   type SessionOptions,
 } from "./group_session.ts";
 
-const PROTOCOL_TYPE = "consumer";
+export const PROTOCOL_TYPE = "consumer";
 
 /** The assignor that every Kafka client supports. */
 const RANGE = "range";
@@ -187,13 +187,13 @@ export class ClassicSession implements Session {
 }
 
 /** Prepends the version, always 0, to a subscription or an assignment. */
-function versioned(bytes: Uint8Array): Uint8Array {
+export function versioned(bytes: Uint8Array): Uint8Array {
   const result = new Uint8Array(2 + bytes.length);
   result.set(bytes, 2);
   return result;
 }
 
 /** A newer version only adds fields at the end. */
-function unversioned(bytes: Uint8Array): Reader {
+export function unversioned(bytes: Uint8Array): Reader {
   return new Reader(bytes.subarray(2));
 }

@@ -1,0 +1,142 @@
+/**
+ * What members exchange in JoinGroup and SyncGroup: the standard consumer subscription and assignment, which tools
+ * can read, with JSON as user data. Tasks are numbered in the order of `Layout.tasks`.
+ */
+import { describeGroup, type GroupDescription } from "../../../client/admin/groups.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { PROTOCOL_TYPE, unversioned, versioned } from "../../../client/consumer/classic_session.ts";
+import { decode, encodeBytes } from "../../../protocol/codec/codec.ts";
+import { ConsumerProtocolAssignment } from "../../../protocol/data/consumer_protocol_assignment.ts";
+import { ConsumerProtocolSubscription } from "../../../protocol/data/consumer_protocol_subscription.ts";
+import { codeOf, ErrorCode } from "../../../protocol/errors.ts";
+import { TopologyError } from "../model/errors.ts";
+import { type AssignorMember, assignTasks, NO_OWNER } from "./assignor.ts";
+import type { Layout, TaskLayout } from "./layout.ts";
+
+const PROTOCOL_PREFIX = "takhin-streams-";
+
+/** A later version may only add fields. Any other change needs a new protocol name. */
+const USER_DATA_VERSION = 1;
+
+interface SubscriptionData extends AssignorMember {
+  readonly processId: string;
+  readonly address: string | null;
+}
+
+interface AssignmentData {
+  /** The recipient's index in `addresses`. */
+  readonly member: number;
+  readonly addresses: readonly (string | null)[];
+  /** For each task, an index in `addresses` or `NO_OWNER`. */
+  readonly owners: readonly number[];
+}
+
+export interface Subscription {
+  readonly processId: string;
+  readonly address: string | null;
+  readonly owned: ReadonlySet<string>;
+  readonly generation: number;
+  readonly positions: ReadonlyMap<string, number>;
+}
+
+export interface TaskOwners {
+  /** This member's tasks. */
+  readonly tasks: ReadonlySet<string>;
+  /** The address of each task's owner. A task that is between owners is absent. */
+  readonly owners: ReadonlyMap<string, string | null>;
+}
+
+function encodeUserData(data: SubscriptionData | AssignmentData): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify({ version: USER_DATA_VERSION, ...data }));
+}
+
+function decodeUserData<T>(bytes: Uint8Array): T {
+  return JSON.parse(new TextDecoder().decode(bytes));
+}
+
+/** The coordinator admits a member only if the other members have its protocol name. */
+export function protocolName({ fingerprint }: Layout): string {
+  return PROTOCOL_PREFIX + fingerprint;
+}
+
+export function encodeSubscription({ tasks }: Layout, subscription: Subscription): Uint8Array {
+  const ids = [...tasks.keys()];
+  const { owned, positions } = subscription;
+  const userData = encodeUserData({
+    ...subscription,
+    owned: ids.flatMap((id, task) => owned.has(id) ? [task] : []),
+    positions: ids.flatMap((id, task) => positions.has(id) ? [[task, positions.get(id)!]] : []),
+  });
+  const topics = [...partitionsOf([...tasks.values()]).keys()];
+  return versioned(encodeBytes(ConsumerProtocolSubscription, 0, { topics, userData }));
+}
+
+function partitionsOf(tasks: readonly TaskLayout[]): Map<string, { partition: number }[]> {
+  const all = tasks.flatMap(({ sources, partition }) =>
+    sources.map(({ topic }) => ({ topic, partition }))
+  );
+  return Map.groupBy(all, ({ topic }) => topic);
+}
+
+/** The group leader's part: computes and encodes every member's assignment. */
+export function assignMembers(
+  layout: Layout,
+  joined: readonly { readonly memberId: string; readonly metadata: Uint8Array }[],
+): { memberId: string; assignment: Uint8Array }[] {
+  const members = joined.map(({ memberId, metadata }) => {
+    const { userData } = decode(ConsumerProtocolSubscription, 0, unversioned(metadata));
+    return { ...decodeUserData<SubscriptionData>(userData!), memberId };
+  }).sort((a, b) => a.processId < b.processId ? -1 : 1);
+  const tasks = [...layout.tasks.values()];
+  const owners = assignTasks(tasks.map(({ subtopology }) => subtopology.id), members);
+  const addresses = members.map(({ address }) => address);
+  return members.map(({ memberId }, member) => {
+    const assignedPartitions = Array.from(
+      partitionsOf(tasks.filter((_, task) => owners[task] === member)),
+      ([topic, same]) => ({ topic, partitions: same.map(({ partition }) => partition) }),
+    );
+    const userData = encodeUserData({ member, addresses, owners });
+    const bytes = encodeBytes(ConsumerProtocolAssignment, 0, { assignedPartitions, userData });
+    return { memberId, assignment: versioned(bytes) };
+  });
+}
+
+export function decodeAssignment(layout: Layout, bytes: Uint8Array): TaskOwners {
+  const userData = bytes.length === 0
+    ? null
+    : decode(ConsumerProtocolAssignment, 0, unversioned(bytes)).userData;
+  // The coordinator of a KIP-848 group admits classic members, and computes their assignments itself.
+  if (!userData?.length) throw groupInUse(layout.applicationId);
+  const { member, addresses, owners } = decodeUserData<AssignmentData>(userData);
+  const ids = [...layout.tasks.keys()];
+  return {
+    tasks: new Set(ids.filter((_, task) => owners[task] === member)),
+    owners: new Map(
+      ids.flatMap((id, task) => owners[task] === NO_OWNER ? [] : [[id, addresses[owners[task]]]]),
+    ),
+  };
+}
+
+export function groupInUse(groupId: string): TopologyError {
+  return new TopologyError(
+    `Group ${groupId} is in use by clients that are not instances of this application. ` +
+      "Stop them, or choose another application ID.",
+  );
+}
+
+/** Returns the group's members. Throws `TopologyError` if they are other consumers. */
+export async function activeInstances(
+  cluster: ClusterClient,
+  groupId: string,
+): Promise<GroupDescription["members"]> {
+  const group = await describeGroup(cluster, groupId).catch((error) => {
+    if (codeOf(error) !== ErrorCode.GROUP_ID_NOT_FOUND) throw error;
+    return null;
+  });
+  if (group === null || group.members.length === 0) return [];
+  // A group reports no protocol name while it rebalances.
+  const isOurs = group.type === "Classic" && group.protocolType === PROTOCOL_TYPE &&
+    (!group.assignor || group.assignor.startsWith(PROTOCOL_PREFIX));
+  if (!isOurs) throw groupInUse(groupId);
+  return group.members;
+}

@@ -1,0 +1,191 @@
+/** Everything that an instance checks and creates before it joins its group. */
+import type { ClusterClient } from "../../../client/cluster.ts";
+import type { Logger } from "../api.d.ts";
+import { TopologyError } from "../model/errors.ts";
+import type { TopologyPlan } from "../model/plan.ts";
+import { compareDefinitions } from "./definitions.ts";
+import { explainDenied } from "./errors.ts";
+import { activeInstances } from "./group_protocol.ts";
+import { checkHistory } from "./history.ts";
+import {
+  createLayout,
+  inputTopics,
+  internalPartitionCounts,
+  type Layout,
+  repartitionTopics,
+  type TopicInfo,
+} from "./layout.ts";
+import {
+  awaitTopics,
+  createInternalTopic,
+  CREATION_TIMEOUT_MS,
+  describeConfigs,
+  describeTopics,
+  type InternalTopic,
+  requireTopics,
+  validateInternalTopic,
+} from "./topics.ts";
+import { topologyTopic, writeTopologyRecord } from "./topology_record.ts";
+
+export interface PrepareOptions {
+  readonly replicationFactor?: number;
+  readonly deadLetters?: string;
+  readonly acceptChanges?: readonly string[];
+  readonly logger: Logger;
+}
+
+export interface PreparedApplication extends Layout {
+  /**
+   * Repeats the checks and records the topology. It must succeed between joining the group and processing, because
+   * only then can no instance with another topology be running.
+   */
+  confirm(): Promise<void>;
+}
+
+type Topics = ReadonlyMap<string, TopicInfo>;
+
+function internalTopics(plan: TopologyPlan, inputs: Topics): InternalTopic[] {
+  const inputCounts = new Map(Array.from(inputs, ([name, { partitions }]) => [name, partitions]));
+  const repartitions = new Set(repartitionTopics(plan));
+  return [
+    { name: topologyTopic(plan.applicationId), partitions: 1, isCompacted: true },
+    ...Array.from(
+      internalPartitionCounts(plan, inputCounts),
+      ([name, partitions]) => ({ name, partitions, isCompacted: !repartitions.has(name) }),
+    ),
+  ];
+}
+
+async function validateAll(
+  cluster: ClusterClient,
+  topics: readonly InternalTopic[],
+  found: Topics,
+  logger: Logger,
+): Promise<void> {
+  const configs = await describeConfigs(cluster, [...found.keys()]);
+  for (const topic of topics.filter(({ name }) => found.has(name))) {
+    validateInternalTopic(topic, found.get(topic.name)!, configs.get(topic.name)!, logger);
+  }
+}
+
+async function prepareOutputs(
+  cluster: ClusterClient,
+  plan: TopologyPlan,
+  deadLetters: string | undefined,
+): Promise<Topics> {
+  const sinks = new Set(plan.subtopologies.flatMap(({ sinks }) => sinks.map(({ topic }) => topic)));
+  for (const topic of repartitionTopics(plan)) sinks.delete(topic);
+  if (deadLetters !== undefined) sinks.add(deadLetters);
+  const names = [...sinks];
+  const options = { timeoutMs: CREATION_TIMEOUT_MS, allowAutoTopicCreation: true };
+  const found = await awaitTopics(cluster, names, options);
+  const fix = "The broker does not create topics automatically, so create it before you start.";
+  requireTopics("Output", names, found, fix);
+  return found;
+}
+
+async function createAll(
+  cluster: ClusterClient,
+  topics: readonly InternalTopic[],
+  { replicationFactor, logger }: PrepareOptions,
+): Promise<Topics> {
+  await Promise.all(topics.map((topic) => createInternalTopic(cluster, topic, replicationFactor)));
+  const names = topics.map(({ name }) => name);
+  const created = await awaitTopics(cluster, names, { timeoutMs: CREATION_TIMEOUT_MS });
+  requireTopics("Internal", names, created, "It was deleted during the start: start again.");
+  // Another client may have been first, with other settings.
+  await validateAll(cluster, topics, created, logger);
+  return created;
+}
+
+async function tombstoneRetention(cluster: ClusterClient, names: readonly string[]) {
+  const configs = await describeConfigs(cluster, [...new Set(names)]);
+  // Local state is not reused if the broker does not report the retention.
+  return new Map(
+    Array.from(configs, ([name, each]) => [name, Number(each["delete.retention.ms"]) || 0]),
+  );
+}
+
+async function requireUnchanged(cluster: ClusterClient, expected: Topics): Promise<void> {
+  const found = await awaitTopics(cluster, [...expected.keys()]);
+  for (const [name, { topicId, partitions }] of expected) {
+    const current = found.get(name);
+    if (current?.topicId !== topicId) {
+      throw new TopologyError(`Topic ${name} was deleted while the application was running`);
+    }
+    if (current.partitions <= partitions) continue;
+    throw new TopologyError(
+      `Topic ${name} has grown from ${partitions} to ${current.partitions} partitions. Restart all ` +
+        "instances. If the topic feeds a store or a repartition topic, call reset() first.",
+    );
+  }
+}
+
+async function recordTopology(
+  cluster: ClusterClient,
+  plan: TopologyPlan,
+  internal: Topics,
+  acceptChanges: readonly string[],
+): Promise<void> {
+  const { record } = await checkHistory(cluster, plan, acceptChanges);
+  const { applicationId, definitions } = plan;
+  const isCurrent = record !== null &&
+    compareDefinitions(record.definitions, definitions).length === 0 &&
+    [...internal].every(([name, { topicId }]) => record.topics[name] === topicId);
+  if (isCurrent) return;
+  const earlier = record === null ? [] : [...record.retired, ...Object.keys(record.topics)];
+  await writeTopologyRecord(cluster, applicationId, {
+    definitions,
+    topics: Object.fromEntries(Array.from(internal, ([name, { topicId }]) => [name, topicId])),
+    retired: earlier.filter((name) => !internal.has(name)),
+  });
+}
+
+async function prepare(
+  cluster: ClusterClient,
+  plan: TopologyPlan,
+  options: PrepareOptions,
+): Promise<PreparedApplication> {
+  const { acceptChanges = [], deadLetters, logger } = options;
+  const inputs = await awaitTopics(cluster, inputTopics(plan));
+  requireTopics("Source", inputTopics(plan), inputs, "Create it, or correct the name.");
+  const wanted = internalTopics(plan, inputs);
+  await activeInstances(cluster, plan.applicationId);
+  const { warnings } = await checkHistory(cluster, plan, acceptChanges);
+  const existing = await describeTopics(cluster, wanted.map(({ name }) => name));
+  await validateAll(cluster, wanted, existing, logger);
+  // Nothing is created before this point, so a start that fails the checks leaves nothing behind.
+  const outputs = await prepareOutputs(cluster, plan, deadLetters);
+  const created = await createAll(
+    cluster,
+    wanted.filter(({ name }) => !existing.has(name)),
+    options,
+  );
+  const internal = new Map([...existing, ...created]);
+  const retention = await tombstoneRetention(cluster, [
+    ...internal.keys(),
+    ...plan.globalTables.map(({ source }) => source.topic),
+  ]);
+  for (const warning of warnings) logger.warn(warning);
+  return {
+    ...createLayout(plan, new Map([...outputs, ...inputs, ...internal]), retention),
+    async confirm() {
+      await requireUnchanged(cluster, new Map([...inputs, ...internal]));
+      await recordTopology(cluster, plan, internal, acceptChanges);
+    },
+  };
+}
+
+/**
+ * Checks the plan against the cluster and creates the missing topics. The result keeps using `cluster`.
+ * Throws `TopologyError`, `KafkaError` or `ConnectionError`.
+ */
+export function prepareApplication(
+  cluster: ClusterClient,
+  plan: TopologyPlan,
+  options: PrepareOptions,
+): Promise<PreparedApplication> {
+  return prepare(cluster, plan, options).catch((error) => {
+    throw explainDenied(error, plan.applicationId);
+  });
+}
