@@ -39,20 +39,28 @@ export function comparePartitions(a: TopicPartition, b: TopicPartition): number 
   return a.partition - b.partition;
 }
 
-/**
- * Returns all committed offsets of a group, keyed by `partitionName`. With `requireStable`, it retries while a
- * transaction has pending offsets (KIP-447). Throws `KafkaError`.
- */
+export interface OffsetFetchOptions {
+  /** Retries while a transaction has pending offsets for any of the partitions (KIP-447). */
+  readonly requireStable?: boolean;
+  /** Default: all that have a committed offset. */
+  readonly partitions?: readonly TopicPartition[];
+}
+
+/** Returns a group's committed offsets, keyed by `partitionName`. Throws `KafkaError`. */
 export function committedOffsets(
   cluster: ClusterClient,
   groupId: string,
-  { requireStable = false } = {},
+  { requireStable = false, partitions }: OffsetFetchOptions = {},
 ): Promise<Map<string, CommittedOffset>> {
+  const requested = partitions === undefined ? null : Array.from(
+    Map.groupBy(partitions, ({ topic }) => topic),
+    ([name, same]) => ({ name, partitionIndexes: same.map(({ partition }) => partition) }),
+  );
   return cluster.withRetries(async () => {
     const response = await cluster.sendToCoordinator(
       groupId,
       OffsetFetch,
-      { groups: [{ groupId, topics: null }], requireStable },
+      { groups: [{ groupId, topics: requested }], requireStable },
       TOPIC_NAMES_VERSION_MAX,
     );
     const [{ errorCode, topics }] = response.groups;

@@ -18,6 +18,8 @@ export interface FetchOptions {
   readonly maxWaitMs?: number;
   /** The size limit across all partitions. The first batch is returned even if it is larger. */
   readonly bytesMax?: number;
+  /** The size limit of each partition (default: `bytesMax`). */
+  readonly partitionBytesMax?: number;
 }
 
 export interface TopicPartition {
@@ -57,9 +59,10 @@ export async function sendFetch(
   cluster: ClusterClient,
   positions: readonly FetchPosition[],
   topicIds: ReadonlyMap<string, { readonly topicId: string }>,
-  { isolation = "uncommitted", maxWaitMs = FETCH_WAIT_MS, bytesMax = FETCH_BYTES_MAX }:
-    FetchOptions,
+  options: FetchOptions,
 ): Promise<readonly TopicResponse[]> {
+  const { isolation = "uncommitted", maxWaitMs = FETCH_WAIT_MS } = options;
+  const { bytesMax = FETCH_BYTES_MAX, partitionBytesMax = bytesMax } = options;
   const topics = Array.from(
     Map.groupBy(positions, ({ topic }) => topic),
     ([topic, topicPositions]) => ({
@@ -68,7 +71,7 @@ export async function sendFetch(
       partitions: topicPositions.map(({ partition, offset }) => ({
         partition,
         fetchOffset: offset,
-        partitionMaxBytes: bytesMax,
+        partitionMaxBytes: partitionBytesMax,
       })),
     }),
   );

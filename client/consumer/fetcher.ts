@@ -122,7 +122,7 @@ export class Fetcher implements Disposable {
 
   /** Whether the last request for any partition failed. */
   get isRetrying(): boolean {
-    return this.partitions.values().some(({ failures }) => failures > 0);
+    return [...this.partitions.values()].some(({ failures }) => failures > 0);
   }
 
   /**

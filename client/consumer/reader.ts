@@ -1,6 +1,7 @@
 /** Looks up offsets and reads records from partitions, without a consumer group. */
 import { KafkaError } from "../../protocol/errors.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
+import type { BatchView } from "../../protocol/records/batch.ts";
 import {
   type CompressionId,
   decompressAsync,
@@ -146,19 +147,25 @@ async function fetchFromLeader(
   return fetched;
 }
 
+/** A batch with its decompressed records. */
+export interface DecodedBatch {
+  readonly batch: BatchView;
+  readonly data: Uint8Array;
+}
+
 /**
- * Decodes the records from `offset` on, and returns them with the next offset to fetch. Omits control records and
+ * Returns the batches of a fetch from `offset`, with the next offset to fetch. Omits control batches and
  * the aborted transactions that the response lists, which it does only under read_committed. Throws
  * CORRUPT_MESSAGE if a batch fails its CRC check. It subtracts each batch's decompressed size from `budget`, and
  * stops after the batch that exhausts it.
  */
-export async function decodeRecords(
+export async function decodeBatches(
   { bytes, aborted, lastStableOffset }: FetchedBatches,
   offset: number,
   budget: { bytes: number } = { bytes: Infinity },
-): Promise<{ records: Record[]; nextOffset: number }> {
+): Promise<{ batches: DecodedBatch[]; nextOffset: number }> {
   const outcomes = new TransactionOutcomes(aborted, lastStableOffset);
-  const records: Record[] = [];
+  const batches: DecodedBatch[] = [];
   let nextOffset = offset;
   for (const batch of batchesOf(bytes)) {
     if (!batch.isValid) {
@@ -172,11 +179,25 @@ export async function decodeRecords(
     const stored = batch.bytes.subarray(batch.recordsStart, batch.end);
     const compression = batch.compression as CompressionId;
     const data = await decompressAsync(compression, stored, MAX_DECOMPRESSED_BATCH_BYTES);
+    batches.push({ batch, data });
+    budget.bytes -= data.length;
+    if (budget.bytes <= 0 && nextOffset > offset) break;
+  }
+  return { batches, nextOffset };
+}
+
+/** Like `decodeBatches`, but returns the records from `offset` on. */
+export async function decodeRecords(
+  fetched: FetchedBatches,
+  offset: number,
+  budget?: { bytes: number },
+): Promise<{ records: Record[]; nextOffset: number }> {
+  const { batches, nextOffset } = await decodeBatches(fetched, offset, budget);
+  const records: Record[] = [];
+  for (const { batch, data } of batches) {
     for (const record of recordsOf(batch, data)) {
       if (record.offset >= offset) records.push(record);
     }
-    budget.bytes -= data.length;
-    if (budget.bytes <= 0 && nextOffset > offset) break;
   }
   return { records, nextOffset };
 }

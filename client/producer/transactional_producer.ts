@@ -106,18 +106,20 @@ export class TransactionalProducer {
   }
 
   /**
-   * Writes records, and resolves when all are acknowledged. If `onRejected` returns, the transaction continues
-   * without the invalid or oversized record; by default, it fails. Throws `TransactionError`.
+   * Writes records, and resolves when all are acknowledged, with the offset after the last one in each partition
+   * (by `partitionName`). If `onRejected` returns, the transaction continues without the invalid or oversized
+   * record; by default, it fails. Throws `TransactionError`.
    */
-  send<R extends ProducerRecord>(
+  async send<R extends ProducerRecord>(
     records: readonly R[],
     onRejected?: (record: R, error: KafkaError) => void,
-  ): Promise<void> {
+  ): Promise<Map<string, number>> {
+    const nextOffsets = new Map<string, number>();
     const reject = (record: R, error: KafkaError) => {
       if (onRejected === undefined || !hasErrorName(error, RECORD_ERRORS)) throw error;
       onRejected(record, error);
     };
-    return this.inTransaction(async () => {
+    await this.inTransaction(async () => {
       const routed = await this.router.route(records, reject);
       const added = routed.filter((each) =>
         !this.partitions.has(partitionName(each.topic, each.partition))
@@ -130,19 +132,24 @@ export class TransactionalProducer {
       // No write may be in flight when the caller aborts, so this waits for all of them.
       const errors: unknown[] = [];
       await Promise.all(
-        routed.map((each) => this.write(each, reject, errors).catch((error) => errors.push(error))),
+        routed.map((each) =>
+          this.write(each, reject, errors, nextOffsets).catch((error) => errors.push(error))
+        ),
       );
       if (errors.length > 0) {
         throw errors.find((each) => hasErrorName(each, FATAL_ERRORS)) ?? errors[0];
       }
     });
+    return nextOffsets;
   }
 
   private async write<R extends ProducerRecord>(
     { topic, partition, batches }: RoutedRecords<R>,
     reject: (record: R, error: KafkaError) => void,
     errors: readonly unknown[],
+    nextOffsets: Map<string, number>,
   ): Promise<void> {
+    const name = partitionName(topic, partition);
     const writer = new BatchWriter({
       cluster: this.cluster,
       topic,
@@ -150,14 +157,17 @@ export class TransactionalProducer {
       compression: this.options.compressionOf?.(topic),
       sendTransactional: (batch) => this.produceRequests.send(batch),
     });
-    const outcome = { written: () => void (this.hasWritten = true), rejected: reject };
+    const written = (records: readonly R[], baseOffset: number) => {
+      this.hasWritten = true;
+      nextOffsets.set(name, baseOffset + records.length);
+    };
+    const outcome = { written, rejected: reject };
     try {
       for (const batch of batches) {
         if (errors.length === 0) await writer.write(partition, batch, outcome);
       }
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
-      const name = partitionName(topic, partition);
       throw new KafkaError(error.errorName, `failed to write to ${name}: ${error.message}`);
     }
   }

@@ -1,5 +1,5 @@
 /** Creates Kafka clients from `ConnectionOptions`, on any of the supported runtimes. */
-import { ClusterClient, parseAddress } from "../../client/cluster.ts";
+import { ClusterClient, type ClusterOptions, parseAddress } from "../../client/cluster.ts";
 import type { Connect } from "../../lib/net/sockets.ts";
 import { systemRandom } from "../../lib/random.ts";
 import {
@@ -95,7 +95,7 @@ function requireValidSasl(sasl: SaslOptions): void {
 export function clientFactory(
   options: ConnectionOptions,
   defaultClientId: string,
-): () => ClusterClient {
+): (retries?: Pick<ClusterOptions, "retryTimeoutMs">) => ClusterClient {
   const { bootstrapServers = DEFAULT_BOOTSTRAP_SERVERS, clientId = defaultClientId } = options;
   const { sasl } = options;
   if (typeof bootstrapServers !== "string") {
@@ -110,5 +110,6 @@ export function clientFactory(
   if (sasl !== undefined) requireValidSasl(sasl);
   const transport = typeof Deno === "undefined" ? nodeConnect(tls) : denoConnect(tls);
   const connect = sasl === undefined ? transport : withSasl(transport, sasl);
-  return () => new ClusterClient({ bootstrapServers, clientId, clock: portableClock, connect });
+  return (retries) =>
+    new ClusterClient({ bootstrapServers, clientId, clock: portableClock, connect, ...retries });
 }

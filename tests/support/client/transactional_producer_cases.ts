@@ -68,7 +68,10 @@ class Fixture implements Disposable {
   }
 }
 
-async function assertFails(kind: TransactionErrorKind, call: () => Promise<void>): Promise<void> {
+async function assertFails(
+  kind: TransactionErrorKind,
+  call: () => Promise<unknown>,
+): Promise<void> {
   assertEquals((await assertRejects(call, TransactionError)).kind, kind);
 }
 
