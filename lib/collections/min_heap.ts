@@ -20,6 +20,11 @@ export class MinHeap<T> {
     items[at] = item;
   }
 
+  /** Returns the smallest item, or undefined if the heap is empty. */
+  peek(): T | undefined {
+    return this.items[0];
+  }
+
   /** Removes and returns the smallest item, or undefined if the heap is empty. */
   pop(): T | undefined {
     const { items, compare } = this;

@@ -84,6 +84,8 @@ export interface Edge {
 interface NodeBase {
   /** Names the operator in errors and descriptions, such as `count "totals"` or `filter #3`. */
   readonly name: string;
+  /** The position in the order of declaration. Operators are created in it, which breaks ties between their timers. */
+  readonly order?: number;
   /** The edges of each output, in forwarding order. */
   readonly outputs: readonly (readonly Edge[])[];
 }

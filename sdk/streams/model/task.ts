@@ -59,13 +59,15 @@ export interface Task {
   process(budgetMs: number): number;
   /** Fires the wall-clock timers that are due. */
   punctuate(): void;
+  /** The wall-clock time at which `punctuate` has work. It is `Infinity` without timers, and while `mapAsync` is full. */
+  readonly nextTimerMs: number;
   /** Whether `process` cannot continue until `TaskHost.wake`, or has results of `mapAsync` outstanding. */
   readonly isWaiting: boolean;
   /** Completes the records that were started and flushes the operators, so that the host can commit. */
   flush(): Promise<void>;
   readonly streamTime: number;
-  /** For the test driver. Call `flush` afterward. */
-  advanceStreamTime(streamTime: number): void;
+  /** For the test driver. It advances the operators that `sources` feed (default: all). Call `flush` before and after. */
+  advanceStreamTime(streamTime: number, sources?: readonly SourcePlan[]): void;
   /** Aborts the calls of `mapAsync` that are in flight. */
   close(): void;
 }

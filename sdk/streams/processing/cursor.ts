@@ -1,0 +1,42 @@
+import type { DroppedRecord } from "../api.d.ts";
+import { ProcessingError } from "../model/errors.ts";
+
+/** What a task is executing. An exception leaves it unchanged, so it then names the operator that threw. */
+export class Cursor {
+  operator = "";
+  /** The topic of the input record; null in a timer. */
+  topic: string | null = null;
+  offset = -1;
+
+  /** After `mapAsync`, `streamTime` is the task's stream time as of the input record. */
+  constructor(readonly partition: number, public streamTime: number) {}
+
+  get source(): DroppedRecord["source"] {
+    const { topic, partition, offset } = this;
+    return topic === null ? null : { topic, partition, offset };
+  }
+
+  moveTo(operator: string, topic: string | null, offset: number): void {
+    this.operator = operator;
+    this.topic = topic;
+    this.offset = offset;
+  }
+
+  /** `advice` is a sentence that says how to fix the failure. */
+  failure(cause: unknown, advice?: string): ProcessingError {
+    const { operator, topic, partition, offset } = this;
+    const location = topic === null
+      ? `in partition ${partition}`
+      : `at offset ${offset} of topic "${topic}", partition ${partition}`;
+    const message = `${operator} failed ${location}: ${messageOf(cause)}`;
+    const text = advice === undefined ? message : `${message.replace(/\.$/, "")}. ${advice}`;
+    return new ProcessingError(text, operator, this.source, cause);
+  }
+}
+
+/** A callback can throw any value, also one that cannot be converted to a string. */
+export function messageOf(thrown: unknown): string {
+  if (typeof thrown !== "object" || thrown === null) return String(thrown);
+  const { message } = thrown as { message?: unknown };
+  return typeof message === "string" ? message : "an object that is not an Error was thrown";
+}

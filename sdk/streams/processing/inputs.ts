@@ -1,0 +1,154 @@
+/** The input queues of a task. They decode records, and choose the next one as Kafka's `PartitionGroup` does. */
+import { MinHeap } from "../../../lib/collections/min_heap.ts";
+import { type Codecs, type Forward, type Message, message } from "../model/plan.ts";
+import type { SourcePlan } from "../model/plan.ts";
+import type { InputRecord, TaskHost } from "../model/task.ts";
+import { type Cursor, messageOf } from "./cursor.ts";
+import { Fifo } from "./fifo.ts";
+import { decodeNullable, invalidTimestamp, isTimestamp } from "./records.ts";
+
+/** Why a record cannot be processed. */
+export interface Defect {
+  readonly reason: "undecodable" | "invalidTimestamp";
+  readonly error: Error;
+}
+
+export class SourceQueue {
+  readonly name: string;
+  /** The host bounds this queue. */
+  readonly records = new Fifo<InputRecord>();
+  /** `Inputs.take` removes this record from `records`. It has either a message or a defect. */
+  head: InputRecord | null = null;
+  message: Message | null = null;
+  defect: Defect | null = null;
+  /** How many of the first record's two codecs have been asked to load. */
+  loads = 0;
+
+  constructor(readonly plan: SourcePlan, readonly codecs: Codecs, readonly forward: Forward) {
+    this.name = `source "${plan.topic}"`;
+  }
+}
+
+export class Inputs {
+  /** Set while a codec loads. */
+  isLoading = false;
+  private loadFailure: { readonly cause: unknown } | null = null;
+  /** A queue with records is in one of these two. The heap breaks ties as Java's `PriorityQueue` does. */
+  private readonly decoded = new MinHeap<SourceQueue>([], byTimestamp);
+  private readonly undecoded = new Fifo<SourceQueue>();
+  private readonly byTopic: ReadonlyMap<string, SourceQueue>;
+  private mustCheckLag = true;
+
+  constructor(
+    private readonly queues: readonly SourceQueue[],
+    private readonly host: TaskHost,
+    private readonly cursor: Cursor,
+    private readonly wake: () => void,
+  ) {
+    this.byTopic = new Map(queues.map((queue) => [queue.plan.topic, queue]));
+  }
+
+  queueOf(topic: string): SourceQueue {
+    const queue = this.byTopic.get(topic);
+    if (queue === undefined) throw new Error(`The task does not read topic "${topic}"`);
+    return queue;
+  }
+
+  enqueue(topic: string, records: readonly InputRecord[]): void {
+    const queue = this.queueOf(topic);
+    if (queue.records.length === 0 && records.length > 0) this.undecoded.push(queue);
+    for (const record of records) queue.records.push(record);
+  }
+
+  /** Call this whenever the host's lag may have changed. */
+  forgetLag(): void {
+    this.mustCheckLag = true;
+  }
+
+  /** Removes the next record and returns its queue, or returns null if the task must wait. */
+  take(): SourceQueue | null {
+    for (let queue = this.undecoded.peek(); queue; queue = this.undecoded.peek()) {
+      const record = queue.records.peek()!;
+      this.cursor.moveTo(queue.name, queue.plan.topic, record.offset);
+      if (!this.load(queue, record)) return null;
+      this.undecoded.shift();
+      this.decode(queue, record);
+      // A defective record has no time to be ordered by.
+      if (queue.defect !== null) return this.remove(queue);
+      this.decoded.push(queue);
+    }
+    if (this.mustCheckLag && this.awaitsFetch()) return null;
+    this.mustCheckLag = false;
+    const queue = this.decoded.pop();
+    return queue === undefined ? null : this.remove(queue);
+  }
+
+  /** An empty queue whose partition has lag may be about to receive an earlier record (KIP-695). */
+  private awaitsFetch(): boolean {
+    return this.queues.length > 1 &&
+      this.queues.some(({ records, plan }) => records.length === 0 && this.host.hasLag(plan.topic));
+  }
+
+  private remove(queue: SourceQueue): SourceQueue {
+    queue.head = queue.records.shift()!;
+    queue.loads = 0;
+    if (queue.records.length > 0) this.undecoded.push(queue);
+    else this.mustCheckLag = true;
+    return queue;
+  }
+
+  /** Returns whether both codecs are ready to decode the record. */
+  private load(queue: SourceQueue, record: InputRecord): boolean {
+    if (this.loadFailure !== null) throw this.loadFailure.cause;
+    while (!this.isLoading && queue.loads < 2) {
+      const isKey = queue.loads++ === 0;
+      const bytes = isKey ? record.key : record.value;
+      const codec = isKey ? queue.codecs.key : queue.codecs.value;
+      const loading = bytes === null ? undefined : codec.load?.(bytes);
+      if (loading !== undefined) this.awaitLoad(loading);
+    }
+    return !this.isLoading;
+  }
+
+  private awaitLoad(loading: Promise<void>): void {
+    this.isLoading = true;
+    Promise.resolve(loading).catch((cause) => void (this.loadFailure = { cause })).then(() => {
+      this.isLoading = false;
+      this.wake();
+    });
+  }
+
+  private decode(queue: SourceQueue, record: InputRecord): void {
+    const { codecs, plan } = queue;
+    let reason: Defect["reason"] = "undecodable";
+    try {
+      const key = decodeNullable(codecs.key, record.key);
+      const value = decodeNullable(codecs.value, record.value);
+      reason = "invalidTimestamp";
+      const time = plan.time && value !== null ? plan.time(value, key) : record.timestamp;
+      if (!isTimestamp(time)) throw invalidTimestamp(time);
+      // A repartition topic has the timestamps that the application chose or has already accepted.
+      if (this.host.futureMsMax !== Infinity && plan.kind !== "repartition") this.limit(time);
+      queue.message = message(key, value, time, record.headers);
+      queue.defect = null;
+    } catch (cause) {
+      const error = cause instanceof Error ? cause : new Error(messageOf(cause), { cause });
+      queue.message = null;
+      queue.defect = { reason, error };
+    }
+  }
+
+  private limit(timestamp: number): void {
+    const { clock, futureMsMax } = this.host;
+    const aheadMs = timestamp - clock.now();
+    if (aheadMs <= futureMsMax) return;
+    throw new RangeError(
+      `Invalid timestamp ${timestamp}: it is ${aheadMs} ms ahead of the wall clock, ` +
+        `and maxFutureTime is ${futureMsMax} ms`,
+    );
+  }
+}
+
+function byTimestamp(a: SourceQueue, b: SourceQueue): number {
+  return a.message!.timestamp - b.message!.timestamp;
+}

@@ -1,0 +1,79 @@
+/** Conversions between records as users see them and as bytes. */
+import type { Codec, Header } from "../api.d.ts";
+import type { RawHeaders } from "../model/plan.ts";
+
+export const NO_HEADERS: readonly never[] = Object.freeze([]);
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+export function encodeNullable<T>(
+  codec: Codec<T>,
+  value: T | null | undefined,
+): Uint8Array | null {
+  return value === null || value === undefined ? null : encode(codec, value);
+}
+
+export function encode<T>(codec: Codec<T>, value: T): Uint8Array {
+  const bytes = codec.encode(value);
+  if (bytes instanceof Uint8Array) return bytes;
+  throw new TypeError(
+    `The codec "${codec.format}" returned ${show(bytes)}: encode must return a Uint8Array`,
+  );
+}
+
+/** Throws `TypeError` for a null key, which no store has. */
+export function encodeKey<T>(codec: Codec<T>, key: T, store: string): Uint8Array {
+  if (key !== null && key !== undefined) return encode(codec, key);
+  throw new TypeError(`Invalid key ${key} for store "${store}": a store has no null keys`);
+}
+
+export function decodeNullable<T>(codec: Codec<T>, bytes: Uint8Array | null): T | null {
+  return bytes === null ? null : codec.decode(bytes) ?? null;
+}
+
+/** `Buffer.slice` would return a view. */
+export function copyOf(bytes: Uint8Array | null): Uint8Array | null {
+  return bytes === null ? null : new Uint8Array(bytes);
+}
+
+/** The result shares no memory with `headers`. */
+export function encodeHeaders(headers: readonly Header[]): RawHeaders {
+  if (!Array.isArray(headers) || !headers.every(isHeader)) {
+    throw new TypeError(
+      "Invalid headers: use an array of { key: string, value: Uint8Array | null }",
+    );
+  }
+  return headers.map(({ key, value }) => [encoder.encode(key), copyOf(value)]);
+}
+
+function isHeader(header: Header | undefined): boolean {
+  return typeof header?.key === "string" &&
+    (header.value === null || header.value instanceof Uint8Array);
+}
+
+/** The result shares no memory with `headers`. */
+export function decodeHeaders(headers: RawHeaders): readonly Header[] {
+  if (headers.length === 0) return NO_HEADERS;
+  return headers.map(([key, value]) => ({ key: decoder.decode(key), value: copyOf(value) }));
+}
+
+export function isTimestamp(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
+}
+
+export function invalidTimestamp(value: unknown): RangeError {
+  return new RangeError(
+    `Invalid timestamp ${show(value)}: use Unix time in milliseconds, as a non-negative integer`,
+  );
+}
+
+/** Describes a value of an unexpected type in an error message. */
+export function show(value: unknown): string {
+  if (typeof value === "string") return JSON.stringify(value.slice(0, 100));
+  if (typeof value === "bigint") return `${value}n`;
+  if (typeof value === "function") return "[object Function]";
+  return typeof value === "object" && value !== null
+    ? Object.prototype.toString.call(value)
+    : String(value);
+}
