@@ -39,7 +39,11 @@ function readBack<T>(value: T, validate: (value: unknown) => T): T {
   if (!isPlain) requireSupported(value, true);
   const read = validate(isPlain ? value : JSON.parse(JSON.stringify(value)));
   const changed = findChange(value, read);
-  if (changed === undefined) return read;
+  if (changed === undefined) {
+    // The schema's defaults have not been checked yet.
+    requireSupported(read, true);
+    return read;
+  }
   throw new TypeError(
     `The schema would change ${formatPath(changed)} when the value is read again: ` +
       "write with a schema that does not transform it, and transform it with map() instead",

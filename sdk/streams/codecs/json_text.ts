@@ -88,13 +88,13 @@ function quoteLarge(token: string): string {
 
 /** Ignores a byte order mark (RFC 8259, section 8.1). */
 export function parseJson(bytes: Uint8Array, largeNumbers: "reject" | "string"): unknown {
-  let text = decodeUtf8(bytes);
-  if (text.charCodeAt(0) === BYTE_ORDER_MARK) text = text.slice(1);
   if (bytes[0] === 0) {
     throw new SyntaxError(
       "The bytes are not JSON: they start with 0, like those of a schema registry codec",
     );
   }
+  let text = decodeUtf8(bytes);
+  if (text.charCodeAt(0) === BYTE_ORDER_MARK) text = text.slice(1);
   const value = JSON.parse(text);
   if (!LARGE_NUMBER.test(text)) return value;
   const exact = text.replace(

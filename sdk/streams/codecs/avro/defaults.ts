@@ -11,8 +11,9 @@ function valueOf(type: AvroType, json: unknown): unknown {
     case "null":
       return when(json === null);
     case "boolean":
+      return when(typeof json === "boolean");
     case "string":
-      return when(typeof json === (type.kind === "string" ? "string" : "boolean"));
+      return when(typeof json === "string");
     case "int":
       return when(typeof json === "number" && (json | 0) === json);
     case "long":
