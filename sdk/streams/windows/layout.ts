@@ -7,6 +7,13 @@ import type { WindowEntry } from "../model/stores.ts";
 
 export type Windows = TimeWindows | SessionWindows;
 
+/** A time window has the tag 0. An entry with this tag has the headers of its last update, if there were any. */
+export const HEADERS_TAG = 1;
+
+export function isAggregate(windows: Windows, entry: WindowEntry): boolean {
+  return windows.kind === "session" || entry.tag !== HEADERS_TAG;
+}
+
 export function windowOf(windows: Windows, { time, tag }: WindowEntry): Window {
   return windows.kind === "time"
     ? { start: time, end: time + windows.sizeMs }

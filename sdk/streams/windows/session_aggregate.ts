@@ -1,8 +1,8 @@
 import type { SessionWindows } from "../api.d.ts";
 import { type Forward, message, type Operator, type OperatorContext } from "../model/plan.ts";
 import type { WindowEntry } from "../model/stores.ts";
-import { windowOf } from "./layout.ts";
-import { type AggregateSpec, NO_HEADERS, WindowLifecycle } from "./window_lifecycle.ts";
+import { NO_HEADERS } from "./record_headers.ts";
+import { type AggregateSpec, WindowLifecycle } from "./window_lifecycle.ts";
 
 export interface SessionAggregateSpec extends AggregateSpec<SessionWindows> {
   merge(left: unknown, right: unknown, key: unknown): unknown;
@@ -12,10 +12,10 @@ export interface SessionAggregateSpec extends AggregateSpec<SessionWindows> {
 export function createSessionAggregate(
   spec: SessionAggregateSpec,
   context: OperatorContext,
-  [updates, final]: readonly Forward[],
+  outputs: readonly Forward[],
 ): Operator {
   const { gapMs } = spec.windows;
-  const lifecycle = new WindowLifecycle(spec, context, final);
+  const lifecycle = new WindowLifecycle(spec, context, outputs);
   const { store, codecs } = lifecycle;
 
   /** A key's open sessions are more than a gap apart, so a record reaches two at most, and they start in order. */
@@ -33,20 +33,21 @@ export function createSessionAggregate(
     const near = sessionsNear(key, record.timestamp);
     const start = Math.min(record.timestamp, near[0]?.tag ?? Infinity);
     const end = Math.max(record.timestamp, near.at(-1)?.time ?? 0);
+    // Kafka accepts a record exactly at the close time, as a session that is final immediately.
     if (end < lifecycle.closeTime) return context.drop("late");
 
     let aggregate = spec.initial();
     for (const session of near) {
       aggregate = spec.merge(aggregate, codecs.value.decode(session.value), record.key) ?? null;
       // Kafka retracts a session even if its bounds stay the same, unless it is a single instant.
-      if (start === end) continue;
-      lifecycle.put(key, session.time, session.tag, null, session.time);
-      updates(message(record.key, null, session.time, NO_HEADERS, windowOf(spec.windows, session)));
+      if (start !== end) lifecycle.retract(session, record.key);
     }
-    aggregate = spec.add(aggregate, record.value, record.key) ?? null;
-    lifecycle.put(key, end, start, aggregate, end);
-    updates(message(record.key, aggregate, end, NO_HEADERS, { start, end }));
-    // Kafka accepts a record exactly at the close time, as a session that can receive no other record.
-    if (end === lifecycle.closedThrough) lifecycle.closeImmediately(key, end, start);
+    aggregate = spec.add(aggregate, record.value, record.key);
+    lifecycle.update(
+      key,
+      end,
+      start,
+      message(record.key, aggregate, end, NO_HEADERS, { start, end }),
+    );
   });
 }

@@ -16,9 +16,9 @@ import {
 } from "../model/plan.ts";
 import type { WindowBytes, WindowEntry } from "../model/stores.ts";
 import type { JoinBounds } from "./definitions.ts";
+import { NO_HEADERS } from "./record_headers.ts";
 import { StoreHeader } from "./store_header.ts";
 import { UnmatchedRecords } from "./unmatched_records.ts";
-import { NO_HEADERS } from "./window_lifecycle.ts";
 
 export interface JoinSideSpec {
   readonly store: StorePlan;

@@ -8,10 +8,10 @@ export type TimeAggregateSpec = AggregateSpec<TimeWindows>;
 export function createTimeAggregate(
   spec: TimeAggregateSpec,
   context: OperatorContext,
-  [updates, final]: readonly Forward[],
+  outputs: readonly Forward[],
 ): Operator {
   const { sizeMs, advanceMs } = spec.windows;
-  const lifecycle = new WindowLifecycle(spec, context, final);
+  const lifecycle = new WindowLifecycle(spec, context, outputs);
   const { store, codecs } = lifecycle;
 
   /** Returns the start of the first window that starts after `time`. */
@@ -26,13 +26,15 @@ export function createTimeAggregate(
     for (let start = firstOpenStart; start <= record.timestamp; start += advanceMs) {
       const stored = store.get(key, start, 0);
       const previous = stored === undefined ? spec.initial() : codecs.value.decode(stored.value);
-      const aggregate = spec.add(previous, record.value, record.key) ?? null;
+      const aggregate = spec.add(previous, record.value, record.key);
       const timestamp = Math.max(record.timestamp, stored?.timestamp ?? 0);
-      lifecycle.put(key, start, 0, aggregate, timestamp);
       const window = { start, end: start + sizeMs };
-      updates(message(record.key, aggregate, timestamp, record.headers, window));
-      // In Kafka, the first update of a record releases the final results, before the other updates.
-      lifecycle.closeWindows();
+      lifecycle.update(
+        key,
+        start,
+        0,
+        message(record.key, aggregate, timestamp, record.headers, window),
+      );
     }
   });
 }

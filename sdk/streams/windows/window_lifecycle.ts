@@ -6,21 +6,21 @@ import {
   message,
   type Operator,
   type OperatorContext,
-  type RawHeaders,
   type StorePlan,
 } from "../model/plan.ts";
 import type { WindowBytes, WindowEntry } from "../model/stores.ts";
 import { inFinalOrder } from "./final_order.ts";
-import { closeDelayMs, windowOf, type Windows } from "./layout.ts";
+import { closeDelayMs, HEADERS_TAG, isAggregate, windowOf, type Windows } from "./layout.ts";
+import { decodeHeaders, encodeHeaders, NO_HEADERS } from "./record_headers.ts";
 import { StoreHeader } from "./store_header.ts";
-
-export const NO_HEADERS: RawHeaders = Object.freeze([]);
 
 export interface AggregateSpec<W extends Windows> {
   readonly store: StorePlan;
   readonly windows: W;
   /** Whether the output of final results is used. If not, closed windows are not read. */
   readonly hasFinal: boolean;
+  /** Whether that output was declared before the updates. Final results then precede the update that releases them. */
+  readonly isFinalFirst?: boolean;
   initial(): unknown;
   add(aggregate: unknown, value: unknown, key: unknown): unknown;
 }
@@ -32,23 +32,33 @@ export class WindowLifecycle {
   readonly #context: OperatorContext;
   readonly #windows: Windows;
   readonly #closeDelayMs: number;
+  readonly #updates: Forward;
   readonly #final: Forward | undefined;
+  readonly #isFinalFirst: boolean;
   readonly #header: StoreHeader;
   /** The largest timestamp that has reached this operator. As in Kafka, it can be behind the task's. */
   #streamTime: number;
   #closedThrough: number;
+  /** No later window has stored headers, so records without headers cost no additional store operation. */
+  #headersThrough: number;
   /** No open window has an earlier time, so nothing is due until `closeTime` reaches it. */
   #firstOpenTime = 0;
 
-  constructor(spec: AggregateSpec<Windows>, context: OperatorContext, final: Forward) {
+  constructor(
+    spec: AggregateSpec<Windows>,
+    context: OperatorContext,
+    [updates, final]: readonly Forward[],
+  ) {
     this.store = context.window(spec.store);
     this.codecs = context.codecs(spec.store);
     this.#context = context;
     this.#windows = spec.windows;
     this.#closeDelayMs = closeDelayMs(spec.windows);
+    this.#updates = updates;
     this.#final = spec.hasFinal ? final : undefined;
-    this.#header = new StoreHeader(this.store, [-1, -1]);
-    [this.#streamTime, this.#closedThrough] = this.#header.fields;
+    this.#isFinalFirst = spec.isFinalFirst === true;
+    this.#header = new StoreHeader(this.store, [-1, -1, -1]);
+    [this.#streamTime, this.#closedThrough, this.#headersThrough] = this.#header.fields;
   }
 
   /** Windows up to this time have had their final result. It is stored, so a longer grace period reopens none. */
@@ -56,7 +66,7 @@ export class WindowLifecycle {
     return this.#closedThrough;
   }
 
-  /** Windows up to this time are closed, or will be by the next call of `closeWindows`. */
+  /** Windows up to this time are closed, or will be once the current record is processed. */
   get closeTime(): number {
     return Math.max(this.#closedThrough, this.#streamTime - this.#closeDelayMs);
   }
@@ -68,39 +78,57 @@ export class WindowLifecycle {
       if (record.value === null) return this.#context.drop("nullValue");
       this.#streamTime = Math.max(this.#streamTime, record.timestamp);
       aggregate(record, this.codecs.key.encode(record.key));
-      this.closeWindows();
+      this.#closeWindows();
     };
     return {
       inputs: [input],
       flush: () => {
         this.store.expire(Math.max(0, this.#closedThrough - this.#windows.keepMs + 1));
-        this.#header.write([this.#streamTime, this.#closedThrough]);
+        this.#header.write([this.#streamTime, this.#closedThrough, this.#headersThrough]);
       },
       advanceStreamTime: (streamTime) => {
         this.#streamTime = Math.max(this.#streamTime, streamTime);
-        this.closeWindows();
+        this.#closeWindows();
       },
     };
   }
 
-  /** A null aggregate deletes the window. */
-  put(key: Uint8Array, time: number, tag: number, aggregate: unknown, timestamp: number): void {
-    const value = aggregate === null ? null : this.codecs.value.encode(aggregate);
-    this.store.put(key, time, tag, value, timestamp);
-    if (value !== null && time > this.#closedThrough) {
+  /** Stores and emits a window's new value, with the final results that are due. A null value deletes the window. */
+  update(key: Uint8Array, time: number, tag: number, update: Message): void {
+    const value = update.value === null ? null : this.codecs.value.encode(update.value);
+    this.store.put(key, time, tag, value, update.timestamp);
+    this.#putHeaders(key, time, update);
+    if (!this.#isFinalFirst) this.#updates(update);
+    if (time > this.#closedThrough) {
       this.#firstOpenTime = Math.min(this.#firstOpenTime, time);
+      this.#closeWindows();
+    } else {
+      // This is a session exactly at the close time, which the scans have passed.
+      const stored = this.store.get(key, time, tag);
+      if (stored !== undefined) this.#emitFinal({ ...stored, key, time, tag });
+    }
+    if (this.#isFinalFirst) this.#updates(update);
+  }
+
+  /** Deletes a session that is merged into another one, and emits its tombstone. */
+  retract(session: WindowEntry, key: unknown): void {
+    this.store.put(session.key, session.time, session.tag, null, session.timestamp);
+    this.#updates(
+      message(key, null, session.timestamp, NO_HEADERS, windowOf(this.#windows, session)),
+    );
+  }
+
+  /** A final result has the headers of its window's last update. As in Kafka, updates of sessions have none. */
+  #putHeaders(key: Uint8Array, time: number, { headers, timestamp }: Message): void {
+    if (headers.length > 0 && this.#final !== undefined) {
+      this.store.put(key, time, HEADERS_TAG, encodeHeaders(headers), timestamp);
+      this.#headersThrough = Math.max(this.#headersThrough, time);
+    } else if (time <= this.#headersThrough) {
+      this.store.put(key, time, HEADERS_TAG, null, timestamp);
     }
   }
 
-  /** Emits the final result of a window that was put although its time had already closed. */
-  closeImmediately(key: Uint8Array, time: number, tag: number): void {
-    const stored = this.store.get(key, time, tag);
-    if (stored === undefined) return;
-    this.#emitFinal({ key, time, tag, value: stored.value, timestamp: stored.timestamp });
-  }
-
-  /** Emits the final results that are due. */
-  closeWindows(): void {
+  #closeWindows(): void {
     const closeTime = this.closeTime;
     if (this.#final !== undefined && closeTime >= this.#firstOpenTime) {
       for (const entry of inFinalOrder(this.#due(closeTime))) this.#emitFinal(entry);
@@ -109,11 +137,14 @@ export class WindowLifecycle {
   }
 
   #emitFinal(entry: WindowEntry): void {
+    const headers = entry.time <= this.#headersThrough
+      ? this.store.get(entry.key, entry.time, HEADERS_TAG)
+      : undefined;
     this.#final?.(message(
       this.codecs.key.decode(entry.key),
       this.codecs.value.decode(entry.value),
       entry.timestamp,
-      NO_HEADERS,
+      headers === undefined ? NO_HEADERS : decodeHeaders(headers.value),
       windowOf(this.#windows, entry),
     ));
   }
@@ -126,7 +157,7 @@ export class WindowLifecycle {
         this.#firstOpenTime = entry.time;
         return;
       }
-      yield entry;
+      if (isAggregate(this.#windows, entry)) yield entry;
     }
   }
 }

@@ -1,6 +1,6 @@
 import type { Window } from "../api.d.ts";
 import type { WindowReader } from "../model/stores.ts";
-import { windowOf, type Windows } from "./layout.ts";
+import { isAggregate, windowOf, type Windows } from "./layout.ts";
 
 /** Returns a key's windows that overlap an inclusive range of time, with their values, ordered by start. */
 export function findWindows(
@@ -18,7 +18,7 @@ export function findWindows(
     : reader.fetch(key, Math.ceil(from), Infinity);
   for (const entry of entries) {
     const window = windowOf(windows, entry);
-    if (window.start <= to) found.push([window, entry.value]);
+    if (window.start <= to && isAggregate(windows, entry)) found.push([window, entry.value]);
   }
   return found.sort(([a], [b]) => a.start - b.start);
 }

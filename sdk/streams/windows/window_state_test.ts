@@ -310,6 +310,6 @@ Deno.test("window operators reject a store that another kind of operator wrote",
   assertThrows(
     () => host.restore(concatenation(sessions({ gap: 1, grace: 0 }))),
     Error,
-    "Invalid window store header: got 40 bytes, expected 16",
+    "Invalid window store header: got 40 bytes, expected 24",
   );
 });
