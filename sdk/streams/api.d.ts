@@ -59,7 +59,7 @@ export interface Codecs {
 }
 
 export interface JsonOptions {
-  /** `"string"` reads integers beyond 2^53 as strings. By default, a record is undecodable if one would lose digits. */
+  /** `"string"` reads integers beyond 2^53 as strings. By default, a record is undecodable if its value would lose digits. */
   readonly largeNumbers?: "reject" | "string";
 }
 

@@ -50,6 +50,8 @@ function readBack<T>(value: T, validate: (value: unknown) => T): T {
   );
 }
 
+const unchecked = (value: unknown) => value;
+
 export function json<T>(schema?: StandardSchema<T>, options: JsonOptions = {}): Codec<T> {
   requireKnownOptions("the JSON codec", options, ["largeNumbers"]);
   const { largeNumbers = "reject" } = options;
@@ -63,13 +65,13 @@ export function json<T>(schema?: StandardSchema<T>, options: JsonOptions = {}): 
         requireSupported(value, false);
         return encodeUtf8(JSON.stringify(value));
       },
-      decode: (bytes) => parseJson(bytes, largeNumbers) as T,
+      decode: (bytes) => parseJson(bytes, largeNumbers, unchecked) as T,
     };
   }
   const validate = validatorOf(schema);
   return {
     format: "json",
     encode: (value) => encodeUtf8(JSON.stringify(readBack(value, validate))),
-    decode: (bytes) => validate(parseJson(bytes, largeNumbers)),
+    decode: (bytes) => parseJson(bytes, largeNumbers, validate),
   };
 }

@@ -58,6 +58,14 @@ Deno.test("json: a number that would lose digits is undecodable, unless it is re
   ]);
 });
 
+Deno.test("json with a schema: a large number is undecodable only if the value depends on it", () => {
+  const event = '{"op":"c","ts_ns":1798481234567891234}';
+  assertEquals(read(json(z.object({ op: z.string() })), event), { op: "c" });
+  for (const ts_ns of [z.number(), z.number().positive(), z.coerce.string(), z.unknown()]) {
+    assertThrows(() => read(json(z.object({ ts_ns })), event), RangeError, "largeNumbers");
+  }
+});
+
 Deno.test("json: a byte order mark is ignored, and other bytes are undecodable", () => {
   assertEquals(read(json(), "\ufeff[1]"), [1]);
   assertThrows(() => read(json(), ""), SyntaxError);
@@ -112,8 +120,11 @@ Deno.test("json with a schema: path segments may be objects, as in Valibot", () 
 });
 
 Deno.test("json: an asynchronous schema, another object and an unknown option are rejected", () => {
-  const rejecting = z.string().refine(() => Promise.reject(new Error("unhandled")));
-  assertThrows(() => read(json(rejecting), '"a"'), TypeError, "codecs are synchronous");
+  const validate = () => Promise.reject(new Error("must not be an unhandled rejection"));
+  const rejecting: StandardSchema<string> = { "~standard": { version: 1, validate } };
+  for (const schema of [rejecting, z.string().refine(() => Promise.resolve(true))]) {
+    assertThrows(() => read(json(schema), '"a"'), TypeError, "codecs are synchronous");
+  }
   assertThrows(() => json({ type: "object" } as never), TypeError, "Expected a Standard Schema");
   assertThrows(() => json(Order, { strict: true } as never), TypeError, '"strict"');
 });

@@ -1,4 +1,5 @@
 /** JSON that never changes data silently, as `JSON.stringify` and `JSON.parse` do for some values. */
+import { isDeepStrictEqual } from "node:util";
 import { describe, formatPath } from "./describe.ts";
 import { decodeUtf8 } from "./utf8.ts";
 
@@ -64,42 +65,66 @@ export function unsupportedError({ path, value }: Unsupported): TypeError {
   );
 }
 
+const isUnsafeInteger = (token: string) =>
+  /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token));
+
 /** An integer is exact if it is written back with the same digits. */
 export function isInexact(token: string): boolean {
   if (token[0] === '"') return false;
   const number = Number(token);
   if (!Number.isFinite(number)) return true;
-  return !Number.isSafeInteger(number) && /^-?\d+$/.test(token) && String(number) !== token;
+  return isUnsafeInteger(token) && String(number) !== token;
 }
 
-function rejectInexact(token: string): string {
-  if (!isInexact(token)) return token;
-  throw new RangeError(
-    `The number ${token.slice(0, TOKEN_CHARACTERS_SHOWN_MAX)} is too large for JavaScript: ` +
-      'read it as a string with the JSON codec\'s option { largeNumbers: "string" }',
-  );
-}
-
-/** Quotes every unsafe integer, so that a field's type does not depend on its last digits. */
-function quoteLarge(token: string): string {
-  const isUnsafe = /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token));
-  return isUnsafe || isInexact(token) ? `"${token}"` : token;
-}
-
-/** Ignores a byte order mark (RFC 8259, section 8.1). */
-export function parseJson(bytes: Uint8Array, largeNumbers: "reject" | "string"): unknown {
+function textOf(bytes: Uint8Array): string {
   if (bytes[0] === 0) {
     throw new SyntaxError(
       "The bytes are not JSON: they start with 0, like those of a schema registry codec",
     );
   }
-  let text = decodeUtf8(bytes);
-  if (text.charCodeAt(0) === BYTE_ORDER_MARK) text = text.slice(1);
-  const value = JSON.parse(text);
-  if (!LARGE_NUMBER.test(text)) return value;
-  const exact = text.replace(
-    STRING_OR_NUMBER,
-    largeNumbers === "string" ? quoteLarge : rejectInexact,
+  const text = decodeUtf8(bytes);
+  // RFC 8259, section 8.1, lets a parser ignore it.
+  return text.charCodeAt(0) === BYTE_ORDER_MARK ? text.slice(1) : text;
+}
+
+/** Quotes every unsafe integer, so that a field's type does not depend on its last digits. */
+function quoteLarge(token: string): string {
+  return isUnsafeInteger(token) || isInexact(token) ? `"${token}"` : token;
+}
+
+function resultsIn<T>(expected: T, validate: (value: unknown) => T, text: string): boolean {
+  try {
+    return isDeepStrictEqual(validate(JSON.parse(text)), expected);
+  } catch {
+    return false;
+  }
+}
+
+/** Returns the result of `validate` for the parsed bytes. */
+export function parseJson<T>(
+  bytes: Uint8Array,
+  largeNumbers: "reject" | "string",
+  validate: (value: unknown) => T,
+): T {
+  const text = textOf(bytes);
+  // Parsing comes first, because the patterns take linear time only on valid JSON.
+  const parsed = JSON.parse(text);
+  if (!LARGE_NUMBER.test(text)) return validate(parsed);
+  if (largeNumbers === "string") {
+    return validate(JSON.parse(text.replace(STRING_OR_NUMBER, quoteLarge)));
+  }
+
+  const value = validate(parsed);
+  let inexact: string | undefined;
+  const zeroed = text.replace(STRING_OR_NUMBER, (token) => {
+    if (!isInexact(token)) return token;
+    inexact ??= token;
+    return "0";
+  });
+  // Rounding is harmless in a property that the schema strips, such as Debezium's `ts_ns`.
+  if (inexact === undefined || resultsIn(value, validate, zeroed)) return value;
+  throw new RangeError(
+    `The number ${inexact.slice(0, TOKEN_CHARACTERS_SHOWN_MAX)} is too large for JavaScript: ` +
+      'read it as a string with the JSON codec\'s option { largeNumbers: "string" }',
   );
-  return exact === text ? value : JSON.parse(exact);
 }
