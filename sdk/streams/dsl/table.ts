@@ -1,0 +1,226 @@
+import { requireKnownOptions } from "../../runtime/options.ts";
+import type { Codec } from "../api.d.ts";
+import { describe } from "../codecs/describe.ts";
+import type { StorePlan } from "../model/plan.ts";
+import { chain, passThrough, type Step } from "../operators/stateless.ts";
+import { joinLookup, joinUpdates } from "../operators/table_join.ts";
+import {
+  keepIf,
+  type Lookup,
+  mapLookup,
+  mapUpdates,
+  materialize,
+  type OldValues,
+  skipEmptyUpdates,
+  storeLookup,
+} from "../operators/tables.ts";
+import { synchronous } from "./callbacks.ts";
+import {
+  codecOr,
+  requireSameKeyFormat,
+  requireValueCodec,
+  type ValueCodec,
+} from "./codec_tracking.ts";
+import type { Graph, Port } from "./graph.ts";
+import { groupBy, type GroupedTableBuilder } from "./grouped_table.ts";
+import { StreamBuilder } from "./stream.ts";
+
+/** What the DSL knows about a table. Its updates are always partitioned by key. */
+export interface TableFlow {
+  readonly graph: Graph;
+  readonly port: Port;
+  readonly key: Codec<unknown>;
+  readonly value: ValueCodec;
+  readonly lookup: Lookup;
+  /** The stores that `lookup` reads. */
+  readonly stores: readonly StorePlan[];
+  readonly oldValues: OldValueDemand;
+}
+
+/** Old values cost a read and a decoding, so a table sends them only if a downstream operator requires them. */
+export class OldValueDemand implements OldValues {
+  areSent = false;
+
+  /** `inputs` are the tables from whose old values this table derives its own. */
+  constructor(private readonly inputs: readonly TableFlow[] = []) {}
+
+  require(): void {
+    if (this.areSent) return;
+    this.areSent = true;
+    for (const input of this.inputs) input.oldValues.require();
+  }
+}
+
+export type JoinType = "join" | "leftJoin" | "outerJoin";
+
+interface StoreOptions {
+  readonly name: string;
+  readonly codec?: unknown;
+}
+
+const NO_OLD_VALUES: OldValues = { areSent: false };
+
+/** Implements `Table`. */
+export class TableBuilder {
+  constructor(readonly flow: TableFlow) {}
+
+  filter(predicate: unknown): TableBuilder;
+  filter(predicate: unknown, store: StoreOptions): StoredTableBuilder;
+  filter(predicate: unknown, store?: StoreOptions): TableBuilder {
+    const { graph, port, value, lookup, oldValues } = this.flow;
+    const operator = this.#label("filter", store);
+    const mapper = keepIf(synchronous(operator, "predicate", predicate));
+    if (store !== undefined) {
+      const plan = this.#addStore(operator, "filter", store, value);
+      const step = chain(mapUpdates(mapper, NO_OLD_VALUES), materialize(plan, { areSent: true }));
+      const output = graph.addSteps(operator, [[port, chain(step, skipEmptyUpdates)]], {
+        writes: [plan],
+      });
+      return new StoredTableBuilder(graph, output, plan, new OldValueDemand());
+    }
+    oldValues.require();
+    const step = chain(mapUpdates(mapper, oldValues), skipEmptyUpdates);
+    const output = graph.addSteps(operator, [[port, step]]);
+    return new TableBuilder({ ...this.flow, port: output, lookup: mapLookup(lookup, mapper) });
+  }
+
+  map(mapper: unknown): TableBuilder;
+  map(mapper: unknown, store: StoreOptions): StoredTableBuilder;
+  map(mapper: unknown, store?: StoreOptions): TableBuilder {
+    const { graph, port, lookup } = this.flow;
+    const operator = this.#label("map", store);
+    const call = synchronous(operator, "mapper", mapper);
+    const value = { lostAt: operator };
+    if (store !== undefined) {
+      const plan = this.#addStore(operator, "map", store, value);
+      return storeUpdates(graph, operator, plan, [[port, mapUpdates(call, NO_OLD_VALUES)]]);
+    }
+    const oldValues = new OldValueDemand([this.flow]);
+    return new TableBuilder({
+      ...this.flow,
+      port: graph.addSteps(operator, [[port, mapUpdates(call, oldValues)]]),
+      value,
+      lookup: mapLookup(lookup, call),
+      oldValues,
+    });
+  }
+
+  join(other: unknown, joiner: unknown): TableBuilder;
+  join(other: unknown, joiner: unknown, store: StoreOptions): StoredTableBuilder;
+  join(other: unknown, joiner: unknown, store?: StoreOptions): TableBuilder {
+    return this.#join("join", other, joiner, store);
+  }
+
+  leftJoin(other: unknown, joiner: unknown): TableBuilder;
+  leftJoin(other: unknown, joiner: unknown, store: StoreOptions): StoredTableBuilder;
+  leftJoin(other: unknown, joiner: unknown, store?: StoreOptions): TableBuilder {
+    return this.#join("leftJoin", other, joiner, store);
+  }
+
+  outerJoin(other: unknown, joiner: unknown): TableBuilder;
+  outerJoin(other: unknown, joiner: unknown, store: StoreOptions): StoredTableBuilder;
+  outerJoin(other: unknown, joiner: unknown, store?: StoreOptions): TableBuilder {
+    return this.#join("outerJoin", other, joiner, store);
+  }
+
+  groupBy(name: string, selector: unknown, key: unknown, value?: unknown): GroupedTableBuilder {
+    return groupBy(this.flow, name, selector, key, value);
+  }
+
+  toStream(): StreamBuilder {
+    const { graph, port, key, value } = this.flow;
+    const output = graph.addSteps(graph.unnamed("toStream"), [[port, passThrough]]);
+    return new StreamBuilder({ graph, port: output, key, value, keyChanges: [] });
+  }
+
+  #join(type: JoinType, other: unknown, joiner: unknown, store?: StoreOptions): TableBuilder {
+    const left = this.flow;
+    const { graph, key } = left;
+    const operator = this.#label(type, store);
+    const right = joinedTable(operator, left, other);
+    const call = synchronous(operator, "joiner", joiner);
+    const value = { lostAt: operator };
+    const plan = store && this.#addStore(operator, type, store, value);
+    const leftSide = { lookup: left.lookup, isRequired: type !== "outerJoin" };
+    const rightSide = { lookup: right.lookup, isRequired: type === "join" };
+    if (!rightSide.isRequired) left.oldValues.require();
+    if (!leftSide.isRequired) right.oldValues.require();
+    const steps = (oldValues: OldValues): [Port, Step][] => [
+      [left.port, joinUpdates(leftSide, rightSide, call, oldValues)],
+      [right.port, joinUpdates(rightSide, leftSide, (a, b) => call(b, a), oldValues)],
+    ];
+    const stores = [...new Set([...left.stores, ...right.stores])];
+    if (plan !== undefined) {
+      return storeUpdates(graph, operator, plan, steps(NO_OLD_VALUES), stores);
+    }
+    const oldValues = new OldValueDemand([left, right]);
+    const port = graph.addSteps(operator, steps(oldValues), { reads: stores });
+    const lookup = joinLookup(leftSide, rightSide, call);
+    return new TableBuilder({ graph, port, key, value, lookup, stores, oldValues });
+  }
+
+  #label(method: string, store: StoreOptions | undefined): string {
+    if (store === undefined) return this.flow.graph.unnamed(method);
+    requireKnownOptions(`${method}()`, store, ["name", "codec"]);
+    return this.flow.graph.named(method, store.name);
+  }
+
+  #addStore(
+    operator: string,
+    method: string,
+    store: StoreOptions,
+    inherited: ValueCodec,
+  ): StorePlan {
+    const { graph, key } = this.flow;
+    const fix = `pass { name: "${store.name}", codec }`;
+    const value = requireValueCodec(operator, codecOr(operator, store.codec, inherited), fix);
+    return graph.addStore(operator, { name: store.name, key, value, contents: `table ${method}` });
+  }
+}
+
+/** Implements `StoredTable`. */
+export class StoredTableBuilder extends TableBuilder {
+  readonly storeName: string;
+
+  constructor(graph: Graph, port: Port, store: StorePlan, oldValues: OldValueDemand) {
+    const { key, value } = store;
+    super({
+      graph,
+      port,
+      key,
+      value,
+      lookup: storeLookup(store, "task"),
+      stores: [store],
+      oldValues,
+    });
+    this.storeName = store.name;
+  }
+}
+
+/** Adds an operator that writes the updates from `steps` to `store`. */
+export function storeUpdates(
+  graph: Graph,
+  operator: string,
+  store: StorePlan,
+  steps: readonly [Port, Step][],
+  reads: readonly StorePlan[] = [],
+): StoredTableBuilder {
+  const oldValues = new OldValueDemand();
+  const write = materialize(store, oldValues);
+  const stored = steps.map(([port, step]): [Port, Step] => [port, chain(step, write)]);
+  const port = graph.addSteps(operator, stored, { writes: [store], reads });
+  return new StoredTableBuilder(graph, port, store, oldValues);
+}
+
+function joinedTable(operator: string, left: TableFlow, other: unknown): TableFlow {
+  if (!(other instanceof TableBuilder)) {
+    const found = other instanceof StreamBuilder ? "a stream" : describe(other);
+    throw new TypeError(
+      `The other side of ${operator} is ${found}: a table can be joined only with a table ` +
+        "that is neither global nor windowed",
+    );
+  }
+  left.graph.requireOwn(operator, other.flow.graph);
+  requireSameKeyFormat(operator, left.key, other.flow.key);
+  return other.flow;
+}

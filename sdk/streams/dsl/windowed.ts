@@ -1,0 +1,148 @@
+import type { Codec, SessionWindows, TimeWindows } from "../api.d.ts";
+import { codec as codecs } from "../codecs/codecs.ts";
+import type { StorePlan } from "../model/plan.ts";
+import type { Fold } from "../operators/aggregate.ts";
+import { passThrough } from "../operators/stateless.ts";
+import { createSessionAggregate } from "../windows/session_aggregate.ts";
+import { createTimeAggregate } from "../windows/time_aggregate.ts";
+import { counting, reducing, synchronous } from "./callbacks.ts";
+import { checkedCodec } from "./codec_tracking.ts";
+import { type Flow, partitioned, storedCodec } from "./flow.ts";
+import type { Graph, GraphNode } from "./graph.ts";
+import { StreamBuilder } from "./stream.ts";
+
+interface Aggregation {
+  readonly value: Codec<unknown>;
+  readonly initial: () => unknown;
+  readonly add: Fold;
+  /** Only sessions are merged. */
+  readonly merge: Fold;
+}
+
+/** Implements `TimeWindowedStream` and `SessionWindowedStream`. */
+export class WindowedStreamBuilder {
+  readonly #flow: Flow;
+  readonly #windows: TimeWindows | SessionWindows;
+
+  constructor(flow: Flow, windows: TimeWindows | SessionWindows) {
+    this.#flow = flow;
+    this.#windows = windows;
+  }
+
+  count(name: string): WindowedTableBuilder {
+    return this.#aggregate("count", name, (operator) => ({
+      value: checkedCodec(operator, "value", codecs.int64),
+      initial: () => 0,
+      add: counting(1),
+      merge: (left, right) => Number(left) + Number(right),
+    }));
+  }
+
+  reduce(name: string, reducer: unknown): WindowedTableBuilder {
+    return this.#aggregate("reduce", name, (operator) => {
+      const add = reducing(operator, "reducer", reducer);
+      return { value: storedCodec(operator, this.#flow), initial: () => null, add, merge: add };
+    });
+  }
+
+  aggregate(
+    name: string,
+    codec: unknown,
+    initial: unknown,
+    add: unknown,
+    merge?: unknown,
+  ): WindowedTableBuilder {
+    return this.#aggregate("aggregate", name, (operator) => ({
+      value: checkedCodec(operator, "value", codec),
+      initial: synchronous(operator, "initializer", initial),
+      add: synchronous(operator, "aggregator", add),
+      merge: synchronous(operator, "merger", this.#windows.kind === "session" ? merge : add),
+    }));
+  }
+
+  #aggregate(
+    method: string,
+    name: string,
+    define: (operator: string) => Aggregation,
+  ): WindowedTableBuilder {
+    const { graph, key } = this.#flow;
+    const windows = this.#windows;
+    const operator = graph.named(method, name);
+    const { value, ...folds } = define(operator);
+    const input = partitioned(operator, this.#flow);
+    const store = graph.addStore(operator, {
+      name,
+      key,
+      value,
+      kind: "window",
+      windows,
+      contents: windows.kind === "time"
+        ? `${method} in windows of ${windows.sizeMs} ms every ${windows.advanceMs} ms`
+        : `${method} in sessions with a gap of ${windows.gapMs} ms`,
+      settings: [`grace ${windows.graceMs} ms`, `keep ${windows.keepMs} ms`],
+    });
+    const spec = { store, ...folds, hasFinal: false, isFinalFirst: false };
+    const { node } = graph.add({
+      kind: "operator",
+      name: operator,
+      inputs: [input],
+      outputCount: 2,
+      writes: [store],
+      create: (context, outputs) =>
+        windows.kind === "time"
+          ? createTimeAggregate({ ...spec, windows }, context, outputs)
+          : createSessionAggregate({ ...spec, windows }, context, outputs),
+    });
+    return new WindowedTableBuilder(graph, node, store, spec);
+  }
+}
+
+/** The operator reads these when a task starts, after all calls of `final` and `toStream`. */
+interface FinalResults {
+  hasFinal: boolean;
+  isFinalFirst: boolean;
+}
+
+const UPDATES_OUTPUT = 0;
+const FINAL_OUTPUT = 1;
+
+/** Implements `WindowedTable`. */
+export class WindowedTableBuilder {
+  readonly storeName: string;
+  readonly #graph: Graph;
+  readonly #node: GraphNode;
+  readonly #store: StorePlan;
+  readonly #spec: FinalResults;
+  #hasUpdates = false;
+
+  constructor(graph: Graph, node: GraphNode, store: StorePlan, spec: FinalResults) {
+    this.storeName = store.name;
+    this.#graph = graph;
+    this.#node = node;
+    this.#store = store;
+    this.#spec = spec;
+  }
+
+  toStream(): StreamBuilder {
+    const stream = this.#stream("toStream", UPDATES_OUTPUT);
+    this.#hasUpdates = true;
+    return stream;
+  }
+
+  final(): StreamBuilder {
+    const stream = this.#stream("final", FINAL_OUTPUT);
+    this.#spec.hasFinal = true;
+    this.#spec.isFinalFirst ||= !this.#hasUpdates;
+    return stream;
+  }
+
+  #stream(method: string, output: number): StreamBuilder {
+    const graph = this.#graph;
+    const { key, value } = this.#store;
+    const port = graph.addSteps(graph.unnamed(method), [[
+      { node: this.#node, output },
+      passThrough,
+    ]]);
+    return new StreamBuilder({ graph, port, key, value, keyChanges: [] });
+  }
+}

@@ -1,0 +1,7 @@
+/** The entry point of `takhin/streams`. `api.d.ts` has its documentation and its published types. */
+export { codec } from "./codecs/codecs.ts";
+export { topic } from "./codecs/topic.ts";
+export { NotAvailableError, ProcessingError, TopologyError } from "./model/errors.ts";
+export { Topology } from "./topology.ts";
+export { hopping, sessions, tumbling } from "./windows/definitions.ts";
+export type * from "./api.d.ts";
