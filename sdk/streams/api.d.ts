@@ -172,21 +172,28 @@ export interface AsyncOptions {
   readonly timeout?: Duration;
 }
 
-/** `undefined` counts as null wherever a callback returns a key or a value. */
+/** A callback's result as the next operator receives it. */
+export type UndefinedAsNull<R> = R extends void ? null : R;
+
+/** A codec for the type `T`, which must include the values `V`. */
+export type CodecFor<V, T> = Codec<T> & { readonly encode: (value: NonNullable<V>) => unknown };
+
+/** `undefined` counts as null wherever a callback returns a key or a value. Callbacks must be synchronous, except in `mapAsync`. */
 export interface Stream<K, V, W = void> {
   filter<N extends V>(predicate: (value: V, key: K, window: W) => value is N): Stream<K, N, W>;
   filter(predicate: Callback<K, V, W, boolean>): Stream<K, V, W>;
   /** Replaces each value and keeps the key (`mapValues`). */
-  map<R>(mapper: Callback<K, V, W, R>): Stream<K, R, W>;
-  flatMap<R>(mapper: Callback<K, V, W, Iterable<R>>): Stream<K, R, W>;
+  map<R>(mapper: Callback<K, V, W, R>): Stream<K, UndefinedAsNull<R>, W>;
+  flatMap<R>(mapper: Callback<K, V, W, Iterable<R>>): Stream<K, UndefinedAsNull<R>, W>;
   /** Like `map`, with the same results in the same order, but the calls overlap. A call can be repeated after a failure. */
   mapAsync<R>(
     mapper: (value: V, key: K, window: W, signal: AbortSignal) => PromiseLike<R>,
     options?: AsyncOptions,
-  ): Stream<K, R, W>;
+  ): Stream<K, UndefinedAsNull<R>, W>;
   /** Runs a side effect, which can be repeated after a failure. */
   peek(action: Callback<K, V, W, void>): Stream<K, V, W>;
-  merge(other: Stream<K, V, W>): Stream<K, V, W>;
+  /** Combines two streams. The values keep their codec only if both have the same codec object. */
+  merge<L extends K | null, T extends V | null>(other: Stream<L, T, W>): Stream<K | L, V | T, W>;
   /**
    * Replaces each key. If a join, an aggregation or a store follows, the records pass through the topic
    * `APP-NAME-repartition`, which needs `value` unless the values still have their source's codec.
@@ -195,54 +202,59 @@ export interface Stream<K, V, W = void> {
     name: string,
     selector: Callback<K, V, W, NoInfer<N> | null | undefined>,
     key: Codec<N>,
-    value?: Codec<NonNullable<V>>,
   ): Stream<N | null, V>;
+  keyBy<N, T>(
+    name: string,
+    selector: Callback<K, V, W, NoInfer<N> | null | undefined>,
+    key: Codec<N>,
+    value: CodecFor<V, T>,
+  ): Stream<N | null, T | Extract<V, null>>;
   /** Sets the codec for storing the values, which operators such as `reduce` need after `map`. */
-  withCodec(value: Codec<NonNullable<V>>): Stream<K, V, W>;
+  withCodec<T>(value: CodecFor<V, T>): Stream<K, T | Extract<V, null>, W>;
 
   /** Joins each record with its key's current row. Records without a row are omitted. */
   join<T, R>(
     table: Table<NonNullable<K>, T>,
     joiner: (value: NonNullable<V>, row: T, key: NonNullable<K>) => R,
-  ): Stream<NonNullable<K>, R, W>;
+  ): Stream<NonNullable<K>, UndefinedAsNull<R>, W>;
   /** Joins each record with the row that `selector` names. */
   join<G, T, R>(
     table: GlobalTable<G, T>,
     selector: (value: NonNullable<V>, key: K) => NoInfer<G> | null | undefined,
     joiner: (value: NonNullable<V>, row: T, key: K) => R,
-  ): Stream<K, R, W>;
+  ): Stream<K, UndefinedAsNull<R>, W>;
   /** Joins records that have the same key and are close in time. */
   join<L extends K | null, T, X, R>(
     name: string,
     other: Stream<L, T, X>,
     window: JoinWindow,
     joiner: (left: NonNullable<V>, right: NonNullable<T>, key: NonNullable<K>) => R,
-  ): Stream<NonNullable<K>, R>;
+  ): Stream<NonNullable<K>, UndefinedAsNull<R>>;
 
   /** Like `join`, but `row` is null if there is none. */
   leftJoin<T, R>(
     table: Table<NonNullable<K>, T>,
     joiner: (value: NonNullable<V>, row: T | null, key: K) => R,
-  ): Stream<K, R, W>;
+  ): Stream<K, UndefinedAsNull<R>, W>;
   leftJoin<G, T, R>(
     table: GlobalTable<G, T>,
     selector: (value: NonNullable<V>, key: K) => NoInfer<G> | null | undefined,
     joiner: (value: NonNullable<V>, row: T | null, key: K) => R,
-  ): Stream<K, R, W>;
+  ): Stream<K, UndefinedAsNull<R>, W>;
   /** An unmatched left record is emitted when its window closes. */
   leftJoin<L extends K | null, T, X, R>(
     name: string,
     other: Stream<L, T, X>,
     window: JoinWindow,
     joiner: (left: NonNullable<V>, right: NonNullable<T> | null, key: K) => R,
-  ): Stream<K, R>;
+  ): Stream<K, UndefinedAsNull<R>>;
   /** An unmatched record of either side is emitted when its window closes. */
   outerJoin<L extends K | null, T, X, R>(
     name: string,
     other: Stream<L, T, X>,
     window: JoinWindow,
     joiner: (left: NonNullable<V> | null, right: NonNullable<T> | null, key: K | L) => R,
-  ): Stream<K | L, R>;
+  ): Stream<K | L, UndefinedAsNull<R>>;
 
   /** Aggregations drop and count records with a null key or a null value. */
   count(name: string): StoredTable<NonNullable<K>, number>;
@@ -271,7 +283,7 @@ export interface Stream<K, V, W = void> {
     name: string,
     options: ProcessorOptions<R>,
     setup: (context: ProcessorContext<K, R>) => (record: StreamRecord<K, V>) => void,
-  ): Stream<K, R>;
+  ): Stream<K, UndefinedAsNull<R>>;
 
   /** Writes to a topic, partitioned by key as in Java. A null value is a tombstone. */
   to<TK, TV>(
@@ -302,19 +314,24 @@ export interface Table<in out K, V> {
   filter(predicate: (value: V, key: K) => boolean, store: Materialized<V>): StoredTable<K, V>;
   map<R>(mapper: (value: V, key: K) => R): Table<K, NonNullable<R>>;
   map<R>(
-    mapper: (value: V, key: K) => NoInfer<R> | null,
+    mapper: (value: V, key: K) => NoInfer<R> | null | undefined,
     store: Required<Materialized<R>>,
   ): StoredTable<K, R>;
   readonly join: TableJoin<K, V, never>;
   readonly leftJoin: TableJoin<K, V, null>;
   readonly outerJoin: TableJoin<K, V | null, null>;
-  /** Regroups the rows through the topic `APP-NAME-repartition`. A row with a null group is omitted. */
+  /** Regroups the rows through the topic `APP-NAME-repartition`, which needs `value` unless the values still have a codec. A row with a null group is omitted. */
   groupBy<N>(
     name: string,
     selector: (value: V, key: K) => NoInfer<N> | null | undefined,
     key: Codec<N>,
-    value?: Codec<V>,
   ): GroupedTable<N, V>;
+  groupBy<N, T>(
+    name: string,
+    selector: (value: V, key: K) => NoInfer<N> | null | undefined,
+    key: Codec<N>,
+    value: CodecFor<V, T>,
+  ): GroupedTable<N, T>;
   /** Emits every update. A deletion has a null value. */
   toStream(): Stream<K, V | null>;
 }
@@ -327,7 +344,7 @@ export interface TableJoin<K, Left, Missing> {
   ): Table<K, NonNullable<R>>;
   <T, R>(
     other: Table<K, T>,
-    joiner: (left: Left, right: T | Missing) => NoInfer<R> | null,
+    joiner: (left: Left, right: T | Missing) => NoInfer<R> | null | undefined,
     store: Required<Materialized<R>>,
   ): StoredTable<K, R>;
 }

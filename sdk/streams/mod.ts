@@ -1,5 +1,6 @@
 /** The entry point of `takhin/streams`. `api.d.ts` has its documentation and its published types. */
 export { codec } from "./codecs/codecs.ts";
+export { schemaRegistry } from "./codecs/registry/schema_registry.ts";
 export { topic } from "./codecs/topic.ts";
 export { NotAvailableError, ProcessingError, TopologyError } from "./model/errors.ts";
 export { Topology } from "./topology.ts";

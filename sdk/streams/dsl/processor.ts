@@ -4,7 +4,7 @@ import type { Codec, Store } from "../api.d.ts";
 import { describe } from "../codecs/describe.ts";
 import { TopologyError } from "../model/errors.ts";
 import type { StorePlan } from "../model/plan.ts";
-import { createProcessor } from "../processing/processor_api.ts";
+import { createProcessor, type ProcessorSpec } from "../processing/processor_api.ts";
 import { synchronous } from "./callbacks.ts";
 import { checkedCodec, codecOr } from "./codec_tracking.ts";
 import { afterKeyChange, type Flow, partitioned } from "./flow.ts";
@@ -44,11 +44,8 @@ export function addProcessor(
   requireKnownOptions(operator, options, ["stores", "codec"]);
   const stores = attachedStores(graph, operator, options.stores ?? []);
   const value = codecOr(operator, options.codec, { lostAt: operator });
-  const start = synchronous(operator, "setup function", setup);
-  const spec = {
-    stores,
-    setup: (context: unknown) => synchronous(operator, "record handler", start(context)),
-  };
+  // `createProcessor` validates the function that `setup` returns.
+  const start = synchronous(operator, "setup function", setup) as ProcessorSpec["setup"];
   const input = stores.length > 0 ? partitioned(operator, flow) : flow.port;
   const topic = graph.topics.reserve(operator, name, "repartition");
   const port = graph.add({
@@ -56,7 +53,7 @@ export function addProcessor(
     name: operator,
     inputs: [input],
     writes: stores,
-    create: (context, outputs) => createProcessor(spec, context, outputs),
+    create: (context, outputs) => createProcessor({ stores, setup: start }, context, outputs),
   });
   const codecFix = "pass it in the codec option of process()";
   return afterKeyChange({ ...flow, port, value }, { operator, givenName: name, topic, codecFix });

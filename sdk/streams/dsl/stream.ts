@@ -83,10 +83,11 @@ export class StreamBuilder {
     const right = other.flow;
     graph.requireOwn(operator, right.graph);
     requireSameKeyFormat(operator, key, right.key);
-    const { passThrough } = stateless;
+    // As in Kafka, a stream that is merged with itself has each record once.
+    const ports = [...new Set([left.port, right.port])];
     return new StreamBuilder({
       graph,
-      port: graph.addSteps(operator, [[left.port, passThrough], [right.port, passThrough]]),
+      port: graph.addSteps(operator, ports.map((port) => [port, stateless.passThrough])),
       key,
       // Codecs with the same format can still have different schemas.
       value: left.value === right.value ? left.value : { lostAt: operator },

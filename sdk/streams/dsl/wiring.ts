@@ -15,7 +15,7 @@ export function wire(nodes: readonly GraphNode[]): Wiring {
   const edges = new Map(nodes.map((node) => [node, emptyOutputs(node)]));
   const beforeOuterJoin = nodesBeforeOuterJoins(nodes);
   // In reverse order, a node's outputs are complete when it is reached.
-  for (const node of nodes.toReversed()) {
+  for (const [order, node] of [...nodes.entries()].reverse()) {
     const outputs = edges.get(node)!;
     let targets: (input: number) => readonly Edge[];
     if (node.kind === "source") {
@@ -23,14 +23,14 @@ export function wire(nodes: readonly GraphNode[]): Wiring {
       continue;
     } else if (node.kind !== "repartition") {
       if (node.kind === "operator" && node.sink !== undefined) sinks.set(node, node.sink);
-      const plan = operatorPlan(node, outputs);
+      const plan = { ...operatorPlan(node, outputs), order };
       targets = (input) => [{ node: plan, input }];
     } else if (node.use === undefined) {
       targets = () => outputs[0];
     } else {
       sources.unshift({ ...node.use, kind: "repartition", time: undefined, edges: outputs[0] });
       sinks.set(node, node.use);
-      const plan = writerPlan(node, node.use, beforeOuterJoin.has(node));
+      const plan = { ...writerPlan(node, node.use, beforeOuterJoin.has(node)), order };
       targets = (input) => [{ node: plan, input }];
     }
     for (const [input, port] of [...node.inputs.entries()].reverse()) {

@@ -1,0 +1,230 @@
+/** These tests fail when the file is type-checked. Only the first one runs its topology. */
+import { z } from "zod";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import type * as published from "./api.d.ts";
+import type { Stream, Table, Window } from "./mod.ts";
+import * as library from "./mod.ts";
+
+/** This compiles only if the implementation matches the published types. The tests then use those. */
+const { codec, sessions, topic, Topology, tumbling }: Omit<
+  typeof published,
+  "ProcessingError" | "NotAvailableError"
+> = library;
+const _processingError: published.ProcessingError = library.ProcessingError.prototype;
+const _notAvailableError: published.NotAvailableError = library.NotAvailableError.prototype;
+
+type Equal<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true
+  : false;
+
+/** `typeOf(value).is<T>(true)` compiles only if the type is exactly `T`. */
+declare function typeOf<A>(value: A): { is<B>(equal: Equal<A, B>): void };
+
+const Order = z.object({
+  customerId: z.string(),
+  status: z.enum(["open", "paid"]),
+  cents: z.number(),
+  placedAt: z.number(),
+  coupon: z.string().optional(),
+});
+type Order = z.infer<typeof Order>;
+const Customer = z.object({ country: z.string() });
+const Sale = z.object({ country: z.string(), cents: z.number() });
+const Revenue = z.object({ country: z.string(), from: z.number(), cents: z.number() });
+
+const orders = topic("orders", codec.string, codec.json(Order));
+const customers = topic("customers", codec.string, codec.json(Customer));
+const revenue = topic("revenue", codec.string, codec.json(Revenue));
+const words = topic("words", codec.string, codec.string);
+const counts = topic("counts", codec.string, codec.number);
+const byNumber = topic("by-number", codec.int32, codec.string);
+const within = { within: "1m", grace: 0 } as const;
+
+function declareShop() {
+  const shop = new Topology("shop");
+  const hourly = shop.stream(orders, { time: (order) => order.placedAt })
+    .filter((order) => order.status === "paid")
+    .keyBy("by-customer", (order) => order.customerId, codec.string)
+    .join(shop.table(customers), (order, { country }) => ({ country, cents: order.cents }))
+    .keyBy("by-country", (sale) => sale.country, codec.string, codec.json(Sale))
+    .window(tumbling({ size: "1h", grace: "5m" }))
+    .aggregate("hourly", codec.number, () => 0, (sum, sale) => sum + sale.cents);
+  hourly.final().map((cents, country, window) => ({ country, from: window.start, cents }))
+    .to(revenue);
+  return { shop, hourly };
+}
+
+Deno.test("a topology with schemas, a join and a window compiles and runs without annotations", async () => {
+  const test = declareShop().shop.test();
+  await test.send(customers, "c1", { country: "NZ" });
+  await test.send(orders, "o1", { customerId: "c1", status: "paid", cents: 500, placedAt: 0 });
+  await test.advanceStreamTime("2h");
+  assertEquals(test.read(revenue), [["NZ", { country: "NZ", from: 0, cents: 500 }]]);
+});
+
+async function _queriesAreTyped(): Promise<void> {
+  const { shop, hourly } = declareShop();
+  const table = shop.table(byNumber);
+  await using app = await shop.start({ bootstrapServers: "broker:9092", deadLetters: "failed" });
+  typeOf(await app.query(hourly).get("NZ", { at: Date.now() })).is<number | undefined>(true);
+  typeOf(await app.query(table).get(1)).is<string | undefined>(true);
+  typeOf(await app.query(shop.globalTable(counts)).get("a")).is<number | undefined>(true);
+  const store = shop.store("seen", codec.int32, codec.string);
+  typeOf(await app.query(store).get(1)).is<string | undefined>(true);
+  // @ts-expect-error: The key is a string.
+  await app.query(hourly).get(1, { at: 0 });
+  // @ts-expect-error: A window query needs a time.
+  await app.query(hourly).get("NZ");
+  // @ts-expect-error: The key is a number.
+  await app.query(table).get("1");
+  // @ts-expect-error: The key is a number.
+  app.query(store).ownerOf("1");
+  // @ts-expect-error: The table has no store.
+  app.query(table.map((value) => value.length));
+}
+
+function _streamTypesAreInferred(app: published.Topology): void {
+  const stream = app.stream(orders);
+  typeOf(stream).is<Stream<string | null, Order>>(true);
+  typeOf(app.stream(words, { tombstones: true })).is<Stream<string | null, string | null>>(true);
+  typeOf(stream.keyBy("a", (o) => o.status, codec.string)).is<Stream<string | null, Order>>(true);
+  const coupons = stream.map((order) => order.coupon);
+  typeOf(coupons).is<Stream<string | null, string | null>>(true);
+  typeOf(coupons.filter((coupon) => coupon !== null)).is<Stream<string | null, string>>(true);
+  typeOf(coupons.withCodec(codec.string)).is<Stream<string | null, string | null>>(true);
+  typeOf(stream.flatMap((o) => [o.cents])).is<Stream<string | null, number>>(true);
+  typeOf(stream.mapAsync((o) => Promise.resolve(o.cents))).is<Stream<string | null, number>>(true);
+  const sizes = stream.map((order) => order.cents > 100 ? "large" : "small");
+  typeOf(sizes).is<Stream<string | null, "large" | "small">>(true);
+  sizes.to(words);
+  sizes.to(topic("sizes", codec.string, codec.json(z.enum(["small", "medium", "large"]))));
+  sizes.keyBy("b", (size) => size, codec.string, codec.string).reduce("c", (a, b) => a + b);
+  stream.keyBy("d", (order) => order.status, codec.json(Order.shape.status)).count("e");
+  stream.map((order) => ({ ...order, status: "paid" as const })).to(orders);
+  stream.map((order): Order => ({ ...order, status: "paid" })).to(orders);
+  const lists = codec.json<string[]>();
+  stream.aggregate("f", lists, () => [], (list, order) => [...list, order.customerId]);
+  const windowed = stream.window(sessions({ gap: "1m", grace: 0 })).count("g");
+  typeOf(windowed.final()).is<Stream<string, number, Window>>(true);
+  windowed.toStream().to(counts);
+  const updates = app.table(words).toStream();
+  typeOf(updates.merge(app.stream(words))).is<Stream<string | null, string | null>>(true);
+  typeOf(app.stream(words).merge(updates)).is<Stream<string | null, string | null>>(true);
+  const lengths = app.stream(words).process("h", { codec: codec.number }, (context) => (record) => {
+    context.forward(record.key, record.value.length);
+  });
+  typeOf(lengths).is<Stream<string | null, number>>(true);
+}
+
+function _tableTypesAreInferred(app: published.Topology): void {
+  const table = app.table(orders);
+  table.toStream().to(orders);
+  typeOf(table.map((order) => order.coupon)).is<Table<string, string>>(true);
+  table.map((order) => order.coupon, { name: "a", codec: codec.string }).toStream().to(words);
+  table.filter((order) => order.cents > 0, { name: "b" }).toStream().to(orders);
+  table.groupBy("c", (order) => order.coupon, codec.string)
+    .aggregate("d", codec.number, () => 0, (sum, o) => sum + o.cents, (sum, o) => sum - o.cents)
+    .toStream().to(counts);
+  table.map((order) => order.status).groupBy("e", (status) => status, codec.string, codec.string);
+  const other = app.table(counts);
+  typeOf(table.join(other, (order, n) => order.cents * n)).is<Table<string, number>>(true);
+  table.leftJoin(other, (order, n) => order.cents * (n ?? 1), { name: "f", codec: codec.number });
+  table.outerJoin(other, (order, n) => order?.cents ?? n).toStream().to(counts);
+  app.stream(words).leftJoin(table.filter(() => true), (_, order) => order?.cents).to(counts);
+}
+
+/** A function that is generic in the keys and values can still use the DSL. */
+function _latest<K, V>(stream: Stream<K, V>): Table<NonNullable<K>, NonNullable<V>> {
+  return stream.filter(() => true).merge(stream).toTable("latest");
+}
+
+function _mismatchedStreamsDoNotCompile(app: published.Topology): void {
+  const stream = app.stream(words);
+  // @ts-expect-error: The values differ.
+  stream.to(counts);
+  // @ts-expect-error: The keys differ.
+  stream.to(byNumber);
+  // @ts-expect-error: A property is missing.
+  stream.map((country) => ({ country, cents: 1 })).to(revenue);
+  // @ts-expect-error: Not every string is a status.
+  stream.to(topic("status", codec.string, codec.json(Order.shape.status)));
+  // @ts-expect-error: The values are unknown.
+  app.stream(topic("any", codec.string, codec.json())).to(words);
+  // @ts-expect-error: The values differ.
+  stream.merge(app.stream(counts));
+  // @ts-expect-error: The keys differ.
+  stream.merge(app.stream(byNumber));
+  const finals = stream.window(tumbling({ size: 1, grace: 0 })).count("a").final();
+  // @ts-expect-error: Only one side has windows.
+  finals.merge(app.stream(counts));
+  // @ts-expect-error: The selector does not match the key codec.
+  stream.keyBy("b", (word) => word.length, codec.string);
+  // @ts-expect-error: The values do not match the value codec.
+  stream.keyBy("c", (word) => word, codec.string, codec.number);
+  // @ts-expect-error: The values do not match the codec.
+  stream.withCodec(codec.number);
+  // @ts-expect-error: The codec cannot encode every string.
+  stream.withCodec(codec.json(Order.shape.status));
+  // @ts-expect-error: The codec's schema strips the property.
+  app.stream(revenue).withCodec(codec.json(Sale)).map((sale) => sale.from);
+  // @ts-expect-error: The aggregate does not match the codec.
+  stream.aggregate("d", codec.number, () => "", (text, word) => text + word);
+  // @ts-expect-error: A predicate is synchronous.
+  stream.filter(() => Promise.resolve(true));
+  // @ts-expect-error: The stream has no windows.
+  stream.map((_value, _key, window) => window.start);
+  // @ts-expect-error: An undefined result arrives as null.
+  app.stream(orders).map((o) => o.coupon).filter((c) => c !== undefined).map((c) => c.length);
+}
+
+function _mismatchedJoinsDoNotCompile(app: published.Topology): void {
+  const stream = app.stream(words);
+  const table = app.table(words);
+  const [otherStream, otherTable] = [app.stream(byNumber), app.table(byNumber)];
+  const global = app.globalTable(byNumber);
+  stream.join(global, (word) => word.length, (word, row) => word + row).to(words);
+  stream.join("a", app.stream(counts), within, (word, n) => word.repeat(n)).to(words);
+  table.toStream().outerJoin("b", stream, within, (left, right) => left ?? right).to(words);
+  // @ts-expect-error: The keys differ.
+  stream.join(otherTable, () => 1);
+  // @ts-expect-error: The keys differ.
+  stream.leftJoin(otherTable, () => 1);
+  // @ts-expect-error: The selector does not return the table's key.
+  stream.join(global, (word) => word, () => 1);
+  // @ts-expect-error: The selector does not return the table's key.
+  stream.leftJoin(global, (word) => word, () => 1);
+  // @ts-expect-error: The keys differ.
+  stream.join("c", otherStream, within, () => 1);
+  // @ts-expect-error: The keys differ.
+  stream.leftJoin("d", otherStream, within, () => 1);
+  // @ts-expect-error: The keys differ.
+  stream.outerJoin("e", otherStream, within, () => 1);
+  // @ts-expect-error: The keys differ.
+  table.join(otherTable, () => 1);
+  // @ts-expect-error: The keys differ.
+  table.leftJoin(otherTable, () => 1);
+  // @ts-expect-error: The keys differ.
+  table.outerJoin(otherTable, () => 1);
+  // @ts-expect-error: The row may be missing.
+  stream.leftJoin(table, (_, row) => row.length);
+  // @ts-expect-error: The left row may be missing.
+  table.outerJoin(table, (left) => left.length);
+  // @ts-expect-error: The row is a string.
+  stream.join(table, (_, row: number) => row);
+  // @ts-expect-error: The right value is a string.
+  stream.join("f", stream, within, (_, right: number) => right);
+  // @ts-expect-error: The result does not match the codec.
+  table.join(table, (left, right) => left + right, { name: "g", codec: codec.number });
+  // @ts-expect-error: The values do not match the codec.
+  table.groupBy("h", (word) => word, codec.string, codec.number);
+}
+
+async function _mismatchedTestRecordsDoNotCompile(test: published.TestDriver): Promise<void> {
+  await test.send(words, null, null);
+  typeOf(test.read(counts)).is<[string | null, number | null][]>(true);
+  // @ts-expect-error: The key is a string.
+  await test.send(words, 1, "one");
+  // @ts-expect-error: The value is a number.
+  await test.send(counts, "one", "1");
+  // @ts-expect-error: There is no such status.
+  await test.send(orders, "o1", { customerId: "c1", status: "lost", cents: 1, placedAt: 0 });
+}
