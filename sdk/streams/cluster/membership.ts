@@ -229,8 +229,8 @@ export class Membership {
   /** The other members may have crashed, so a mismatch is fatal only once their sessions would have expired. */
   private async awaitMatch(): Promise<void> {
     const { cluster, groupId } = this;
-    const instances = await activeInstances(cluster, groupId);
     const nowMs = cluster.clock.monotonic();
+    const instances = await activeInstances(cluster, groupId);
     const reason = "another topology or other partition counts";
     if (this.mismatchSinceMs === null) {
       this.mismatchSinceMs = nowMs;

@@ -3,7 +3,7 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import { fetchBatches } from "../../../client/consumer/fetch.ts";
 import { decodeRecords, EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { Producer } from "../../../client/producer/producer.ts";
-import { codeOf, ErrorCode } from "../../../protocol/errors.ts";
+import { codeOf, ErrorCode, KafkaError } from "../../../protocol/errors.ts";
 import type { Record as KafkaRecord } from "../../../protocol/records/read.ts";
 import { TopologyError } from "../model/errors.ts";
 import type { Definition } from "../model/plan.ts";
@@ -11,6 +11,9 @@ import { describeTopics } from "./topics.ts";
 
 const RECORD_KEY = "topology";
 const RECORD_VERSION = 1;
+
+/** Long enough for the coordinator to abort the transaction of a crashed instance. */
+const OPEN_TRANSACTION_TIMEOUT_MS = 60_000;
 
 /** It is written before the application first writes to any of its `topics`. */
 export interface TopologyRecord {
@@ -25,7 +28,7 @@ export function topologyTopic(applicationId: string): string {
   return `${applicationId}-topology`;
 }
 
-/** Yields a partition's records from `offset` to its current end, except those of aborted or open transactions. */
+/** Yields a partition's committed records from `offset` to its current end. It waits for open transactions. */
 export async function* committedRecords(
   cluster: ClusterClient,
   topic: string,
@@ -35,13 +38,15 @@ export async function* committedRecords(
   const end = await listOffset(cluster, topic, partition, LATEST);
   offset = Math.max(offset, await listOffset(cluster, topic, partition, EARLIEST));
   while (offset < end) {
-    const position = new Map([[partition, offset]]);
-    const fetched = await cluster.withRetries(() =>
-      fetchBatches(cluster, topic, position, { isolation: "committed", maxWaitMs: 0 })
-    );
-    const { records, nextOffset } = await decodeRecords(fetched.get(partition)!, offset);
+    const { records, nextOffset } = await cluster.withRetries(async () => {
+      const position = new Map([[partition, offset]]);
+      const fetched = await fetchBatches(cluster, topic, position, { isolation: "committed" });
+      const decoded = await decodeRecords(fetched.get(partition)!, offset);
+      if (decoded.nextOffset > offset) return decoded;
+      const message = `An open transaction blocks offset ${offset} of ${topic}-${partition}`;
+      throw new KafkaError("OFFSET_NOT_AVAILABLE", message);
+    }, OPEN_TRANSACTION_TIMEOUT_MS);
     yield* records;
-    if (nextOffset === offset) return;
     offset = nextOffset;
   }
 }

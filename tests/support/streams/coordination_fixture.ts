@@ -24,6 +24,7 @@ export const COORDINATION_CONFIGS = {
   "auto.create.topics.enable": "false",
   "group.initial.rebalance.delay.ms": "0",
   "group.min.session.timeout.ms": "500",
+  "transaction.abort.timed.out.transaction.cleanup.interval.ms": "100",
 };
 
 /** Longer than any test, so that a case cannot pass by waiting for a session to expire. */

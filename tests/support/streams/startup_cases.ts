@@ -1,5 +1,6 @@
 /** The checks at the start of an application, and its reset. They run against Takhin and Apache Kafka. */
 import { committedOffsets } from "../../../client/admin/group_offsets.ts";
+import { TransactionalProducer } from "../../../client/producer/transactional_producer.ts";
 import {
   assertEquals,
   assertNotEquals,
@@ -138,6 +139,16 @@ const CHANGE_CASES: Cases = {
     await fails(f.start(f.withStores("s"), options), "unprocessed records from offset 0");
     await f.commit(`${f.id}-r-repartition`, 1);
     await f.start(f.withStores("s"), options);
+  },
+  async "an open transaction does not hide the unprocessed records of a removed repartition"(f) {
+    await f.start(repartitioned(f));
+    const topic = `${f.id}-r-repartition`;
+    const options = { transactionalId: f.id, transactionTimeoutMs: 1_000 };
+    const crashed = await TransactionalProducer.create(f.cluster, options);
+    await crashed.send([{ topic, partition: 0, key: null, value: null, timestamp: 0 }]);
+    await f.write(topic);
+    const start = f.start(f.withStores("s"), { acceptChanges: ["r"] });
+    await fails(start, "unprocessed records from offset 1");
   },
 };
 
