@@ -37,7 +37,10 @@ export class DecoderCache<T> {
     let request = this.requests.get(id);
     if (request === undefined) {
       request = this.client.byId(id)
-        .then((writer) => this.add(id, writer ? decoderFor(this.format, writer) : this.unknown(id)))
+        .then((writer) => {
+          // An unknown ID is not cached, because the registry may assign it later.
+          if (writer !== null) this.add(id, decoderFor(this.format, writer));
+        })
         .finally(() => this.requests.delete(id));
       this.requests.set(id, request);
     }
@@ -45,15 +48,9 @@ export class DecoderCache<T> {
   }
 
   get(id: number): Decode<T> {
-    return this.decoders.get(id) ?? this.unknown(id);
-  }
-
-  /** It serves only one record, because the registry may assign the ID later. */
-  private unknown(id: number): Decode<T> {
-    return () => {
-      this.decoders.delete(id);
-      throw new Error(`The schema registry has no schema with the ID ${id}`);
-    };
+    const decoder = this.decoders.get(id);
+    if (decoder !== undefined) return decoder;
+    throw new Error(`The schema registry has no schema with the ID ${id}`);
   }
 
   private add(id: number, decoder: Decode<T>): void {
