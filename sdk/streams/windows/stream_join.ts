@@ -132,8 +132,8 @@ class StreamJoin implements Operator {
       else this.#emit(own, record, null, timestamp);
       return;
     }
-    advanceRetention(own, timestamp);
     if (record.value === null) return this.#context.drop("nullValue");
+    advanceRetention(own, timestamp);
     if (timestamp === this.#streamTime && this.#checkTime < this.#openFrom(own)) this.#emitClosed();
     this.#join(record, own, other);
   }
