@@ -1,0 +1,83 @@
+/** Commits the work of all running tasks together: first to Kafka, and only then to the local state. */
+import type { OffsetAndMetadata } from "../../../client/admin/group_offsets.ts";
+import type { ProducerRecord } from "../../../client/producer/record_router.ts";
+import { Counters } from "./counters.ts";
+import { isValidator } from "./global_validators.ts";
+import type { OutputBuffer } from "./output_buffer.ts";
+import type { RepartitionPurge } from "./purge.ts";
+import type { RunningTask, StartPoint } from "./running_task.ts";
+import { abortable } from "./waiting.ts";
+import type { Commit, Writer } from "./writers.ts";
+
+interface TaskCommit {
+  readonly task: RunningTask;
+  readonly offsets: readonly OffsetAndMetadata[];
+  readonly counters: Counters;
+}
+
+export class Committer {
+  /** The committed work. */
+  readonly counters = new Counters();
+  commits = 0;
+  aborts = 0;
+  /** By task ID, the work of a failed commit, which may have succeeded without this instance learning of it. */
+  private readonly inDoubt = new Map<string, Omit<TaskCommit, "task">>();
+
+  constructor(
+    private readonly writer: Writer,
+    private readonly output: OutputBuffer,
+    private readonly purge: RepartitionPurge,
+  ) {}
+
+  /** If this throws, the caller must discard the work of all running tasks. */
+  async commit(
+    running: readonly RunningTask[],
+    group: Commit["group"],
+    signal: AbortSignal,
+  ): Promise<void> {
+    const active = running.filter((task) => task.needsCommit || task.isWaiting);
+    await abortable(signal, Promise.all(active.map((task) => task.flush())));
+    const tasks = active.filter((task) => task.needsCommit)
+      .map((task) => ({ task, offsets: task.offsets(), counters: countersOf(task) }));
+    if (tasks.length === 0) return;
+    const changes: ProducerRecord[] = [];
+    for (const { task } of tasks) task.collectChanges(changes);
+    const writing = this.writer.write({
+      output: this.output.records(),
+      changes,
+      offsets: tasks.flatMap(({ offsets }) => offsets),
+      bytes: tasks.reduce((sum, { task }) => sum + task.bufferedBytes, this.output.bytes),
+      group,
+    });
+    const positions = await abortable(signal, writing).catch((error) => {
+      this.aborts++;
+      if (!this.writer.mayHaveCommitted(error)) throw error;
+      for (const { task, ...work } of tasks) this.inDoubt.set(task.layout.id, work);
+      throw error;
+    });
+    this.commits++;
+    this.output.clear();
+    for (const { task, offsets, counters } of tasks) {
+      this.counters.add(counters);
+      task.committed(offsets, positions);
+      for (const [i, { kind }] of task.layout.sources.entries()) {
+        if (kind === "repartition") this.purge.committed(offsets[i]);
+      }
+    }
+  }
+
+  /** Counts the work of a commit with an unknown outcome if the task's committed offsets show that it succeeded. */
+  resolveDoubt(taskId: string, start: StartPoint): void {
+    const work = this.inDoubt.get(taskId);
+    this.inDoubt.delete(taskId);
+    if (work?.offsets.every(({ topic, offset }) => start.offsets.get(topic) === offset)) {
+      this.counters.add(work.counters);
+    }
+  }
+}
+
+/** The records of global tables do not count as processed. */
+function countersOf({ layout, counters }: RunningTask): Counters {
+  if (isValidator(layout.subtopology)) counters.processed = 0;
+  return counters;
+}

@@ -1,0 +1,172 @@
+/** Keeps a local copy of all partitions of a topic. The topic is its own changelog. */
+import { partitionName } from "../../../client/admin/group_offsets.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
+import { portableClock } from "../../runtime/clock.ts";
+import type { DroppedRecord } from "../api.d.ts";
+import type { GlobalLayout } from "../cluster/layout.ts";
+import type { TaskState } from "../model/stores.ts";
+import type { Task } from "../model/task.ts";
+import { createTask } from "../processing/task.ts";
+import type { Context } from "./context.ts";
+import { Counters } from "./counters.ts";
+import { type Input, Inputs } from "./inputs.ts";
+import { abortable, SLICE_MS, WorkSignal, yieldToIo } from "./waiting.ts";
+
+interface Partition {
+  readonly name: string;
+  readonly input: Input;
+  readonly task: Task;
+  /** The table is loaded once every partition has reached this offset. */
+  readonly loadOffset: number;
+  storedOffset: number;
+}
+
+export class GlobalTable {
+  /** While it is false, no task may run and no query is answered. */
+  isLoaded = false;
+  readonly counters = new Counters();
+  private readonly work = new WorkSignal();
+  private readonly inputs: Inputs;
+  private readonly topic: string;
+  private partitions: Partition[] = [];
+  private sliceEndMs = 0;
+
+  constructor(
+    private readonly cluster: ClusterClient,
+    readonly layout: GlobalLayout,
+    readonly state: TaskState,
+    private readonly context: Context,
+  ) {
+    this.topic = layout.table.source.topic;
+    this.inputs = new Inputs(cluster, context, this.work.notify);
+  }
+
+  get isRetrying(): boolean {
+    return this.inputs.isRetrying;
+  }
+
+  /** Runs until the signal is aborted or an error is permanent. */
+  async run(signal: AbortSignal): Promise<void> {
+    this.inputs.run().catch(this.context.fail);
+    signal.addEventListener("abort", this.work.notify);
+    try {
+      for (;;) {
+        await this.open(signal);
+        await this.follow(signal);
+        this.closePartitions();
+      }
+    } finally {
+      this.closePartitions();
+      this.inputs.close();
+    }
+  }
+
+  private async open(signal: AbortSignal): Promise<void> {
+    const { cluster, topic, state, context: { reporter } } = this;
+    const all = Array.from({ length: this.layout.partitions }, (_, partition) => partition);
+    const [starts, stableEnds, ends] = await reporter.retrying("load", signal, () =>
+      Promise.all([
+        listOffsets(cluster, topic, all, EARLIEST),
+        listOffsets(cluster, topic, all, LATEST, "committed"),
+        listOffsets(cluster, topic, all, LATEST),
+      ]), ` the global table of topic "${topic}"`);
+    const positionOf = (partition: number) =>
+      state.positions.get(partitionName(topic, partition)) ?? starts.get(partition)!;
+    const lost = all.find((each) =>
+      positionOf(each) < starts.get(each)! || positionOf(each) > ends.get(each)!
+    );
+    if (lost !== undefined) {
+      reporter.warn(
+        `reload ${topic}`,
+        () =>
+          `reloading global table "${this.layout.table.store.name}": offset ${
+            positionOf(lost)
+          } of ` +
+          `${partitionName(topic, lost)} is out of range`,
+      );
+      this.isLoaded = false;
+      state.clear();
+    }
+    this.partitions = all.map((partition) => ({
+      name: partitionName(topic, partition),
+      input: this.inputs.add({ topic, partition, offset: positionOf(partition) }),
+      task: this.createTask(partition),
+      loadOffset: stableEnds.get(partition)!,
+      storedOffset: positionOf(partition),
+    }));
+  }
+
+  private createTask(partition: number): Task {
+    const { settings: { deadLetters, futureMsMax }, codecs, reporter } = this.context;
+    return createTask({
+      partition,
+      sources: [this.layout.table.source],
+      streamTime: -1,
+      state: this.state,
+      clock: portableClock,
+      deadLetters,
+      futureMsMax,
+      codecs,
+      global: ({ name }) => this.state.committedKeyValue(name),
+      // The only output is dead letters, which the topic's validator writes and counts.
+      emit() {},
+      onDropped: (record: DroppedRecord) => {
+        if (record.error !== undefined) return;
+        this.counters.dropped[record.reason]++;
+        reporter.dropped(record);
+      },
+      hasLag: () => false,
+      isFull: () => false,
+      onSlow: reporter.slow,
+      wake: this.work.notify,
+    });
+  }
+
+  /** Returns if a position is out of range. */
+  private async follow(signal: AbortSignal): Promise<void> {
+    while (!this.partitions.some(({ input }) => input.isOutOfRange)) {
+      for (const partition of this.partitions) await this.update(partition, signal);
+      if (!this.isLoaded && this.partitions.every((each) => each.storedOffset >= each.loadOffset)) {
+        this.isLoaded = true;
+        this.context.wake();
+      }
+      await this.work.wait();
+      signal.throwIfAborted();
+    }
+  }
+
+  /** Applies the partition's queued records, for about one time slice. */
+  private async update(partition: Partition, signal: AbortSignal): Promise<void> {
+    const { name, input, task } = partition;
+    if (input.queue.position === partition.storedOffset && input.queue.isEmpty) return;
+    const deadlineMs = portableClock.monotonic() + SLICE_MS;
+    do {
+      task.enqueue(this.topic, this.inputs.take(input));
+      while (task.queued(this.topic) > 0) {
+        task.process(SLICE_MS);
+        if (task.isWaiting) await this.work.wait();
+        else if (portableClock.monotonic() >= this.sliceEndMs) await this.yield();
+        signal.throwIfAborted();
+      }
+    } while (!input.queue.isEmpty && portableClock.monotonic() < deadlineMs);
+    await abortable(signal, task.flush());
+    partition.storedOffset = input.queue.position;
+    this.state.commit(new Map([[name, partition.storedOffset]]));
+    // Records may remain, and a wait for a codec may have consumed the notification for another partition.
+    this.work.notify();
+  }
+
+  private async yield(): Promise<void> {
+    await yieldToIo();
+    this.sliceEndMs = portableClock.monotonic() + SLICE_MS;
+  }
+
+  private closePartitions(): void {
+    for (const { task, input } of this.partitions.splice(0)) {
+      task.close();
+      this.inputs.remove(input);
+    }
+    this.state.rollback();
+  }
+}

@@ -1,0 +1,150 @@
+/** Fetches the input partitions of the running tasks into bounded queues, in the background. */
+import { partitionName } from "../../../client/admin/group_offsets.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
+import type { FetchPosition } from "../../../client/consumer/fetch.ts";
+import { type FetchedPartition, Fetcher } from "../../../client/consumer/fetcher.ts";
+import type { InputRecord } from "../model/task.ts";
+import type { Context } from "./context.ts";
+import { recreatedTopicError } from "./failures.ts";
+import { decodeFetch, RecordQueue } from "./record_queue.ts";
+
+const RESPONSE_BYTES_MAX = 4 * 1024 * 1024;
+
+/**
+ * Each partition gets an equal share of `QUEUED_BYTES`, within these bounds. It is paused while it holds its share,
+ * so it never holds more than that and one response. An empty one is never paused, because a join may wait for it.
+ */
+const QUEUED_BYTES = 16 * 1024 * 1024;
+const PARTITION_BYTES_MIN = 16 * 1024;
+const PARTITION_BYTES_MAX = 1024 * 1024;
+
+const IDLE_WAIT_MS = 500;
+
+/** A partition that is resumed cannot be fetched until its leader has responded to the request for the others. */
+const PAUSED_WAIT_MS = 25;
+
+/** Fewer consecutive failures are normal when a leader changes. */
+const FAILURES_BEFORE_WARNING = 4;
+
+export class Input {
+  readonly topic: string;
+  readonly partition: number;
+  readonly queue: RecordQueue;
+  /** The last stable offset in the latest response, or null before the first. */
+  endOffset: number | null = null;
+  /** Set if the leader does not have `queue.fetchOffset`. The partition is then no longer fetched. */
+  isOutOfRange = false;
+
+  constructor({ topic, partition, offset }: FetchPosition) {
+    this.topic = topic;
+    this.partition = partition;
+    this.queue = new RecordQueue(offset);
+  }
+
+  /** Whether the partition may have records that were not taken yet. */
+  get hasLag(): boolean {
+    return this.endOffset === null || this.queue.position < this.endOffset;
+  }
+}
+
+export class Inputs {
+  /** By `partitionName`. */
+  private readonly inputs = new Map<string, Input>();
+  private readonly paused = new Set<Input>();
+  private readonly fetcher: Fetcher;
+  private isClosed = false;
+
+  /** `wake` is called when an input has changed. */
+  constructor(
+    cluster: ClusterClient,
+    private readonly context: Context,
+    private readonly wake: () => void,
+  ) {
+    const { paused } = this;
+    const share = () => this.partitionBytes;
+    this.fetcher = new Fetcher({
+      cluster,
+      isolation: "committed",
+      bytesMax: RESPONSE_BYTES_MAX,
+      get partitionBytesMax() {
+        return share();
+      },
+      get maxWaitMs() {
+        return paused.size > 0 ? PAUSED_WAIT_MS : IDLE_WAIT_MS;
+      },
+      shouldRetry(error, failures) {
+        if (failures >= FAILURES_BEFORE_WARNING) context.reporter.warnOfRetry("fetch", error);
+        return true;
+      },
+    });
+  }
+
+  private get partitionBytes(): number {
+    const share = Math.floor(QUEUED_BYTES / this.inputs.size);
+    return Math.min(Math.max(share, PARTITION_BYTES_MIN), PARTITION_BYTES_MAX);
+  }
+
+  get isRetrying(): boolean {
+    return this.fetcher.isRetrying;
+  }
+
+  add(position: FetchPosition): Input {
+    const input = new Input(position);
+    this.inputs.set(partitionName(input.topic, input.partition), input);
+    this.fetcher.seek(input, position.offset);
+    return input;
+  }
+
+  remove(input: Input): void {
+    this.inputs.delete(partitionName(input.topic, input.partition));
+    this.fetcher.unassign(input);
+    if (this.paused.delete(input)) this.fetcher.resume(input);
+  }
+
+  /** Like `RecordQueue.take`, and resumes the partition if its queue has capacity again. */
+  take(input: Input): InputRecord[] {
+    const records = input.queue.take();
+    if (input.queue.bytes < this.partitionBytes && this.paused.delete(input)) {
+      this.fetcher.resume(input);
+    }
+    return records;
+  }
+
+  /** Fetches until `close`. It retries outages, and rejects with any other error. */
+  async run(): Promise<void> {
+    while (!this.isClosed) {
+      const { fetched, outOfRange } = await this.fetcher.poll();
+      for (const { topic, partition, offset } of outOfRange) {
+        const input = this.inputs.get(partitionName(topic, partition));
+        if (input?.queue.fetchOffset !== offset) continue;
+        input.isOutOfRange = true;
+        this.fetcher.unassign(input);
+        this.wake();
+      }
+      for (const partition of fetched) await this.enqueue(partition);
+    }
+  }
+
+  private async enqueue(fetched: FetchedPartition): Promise<void> {
+    const { topic, topicId, partition, offset, batches } = fetched;
+    if (topicId !== this.context.layout.topics.get(topic)!.topicId) {
+      throw recreatedTopicError(topic);
+    }
+    const decoded = await decodeFetch(fetched, batches, this.partitionBytes);
+    if (!this.fetcher.advance(fetched, decoded.nextOffset)) return;
+    const input = this.inputs.get(partitionName(topic, partition))!;
+    const hasChanged = decoded.nextOffset > offset || input.endOffset !== batches.lastStableOffset;
+    input.queue.push(decoded);
+    input.endOffset = batches.lastStableOffset;
+    if (input.queue.bytes >= this.partitionBytes) {
+      this.paused.add(input);
+      this.fetcher.pause(input);
+    }
+    if (hasChanged) this.wake();
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.fetcher.close();
+  }
+}

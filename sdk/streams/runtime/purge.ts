@@ -1,0 +1,56 @@
+/** Deletes the consumed records of repartition topics, whose retention is unlimited. */
+import { partitionName, type PartitionOffset } from "../../../client/admin/group_offsets.ts";
+import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
+import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
+import { messageOf } from "./failures.ts";
+import type { Reporter } from "./reporter.ts";
+
+const REQUEST_TIMEOUT_MS = 10_000;
+
+export class RepartitionPurge {
+  /** The committed offsets that are not purged yet, by `partitionName`. */
+  private readonly pending = new Map<string, PartitionOffset>();
+
+  constructor(private readonly cluster: ClusterClient, private readonly reporter: Reporter) {}
+
+  committed(offset: PartitionOffset): void {
+    this.pending.set(partitionName(offset.topic, offset.partition), offset);
+  }
+
+  /** A failure costs only disk space, so it is logged, and the next call retries. */
+  async run(): Promise<void> {
+    const byTopic = Map.groupBy(this.pending.values(), ({ topic }) => topic);
+    await Promise.all(Array.from(byTopic, async ([topic, offsets]) => {
+      try {
+        const leaders = await this.cluster.leaders(topic, offsets.map((each) => each.partition));
+        for (const led of leaders.values()) {
+          await this.purge(topic, offsets.filter(({ partition }) => led.includes(partition)));
+        }
+      } catch (error) {
+        if (this.cluster.isClosed) return;
+        this.cluster.invalidateTopic(topic);
+        this.reporter.warn(
+          `purge ${topic}`,
+          () => `failed to delete the consumed records of topic "${topic}": ${messageOf(error)}`,
+        );
+      }
+    }));
+  }
+
+  /** The partitions must have the same leader. */
+  private async purge(topic: string, offsets: readonly PartitionOffset[]): Promise<void> {
+    const partitions = offsets.map(({ partition, offset }) => ({
+      partitionIndex: partition,
+      offset,
+    }));
+    const response = await this.cluster.sendToLeader(topic, offsets[0].partition, DeleteRecords, {
+      topics: [{ name: topic, partitions }],
+      timeoutMs: REQUEST_TIMEOUT_MS,
+    });
+    for (const { errorCode } of response.topics[0].partitions) requireNoError(errorCode);
+    for (const offset of offsets) {
+      const name = partitionName(topic, offset.partition);
+      if (this.pending.get(name) === offset) this.pending.delete(name);
+    }
+  }
+}

@@ -1,0 +1,118 @@
+/** Logs an instance's problems without flooding the log, and tracks the operations that are being retried. */
+import { portableClock } from "../../runtime/clock.ts";
+import type { DroppedRecord } from "../api.d.ts";
+import { isRecoverable, messageOf } from "./failures.ts";
+import type { Settings } from "./settings.ts";
+import { abortable, delay } from "./waiting.ts";
+
+/** A warning about the same subject is logged again only after this long. */
+const REPEAT_MS = 30_000;
+
+const RETRY_BACKOFF_MS = 250;
+
+export class Reporter {
+  /** Subjects are operations, operators and topics, so the topology bounds their number. */
+  private readonly subjects = new Map<string, { loggedMs: number; suppressed: number }>();
+  private retries = 0;
+  private slowest: { operator: string; elapsedMs: number; atMs: number } | null = null;
+
+  constructor(private readonly applicationId: string, private readonly settings: Settings) {}
+
+  get isRetrying(): boolean {
+    return this.retries > 0;
+  }
+
+  info(message: string): void {
+    this.settings.logger.info(`${this.applicationId}: ${message}`);
+  }
+
+  warn(subject: string, message: () => string): void {
+    const nowMs = portableClock.monotonic();
+    const last = this.subjects.get(subject);
+    if (last !== undefined && nowMs - last.loggedMs < REPEAT_MS) return void last.suppressed++;
+    this.subjects.set(subject, { loggedMs: nowMs, suppressed: 0 });
+    const more = last?.suppressed ? ` (${last.suppressed} similar warnings were suppressed)` : "";
+    this.settings.logger.warn(`${this.applicationId}: ${message()}${more}`);
+  }
+
+  /** `operation` completes "failed to", and `target` is what it was applied to. */
+  warnOfRetry(operation: string, error: unknown, target = ""): void {
+    this.warn(operation, () => `failed to ${operation}${target}; retrying: ${messageOf(error)}`);
+  }
+
+  /** Repeats `run` until it succeeds, fails permanently or is aborted. */
+  async retrying<T>(
+    operation: string,
+    signal: AbortSignal,
+    run: () => Promise<T>,
+    target?: string,
+  ): Promise<T> {
+    let hasFailed = false;
+    try {
+      for (;;) {
+        try {
+          signal.throwIfAborted();
+          return await abortable(signal, run());
+        } catch (error) {
+          signal.throwIfAborted();
+          if (!isRecoverable(error)) throw error;
+          if (!hasFailed) this.retries++;
+          hasFailed = true;
+          this.warnOfRetry(operation, error, target);
+        }
+        await delay(signal, RETRY_BACKOFF_MS);
+      }
+    } finally {
+      if (hasFailed) this.retries--;
+    }
+  }
+
+  dropped(record: DroppedRecord): void {
+    const { reason, operator, source, error } = record;
+    this.warn(`${reason} ${operator}`, () => {
+      const origin = source === null
+        ? "a timer's record"
+        : `the record at offset ${source.offset} of ${source.topic}-${source.partition}`;
+      return `${operator} dropped ${origin}: ${reason}${error ? ` (${error.message})` : ""}`;
+    });
+    this.settings.onDropped?.(record);
+  }
+
+  readonly slow = (operator: string, elapsedMs: number): void => {
+    const atMs = portableClock.monotonic();
+    if (elapsedMs >= (this.recentSlowest?.elapsedMs ?? 0)) {
+      this.slowest = { operator, elapsedMs, atMs };
+    }
+    this.warn(
+      `slow ${operator}`,
+      () =>
+        `${operator} blocked the event loop for ${Math.round(elapsedMs)} ms, which delays ` +
+        "heartbeats and commits. Move slow work to mapAsync.",
+    );
+  };
+
+  private get recentSlowest(): Reporter["slowest"] {
+    const ageMs = portableClock.monotonic() - (this.slowest?.atMs ?? -Infinity);
+    return ageMs < this.settings.sessionTimeoutMs ? this.slowest : null;
+  }
+
+  evicted(): void {
+    const { sessionTimeoutMs } = this.settings;
+    const slowest = this.recentSlowest;
+    const outcome =
+      "the group evicted this instance, which discards its uncommitted work and rejoins";
+    // The session runs from the last heartbeat, so a block can be somewhat shorter and still end it.
+    if (slowest === null || slowest.elapsedMs < sessionTimeoutMs / 2) {
+      return this.warn("evicted", () => outcome);
+    }
+    this.warn(
+      `evicted by ${slowest.operator}`,
+      () =>
+        `${outcome}, because ${slowest.operator} blocked the event loop for ` +
+        `${
+          Math.round(slowest.elapsedMs)
+        } ms and sessionTimeout is ${sessionTimeoutMs} ms. The same ` +
+        "record will cause this again until you move the work to mapAsync or raise sessionTimeout.",
+    );
+  }
+}

@@ -1,0 +1,229 @@
+/** Hosts a task between its restore and its next failure or revocation: it feeds the task, and collects its work. */
+import { type OffsetAndMetadata, partitionName } from "../../../client/admin/group_offsets.ts";
+import { partitionForKey } from "../../../client/producer/partitioner.ts";
+import type { ProducerRecord } from "../../../client/producer/record_router.ts";
+import { portableClock } from "../../runtime/clock.ts";
+import type { TaskLayout } from "../cluster/layout.ts";
+import type { SourcePlan, StorePlan } from "../model/plan.ts";
+import type { KeyValueReader, Positions, TaskState } from "../model/stores.ts";
+import type { InputRecord, Task } from "../model/task.ts";
+import { createTask } from "../processing/task.ts";
+import type { Context } from "./context.ts";
+import { Counters } from "./counters.ts";
+import type { Input, Inputs } from "./inputs.ts";
+import type { OutputBuffer } from "./output_buffer.ts";
+import { type CommittedPoint, encodeMetadata } from "./start_point.ts";
+
+const NO_HEADERS = [] as const;
+
+/** What the running tasks of an instance share. */
+export interface TaskEnvironment {
+  readonly context: Context;
+  readonly inputs: Inputs;
+  readonly output: OutputBuffer;
+  readonly global: (store: StorePlan) => KeyValueReader;
+}
+
+export interface StartPoint extends CommittedPoint {
+  /** The topics of `offsets` that have no committed offset, and whether each starts at its end. */
+  readonly uncommitted: ReadonlyMap<string, { readonly isLatest: boolean }>;
+}
+
+interface Source {
+  readonly plan: SourcePlan;
+  readonly input: Input;
+  /** The offset that needs no commit. It is null if even the initial offset does. */
+  cleanOffset: number | null;
+  /** Undefined if the group has no offset for the partition. */
+  committedOffset: number | undefined;
+  checksKeys: boolean;
+}
+
+export class RunningTask {
+  /** The work since the last commit. */
+  counters = new Counters();
+  private hasOutput = false;
+  /** The task stops taking records when its state buffer and the shared output buffer have this size. */
+  private bytesMax = Infinity;
+  private readonly sources: readonly Source[];
+  private readonly task: Task;
+
+  constructor(
+    readonly layout: TaskLayout,
+    private readonly state: TaskState,
+    start: StartPoint,
+    private readonly environment: TaskEnvironment,
+  ) {
+    const { context: { settings, reporter, codecs, wake }, inputs, output, global } = environment;
+    const { partition } = layout;
+    this.task = createTask({
+      partition,
+      sources: layout.sources,
+      streamTime: start.streamTime,
+      state,
+      clock: portableClock,
+      deadLetters: settings.deadLetters,
+      futureMsMax: settings.futureMsMax,
+      codecs,
+      global,
+      wake,
+      emit: (record) => {
+        this.hasOutput = true;
+        output.add(record);
+      },
+      hasLag: (topic) => this.sources.find(({ plan }) => plan.topic === topic)!.input.hasLag,
+      isFull: () => state.bufferedBytes + output.bytes >= this.bytesMax,
+      onDropped: (record) => {
+        this.counters.dropped[record.reason]++;
+        reporter.dropped(record);
+      },
+      onSlow: reporter.slow,
+    });
+    this.sources = layout.sources.map((plan) => {
+      const offset = start.offsets.get(plan.topic)!;
+      const uncommitted = start.uncommitted.get(plan.topic);
+      return {
+        plan,
+        input: inputs.add({ topic: plan.topic, partition, offset }),
+        cleanOffset: uncommitted?.isLatest ? null : offset,
+        committedOffset: uncommitted === undefined ? offset : undefined,
+        checksKeys: plan.isPartitionedByKey && plan.kind !== "repartition",
+      };
+    });
+  }
+
+  get streamTime(): number {
+    return this.task.streamTime;
+  }
+
+  get nextTimerMs(): number {
+    return this.task.nextTimerMs;
+  }
+
+  get bufferedBytes(): number {
+    return this.state.bufferedBytes;
+  }
+
+  get lag(): number | null {
+    let lag = 0;
+    for (const source of this.sources) {
+      const { endOffset } = source.input;
+      if (endOffset === null) return null;
+      lag += Math.max(0, endOffset - this.positionOf(source));
+    }
+    return lag;
+  }
+
+  /** Whether the task starts at the end of a partition, and that offset is not committed yet. */
+  get hasUncommittedStart(): boolean {
+    return this.sources.some(({ cleanOffset }) => cleanOffset === null);
+  }
+
+  get needsCommit(): boolean {
+    return this.hasOutput || this.state.bufferedBytes > 0 ||
+      this.sources.some((source) => this.positionOf(source) !== source.cleanOffset);
+  }
+
+  /** Whether a timer's record may still be in `mapAsync`, where it has had no effect yet. */
+  get isWaiting(): boolean {
+    return this.task.isWaiting;
+  }
+
+  /** The first source whose position is not in the log. */
+  get outOfRange(): Pick<Source, "input" | "committedOffset" | "cleanOffset"> | undefined {
+    return this.sources.find(({ input }) => input.isOutOfRange);
+  }
+
+  private positionOf({ input }: Source): number {
+    return this.task.nextOffset(input.topic) ?? input.queue.position;
+  }
+
+  /** Returns whether the task processed any record. `bytesMax` limits its own state buffer plus the output buffer. */
+  process(budgetMs: number, bytesMax: number): boolean {
+    const deadlineMs = portableClock.monotonic() + budgetMs;
+    const before = this.counters.processed;
+    this.bytesMax = bytesMax;
+    this.task.punctuate();
+    for (let remainingMs = budgetMs; remainingMs > 0;) {
+      for (const source of this.sources) this.feed(source);
+      const started = this.task.process(remainingMs);
+      if (started === 0) break;
+      this.counters.processed += started;
+      remainingMs = deadlineMs - portableClock.monotonic();
+    }
+    return this.counters.processed > before;
+  }
+
+  private feed(source: Source): void {
+    const { input } = source;
+    if (input.queue.isEmpty || this.task.queued(input.topic) > 0) return;
+    const records = this.environment.inputs.take(input);
+    if (source.checksKeys) source.checksKeys = this.checkKeys(input, records);
+    this.task.enqueue(input.topic, records);
+  }
+
+  /** Warns and returns false if a key is not in the partition that joins and queries expect. */
+  private checkKeys({ topic, partition }: Input, records: readonly InputRecord[]): boolean {
+    const { layout, reporter } = this.environment.context;
+    const { partitions } = layout.topics.get(topic)!;
+    for (const { key, offset } of records) {
+      if (key === null || partitionForKey(key, partitions) === partition) continue;
+      reporter.warn(
+        `partitioner ${topic}`,
+        () =>
+          `the key at offset ${offset} of ${
+            partitionName(topic, partition)
+          } belongs in partition ` +
+          `${partitionForKey(key, partitions)}, so joins may miss it. Produce with the murmur2 ` +
+          "partitioner (partitioner=murmur2_random in librdkafka), or repartition with keyBy().",
+      );
+      return false;
+    }
+    return true;
+  }
+
+  flush(): Promise<void> {
+    return this.task.flush();
+  }
+
+  /** Every commit of the task has all its offsets, also if only a timer ran, because they fence a zombie. */
+  offsets(): OffsetAndMetadata[] {
+    const metadata = encodeMetadata(this.task.streamTime);
+    return this.sources.map((source) => ({
+      topic: source.input.topic,
+      partition: source.input.partition,
+      offset: this.positionOf(source),
+      metadata,
+    }));
+  }
+
+  collectChanges(into: ProducerRecord[]): void {
+    const { partition, subtopology } = this.layout;
+    for (const { name, topic } of subtopology.stores) {
+      for (const { key, value, timestamp } of this.state.changes(name)) {
+        into.push({ topic, partition, timestamp, key, value, headers: NO_HEADERS });
+      }
+    }
+  }
+
+  /** Applies the state buffer after Kafka has committed `offsets`, and resets the counters. */
+  committed(offsets: readonly OffsetAndMetadata[], written: Positions): void {
+    const { partition, subtopology } = this.layout;
+    const names = subtopology.stores.map(({ topic }) => partitionName(topic, partition))
+      .filter((name) => written.has(name));
+    if (names.length === 0) this.state.rollback();
+    else this.state.commit(new Map(names.map((name) => [name, written.get(name)!])));
+    for (const [i, source] of this.sources.entries()) {
+      source.cleanOffset = source.committedOffset = offsets[i].offset;
+    }
+    this.hasOutput = false;
+    this.counters = new Counters();
+  }
+
+  /** Discards the uncommitted state. The caller must discard the output buffer. */
+  close(): void {
+    this.task.close();
+    this.state.rollback();
+    for (const { input } of this.sources) this.environment.inputs.remove(input);
+  }
+}

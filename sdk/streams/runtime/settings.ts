@@ -1,0 +1,103 @@
+/** Validates `StartOptions` and fills in their defaults. */
+import { CONNECTION_OPTIONS } from "../../runtime/clients.ts";
+import { requireKnownOptions } from "../../runtime/options.ts";
+import type { Logger, StartOptions } from "../api.d.ts";
+import { toMilliseconds } from "../model/duration.ts";
+import type { TopologyPlan } from "../model/plan.ts";
+import {
+  parseProcessingOptions,
+  PROCESSING_OPTIONS,
+  type ProcessingSettings,
+} from "../processing/options.ts";
+
+const START_OPTIONS = [
+  ...CONNECTION_OPTIONS,
+  ...PROCESSING_OPTIONS,
+  "guarantee",
+  "stateDirectory",
+  "address",
+  "startAt",
+  "commitInterval",
+  "sessionTimeout",
+  "replicationFactor",
+  "acceptChanges",
+  "logger",
+] as const;
+
+/** The protocol's fields are int16 and int32. */
+const REPLICATION_FACTOR_MAX = 0x7fff;
+const SESSION_TIMEOUT_MS_MAX = 0x7fffffff;
+
+const DEFAULT_LOGGER: Logger = { info() {}, warn: (message) => console.warn(message) };
+
+export interface Settings extends ProcessingSettings {
+  readonly isExactlyOnce: boolean;
+  readonly startsAtLatest: boolean;
+  readonly commitIntervalMs: number;
+  readonly sessionTimeoutMs: number;
+  readonly logger: Logger;
+}
+
+function requireValid(options: StartOptions): void {
+  const check = (name: keyof StartOptions, expected: string, test: (value: never) => boolean) => {
+    const value = options[name];
+    if (value === undefined || test(value as never)) return;
+    const shown = typeof value === "string" ? `"${value}"` : String(value);
+    throw new TypeError(`Invalid ${name} ${shown}: use ${expected}`);
+  };
+  const isName = (value: unknown) => typeof value === "string" && value !== "";
+  const oneOf = (name: keyof StartOptions, ...values: string[]) =>
+    check(name, `"${values.join('" or "')}"`, (value) => values.includes(value));
+  oneOf("guarantee", "exactly-once", "at-least-once");
+  oneOf("startAt", "earliest", "latest");
+  check("stateDirectory", "the path of a directory", isName);
+  check("address", 'a string such as "host:8080"', isName);
+  check(
+    "replicationFactor",
+    `an integer from 1 to ${REPLICATION_FACTOR_MAX}`,
+    (value: number) => Number.isInteger(value) && value >= 1 && value <= REPLICATION_FACTOR_MAX,
+  );
+  check(
+    "acceptChanges",
+    "an array of names",
+    (value: unknown) => Array.isArray(value) && value.every(isName),
+  );
+  check(
+    "logger",
+    "an object with the methods info and warn",
+    (value: Logger | null) => typeof value?.info === "function" && typeof value.warn === "function",
+  );
+}
+
+/** Loggers are called from background work, which a failing one must not interrupt. */
+function guarded(logger: Logger): Logger {
+  const log = (level: keyof Logger) => (message: string) => {
+    try {
+      logger[level](message);
+    } catch (error) {
+      console.error(`The logger failed to log "${message}":`, error);
+    }
+  };
+  return { info: log("info"), warn: log("warn") };
+}
+
+/** Throws `TypeError`. `clientFactory` checks the connection options. */
+export function parseSettings(options: StartOptions, plan: TopologyPlan): Settings {
+  requireKnownOptions("start()", options, START_OPTIONS);
+  requireValid(options);
+  const { commitInterval = 100, sessionTimeout = "45s" } = options;
+  const sessionTimeoutMs = toMilliseconds("sessionTimeout", sessionTimeout, 1);
+  if (sessionTimeoutMs > SESSION_TIMEOUT_MS_MAX) {
+    throw new TypeError(
+      `Invalid sessionTimeout ${sessionTimeout}: use at most the broker's group.max.session.timeout.ms`,
+    );
+  }
+  return {
+    ...parseProcessingOptions(options, plan),
+    isExactlyOnce: options.guarantee !== "at-least-once",
+    startsAtLatest: options.startAt === "latest",
+    commitIntervalMs: toMilliseconds("commitInterval", commitInterval),
+    sessionTimeoutMs,
+    logger: guarded(options.logger ?? DEFAULT_LOGGER),
+  };
+}
