@@ -29,6 +29,7 @@ import { metadataSnapshots } from "./parts/metadata_snapshots.ts";
 import { shareGroups } from "./parts/share_groups.ts";
 import { strayLogs } from "./parts/stray_logs.ts";
 import { streams } from "./parts/streams.ts";
+import { streamsFaults } from "./parts/streams_faults.ts";
 import { streamsGroups } from "./parts/streams_groups.ts";
 import { tiered } from "./parts/tiered.ts";
 import { tools } from "./parts/tools.ts";
@@ -151,6 +152,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
     lane: "parallel",
     seconds: { small: 0, full: 150 },
     protects: ["sdk/", "client/share/", "npm/", "package.json", "tests/compat/queue/"],
+  },
+  "streams-faults": {
+    run: streamsFaults,
+    lane: "parallel",
+    seconds: { small: 0, full: 480 },
+    protects: ["sdk/streams/", "tests/compat/streams_library/faults/"],
   },
   "transactional-producer": {
     run: transactionalProducer,

@@ -1,0 +1,125 @@
+/** The faults. Each one starts while all instances are processing, and ends with all processes running. */
+import { sleepKeepingAlive, systemClock } from "../../../../lib/async/clock.ts";
+import type { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
+import { type Deployment, type InstanceName, INSTANCES } from "./deployment.ts";
+import { APPLICATION_ID, PAYMENTS, SESSION_TIMEOUT_MS } from "./topology.ts";
+
+/** Returns the name of its victim. */
+type Fault = (deployment: Deployment, random: SeededRandom) => Promise<string>;
+
+/** Longer than a commit interval, so that a fault can hit any phase of it. */
+const JITTER_MS_MAX = 150;
+
+const pause = (ms: number) => sleepKeepingAlive(systemClock, ms);
+const anyInstance = (random: SeededRandom) => INSTANCES[random.below(INSTANCES.length)];
+const allBut = (name: InstanceName) => INSTANCES.filter((each) => each !== name);
+
+/** Leaves the instance stopped, at a moment when the coordinator reports its transaction as open. */
+async function stopInTransaction(deployment: Deployment, name: InstanceName, random: SeededRandom) {
+  const { pid } = deployment.instances.get(name)!;
+  await deployment.until(`${name} is stopped in a transaction`, async () => {
+    const member = (await deployment.members()).find((each) => each.name === name);
+    if (member === undefined) return "it is not a member";
+    await pause(random.below(JITTER_MS_MAX));
+    Deno.kill(pid, "SIGSTOP");
+    // A request that is in flight may still end the transaction.
+    await pause(JITTER_MS_MAX);
+    if (await deployment.hasOpenTransaction(member.processId)) return null;
+    Deno.kill(pid, "SIGCONT");
+    return "no open transaction";
+  });
+}
+
+async function restart(deployment: Deployment, name: InstanceName): Promise<void> {
+  await deployment.instances.get(name)!.kill();
+  await deployment.startInstance(name);
+}
+
+/** The other instances must take over and commit before the zombie continues. */
+async function resumeAsZombie(deployment: Deployment, name: InstanceName): Promise<string> {
+  await deployment.awaitMembers(allBut(name));
+  await deployment.awaitProgress();
+  Deno.kill(deployment.instances.get(name)!.pid, "SIGCONT");
+  return name;
+}
+
+const killInTransaction = (name: InstanceName): Fault => async (deployment, random) => {
+  await stopInTransaction(deployment, name, random);
+  await restart(deployment, name);
+  return name;
+};
+
+async function groupCoordinator({ cluster }: Deployment): Promise<number> {
+  cluster.invalidateCoordinator(APPLICATION_ID);
+  return (await cluster.withRetries(() => cluster.coordinator(APPLICATION_ID))).id;
+}
+
+async function inputLeader({ cluster }: Deployment, random: SeededRandom): Promise<number> {
+  const [{ partitions }] =
+    (await cluster.withRetries(() => cluster.metadata([PAYMENTS.name]))).topics;
+  return partitions[random.below(partitions.length)].leaderId;
+}
+
+type BrokerChoice = (deployment: Deployment, random: SeededRandom) => Promise<number>;
+
+const killBroker = (choose: BrokerChoice): Fault => async (deployment, random) => {
+  const id = await choose(deployment, random);
+  await deployment.brokers.get(id)!.kill();
+  await deployment.awaitProgress();
+  await deployment.startBroker(id);
+  return `broker ${id}`;
+};
+
+const pauseBroker = (choose: BrokerChoice): Fault => async (deployment, random) => {
+  const id = await choose(deployment, random);
+  const { pid } = deployment.brokers.get(id)!;
+  Deno.kill(pid, "SIGSTOP");
+  await pause(SESSION_TIMEOUT_MS + random.below(SESSION_TIMEOUT_MS / 2));
+  await deployment.awaitProgress();
+  Deno.kill(pid, "SIGCONT");
+  return `broker ${id}`;
+};
+
+export const FAULTS: Readonly<Record<string, Fault>> = {
+  "kill -9 of an in-memory instance in a transaction": killInTransaction("memory"),
+  "kill -9 of an lmdb instance in a transaction": killInTransaction("disk1"),
+  "SIGSTOP of an instance in a transaction": async (deployment, random) => {
+    const name = anyInstance(random);
+    await stopInTransaction(deployment, name, random);
+    return await resumeAsZombie(deployment, name);
+  },
+  "SIGSTOP of an instance at any point": async (deployment, random) => {
+    const name = anyInstance(random);
+    await pause(random.below(JITTER_MS_MAX));
+    Deno.kill(deployment.instances.get(name)!.pid, "SIGSTOP");
+    return await resumeAsZombie(deployment, name);
+  },
+  "kill -9 of all instances, and of one again while they restore": async (deployment, random) => {
+    const before = new Set((await deployment.members()).map(({ memberId }) => memberId));
+    await pause(random.below(JITTER_MS_MAX));
+    await Promise.all(INSTANCES.map((name) => restart(deployment, name)));
+    await deployment.until("the restarted instances have tasks", async () => {
+      const members = await deployment.members();
+      const isNew = members.some((each) => !before.has(each.memberId) && each.assignment?.size);
+      return isNew ? null : "no new member has tasks";
+    });
+    const name = anyInstance(random);
+    await restart(deployment, name);
+    return name;
+  },
+  "kill -9 of the group coordinator": killBroker(groupCoordinator),
+  "kill -9 of a partition leader": killBroker(inputLeader),
+  "SIGSTOP of the group coordinator": pauseBroker(groupCoordinator),
+  "SIGSTOP of a partition leader": pauseBroker(inputLeader),
+  "kill -9 of the group coordinator and of an instance in a transaction": async (
+    deployment,
+    random,
+  ) => {
+    const [id, name] = [await groupCoordinator(deployment), anyInstance(random)];
+    await stopInTransaction(deployment, name, random);
+    await Promise.all([deployment.brokers.get(id)!.kill(), restart(deployment, name)]);
+    await deployment.awaitProgress();
+    await deployment.startBroker(id);
+    return `broker ${id} and ${name}`;
+  },
+};
