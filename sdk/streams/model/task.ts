@@ -59,7 +59,7 @@ export interface Task {
   process(budgetMs: number): number;
   /** Fires the wall-clock timers that are due. */
   punctuate(): void;
-  /** The wall-clock time at which `punctuate` has work. It is `Infinity` without timers, and while `mapAsync` is full. */
+  /** The wall-clock time at which `punctuate` has work. It is `Infinity` without timers, and while due ones wait for `mapAsync`. */
   readonly nextTimerMs: number;
   /** Whether `process` cannot continue until `TaskHost.wake`, or has results of `mapAsync` outstanding. */
   readonly isWaiting: boolean;

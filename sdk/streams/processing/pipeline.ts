@@ -84,6 +84,7 @@ export class Pipeline extends Scheduler {
   private running: Stage;
   /** The rest of the running step, from the call that suspended it. */
   private readonly suspended: Work[] = [];
+  private hasWallClockTick = false;
 
   constructor(
     cursor: Cursor,
@@ -107,6 +108,10 @@ export class Pipeline extends Scheduler {
 
   override get isSuspended(): boolean {
     return this.suspended.length > 0;
+  }
+
+  override get nextTimerMs(): number {
+    return this.hasWallClockTick ? Infinity : super.nextTimerMs;
   }
 
   override inStage<T>(stage: number, run: (argument: T) => void): (argument: T) => void {
@@ -159,7 +164,11 @@ export class Pipeline extends Scheduler {
   }
 
   override punctuate(clock: TimerClock, nowMs: number): void {
-    this.sendTick({ clock, nowMs, paused: null }, 0);
+    const tick: Tick = { clock, nowMs, paused: null };
+    if (clock === "streamTime") return this.sendTick(tick, 0);
+    // The first stage may be in the middle of a record, and under load it may never have capacity.
+    this.hasWallClockTick = true;
+    this.stages[0].queue.push(this.work(0, () => this.sendTick(tick, 0)));
   }
 
   protected override addTimer(clock: TimerClock, timer: PeriodicTimer): void {
@@ -201,7 +210,10 @@ export class Pipeline extends Scheduler {
     const first = tick.paused ?? this.running;
     first.isPaused = false;
     const timer = this.timers[tick.clock].takeDue(tick.nowMs);
-    if (timer === undefined) return;
+    if (timer === undefined) {
+      if (tick.clock === "wallClock") this.hasWallClockTick = false;
+      return;
+    }
     first.stack.push(
       this.work(first.index, () => this.receiveTick(tick, first)),
       this.work(timer.stage, () => this.fire(tick.clock, timer, tick.nowMs)),

@@ -16,10 +16,15 @@ export function encodeNullable<T>(
 
 export function encode<T>(codec: Codec<T>, value: T): Uint8Array {
   const bytes = codec.encode(value);
-  if (bytes instanceof Uint8Array) return bytes;
+  if (isBytes(bytes)) return bytes;
   throw new TypeError(
     `The codec "${codec.format}" returned ${show(bytes)}: encode must return a Uint8Array`,
   );
+}
+
+/** `instanceof` alone would reject the arrays of another realm, such as those in a Jest test. */
+function isBytes(value: Uint8Array | undefined): boolean {
+  return value instanceof Uint8Array || value?.[Symbol.toStringTag] === "Uint8Array";
 }
 
 /** Throws `TypeError` for a null key, which no store has. */
@@ -49,7 +54,7 @@ export function encodeHeaders(headers: readonly Header[]): RawHeaders {
 
 function isHeader(header: Header | undefined): boolean {
   return typeof header?.key === "string" &&
-    (header.value === null || header.value instanceof Uint8Array);
+    (header.value === null || isBytes(header.value));
 }
 
 /** The result shares no memory with `headers`. */

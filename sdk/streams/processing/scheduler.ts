@@ -8,7 +8,7 @@ export type TimerClock = "streamTime" | "wallClock";
 
 /** Runs everything immediately, depth first. `Pipeline` extends it for tasks with `mapAsync`. */
 export class Scheduler {
-  readonly timers = { streamTime: new TimerQueue(), wallClock: new TimerQueue() };
+  protected readonly timers = { streamTime: new TimerQueue(), wallClock: new TimerQueue() };
   /** The stage of effects: output, reports of dropped records, and changes to `timers`. */
   readonly lastStage: number = 0;
 
@@ -27,6 +27,11 @@ export class Scheduler {
   /** Whether something that the running operator has forwarded is waiting to run in the operator's own stage. */
   get isSuspended(): boolean {
     return false;
+  }
+
+  /** When the next wall-clock timer is due, or `Infinity`. */
+  get nextTimerMs(): number {
+    return this.timers.wallClock.dueMs;
   }
 
   /** Returns a function that calls `run` in `stage`. */

@@ -72,7 +72,7 @@ class StreamTask implements Task {
   }
 
   get nextTimerMs(): number {
-    return this.scheduler.hasCapacity ? this.scheduler.timers.wallClock.dueMs : Infinity;
+    return this.scheduler.nextTimerMs;
   }
 
   process(budgetMs: number): number {
@@ -156,11 +156,13 @@ class StreamTask implements Task {
     const { cursor, scheduler } = this;
     const { message } = queue;
     cursor.moveTo(queue.name, queue.plan.topic, queue.head!.offset);
+    if (message !== null && message.timestamp > this.streamTime) {
+      this.streamTime = message.timestamp;
+    }
+    cursor.streamTime = this.streamTime;
     if (message === null) {
       this.reject(queue, queue.defect!);
     } else {
-      if (message.timestamp > this.streamTime) this.streamTime = message.timestamp;
-      cursor.streamTime = this.streamTime;
       queue.forward(message);
       scheduler.punctuate("streamTime", this.streamTime);
     }

@@ -4,6 +4,9 @@ import { MinHeap } from "../../../lib/collections/min_heap.ts";
 /** For each task and clock. */
 const TIMERS_MAX = 100_000;
 
+/** A stream-time timer that a callback schedules is due immediately, so callbacks could continue forever. */
+const FIRINGS_IN_A_ROW_MAX = 4 * TIMERS_MAX;
+
 export interface PeriodicTimer {
   readonly operator: string;
   readonly stage: number;
@@ -23,6 +26,7 @@ export class TimerQueue {
   /** It breaks ties as Java's `PriorityQueue` does. As in Kafka, a canceled timer stays until it is due. */
   private heap = new MinHeap<PeriodicTimer>([], byDueTime);
   private size = 0;
+  private firingsInARow = 0;
   /** The earliest due time, or `Infinity`. */
   dueMs = Infinity;
 
@@ -35,7 +39,16 @@ export class TimerQueue {
 
   /** Removes and returns a timer that is due, which may be canceled. */
   takeDue(nowMs: number): PeriodicTimer | undefined {
-    if (this.dueMs > nowMs) return undefined;
+    if (this.dueMs > nowMs) {
+      this.firingsInARow = 0;
+      return undefined;
+    }
+    if (++this.firingsInARow > FIRINGS_IN_A_ROW_MAX) {
+      throw new RangeError(
+        `More than ${FIRINGS_IN_A_ROW_MAX} timers fired in a row: a new stream-time timer is ` +
+          "due immediately, so do not schedule one in every call of a timer's callback",
+      );
+    }
     const timer = this.heap.pop();
     this.size--;
     this.dueMs = this.heap.peek()?.dueMs ?? Infinity;
