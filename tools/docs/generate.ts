@@ -8,6 +8,7 @@ import { connectorReference } from "./connector_reference.ts";
 import { ignoredKeysList } from "./ignored_keys.ts";
 import { metricsReference } from "./metrics_reference.ts";
 import { protocolMatrix } from "./protocol_matrix.ts";
+import { streamsReference } from "./streams_reference.ts";
 
 /** The text between these markers is generated, and `deno fmt` does not change it. */
 const START_MARKER = "<!-- deno-fmt-ignore-start -->";
@@ -25,6 +26,7 @@ export const GENERATED: readonly (readonly [path: string, generate: Generator])[
   ["docs/reference/kafka-compatibility.md", ignoredKeysList],
   ["docs/reference/metrics.md", metricsReference],
   ["docs/reference/protocol.md", protocolMatrix],
+  ["docs/reference/streams-api.md", streamsReference],
 ];
 
 /** Replaces the text between the markers of a page. */
