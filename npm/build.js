@@ -18,6 +18,7 @@ import {
   CLIENT_LIBRARIES,
   LIBRARY,
   NATIVE_PACKAGES,
+  OPTIONAL_PEERS,
   PROGRAM,
   relocateReferences,
   SHARED_TYPES,
@@ -70,7 +71,7 @@ const common = {
   legalComments: "linked",
   alias,
   nodePaths: options.modules === undefined ? [] : [options.modules],
-  external: [...NATIVE_PACKAGES],
+  external: [...NATIVE_PACKAGES, ...OPTIONAL_PEERS],
   plugins: [references],
   banner: {
     js:

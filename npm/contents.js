@@ -23,7 +23,11 @@ export const LIBRARY = { mod: "mod.ts", embedded: "npm/embedded.ts" };
  * (see `exports` in `package.json`). Only the npm package has them, in `dist/sdk/`.
  * @type {Table}
  */
-export const CLIENT_LIBRARIES = { connect: "sdk/connect/", queue: "sdk/queue/" };
+export const CLIENT_LIBRARIES = {
+  connect: "sdk/connect/",
+  queue: "sdk/queue/",
+  streams: "sdk/streams/",
+};
 
 /**
  * Declarations that the libraries' `api.d.ts` files import.
@@ -66,6 +70,12 @@ export const NATIVE_PACKAGES = [
   "lz4-napi",
   "snappy",
 ];
+
+/**
+ * Packages with a Node-API addon that a client library loads on demand. An application installs them if it needs them.
+ * @type {readonly string[]}
+ */
+export const OPTIONAL_PEERS = ["lmdb"];
 
 const FILE_REFERENCE = /new URL\(\s*"([^"]+)",\s*import\.meta\.url,?\s*\)/g;
 

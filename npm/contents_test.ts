@@ -7,6 +7,7 @@ import {
   CLIENT_LIBRARIES,
   LIBRARY,
   NATIVE_PACKAGES,
+  OPTIONAL_PEERS,
   PROGRAM,
   relocateReferences,
   WORKERS,
@@ -74,7 +75,7 @@ Deno.test("contents: the list has exactly the imported packages with native code
     const id = /^npm:(@?[^@]+@[^/]+)/.exec(imports[specifier] ?? specifier)?.[1];
     return id !== undefined && hasNativeCode(id);
   });
-  assertEquals(new Set(native), new Set(NATIVE_PACKAGES));
+  assertEquals(new Set(native), new Set([...NATIVE_PACKAGES, ...OPTIONAL_PEERS]));
 });
 
 Deno.test("contents: the npm package depends on the native packages, at the locked versions", () => {
@@ -82,6 +83,17 @@ Deno.test("contents: the npm package depends on the native packages, at the lock
   assertEquals(
     new Set(Object.entries(packageJson.dependencies).map((entry) => `npm:${entry.join("@")}`)),
     new Set(NATIVE_PACKAGES.map((name) => imports[name])),
+  );
+});
+
+Deno.test("contents: the npm package's peers are optional, from the locked versions on", () => {
+  const imports: Readonly<Record<string, string>> = project.imports;
+  const each = (valueOf: (name: string) => unknown) =>
+    Object.fromEntries(OPTIONAL_PEERS.map((name) => [name, valueOf(name)]));
+  assertEquals<object>(packageJson.peerDependenciesMeta, each(() => ({ optional: true })));
+  assertEquals<object>(
+    packageJson.peerDependencies,
+    each((name) => imports[name].replace(`npm:${name}@`, "^")),
   );
 });
 

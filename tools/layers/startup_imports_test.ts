@@ -1,6 +1,7 @@
 /** Keeps commands quick to start, by limiting the modules that each one loads before it runs. */
 import { COMMAND_TABLE } from "../../cli/command_table.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { CLIENT_LIBRARIES } from "../../npm/contents.js";
 import { parseSourceFile } from "./import_graph.ts";
 
 const ROOT = new URL("../../", import.meta.url);
@@ -11,7 +12,7 @@ const NODE_CODE = /^(?:broker|server|cluster|coordinator|raft|storage)\//;
 const NODE_COMMANDS =
   /^(?:start|dump-log|log repair|cluster recover|debug bundle|(?:config|snapshot|remote) .*)$/;
 
-const NATIVE_PACKAGE = /^(?:@node-rs\/|@mongodb-js\/|lz4-napi$|snappy$)/;
+const NATIVE_PACKAGE = /^(?:@node-rs\/|@mongodb-js\/|lz4-napi$|snappy$|lmdb$)/;
 
 const COMPLETION = "cli/completion/respond.ts";
 
@@ -48,6 +49,17 @@ Deno.test("startup: client commands never import the node's code", () => {
   for (const path of new Set([...names.map(moduleOf), COMPLETION])) {
     assertEquals(matching(loadedBy(path, { followsDynamic: true }), NODE_CODE).slice(0, 1), []);
   }
+});
+
+Deno.test("startup: the client libraries never import the node's code", () => {
+  for (const directory of Object.values(CLIENT_LIBRARIES)) {
+    const loaded = loadedBy(`${directory}mod.ts`, { followsDynamic: true });
+    assertEquals(matching(loaded, NODE_CODE).slice(0, 1), []);
+  }
+});
+
+Deno.test("startup: importing takhin/streams loads no native library", () => {
+  assertEquals(matching(loadedBy("sdk/streams/mod.ts"), NATIVE_PACKAGE), []);
 });
 
 Deno.test("startup: the help, `version` and completion load only a few modules", () => {
