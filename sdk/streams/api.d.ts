@@ -562,6 +562,8 @@ export interface StartOptions extends ConnectionOptions, ProcessingOptions {
   readonly acceptChanges?: readonly string[];
   /** Default: warnings go to `console.warn`. */
   readonly logger?: Logger;
+  /** Aborts a pending `start`, which then rejects with the signal's reason. Afterward, it acts like `stop`. */
+  readonly signal?: AbortSignal;
 }
 
 /** Counters cover the committed work of this instance since it started. */

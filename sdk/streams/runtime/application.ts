@@ -12,6 +12,7 @@ import { memoryStorage } from "../state/memory_storage.ts";
 import { withGlobalValidators } from "./global_validators.ts";
 import { Instance } from "./instance.ts";
 import { parseSettings } from "./settings.ts";
+import { abortable } from "./waiting.ts";
 
 /** How long a request is retried before its operation fails. The runtime then warns, and starts the operation over. */
 const RETRY_TIMEOUT_MS = 10_000;
@@ -54,8 +55,11 @@ async function createInstance(
   const createClient = () => resources.track(factory({ retryTimeoutMs: RETRY_TIMEOUT_MS }));
   const storage = resources.storage = await openStorage(plan.applicationId, options.stateDirectory);
   const admin = resources.track(factory());
-  const layout = await prepareApplication(admin, plan, { ...options, logger: settings.logger });
-  const codecs = await bindCodecs(plan);
+  const { signal = new AbortController().signal } = options;
+  signal.throwIfAborted();
+  const preparing = prepareApplication(admin, plan, { ...options, logger: settings.logger });
+  const layout = await abortable(signal, preparing);
+  const codecs = await abortable(signal, bindCodecs(plan));
   const { globalStates } = resources;
   for (const { id, state } of layout.globals) globalStates.set(id, await storage.open(id, state));
   const parts = { plan, options, settings, layout, storage, codecs, globalStates };
@@ -68,10 +72,15 @@ async function start(plan: TopologyPlan, options: StartOptions): Promise<Applica
     await resources.release();
     throw error;
   });
-  const running = keepingAlive(instance.run(() => resources.release()));
-  await Promise.race([instance.started.promise, running]);
+  const { signal } = options;
+  const requestStop = () => instance.stop();
+  if (signal?.aborted) requestStop();
+  signal?.addEventListener("abort", requestStop);
+  const running = keepingAlive(instance.run(() => resources.release()))
+    .finally(() => signal?.removeEventListener("abort", requestStop));
+  await Promise.race([instance.started.promise, running.then(() => signal?.throwIfAborted())]);
   const stop = async () => {
-    instance.stop();
+    requestStop();
     // `finished` reports a failure.
     await Promise.allSettled([running]);
   };

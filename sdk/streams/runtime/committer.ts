@@ -1,5 +1,5 @@
 /** Commits the work of all running tasks together: first to Kafka, and only then to the local state. */
-import type { OffsetAndMetadata } from "../../../client/admin/group_offsets.ts";
+import type { PartitionOffset } from "../../../client/admin/group_offsets.ts";
 import type { ProducerRecord } from "../../../client/producer/record_router.ts";
 import { Counters } from "./counters.ts";
 import { isValidator } from "./global_validators.ts";
@@ -11,7 +11,7 @@ import type { Commit, Writer } from "./writers.ts";
 
 interface TaskCommit {
   readonly task: RunningTask;
-  readonly offsets: readonly OffsetAndMetadata[];
+  readonly offsets: readonly PartitionOffset[];
   readonly counters: Counters;
 }
 
@@ -29,15 +29,13 @@ export class Committer {
     private readonly purge: RepartitionPurge,
   ) {}
 
-  /** If this throws, the caller must discard the work of all running tasks. */
+  /** The tasks must be flushed. If this throws, the caller must discard the work of all of them. */
   async commit(
     running: readonly RunningTask[],
     group: Commit["group"],
     signal: AbortSignal,
   ): Promise<void> {
-    const active = running.filter((task) => task.needsCommit || task.isWaiting);
-    await abortable(signal, Promise.all(active.map((task) => task.flush())));
-    const tasks = active.filter((task) => task.needsCommit)
+    const tasks = running.filter((task) => task.needsCommit)
       .map((task) => ({ task, offsets: task.offsets(), counters: countersOf(task) }));
     if (tasks.length === 0) return;
     const changes: ProducerRecord[] = [];
@@ -45,7 +43,11 @@ export class Committer {
     const writing = this.writer.write({
       output: this.output.records(),
       changes,
-      offsets: tasks.flatMap(({ offsets }) => offsets),
+      offsets: (written) =>
+        tasks.flatMap(({ task, offsets }) => {
+          const metadata = task.metadata(written);
+          return offsets.map((offset) => ({ ...offset, metadata }));
+        }),
       bytes: tasks.reduce((sum, { task }) => sum + task.bufferedBytes, this.output.bytes),
       group,
     });

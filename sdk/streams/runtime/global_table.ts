@@ -25,6 +25,8 @@ interface Partition {
 export class GlobalTable {
   /** While it is false, no task may run and no query is answered. */
   isLoaded = false;
+  /** How often the table was cleared in order to be loaded again. */
+  reloads = 0;
   readonly counters = new Counters();
   private readonly work = new WorkSignal();
   private readonly inputs: Inputs;
@@ -86,6 +88,7 @@ export class GlobalTable {
           `${partitionName(topic, lost)} is out of range`,
       );
       this.isLoaded = false;
+      this.reloads++;
       state.clear();
     }
     this.partitions = all.map((partition) => ({

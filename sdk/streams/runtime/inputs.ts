@@ -3,6 +3,7 @@ import { partitionName } from "../../../client/admin/group_offsets.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { FetchPosition } from "../../../client/consumer/fetch.ts";
 import { type FetchedPartition, Fetcher } from "../../../client/consumer/fetcher.ts";
+import { portableClock } from "../../runtime/clock.ts";
 import type { InputRecord } from "../model/task.ts";
 import type { Context } from "./context.ts";
 import { recreatedTopicError } from "./failures.ts";
@@ -20,8 +21,11 @@ const PARTITION_BYTES_MAX = 1024 * 1024;
 
 const IDLE_WAIT_MS = 500;
 
-/** A partition that is resumed cannot be fetched until its leader has responded to the request for the others. */
-const PAUSED_WAIT_MS = 25;
+/**
+ * A partition that is resumed or added cannot be fetched until its leader has responded to the request for the
+ * others. So the wait is short while one is paused, and for `IDLE_WAIT_MS` after one was added, because more follow.
+ */
+const SHORT_WAIT_MS = 25;
 
 /** Fewer consecutive failures are normal when a leader changes. */
 const FAILURES_BEFORE_WARNING = 4;
@@ -52,6 +56,7 @@ export class Inputs {
   private readonly inputs = new Map<string, Input>();
   private readonly paused = new Set<Input>();
   private readonly fetcher: Fetcher;
+  private addedMs = -Infinity;
   private isClosed = false;
 
   /** `wake` is called when an input has changed. */
@@ -60,7 +65,8 @@ export class Inputs {
     private readonly context: Context,
     private readonly wake: () => void,
   ) {
-    const { paused } = this;
+    const waitsBriefly = () =>
+      this.paused.size > 0 || portableClock.monotonic() < this.addedMs + IDLE_WAIT_MS;
     const share = () => this.partitionBytes;
     this.fetcher = new Fetcher({
       cluster,
@@ -70,7 +76,7 @@ export class Inputs {
         return share();
       },
       get maxWaitMs() {
-        return paused.size > 0 ? PAUSED_WAIT_MS : IDLE_WAIT_MS;
+        return waitsBriefly() ? SHORT_WAIT_MS : IDLE_WAIT_MS;
       },
       shouldRetry(error, failures) {
         if (failures >= FAILURES_BEFORE_WARNING) context.reporter.warnOfRetry("fetch", error);
@@ -90,6 +96,7 @@ export class Inputs {
 
   add(position: FetchPosition): Input {
     const input = new Input(position);
+    this.addedMs = portableClock.monotonic();
     this.inputs.set(partitionName(input.topic, input.partition), input);
     this.fetcher.seek(input, position.offset);
     return input;

@@ -1,4 +1,5 @@
 /** A running instance: it connects the parts of the runtime, runs the background work and shuts everything down. */
+import { setMaxListeners } from "node:events";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { awaitWithTimeout } from "../../../lib/async/clock.ts";
 import { portableClock } from "../../runtime/clock.ts";
@@ -156,6 +157,8 @@ export class Instance {
    */
   async run(release: () => Promise<void>): Promise<void> {
     const { aborted: { signal }, context: { layout, settings, reporter, fail } } = this;
+    // Each global table adds listeners, and Node.js warns of a leak beyond ten.
+    setMaxListeners(Infinity, signal);
     const intervalMs = Math.min(TOPIC_CHECK_MS_MAX, settings.sessionTimeoutMs / 3);
     const background = [
       this.inputs.run(),

@@ -45,6 +45,8 @@ export class MainLoop {
   private consecutiveFailures = 0;
   private commitDueMs = 0;
   private hasStarted = false;
+  /** The sum of the global tables' reloads at the last commit. */
+  private globalReloads = 0;
 
   constructor(private readonly parts: MainLoopParts) {}
 
@@ -137,10 +139,21 @@ export class MainLoop {
   private async commit(): Promise<void> {
     const { context, committer, tasks, aborted } = this.parts;
     if (this.assignment === null) return;
+    await this.flush();
     const { commits } = committer;
     await committer.commit(tasks.running, this.assignment.group, aborted);
     if (committer.commits > commits) this.consecutiveFailures = 0;
     this.commitDueMs = portableClock.monotonic() + context.settings.commitIntervalMs;
+  }
+
+  private async flush(): Promise<void> {
+    const { tasks, globals, aborted } = this.parts;
+    const active = tasks.running.filter((task) => task.needsCommit || task.isWaiting);
+    await abortable(aborted, Promise.all(active.map((task) => task.flush())));
+    // The results of `mapAsync` may have been joined with a global table while it was incomplete.
+    const reloads = globals.reduce((sum, { reloads }) => sum + reloads, 0);
+    if (reloads > this.globalReloads) tasks.discardWork({ isLost: false });
+    this.globalReloads = reloads;
   }
 
   private async rebalance(): Promise<void> {

@@ -11,6 +11,7 @@ import type { TaskState } from "../model/stores.ts";
 import type { Context } from "./context.ts";
 import { hasErrorName, recreatedTopicError } from "./failures.ts";
 import { decodeFetch, RecordQueue } from "./record_queue.ts";
+import { changelogKey, type CommittedPoint } from "./start_point.ts";
 import { delay, SLICE_MS, yieldToIo } from "./waiting.ts";
 
 const FETCH_BYTES = 1024 * 1024;
@@ -43,11 +44,17 @@ export class Restorer {
    * them are then below the high watermark. It does not touch the state once the signal is aborted, and leaves its
    * buffer empty at every wait.
    */
-  async restore(task: TaskLayout, state: TaskState, signal: AbortSignal): Promise<void> {
+  async restore(
+    task: TaskLayout,
+    state: TaskState,
+    committed: CommittedPoint,
+    signal: AbortSignal,
+  ): Promise<void> {
     const changelogs = await Promise.all(
       task.subtopology.stores.map((store) => this.describe(store, task.partition)),
     );
     signal.throwIfAborted();
+    for (const changelog of changelogs) this.requireComplete(changelog, committed);
     const diverged = changelogs.find(({ name, startOffset, highWatermark }) => {
       const position = state.positions.get(name) ?? startOffset;
       return position < startOffset || position > highWatermark;
@@ -83,6 +90,21 @@ export class Restorer {
     await this.requireSameTopic(store.topic);
     const name = partitionName(store.topic, partition);
     return { store, partition, name, startOffset, highWatermark };
+  }
+
+  /** A deposed leader lacks the latest changes, and so does a log that has lost data. The error is retriable. */
+  private requireComplete(
+    { store: { topic }, name, highWatermark }: Changelog,
+    { changelogEnds }: CommittedPoint,
+  ): void {
+    const end = changelogEnds.get(changelogKey(this.context.layout, topic)) ?? 0;
+    if (end <= highWatermark) return;
+    this.cluster.invalidateTopic(topic);
+    throw new KafkaError(
+      "OFFSET_NOT_AVAILABLE",
+      `${name} ends at offset ${highWatermark}, but changes up to offset ${end} were committed. ` +
+        "If the cluster has lost them, call reset(), or reset the group's offsets to continue without them.",
+    );
   }
 
   private async requireSameTopic(topic: string): Promise<void> {

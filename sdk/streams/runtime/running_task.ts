@@ -1,5 +1,5 @@
 /** Hosts a task between its restore and its next failure or revocation: it feeds the task, and collects its work. */
-import { type OffsetAndMetadata, partitionName } from "../../../client/admin/group_offsets.ts";
+import { partitionName, type PartitionOffset } from "../../../client/admin/group_offsets.ts";
 import { partitionForKey } from "../../../client/producer/partitioner.ts";
 import type { ProducerRecord } from "../../../client/producer/record_router.ts";
 import { portableClock } from "../../runtime/clock.ts";
@@ -12,7 +12,7 @@ import type { Context } from "./context.ts";
 import { Counters } from "./counters.ts";
 import type { Input, Inputs } from "./inputs.ts";
 import type { OutputBuffer } from "./output_buffer.ts";
-import { type CommittedPoint, encodeMetadata } from "./start_point.ts";
+import { changelogKey, type CommittedPoint, encodeMetadata } from "./start_point.ts";
 
 const NO_HEADERS = [] as const;
 
@@ -187,14 +187,25 @@ export class RunningTask {
   }
 
   /** Every commit of the task has all its offsets, also if only a timer ran, because they fence a zombie. */
-  offsets(): OffsetAndMetadata[] {
-    const metadata = encodeMetadata(this.task.streamTime);
+  offsets(): PartitionOffset[] {
     return this.sources.map((source) => ({
       topic: source.input.topic,
       partition: source.input.partition,
       offset: this.positionOf(source),
-      metadata,
     }));
+  }
+
+  /** The metadata of the offsets, in a commit whose changes were written up to these positions. */
+  metadata(written: Positions): string {
+    const changelogEnds = new Map<string, number>();
+    for (const { topic } of this.layout.subtopology.stores) {
+      const name = partitionName(topic, this.layout.partition);
+      const end = written.get(name) ?? this.state.positions.get(name);
+      if (end !== undefined) {
+        changelogEnds.set(changelogKey(this.environment.context.layout, topic), end);
+      }
+    }
+    return encodeMetadata({ streamTime: this.task.streamTime, changelogEnds });
   }
 
   collectChanges(into: ProducerRecord[]): void {
@@ -207,7 +218,7 @@ export class RunningTask {
   }
 
   /** Applies the state buffer after Kafka has committed `offsets`, and resets the counters. */
-  committed(offsets: readonly OffsetAndMetadata[], written: Positions): void {
+  committed(offsets: readonly PartitionOffset[], written: Positions): void {
     const { partition, subtopology } = this.layout;
     const names = subtopology.stores.map(({ topic }) => partitionName(topic, partition))
       .filter((name) => written.has(name));

@@ -22,6 +22,7 @@ const START_OPTIONS = [
   "replicationFactor",
   "acceptChanges",
   "logger",
+  "signal",
 ] as const;
 
 /** The protocol's fields are int16 and int32. */
@@ -52,6 +53,7 @@ function requireValid(options: StartOptions): void {
   oneOf("startAt", "earliest", "latest");
   check("stateDirectory", "the path of a directory", isName);
   check("address", 'a string such as "host:8080"', isName);
+  check("signal", "an AbortSignal", (value: unknown) => value instanceof AbortSignal);
   check(
     "replicationFactor",
     `an integer from 1 to ${REPLICATION_FACTOR_MAX}`,

@@ -70,8 +70,9 @@ export class Tasks {
   async assign({ tasks, retained }: Pick<Assignment, "tasks" | "retained">): Promise<void> {
     const { layout: { tasks: layouts }, storage } = this.context;
     this.suspend([...this.slots.values()].filter(({ layout }) => !retained.has(layout.id)));
+    // A task that was lost and is assigned again is reopened too, because its state may be too old by now.
     for (const [id, { state }] of this.slots) {
-      if (tasks.has(id)) continue;
+      if (retained.has(id)) continue;
       this.slots.delete(id);
       await state.close();
     }
@@ -124,7 +125,7 @@ export class Tasks {
     try {
       const start = await reporter.retrying("restore", signal, async () => {
         const start = await this.findStart(slot);
-        await this.restorer.restore(slot.layout, slot.state, signal);
+        await this.restorer.restore(slot.layout, slot.state, start, signal);
         return start;
       }, ` task ${slot.layout.id}`);
       if (signal.aborted) return;
@@ -148,7 +149,7 @@ export class Tasks {
       offsets.set(topic, offset);
       uncommitted.set(topic, { isLatest });
     }
-    return { offsets, uncommitted, streamTime: committed.streamTime };
+    return { ...committed, offsets, uncommitted };
   }
 
   /**

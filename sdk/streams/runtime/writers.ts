@@ -21,7 +21,8 @@ import { TransactionTimeout } from "./transaction_timeout.ts";
 export interface Commit {
   readonly output: readonly ProducerRecord[];
   readonly changes: readonly ProducerRecord[];
-  readonly offsets: readonly OffsetAndMetadata[];
+  /** Returns the input offsets, given the offset after the last change in each changelog partition. */
+  readonly offsets: (written: Positions) => readonly OffsetAndMetadata[];
   /** The estimated size of the records. */
   readonly bytes: number;
   readonly group: Required<GroupMetadata>;
@@ -68,7 +69,7 @@ export class ExactlyOnceWriter implements Writer {
       const producer = this.producer!;
       const positions = await producer.send(output.concat(changes));
       // The offsets come last. A new owner that has seen them stable then finds all changes below the high watermark.
-      await producer.sendOffsets(offsets, group);
+      await producer.sendOffsets(offsets(positions), group);
       await producer.commit();
       this.timeout.succeeded(bytes, clock.monotonic() - startMs);
       return positions;
@@ -110,7 +111,12 @@ export class AtLeastOnceWriter implements Writer {
       await this.send(output);
       if (changes.length > 0) await this.requireMembership(group);
       const positions = await this.send(changes);
-      const [failed] = await commitOffsets(this.cluster, group.groupId, offsets, group.member);
+      const [failed] = await commitOffsets(
+        this.cluster,
+        group.groupId,
+        offsets(positions),
+        group.member,
+      );
       if (failed !== undefined) {
         requireNoError(
           failed.errorCode,
