@@ -12,6 +12,7 @@ export type Duration = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;
 export interface Codec<T> {
   /** Names the byte format, such as `"json"`. Joined keys and existing state must have the same format. */
   readonly format: string;
+  /** It may reuse the result's memory in its next call. */
   readonly encode: (value: T) => Uint8Array;
   /** A record is undecodable if this throws. The result must not be a view into `bytes`. */
   readonly decode: (bytes: Uint8Array) => T;
@@ -156,7 +157,7 @@ export class Topology {
   start(options?: StartOptions): Promise<Application>;
   /** Deletes the internal topics and the group's offsets, so that the next start reprocesses all input. No instance may be running. */
   reset(options?: ConnectionOptions): Promise<void>;
-  /** Runs the topology in memory, on one partition, without a broker or timers. */
+  /** Runs the topology in memory, on one partition, without a broker. Only the timeout of `mapAsync` uses real time. */
   test(options?: TestOptions): TestDriver;
 }
 
@@ -175,25 +176,36 @@ export interface AsyncOptions {
 /** A callback's result as the next operator receives it. */
 export type UndefinedAsNull<R> = R extends void ? null : R;
 
+/** The same as `R`, but `{ status: "paid" }` is inferred with its literal type, so it needs no `as const`. */
+export type Inferred<R> = R | (R & Literals);
+
+type Literals = "" | boolean | readonly Literals[] | { readonly [property: string]: Literals };
+
 /** A codec for the type `T`, which must include the values `V`. */
 export type CodecFor<V, T> = Codec<T> & { readonly encode: (value: NonNullable<V>) => unknown };
 
-/** `undefined` counts as null wherever a callback returns a key or a value. Callbacks must be synchronous, except in `mapAsync`. */
+/**
+ * Callbacks must be synchronous, except in `mapAsync`. They must not mutate keys or values, which all branches of a
+ * stream share. `undefined` counts as null if a callback returns a key or a value, but is an error in an aggregation.
+ */
 export interface Stream<K, V, W = void> {
   filter<N extends V>(predicate: (value: V, key: K, window: W) => value is N): Stream<K, N, W>;
   filter(predicate: Callback<K, V, W, boolean>): Stream<K, V, W>;
   /** Replaces each value and keeps the key (`mapValues`). */
-  map<R>(mapper: Callback<K, V, W, R>): Stream<K, UndefinedAsNull<R>, W>;
-  flatMap<R>(mapper: Callback<K, V, W, Iterable<R>>): Stream<K, UndefinedAsNull<R>, W>;
+  map<R>(mapper: Callback<K, V, W, Inferred<R>>): Stream<K, UndefinedAsNull<R>, W>;
+  /** Replaces each value with those of an array or another iterable object (`flatMapValues`). */
+  flatMap<R>(
+    mapper: Callback<K, V, W, Iterable<Inferred<R>> & object>,
+  ): Stream<K, UndefinedAsNull<R>, W>;
   /** Like `map`, with the same results in the same order, but the calls overlap. A call can be repeated after a failure. */
   mapAsync<R>(
-    mapper: (value: V, key: K, window: W, signal: AbortSignal) => PromiseLike<R>,
+    mapper: (value: V, key: K, window: W, signal: AbortSignal) => PromiseLike<Inferred<R>>,
     options?: AsyncOptions,
   ): Stream<K, UndefinedAsNull<R>, W>;
   /** Runs a side effect, which can be repeated after a failure. */
   peek(action: Callback<K, V, W, void>): Stream<K, V, W>;
   /** Combines two streams. The values keep their codec only if both have the same codec object. */
-  merge<L extends K | null, T extends V | null>(other: Stream<L, T, W>): Stream<K | L, V | T, W>;
+  merge<L extends K | null, T>(other: Stream<L, T, W>): Stream<K | L, V | T, W>;
   /**
    * Replaces each key. If a join, an aggregation or a store follows, the records pass through the topic
    * `APP-NAME-repartition`, which needs `value` unless the values still have their source's codec.
@@ -215,45 +227,45 @@ export interface Stream<K, V, W = void> {
   /** Joins each record with its key's current row. Records without a row are omitted. */
   join<T, R>(
     table: Table<NonNullable<K>, T>,
-    joiner: (value: NonNullable<V>, row: T, key: NonNullable<K>) => R,
+    joiner: (value: NonNullable<V>, row: T, key: NonNullable<K>) => Inferred<R>,
   ): Stream<NonNullable<K>, UndefinedAsNull<R>, W>;
   /** Joins each record with the row that `selector` names. */
   join<G, T, R>(
     table: GlobalTable<G, T>,
     selector: (value: NonNullable<V>, key: K) => NoInfer<G> | null | undefined,
-    joiner: (value: NonNullable<V>, row: T, key: K) => R,
+    joiner: (value: NonNullable<V>, row: T, key: K) => Inferred<R>,
   ): Stream<K, UndefinedAsNull<R>, W>;
   /** Joins records that have the same key and are close in time. */
   join<L extends K | null, T, X, R>(
     name: string,
     other: Stream<L, T, X>,
     window: JoinWindow,
-    joiner: (left: NonNullable<V>, right: NonNullable<T>, key: NonNullable<K>) => R,
+    joiner: (left: NonNullable<V>, right: NonNullable<T>, key: NonNullable<K>) => Inferred<R>,
   ): Stream<NonNullable<K>, UndefinedAsNull<R>>;
 
   /** Like `join`, but `row` is null if there is none. */
   leftJoin<T, R>(
     table: Table<NonNullable<K>, T>,
-    joiner: (value: NonNullable<V>, row: T | null, key: K) => R,
+    joiner: (value: NonNullable<V>, row: T | null, key: K) => Inferred<R>,
   ): Stream<K, UndefinedAsNull<R>, W>;
   leftJoin<G, T, R>(
     table: GlobalTable<G, T>,
     selector: (value: NonNullable<V>, key: K) => NoInfer<G> | null | undefined,
-    joiner: (value: NonNullable<V>, row: T | null, key: K) => R,
+    joiner: (value: NonNullable<V>, row: T | null, key: K) => Inferred<R>,
   ): Stream<K, UndefinedAsNull<R>, W>;
   /** An unmatched left record is emitted when its window closes. */
   leftJoin<L extends K | null, T, X, R>(
     name: string,
     other: Stream<L, T, X>,
     window: JoinWindow,
-    joiner: (left: NonNullable<V>, right: NonNullable<T> | null, key: K) => R,
+    joiner: (left: NonNullable<V>, right: NonNullable<T> | null, key: K) => Inferred<R>,
   ): Stream<K, UndefinedAsNull<R>>;
   /** An unmatched record of either side is emitted when its window closes. */
   outerJoin<L extends K | null, T, X, R>(
     name: string,
     other: Stream<L, T, X>,
     window: JoinWindow,
-    joiner: (left: NonNullable<V> | null, right: NonNullable<T> | null, key: K | L) => R,
+    joiner: (left: NonNullable<V> | null, right: NonNullable<T> | null, key: K | L) => Inferred<R>,
   ): Stream<K | L, UndefinedAsNull<R>>;
 
   /** Aggregations drop and count records with a null key or a null value. */
@@ -311,8 +323,11 @@ export interface Materialized<V> {
 /** A null result of a mapper or a joiner deletes the key. */
 export interface Table<in out K, V> {
   filter(predicate: (value: V, key: K) => boolean): Table<K, V>;
-  filter(predicate: (value: V, key: K) => boolean, store: Materialized<V>): StoredTable<K, V>;
-  map<R>(mapper: (value: V, key: K) => R): Table<K, NonNullable<R>>;
+  filter<T = V>(
+    predicate: (value: V, key: K) => boolean,
+    store: Materialized<T> & { readonly codec?: CodecFor<V, T> },
+  ): StoredTable<K, T>;
+  map<R>(mapper: (value: V, key: K) => Inferred<R>): Table<K, NonNullable<R>>;
   map<R>(
     mapper: (value: V, key: K) => NoInfer<R> | null | undefined,
     store: Required<Materialized<R>>,
@@ -340,7 +355,7 @@ export interface Table<in out K, V> {
 export interface TableJoin<K, Left, Missing> {
   <T, R>(
     other: Table<K, T>,
-    joiner: (left: Left, right: T | Missing) => R,
+    joiner: (left: Left, right: T | Missing) => Inferred<R>,
   ): Table<K, NonNullable<R>>;
   <T, R>(
     other: Table<K, T>,
@@ -481,8 +496,8 @@ export interface KeyValueStore<K, V> {
 }
 
 export interface ProcessorOptions<R> {
-  /** The stores that the processor uses. */
-  readonly stores?: readonly { readonly storeName: string }[];
+  /** The results of `Topology.store` that the processor uses. */
+  readonly stores?: readonly { readonly storeName: string; readonly key: unknown }[];
   /** The codec of the forwarded values, if they are repartitioned or stored. */
   readonly codec?: Codec<NonNullable<R>>;
 }
@@ -638,7 +653,7 @@ export interface TestOptions extends ProcessingOptions {
   readonly wallClock?: number;
 }
 
-/** Every key and value passes through its codec. Topics are matched by name. */
+/** Every key and value passes through its codec. Topics are matched by name. A call that rejects has no effect. */
 export interface TestDriver extends Queries {
   /** Processes a record completely. Its timestamp defaults to the wall clock. */
   send<K, V>(
@@ -647,7 +662,7 @@ export interface TestDriver extends Queries {
     value: NoInfer<V> | null,
     options?: { readonly timestamp?: number; readonly headers?: readonly Header[] },
   ): Promise<void>;
-  /** Returns the keys and values that were written to a topic since it was last read. */
+  /** Returns the keys and values that were written to a topic since it was last read. It throws if an earlier call was not awaited. */
   read<K, V>(topic: Topic<K, V>): [K | null, V | null][];
   /** Like `read`, with timestamps and headers. */
   readRecords<K, V>(topic: Topic<K, V>): StreamRecord<K | null, V | null>[];

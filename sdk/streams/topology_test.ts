@@ -80,6 +80,8 @@ Deno.test("Topology rejects invalid arguments of JavaScript callers", () => {
     [(_, s) => s.join(js(s), same), "(name, stream, { within, grace }, joiner)"],
     [(app, s) => s.merge(js(app.table(b))), "is a table: pass a stream"],
     [(app, s) => app.table(b).join(js(s), same), "is a stream"],
+    [(_, s) => Reflect.apply(s.merge, s, [s, s]), "call it once per stream"],
+    [(_, s) => Reflect.apply(s.to, s, [a, b]), "pass only one topic"],
   ]);
 });
 

@@ -99,7 +99,6 @@ function _streamTypesAreInferred(app: published.Topology): void {
   sizes.to(topic("sizes", codec.string, codec.json(z.enum(["small", "medium", "large"]))));
   sizes.keyBy("b", (size) => size, codec.string, codec.string).reduce("c", (a, b) => a + b);
   stream.keyBy("d", (order) => order.status, codec.json(Order.shape.status)).count("e");
-  stream.map((order) => ({ ...order, status: "paid" as const })).to(orders);
   stream.map((order): Order => ({ ...order, status: "paid" })).to(orders);
   const lists = codec.json<string[]>();
   stream.aggregate("f", lists, () => [], (list, order) => [...list, order.customerId]);
@@ -113,6 +112,43 @@ function _streamTypesAreInferred(app: published.Topology): void {
     context.forward(record.key, record.value.length);
   });
   typeOf(lengths).is<Stream<string | null, number>>(true);
+}
+
+function _literalsNeedNoAssertion(app: published.Topology): void {
+  const [stream, table] = [app.stream(orders), app.table(orders)];
+  stream.map((order) => ({ ...order, status: "paid" })).to(orders);
+  stream.map((order) => order.cents > 0 ? { ...order, status: "paid" } : undefined).to(orders);
+  stream.flatMap((order) => [{ ...order, status: "open" }, { ...order, status: "paid" }]).to(
+    orders,
+  );
+  stream.mapAsync(async (order) => ({ ...await Promise.resolve(order), status: "paid" })).to(
+    orders,
+  );
+  stream.join(table, (order) => ({ ...order, status: "paid" })).to(orders);
+  stream.outerJoin("a", stream, within, (o) => o && { ...o, status: "paid" }).to(orders);
+  table.join(table, (order) => ({ ...order, status: "paid" })).toStream().to(orders);
+  const paid = table.map((order) => ({ ...order, status: "paid" }));
+  const stored = paid.filter(() => true, { name: "b", codec: orders.value });
+  typeOf(stored).is<published.StoredTable<string, Order>>(true);
+  typeOf(table.filter(() => true, { name: "c" })).is<published.StoredTable<string, Order>>(true);
+  // @ts-expect-error: The values do not match the codec.
+  paid.filter(() => true, { name: "d", codec: codec.string });
+  const nested = stream.map(({ cents }) => ({ ok: true, n: 1, lines: [{ kind: "fee", cents }] }));
+  type Nested = { ok: true; n: number; lines: { kind: "fee"; cents: number }[] };
+  typeOf(nested).is<Stream<string | null, Nested>>(true);
+  const events = stream.map(({ cents }) => ({ type: "order", cents }))
+    .merge(app.stream(words).map((word) => ({ type: "word", word })));
+  events.map((event) => event.type === "order" ? event.cents : event.word.length).to(counts);
+  typeOf(stream.map((order) => order)).is<Stream<string | null, Order>>(true);
+  typeOf(stream.map((order) => order.cents > 0)).is<Stream<string | null, boolean>>(true);
+  typeOf(stream.map((order) => new Date(order.placedAt))).is<Stream<string | null, Date>>(true);
+  typeOf(stream.map((order): unknown => order)).is<Stream<string | null, unknown>>(true);
+  typeOf(stream.map((order) => [order.cents])).is<Stream<string | null, number[]>>(true);
+  typeOf(stream.flatMap((o) => new Set([o.customerId]))).is<Stream<string | null, string>>(true);
+  typeOf(stream.flatMap((o) => o.coupon ? [o.coupon] : [])).is<Stream<string | null, string>>(true);
+  stream.flatMap(function* (order) {
+    yield { ...order, status: "paid" };
+  }).to(orders);
 }
 
 function _tableTypesAreInferred(app: published.Topology): void {
@@ -134,7 +170,7 @@ function _tableTypesAreInferred(app: published.Topology): void {
 
 /** A function that is generic in the keys and values can still use the DSL. */
 function _latest<K, V>(stream: Stream<K, V>): Table<NonNullable<K>, NonNullable<V>> {
-  return stream.filter(() => true).merge(stream).toTable("latest");
+  return stream.filter(() => true).merge(stream).toTable("latest").map((value) => value);
 }
 
 function _mismatchedStreamsDoNotCompile(app: published.Topology): void {
@@ -149,8 +185,16 @@ function _mismatchedStreamsDoNotCompile(app: published.Topology): void {
   stream.to(topic("status", codec.string, codec.json(Order.shape.status)));
   // @ts-expect-error: The values are unknown.
   app.stream(topic("any", codec.string, codec.json())).to(words);
-  // @ts-expect-error: The values differ.
-  stream.merge(app.stream(counts));
+  // @ts-expect-error: Some values are numbers.
+  stream.merge(app.stream(counts)).to(words);
+  // @ts-expect-error: There is no such status.
+  app.stream(orders).map((order) => ({ ...order, status: "lost" })).to(orders);
+  // @ts-expect-error: A string is not a collection of records.
+  stream.flatMap((word) => word);
+  // @ts-expect-error: A processor cannot use a table's store.
+  stream.process("p", { stores: [app.table(counts)] }, () => () => {});
+  // @ts-expect-error: The aggregator returns nothing.
+  stream.aggregate("q", codec.json<string[]>(), () => [], (list, word) => void list.push(word));
   // @ts-expect-error: The keys differ.
   stream.merge(app.stream(byNumber));
   const finals = stream.window(tumbling({ size: 1, grace: 0 })).count("a").final();

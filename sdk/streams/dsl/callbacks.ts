@@ -32,18 +32,28 @@ function isThenable(value: unknown): boolean {
     typeof value.then === "function";
 }
 
+/** Rejects an undefined result, because a forgotten `return` would silently delete the key's aggregate. */
+export function folding(operator: string, role: string, callback: unknown): UserFunction {
+  const call = synchronous(operator, role, callback);
+  return (...args) => {
+    const result = call(...args);
+    if (result !== undefined) return result;
+    throw new TypeError(`The ${role} returned undefined: return the aggregate, or null for none`);
+  };
+}
+
 export function counting(step: 1 | -1): Fold {
   return (count) => Number(count ?? 0) + step;
 }
 
 /** The first value of a key is its aggregate. */
 export function reducing(operator: string, role: string, reducer: unknown): Fold {
-  const reduce = synchronous(operator, role, reducer);
+  const reduce = folding(operator, role, reducer);
   return (aggregate, value) => aggregate === null ? value : reduce(aggregate, value);
 }
 
 export function aggregating(operator: string, initial: unknown, add: unknown): Fold {
-  const start = synchronous(operator, "initializer", initial);
-  const next = synchronous(operator, "aggregator", add);
+  const start = folding(operator, "initializer", initial);
+  const next = folding(operator, "aggregator", add);
   return (aggregate, value, key) => next(aggregate ?? start(), value, key);
 }

@@ -3,7 +3,7 @@ import { codec as codecs } from "../codecs/codecs.ts";
 import { aggregateChanges, type Fold } from "../operators/aggregate.ts";
 import { changeCodec } from "../operators/change_codec.ts";
 import { regroup } from "../operators/regroup.ts";
-import { aggregating, counting, reducing, synchronous } from "./callbacks.ts";
+import { aggregating, counting, folding, reducing, synchronous } from "./callbacks.ts";
 import { checkedCodec, codecOr, requireValueCodec } from "./codec_tracking.ts";
 import { type Flow, partitioned } from "./flow.ts";
 import type { RepartitionNode } from "./graph.ts";
@@ -69,7 +69,7 @@ export class GroupedTableBuilder {
   ): StoredTableBuilder {
     return this.#fold("aggregate", name, codec, (operator) => [
       aggregating(operator, initial, add),
-      synchronous(operator, "subtractor", subtract),
+      folding(operator, "subtractor", subtract),
     ]);
   }
 

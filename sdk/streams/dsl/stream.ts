@@ -71,7 +71,7 @@ export class StreamBuilder {
     return this.#then(operator, stateless.peek(synchronous(operator, "action", action)));
   }
 
-  merge(other: unknown): StreamBuilder {
+  merge(other: unknown, ...rest: unknown[]): StreamBuilder {
     const left = this.flow;
     const { graph, key } = left;
     const operator = graph.unnamed("merge");
@@ -79,6 +79,9 @@ export class StreamBuilder {
       throw new TypeError(
         `The other input of ${operator} is ${describeArgument(other)}: pass a stream`,
       );
+    }
+    if (rest.length > 0) {
+      throw new TypeError(`${operator} has ${rest.length + 1} arguments: call it once per stream`);
     }
     const right = other.flow;
     graph.requireOwn(operator, right.graph);
@@ -157,10 +160,13 @@ export class StreamBuilder {
     return new StreamBuilder(addProcessor(this.flow, name, options, setup));
   }
 
-  to(topic: unknown): void {
+  to(topic: unknown, ...rest: unknown[]): void {
     const { graph, port } = this.flow;
     const sink = checkedTopic("to", topic);
     const operator = graph.named("to", sink.topic);
+    if (rest.length > 0) {
+      throw new TypeError(`${operator} has ${rest.length + 1} arguments: pass only one topic`);
+    }
     graph.topics.use(operator, sink.topic);
     graph.addSteps(operator, [[port, stateless.writeTo(sink)]], { sink });
   }

@@ -5,7 +5,7 @@ import type { Fold } from "../operators/aggregate.ts";
 import { passThrough } from "../operators/stateless.ts";
 import { createSessionAggregate } from "../windows/session_aggregate.ts";
 import { createTimeAggregate } from "../windows/time_aggregate.ts";
-import { counting, reducing, synchronous } from "./callbacks.ts";
+import { counting, folding, reducing } from "./callbacks.ts";
 import { checkedCodec } from "./codec_tracking.ts";
 import { type Flow, partitioned, storedCodec } from "./flow.ts";
 import type { Graph, GraphNode } from "./graph.ts";
@@ -54,9 +54,9 @@ export class WindowedStreamBuilder {
   ): WindowedTableBuilder {
     return this.#aggregate("aggregate", name, (operator) => ({
       value: checkedCodec(operator, "value", codec),
-      initial: synchronous(operator, "initializer", initial),
-      add: synchronous(operator, "aggregator", add),
-      merge: synchronous(operator, "merger", this.#windows.kind === "session" ? merge : add),
+      initial: folding(operator, "initializer", initial),
+      add: folding(operator, "aggregator", add),
+      merge: folding(operator, "merger", this.#windows.kind === "session" ? merge : add),
     }));
   }
 

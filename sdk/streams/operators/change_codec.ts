@@ -23,7 +23,9 @@ export function changeCodec(inner: Codec<unknown>): Codec<unknown> {
     format: `change(${inner.format})`,
     encode(change: unknown): Uint8Array {
       const { added, removed } = change as Change;
-      return join([encode(added), encode(removed)]);
+      const first = encode(added);
+      // The codec may overwrite its result in the second call.
+      return join([first && removed !== null ? new Uint8Array(first) : first, encode(removed)]);
     },
     decode(bytes: Uint8Array): Change {
       const [added, removed] = split(bytes);

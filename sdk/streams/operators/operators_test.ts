@@ -1,6 +1,6 @@
 import { assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
-import type { Codec, TableJoin, TestDriver, Topic } from "../api.d.ts";
-import { codec, ProcessingError, topic, Topology } from "../mod.ts";
+import type { Codec, Stream, TableJoin, TestDriver, Topic } from "../api.d.ts";
+import { codec, ProcessingError, sessions, topic, Topology } from "../mod.ts";
 import { changeCodec } from "./change_codec.ts";
 
 const a = topic("a", codec.string, codec.string);
@@ -184,6 +184,31 @@ Deno.test("a callback that returns a promise fails with the operator's name and 
   const test = driver((app) => app.stream(a).map(() => Promise.reject(new Error("x"))).to(out));
   const error = await assertRejects(() => test.send(a, "k", "x"), ProcessingError, "mapAsync()");
   assertEquals(error.operator, "map #1");
+});
+
+Deno.test("a callback whose result would silently lose or multiply records fails", async () => {
+  const nothing = (() => {}) as never;
+  const gaps = sessions({ gap: 1, grace: 0 });
+  const mistakes: [(stream: Stream<string | null, string>) => unknown, message: string][] = [
+    [(s) => s.flatMap((line) => line as never), "returned a string: return an array"],
+    [(s) => s.flatMap(nothing), "returned undefined: return an array"],
+    [(s) => s.reduce("r", nothing), "The reducer returned undefined"],
+    [(s) => s.aggregate("r", codec.number, nothing, () => 1), "initializer returned undefined"],
+    [(s) => s.aggregate("r", codec.number, () => 0, nothing), "aggregator returned undefined"],
+    [
+      (s) => s.window(gaps).aggregate("r", codec.number, () => 0, () => 1, nothing),
+      "The merger returned undefined",
+    ],
+    [
+      (s) => s.process("p", {}, ({ forward }) => (r) => Reflect.apply(forward, null, [r.value])),
+      "call forward(key, value)",
+    ],
+  ];
+  for (const [declare, message] of mistakes) {
+    const test = driver((app) => declare(app.stream(a)));
+    const running = () => run(test, [[a, "k", "x", 1], [a, "k", "y", 1]]);
+    await assertRejects(running, ProcessingError, message);
+  }
 });
 
 Deno.test("the change codec distinguishes empty from null, and delegates bind and load", async () => {

@@ -1,4 +1,5 @@
 /** The operators of a stream that keep no state. */
+import { describe } from "../codecs/describe.ts";
 import { type CodecUse, type Forward, message, type OperatorContext } from "../model/plan.ts";
 
 /** An operator with one input and one output. It is called whenever a task starts. */
@@ -24,15 +25,19 @@ export function map(mapper: UserFunction): Step {
 export function flatMap(mapper: UserFunction): Step {
   return (_, forward) => ({ key, value, timestamp, headers, window }) => {
     const results = mapper(value, key, window);
-    if (!isIterable(results)) {
-      throw new TypeError("The mapper's result is not iterable: return an array, or [] for none");
+    if (!isCollection(results)) {
+      throw new TypeError(
+        `The mapper returned ${describe(results)}: return an array or another iterable object, ` +
+          "or [] for no result",
+      );
     }
     for (const result of results) forward(message(key, result, timestamp, headers, window));
   };
 }
 
-function isIterable(value: unknown): value is Iterable<unknown> {
-  return Symbol.iterator in Object(value);
+/** A string is iterable too, but one record for each of its characters is almost always a mistake. */
+function isCollection(value: unknown): value is Iterable<unknown> {
+  return typeof value === "object" && value !== null && Symbol.iterator in value;
 }
 
 export function peek(action: UserFunction): Step {

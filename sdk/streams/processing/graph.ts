@@ -52,9 +52,10 @@ export interface Stages {
 
 /** Gives each operator the earliest stage that keeps operators with a common store together. */
 export function assignStages(nodes: readonly NodePlan[]): Stages {
+  const stateful = nodes.filter((node) => !isAsync(node) && node.stores.length > 0);
   const followers = new Map(nodes.map((node) => [
     node,
-    [...childrenOf(node), ...nodes.filter((other) => shareStore(node, other))],
+    [...childrenOf(node), ...stateful.filter((other) => shareStore(node, other))],
   ]));
   const next = (node: NodePlan) => followers.get(node)!;
   const serial = new Set<NodePlan>(
@@ -62,11 +63,15 @@ export function assignStages(nodes: readonly NodePlan[]): Stages {
   );
   const stages = new Map(nodes.map((node) => [node, 0]));
   let last = 0;
-  // No cycle contains an operator that starts a stage, so the longest paths are found within this many rounds.
-  for (let round = 0; round < nodes.length; round++) {
+  // No cycle contains an operator that starts a stage, so this ends within one round for each operator.
+  for (let hasChanged = true; hasChanged;) {
+    hasChanged = false;
     for (const node of nodes) {
       const stage = stages.get(node)! + (isAsync(node) && !serial.has(node) ? 1 : 0);
-      for (const other of next(node)) stages.set(other, Math.max(stages.get(other)!, stage));
+      for (const other of next(node).filter((other) => stages.get(other)! < stage)) {
+        stages.set(other, stage);
+        hasChanged = true;
+      }
       last = Math.max(last, stage);
     }
   }

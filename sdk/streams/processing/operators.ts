@@ -15,7 +15,7 @@ import type { KeyValueBytes, KeyValueReader, WindowBytes } from "../model/stores
 import type { OutputRecord, TaskHost } from "../model/task.ts";
 import type { Cursor } from "./cursor.ts";
 import { isAsync, isUsedDownstream, type Stages } from "./graph.ts";
-import { encodeNullable } from "./records.ts";
+import { checkedCodecs } from "./records.ts";
 import type { Scheduler, TimerClock } from "./scheduler.ts";
 import type { Stopwatch } from "./stopwatch.ts";
 
@@ -126,7 +126,7 @@ class Context implements OperatorContext {
   }
 
   codecs(use: CodecUse): Codecs {
-    return this.environment.host.codecs(use);
+    return checkedCodecs(this.environment.host.codecs(use));
   }
 
   keyValue({ name }: StorePlan): KeyValueBytes {
@@ -152,8 +152,8 @@ class Context implements OperatorContext {
     this.environment.emit({
       topic: sink.topic,
       timestamp,
-      key: encodeNullable(this.sinkCodecs!.key, key),
-      value: encodeNullable(this.sinkCodecs!.value, value),
+      key: key === null ? null : this.sinkCodecs!.key.encode(key),
+      value: value === null ? null : this.sinkCodecs!.value.encode(value),
       headers,
     });
   }

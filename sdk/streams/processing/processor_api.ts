@@ -80,7 +80,7 @@ class Processor {
       },
       store: <K, V>(store: { readonly storeName: string }) =>
         this.store(store?.storeName) as KeyValueStore<K, V>,
-      forward: (key, value, options) => this.forward(key, value, options),
+      forward: (...args) => this.forward(args),
       schedule: (interval, clock, callback) => this.schedule(interval, clock, callback),
     });
     this.phase = "idle";
@@ -104,7 +104,11 @@ class Processor {
     if (this.failure !== null) throw this.failure.error;
   }
 
-  private forward(key: unknown, value: unknown, options: ForwardOptions | undefined): void {
+  private forward(args: [key: unknown, value: unknown, options?: ForwardOptions]): void {
+    if (args.length < 2) {
+      throw new TypeError("forward needs a key and a value: call forward(key, value)");
+    }
+    const [key, value, options] = args;
     if (this.phase !== "callback") {
       throw new Error(
         "forward was called outside of a callback: call it only while the processor handles " +

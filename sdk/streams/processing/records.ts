@@ -1,8 +1,11 @@
 /** Conversions between records as users see them and as bytes. */
 import type { Codec, Header } from "../api.d.ts";
-import type { RawHeaders } from "../model/plan.ts";
+import type { Codecs, RawHeaders } from "../model/plan.ts";
 
 export const NO_HEADERS: readonly never[] = Object.freeze([]);
+
+/** The limit of `Date`. The sum of a timestamp and a few durations is then still a safe integer. */
+const TIMESTAMP_MS_MAX = 8.64e15;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -14,7 +17,37 @@ export function encodeNullable<T>(
   return value === null || value === undefined ? null : encode(codec, value);
 }
 
-export function encode<T>(codec: Codec<T>, value: T): Uint8Array {
+/**
+ * The codecs that operators use. A codec may overwrite its result in its next call. Operators hold an encoded key
+ * during such calls, so it is copied. They pass an encoded value on at once, to a store or a host that copies it.
+ */
+export function checkedCodecs({ key, value }: Codecs): Codecs {
+  return {
+    key: {
+      format: key.format,
+      encode: (input) => new Uint8Array(encode(key, input)),
+      decode: (bytes) => decode(key, bytes),
+    },
+    value: {
+      format: value.format,
+      encode: (input) => encode(value, input),
+      decode: (bytes) => decode(value, bytes),
+    },
+  };
+}
+
+function decode<T>(codec: Codec<T>, bytes: Uint8Array): T {
+  const value = codec.decode(bytes);
+  if (!(value instanceof Promise)) return value;
+  // An unhandled rejection would end the process before the mistake is reported.
+  value.catch(() => {});
+  throw new TypeError(
+    `The codec "${codec.format}" returned a promise: decode must be synchronous, ` +
+      "so do asynchronous work in the codec's load function",
+  );
+}
+
+function encode<T>(codec: Codec<T>, value: T): Uint8Array {
   const bytes = codec.encode(value);
   if (isBytes(bytes)) return bytes;
   throw new TypeError(
@@ -34,7 +67,7 @@ export function encodeKey<T>(codec: Codec<T>, key: T, store: string): Uint8Array
 }
 
 export function decodeNullable<T>(codec: Codec<T>, bytes: Uint8Array | null): T | null {
-  return bytes === null ? null : codec.decode(bytes) ?? null;
+  return bytes === null ? null : decode(codec, bytes) ?? null;
 }
 
 /** `Buffer.slice` would return a view. */
@@ -64,12 +97,14 @@ export function decodeHeaders(headers: RawHeaders): readonly Header[] {
 }
 
 export function isTimestamp(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
+  return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= TIMESTAMP_MS_MAX;
 }
 
 export function invalidTimestamp(value: unknown): RangeError {
   return new RangeError(
-    `Invalid timestamp ${show(value)}: use Unix time in milliseconds, as a non-negative integer`,
+    `Invalid timestamp ${
+      show(value)
+    }: use Unix time in milliseconds, as an integer from 0 to 8.64e15`,
   );
 }
 

@@ -194,7 +194,7 @@ function effectsOf(host: TaskHost, scheduler: Scheduler): Pick<Environment, "emi
   if (!(scheduler instanceof Pipeline)) return { emit, drop };
   // A codec may reuse its buffer before a deferred record is emitted.
   return {
-    emit: (record) => emit({ ...record, key: copyOf(record.key), value: copyOf(record.value) }),
+    emit: (record) => emit({ ...record, value: copyOf(record.value) }),
     drop,
   };
 }

@@ -11,11 +11,14 @@ import type { OutputRecord, Task } from "../model/task.ts";
 import { memoryTaskState } from "../state/memory_storage.ts";
 import { upstreamFirst } from "./graph.ts";
 import type { ProcessingSettings } from "./options.ts";
-import { copyOf } from "./records.ts";
+import { copyOf, invalidTimestamp, isTimestamp } from "./records.ts";
 import { createTask } from "./task.ts";
 
-/** A cycle of topics could otherwise run forever. */
-const RECORDS_PER_TRANSACTION_MAX = 500_000;
+/** A cycle could otherwise run forever. Repartition topics are exempt, because they cannot form one by themselves. */
+const REREAD_RECORDS_MAX = 100_000;
+
+/** The limit of `setTimeout`. */
+const DELAY_MS_MAX = 2 ** 31 - 1;
 
 /** Everything that a failed transaction rolls back, apart from the stores. */
 interface Progress {
@@ -38,7 +41,11 @@ export class TestCluster {
   private readonly clock: Clock = {
     now: () => this.progress.wallClock,
     monotonic: () => 0,
-    schedule: () => ({ cancel() {} }),
+    // The calls of `mapAsync` take real time. Their timeout keeps the process alive, so that it is reported.
+    schedule(delayMs, run) {
+      const id = setTimeout(run, Math.min(delayMs, DELAY_MS_MAX));
+      return { cancel: () => clearTimeout(id) };
+    },
   };
   private committed: Progress;
   private progress: Progress;
@@ -47,7 +54,7 @@ export class TestCluster {
   /** The output of the open transaction, and how much of it has been enqueued again if the topology reads it. */
   private output: OutputRecord[] = [];
   private routed = 0;
-  private enqueued = 0;
+  private reread = 0;
   private onWake: (() => void) | undefined;
 
   constructor(
@@ -79,7 +86,7 @@ export class TestCluster {
   /** Runs `work` and returns its output. If it fails, nothing takes effect, and the tasks restart as in production. */
   async transact(work: () => Promise<void>): Promise<OutputRecord[]> {
     this.output = [];
-    this.routed = this.enqueued = 0;
+    this.routed = this.reread = 0;
     try {
       const { main } = this.tasks ?? this.startTasks();
       await work();
@@ -105,7 +112,7 @@ export class TestCluster {
   }
 
   async advanceWallClock(ms: number): Promise<void> {
-    this.progress.wallClock += ms;
+    this.progress.wallClock = advanced(this.progress.wallClock, ms);
     this.tasks!.main.punctuate();
     await this.completeWork();
   }
@@ -113,7 +120,7 @@ export class TestCluster {
   /** A sub-topology receives the final results of those upstream before its own windows close. */
   async advanceStreamTime(ms: number): Promise<void> {
     const { main } = this.tasks!;
-    const streamTime = Math.max(0, main.streamTime) + ms;
+    const streamTime = advanced(Math.max(0, main.streamTime), ms);
     const { subtopologies } = this.plan;
     const writersOf = ({ sources }: SubtopologyPlan) =>
       subtopologies.filter(({ sinks }) =>
@@ -145,8 +152,7 @@ export class TestCluster {
       futureMsMax,
       codecs: (use) => use,
       global: ({ name }: StorePlan) => state.keyValue(name),
-      emit: (record) =>
-        this.output.push({ ...record, key: copyOf(record.key), value: copyOf(record.value) }),
+      emit: (record) => this.output.push({ ...record, value: copyOf(record.value) }),
       hasLag: () => false,
       isFull: () => false,
       onDropped: (record: DroppedRecord) => {
@@ -182,12 +188,13 @@ export class TestCluster {
   }
 
   private enqueue(record: OutputRecord): void {
-    if (!this.sources.some(({ topic }) => topic === record.topic)) return;
-    if (++this.enqueued > RECORDS_PER_TRANSACTION_MAX) {
+    const source = this.sources.find(({ topic }) => topic === record.topic);
+    if (source === undefined) return;
+    if (source.kind !== "repartition" && ++this.reread > REREAD_RECORDS_MAX) {
       throw new TopologyError(
-        `One call of the test driver caused more than ${RECORDS_PER_TRANSACTION_MAX} records, ` +
-          `the last one in topic "${record.topic}": if the topology writes to a topic that it ` +
-          "reads, add a filter that ends the cycle",
+        `One call of the test driver wrote more than ${REREAD_RECORDS_MAX} records to topics ` +
+          `that the topology reads, the last one to "${record.topic}": if they form a cycle, ` +
+          "add a filter that ends it",
       );
     }
     this.append(this.tasks!.main, record);
@@ -208,6 +215,11 @@ export class TestCluster {
     offsets.set(topic, offset + 1);
     task.enqueue(topic, [{ offset, timestamp, key: copyOf(key), value: copyOf(value), headers }]);
   }
+}
+
+function advanced(time: number, ms: number): number {
+  if (isTimestamp(time + ms)) return time + ms;
+  throw invalidTimestamp(time + ms);
 }
 
 function copyProgress(progress: Progress): Progress {

@@ -30,13 +30,24 @@ import {
 import { TestCluster } from "./test_cluster.ts";
 
 export function createTestDriver(plan: TopologyPlan, options: TestOptions = {}): TestDriver {
-  return new Driver(plan, options);
+  const driver = new Driver(plan, options);
+  // The functions are bound, so that users can destructure them.
+  return {
+    send: driver.send.bind(driver),
+    read: driver.read.bind(driver),
+    readRecords: driver.readRecords.bind(driver),
+    advanceStreamTime: driver.advanceStreamTime.bind(driver),
+    advanceWallClock: driver.advanceWallClock.bind(driver),
+    metrics: driver.metrics.bind(driver),
+    query: driver.query,
+  };
 }
 
 class Driver implements TestDriver {
   readonly query: Queries["query"];
   private readonly cluster: TestCluster;
   private readonly calls = new SerialQueue();
+  private pendingCalls = 0;
   private readonly inputTopics: readonly string[];
   /** The unread records of each output topic. */
   private readonly unread: Map<string, OutputRecord[]>;
@@ -75,6 +86,9 @@ class Driver implements TestDriver {
     options: { readonly timestamp?: number; readonly headers?: readonly Header[] } = {},
   ): Promise<void> {
     requireTopic(topic, "read", this.inputTopics);
+    if (arguments.length < 3) {
+      throw new TypeError("send needs a topic, a key and a value: pass null for an absent one");
+    }
     requireKnownOptions("send", options, ["timestamp", "headers"]);
     const { timestamp, headers = [] } = options;
     if (timestamp !== undefined && !isTimestamp(timestamp)) throw invalidTimestamp(timestamp);
@@ -95,6 +109,7 @@ class Driver implements TestDriver {
 
   readRecords<K, V>(topic: Topic<K, V>): StreamRecord<K | null, V | null>[] {
     requireTopic(topic, "write", [...this.unread.keys()]);
+    this.requireIdle(`Topic "${topic.name}" was read`);
     const records = this.unread.get(topic.name)!.map(({ key, value, timestamp, headers }) => ({
       key: decodeNullable(topic.key, key),
       value: decodeNullable(topic.value, value),
@@ -116,15 +131,30 @@ class Driver implements TestDriver {
   }
 
   metrics(): Metrics {
+    this.requireIdle("metrics was called");
     return this.cluster.metrics;
   }
 
   /** Calls run in order even if the caller does not await them. Each is one transaction. */
   private run(work: () => Promise<void>): Promise<void> {
+    this.pendingCalls++;
     return this.calls.run(async () => {
-      const output = await this.cluster.transact(work);
-      for (const record of output) this.unread.get(record.topic)?.push(record);
+      try {
+        const output = await this.cluster.transact(work);
+        for (const record of output) this.unread.get(record.topic)?.push(record);
+      } finally {
+        this.pendingCalls--;
+      }
     });
+  }
+
+  /** After a forgotten `await`, a test that expects no output would pass whatever the topology does. */
+  private requireIdle(subject: string): void {
+    if (this.pendingCalls === 0) return;
+    throw new Error(
+      `${subject} while the test driver is still processing: await send, advanceStreamTime ` +
+        "and advanceWallClock first",
+    );
   }
 }
 
