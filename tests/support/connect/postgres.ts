@@ -86,7 +86,7 @@ async function giveToServer(path: string): Promise<void> {
   if (IS_ROOT) await run("chown", "-R", `${NOBODY}:${NOBODY}`, path);
 }
 
-async function install(): Promise<void> {
+export async function installPostgres(): Promise<void> {
   await POSTGRES.install();
   if (existsSync(TEMPLATE)) return;
   using lock = await Deno.open(`${TEMPLATE}.lock`, { write: true, create: true });
@@ -137,7 +137,7 @@ export class PostgresServer implements AsyncDisposable {
   ) {}
 
   static async start(options: PostgresOptions = {}): Promise<PostgresServer> {
-    await install();
+    await installPostgres();
     const directory = await TemporaryDirectory.create();
     const server = new PostgresServer(directory, options);
     try {
@@ -215,4 +215,4 @@ export class PostgresServer implements AsyncDisposable {
   }
 }
 
-if (import.meta.main) await install();
+if (import.meta.main) await installPostgres();
