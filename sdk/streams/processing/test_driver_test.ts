@@ -215,6 +215,7 @@ async function resultsWith(text: Codec<string>): Promise<unknown> {
     stream.mapAsync((value) => Promise.resolve(value)).to(results);
     stream.reduce("reduced", concat).toStream().to(results);
     stream.window(tenMs).reduce("windowed", concat).toStream().to(results);
+    stream.outerJoin("joined", stream, { within: 5, grace: 0 }, concat).to(results);
     table.groupBy("grouped", (value) => value[0], text)
       .reduce("groups", concat, (all, value) => `${all}-${value}`).toStream().to(results);
     const stores = [app.store("s", text, text)];

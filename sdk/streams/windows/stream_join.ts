@@ -141,8 +141,8 @@ class StreamJoin implements Operator {
   #join(record: Message, own: Side, other: Side): void {
     const { timestamp } = record;
     const key = this.#keyCodec.encode(record.key);
-    // The joiner and downstream operators could change the value, so it is encoded first.
-    const value = own.codec.encode(record.value);
+    // The joiner and downstream operators could change the value, or make the codec reuse its buffer.
+    const value = new Uint8Array(own.codec.encode(record.value));
     const from = Math.max(0, timestamp - other.reachMs);
     const to = timestamp + own.reachMs;
     const isRetained = timestamp >= own.retainedFrom;
