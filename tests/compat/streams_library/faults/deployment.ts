@@ -29,6 +29,7 @@ const RECOVERY_TIMEOUT_MS = 120_000;
 const BROKER_CONFIGS = {
   "broker.heartbeat.interval.ms": "500",
   "broker.session.timeout.ms": "4000",
+  "leader.imbalance.check.interval.seconds": "1",
   "offsets.topic.num.partitions": "3",
   "transaction.state.log.num.partitions": "3",
   "transaction.abort.timed.out.transaction.cleanup.interval.ms": "500",
@@ -119,13 +120,22 @@ export class Deployment implements AsyncDisposable {
     }, RECOVERY_TIMEOUT_MS);
   }
 
+  /** Without the preferred leaders, a broker that has failed once would lead nothing in the next fault. */
   awaitReplication(): Promise<void> {
-    return this.until("all replicas are in sync", async () => {
+    return this.until("all replicas are in sync and the preferred ones lead", async () => {
       const { brokers, topics } = await this.cluster.metadata(null);
       if (brokers.length < this.sites.length) return `${brokers.length} brokers`;
       return topics.find(({ partitions }) =>
-        partitions.some(({ isrNodes, replicaNodes }) => isrNodes.length < replicaNodes.length)
+        partitions.some(({ isrNodes, replicaNodes, leaderId }) =>
+          isrNodes.length < replicaNodes.length || leaderId !== replicaNodes[0]
+        )
       )?.name ?? null;
+    });
+  }
+
+  awaitFencing(id: number): Promise<void> {
+    return this.until(`broker ${id} is fenced`, async () => {
+      return (await this.cluster.nodes()).some((node) => node.id === id) ? "it is live" : null;
     });
   }
 

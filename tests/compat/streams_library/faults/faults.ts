@@ -5,7 +5,7 @@ import { type Deployment, type InstanceName, INSTANCES } from "./deployment.ts";
 import { APPLICATION_ID, PAYMENTS, SESSION_TIMEOUT_MS } from "./topology.ts";
 
 /** Returns the name of its victim. */
-type Fault = (deployment: Deployment, random: SeededRandom) => Promise<string>;
+export type Fault = (deployment: Deployment, random: SeededRandom) => Promise<string>;
 
 /** Longer than a commit interval, so that a fault can hit any phase of it. */
 const JITTER_MS_MAX = 150;
@@ -60,6 +60,11 @@ async function inputLeader({ cluster }: Deployment, random: SeededRandom): Promi
   return partitions[random.below(partitions.length)].leaderId;
 }
 
+/** Each broker leads some changelog partitions. */
+async function otherBroker(deployment: Deployment, random: SeededRandom): Promise<number> {
+  return 1 + (await groupCoordinator(deployment) + random.below(2)) % 3;
+}
+
 type BrokerChoice = (deployment: Deployment, random: SeededRandom) => Promise<number>;
 
 const killBroker = (choose: BrokerChoice): Fault => async (deployment, random) => {
@@ -80,7 +85,28 @@ const pauseBroker = (choose: BrokerChoice): Fault => async (deployment, random) 
   return `broker ${id}`;
 };
 
-export const FAULTS: Readonly<Record<string, Fault>> = {
+/**
+ * Tasks move while a deposed broker is stopped, and their new owners still have routes to it. It then responds to
+ * their requests before it learns of its successor, with the offsets that it had when it was stopped.
+ */
+const resumeBrokerInRestore = (choose: BrokerChoice): Fault => async (deployment, random) => {
+  const [id, name] = [await choose(deployment, random), anyInstance(random)];
+  const { pid } = deployment.brokers.get(id)!;
+  Deno.kill(pid, "SIGSTOP");
+  await deployment.awaitFencing(id);
+  await deployment.awaitProgress();
+  const stopped = deployment.instances.get(name)!.stop();
+  await Promise.all([
+    stopped,
+    deployment.awaitMembers(allBut(name)).then(() => pause(JITTER_MS_MAX))
+      .finally(() => Deno.kill(pid, "SIGCONT")),
+  ]);
+  await deployment.awaitProgress();
+  await deployment.startInstance(name);
+  return `broker ${id} and ${name}`;
+};
+
+export const INSTANCE_FAULTS: Readonly<Record<string, Fault>> = {
   "kill -9 of an in-memory instance in a transaction": killInTransaction("memory"),
   "kill -9 of an lmdb instance in a transaction": killInTransaction("disk1"),
   "SIGSTOP of an instance in a transaction": async (deployment, random) => {
@@ -107,10 +133,15 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     await restart(deployment, name);
     return name;
   },
+};
+
+export const BROKER_FAULTS: Readonly<Record<string, Fault>> = {
   "kill -9 of the group coordinator": killBroker(groupCoordinator),
   "kill -9 of a partition leader": killBroker(inputLeader),
   "SIGSTOP of the group coordinator": pauseBroker(groupCoordinator),
   "SIGSTOP of a partition leader": pauseBroker(inputLeader),
+  "SIGCONT of a deposed group coordinator in a restore": resumeBrokerInRestore(groupCoordinator),
+  "SIGCONT of a deposed changelog leader in a restore": resumeBrokerInRestore(otherBroker),
   "kill -9 of the group coordinator and of an instance in a transaction": async (
     deployment,
     random,
