@@ -3,7 +3,7 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../protocol/messages/09_offset_fetch.ts";
 import { OffsetDelete } from "../../protocol/messages/47_offset_delete.ts";
-import { type ClusterClient, requireNoError } from "../cluster.ts";
+import { type ClusterClient, type Node, requireNoError } from "../cluster.ts";
 
 /**
  * The last version that identifies topics by name. With topic IDs, OffsetFetch omits the offsets of
@@ -44,25 +44,26 @@ export interface OffsetFetchOptions {
   readonly requireStable?: boolean;
   /** Default: all that have a committed offset. */
   readonly partitions?: readonly TopicPartition[];
+  /** Called for each attempt (default: the client's cached coordinator). */
+  readonly findCoordinator?: () => Promise<Node>;
 }
 
 /** Returns a group's committed offsets, keyed by `partitionName`. Throws `KafkaError`. */
 export function committedOffsets(
   cluster: ClusterClient,
   groupId: string,
-  { requireStable = false, partitions }: OffsetFetchOptions = {},
+  { requireStable = false, partitions, findCoordinator }: OffsetFetchOptions = {},
 ): Promise<Map<string, CommittedOffset>> {
   const requested = partitions === undefined ? null : Array.from(
     Map.groupBy(partitions, ({ topic }) => topic),
     ([name, same]) => ({ name, partitionIndexes: same.map(({ partition }) => partition) }),
   );
+  const request = { groups: [{ groupId, topics: requested }], requireStable };
   return cluster.withRetries(async () => {
-    const response = await cluster.sendToCoordinator(
-      groupId,
-      OffsetFetch,
-      { groups: [{ groupId, topics: requested }], requireStable },
-      TOPIC_NAMES_VERSION_MAX,
-    );
+    const node = await findCoordinator?.();
+    const response = node === undefined
+      ? await cluster.sendToCoordinator(groupId, OffsetFetch, request, TOPIC_NAMES_VERSION_MAX)
+      : await cluster.sendToNode(node, OffsetFetch, request, TOPIC_NAMES_VERSION_MAX);
     const [{ errorCode, topics }] = response.groups;
     requireNoError(errorCode);
     const committed = new Map<string, CommittedOffset>();

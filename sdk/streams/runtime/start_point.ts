@@ -3,6 +3,7 @@ import { committedOffsets, partitionName } from "../../../client/admin/group_off
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
 import type { Layout, TaskLayout } from "../cluster/layout.ts";
+import { confirmedCoordinator } from "./coordinator.ts";
 
 const NO_STREAM_TIME = -1;
 
@@ -49,9 +50,11 @@ export async function fetchCommitted(
   { sources, partition }: TaskLayout,
 ): Promise<CommittedPoint> {
   const partitions = sources.map(({ topic }) => ({ topic, partition }));
-  // This client sends no heartbeats, so it may still have a deposed coordinator, whose offsets are outdated.
-  cluster.invalidateCoordinator(groupId);
-  const all = await committedOffsets(cluster, groupId, { requireStable: true, partitions });
+  const all = await committedOffsets(cluster, groupId, {
+    requireStable: true,
+    partitions,
+    findCoordinator: () => confirmedCoordinator(cluster, groupId),
+  });
   const found = sources.flatMap(({ topic }) => all.get(partitionName(topic, partition)) ?? []);
   const decoded = found.map(({ metadata }) => decodeMetadata(metadata));
   return {
