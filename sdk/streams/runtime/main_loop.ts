@@ -1,6 +1,7 @@
 /** An instance's only loop that changes tasks: it processes, commits and rebalances, one at a time. */
 import { portableClock } from "../../runtime/clock.ts";
 import type { Assignment, Membership } from "../cluster/membership.ts";
+import { CommitSchedule } from "./commit_schedule.ts";
 import type { Committer } from "./committer.ts";
 import type { Context } from "./context.ts";
 import { hasErrorName, isEviction, isRecoverable, messageOf } from "./failures.ts";
@@ -43,12 +44,14 @@ export class MainLoop {
   /** Set from a failure until the tasks run again. */
   private isRecovering = false;
   private consecutiveFailures = 0;
-  private commitDueMs = 0;
+  private readonly schedule: CommitSchedule;
   private hasStarted = false;
   /** The sum of the global tables' reloads at the last commit. */
   private globalReloads = 0;
 
-  constructor(private readonly parts: MainLoopParts) {}
+  constructor(private readonly parts: MainLoopParts) {
+    this.schedule = new CommitSchedule(parts.context.settings.commitIntervalMs);
+  }
 
   get state(): "recovering" | "rebalancing" | "restoring" | "running" {
     const { membership, tasks } = this.parts;
@@ -122,7 +125,8 @@ export class MainLoop {
     const { tasks: { running }, scheduler, work } = this.parts;
     const result = scheduler.runSlice(running);
     const needsCommit = running.some((task) => task.needsCommit);
-    const untilCommitMs = needsCommit ? this.commitDueMs - portableClock.monotonic() : Infinity;
+    const dueMs = this.schedule.dueMs(result === "busy" || running.some((task) => task.isWaiting));
+    const untilCommitMs = needsCommit ? dueMs - portableClock.monotonic() : Infinity;
     if (result === "full" || untilCommitMs <= 0) {
       // After a long callback, a heartbeat may be overdue.
       if (result !== "idle") await yieldToIo();
@@ -137,13 +141,14 @@ export class MainLoop {
   }
 
   private async commit(): Promise<void> {
-    const { context, committer, tasks, aborted } = this.parts;
+    const { committer, tasks, aborted } = this.parts;
     if (this.assignment === null) return;
     await this.flush();
     const { commits } = committer;
+    const startMs = portableClock.monotonic();
     await committer.commit(tasks.running, this.assignment.group, aborted);
     if (committer.commits > commits) this.consecutiveFailures = 0;
-    this.commitDueMs = portableClock.monotonic() + context.settings.commitIntervalMs;
+    this.schedule.committed(startMs, portableClock.monotonic());
   }
 
   private async flush(): Promise<void> {
