@@ -1,4 +1,5 @@
 /** Stream processing with the results of Kafka Streams. It works with Takhin and Apache Kafka. */
+/// <reference lib="esnext.disposable" />
 import type { ConnectionOptions } from "../connection.d.ts";
 
 export type { ConnectionOptions, SaslOptions, TlsOptions } from "../connection.d.ts";

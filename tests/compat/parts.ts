@@ -19,10 +19,10 @@ import { directories } from "./parts/directories.ts";
 import { groups } from "./parts/groups.ts";
 import { kerberos } from "./parts/kerberos.ts";
 import { authentication } from "./parts/authentication.ts";
+import { libraries } from "./parts/libraries.ts";
 import { matrix } from "./parts/matrix.ts";
 import { packages } from "./parts/packages.ts";
 import { proxy } from "./parts/proxy.ts";
-import { queue } from "./parts/queue.ts";
 import { registry } from "./parts/registry.ts";
 import { serializers } from "./parts/serializers.ts";
 import { metadataSnapshots } from "./parts/metadata_snapshots.ts";
@@ -147,11 +147,11 @@ export const PARTS: Readonly<Record<string, Part>> = {
       "server/local_cluster/",
     ],
   },
-  queue: {
-    run: queue,
+  libraries: {
+    run: libraries,
     lane: "parallel",
     seconds: { small: 0, full: 150 },
-    protects: ["sdk/", "client/share/", "npm/", "package.json", "tests/compat/queue/"],
+    protects: ["sdk/", "client/share/", "npm/", "package.json", "tests/compat/libraries/"],
   },
   "streams-faults": {
     run: streamsFaults,

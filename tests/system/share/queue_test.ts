@@ -1,4 +1,4 @@
-/** `takhin/queue` on Deno against a real node. `deno task compat queue` tests the package on other runtimes. */
+/** `takhin/queue` on Deno against a real node. `deno task compat libraries` tests the package on other runtimes. */
 import { Producer } from "../../../client/producer/producer.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
 import { systemRandom } from "../../../lib/random.ts";

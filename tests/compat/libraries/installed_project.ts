@@ -1,0 +1,85 @@
+/** An application's directory, with the packed package and the files of `project/`. */
+import { joinPath } from "../../../lib/fs/files.ts";
+import { compatFile, PROJECT } from "../paths.ts";
+import { mustDownload, mustRun } from "../processes.ts";
+import { RunningProgram } from "../running_program.ts";
+
+const TOOLS = "node@20.20.2 bun@1.5.0 typescript@7.1.2 @types/node@20";
+const OPTIONAL_PACKAGES = "lmdb@3.5.9 zod@4.6.7";
+
+const deno = (command: string) =>
+  `'${Deno.execPath()}' ${command} --no-config --node-modules-dir=manual`;
+
+const COMMANDS = {
+  node: "node_modules/.bin/node",
+  bun: "node_modules/.bin/bun",
+  deno: deno("run --allow-all"),
+} as const;
+
+export type Runtime = keyof typeof COMMANDS;
+
+export const RUNTIMES = Object.keys(COMMANDS) as readonly Runtime[];
+
+const inDirectory = (
+  directory: string,
+  command: string,
+) => ["sh", "-c", `cd "$0" && exec ${command}`, directory];
+
+const npm = (directory: string, args: string) =>
+  mustDownload(inDirectory(directory, `npm ${args} --no-audit --no-fund`));
+
+export class InstalledProject {
+  constructor(private readonly directory: string) {}
+
+  /** Packs a clone, so that the build's dependencies and output stay out of the working tree. */
+  async install(clone: string): Promise<void> {
+    await mustRun(["git", "clone", "--quiet", "--depth=1", `file://${PROJECT}`, clone]);
+    await npm(clone, "ci --ignore-scripts");
+    await npm(clone, `pack --pack-destination '${this.directory}'`);
+    await this.write("package.json", '{"private":true}');
+    await npm(this.directory, `install ./takhin-*.tgz ${TOOLS}`);
+    for await (const { name } of Deno.readDir(compatFile("libraries/project"))) {
+      await Deno.copyFile(compatFile(`libraries/project/${name}`), this.pathOf(name));
+    }
+  }
+
+  async addOptionalPackages(): Promise<void> {
+    await npm(this.directory, `install ${OPTIONAL_PACKAGES}`);
+  }
+
+  pathOf(file: string): string {
+    return joinPath(this.directory, file);
+  }
+
+  write(file: string, text: string): Promise<void> {
+    return Deno.writeTextFile(this.pathOf(file), text);
+  }
+
+  async tsc(args: string): Promise<void> {
+    await this.execute(`node_modules/.bin/tsc --noEmit --strict --target es2022 ${args}`);
+  }
+
+  async denoCheck(files: string): Promise<void> {
+    await this.execute(`${deno("check")} ${files}`);
+  }
+
+  /** Returns the standard output of a program, which must exit by itself. */
+  run(runtime: Runtime, args: string): Promise<string> {
+    return this.execute(`${COMMANDS[runtime]} ${args}`);
+  }
+
+  async runScenarios(runtime: Runtime, file: string, settings: object): Promise<void> {
+    await this.write("settings.json", JSON.stringify({ ...settings, prefix: runtime }));
+    await this.run(runtime, `${file} settings.json`);
+  }
+
+  start(runtime: Runtime, file: string, readyLine: RegExp): Promise<RunningProgram> {
+    const log = this.pathOf(`${file}.${runtime}.log`);
+    const command = inDirectory(this.directory, `${COMMANDS[runtime]} ${file}`);
+    return RunningProgram.start(runtime, log, command, readyLine);
+  }
+
+  private async execute(command: string): Promise<string> {
+    return new TextDecoder().decode(await mustRun(inDirectory(this.directory, command)));
+  }
+}

@@ -1,0 +1,137 @@
+/**
+ * `libraries`: installs the result of `npm pack` in an empty directory, and uses `takhin/queue` and `takhin/streams`
+ * on Node.js 20, Bun and Deno, against Takhin and Apache Kafka.
+ */
+import { systemClock } from "../../../lib/async/clock.ts";
+import { joinPath } from "../../../lib/fs/files.ts";
+import { altNames, authority, certificate } from "../../../lib/testing/certificates.ts";
+import { unsecuredToken } from "../../../security/sasl/token_source.ts";
+import { InstalledProject, RUNTIMES } from "../libraries/installed_project.ts";
+import { checkQueueTypes, runQueueExample } from "../libraries/queue.ts";
+import { checkStreamsTypes, runFirstExample, runLiveExample } from "../libraries/streams.ts";
+import { createSite, freePort, HOST, type NodeSite, startKafka, startTakhin } from "../nodes.ts";
+import { dataDirectory, emptyDirectory } from "../paths.ts";
+import type { Report } from "../report.ts";
+
+const MODULES = "org.apache.kafka.common.security";
+const DAY_S = 24 * 60 * 60;
+
+/** Creates a node with a plaintext, a mutual TLS and a SASL listener, and the settings of its clients. */
+async function createSecuredSite(directory: string, extra: Readonly<Record<string, string>> = {}) {
+  const issuer = authority({ name: "ca" });
+  const { key, pem } = certificate({ name: "alice", issuer, extensions: [altNames(HOST)] });
+  const [plain, mutualTls, saslTls, controller] = [1, 2, 3, 4].map(() => `${HOST}:${freePort()}`);
+  const listeners = `PLAINTEXT://${plain},SSL://${mutualTls},SASL_SSL://${saslTls}`;
+  const site = await createSite(directory, {
+    "listeners": `${listeners},CONTROLLER://${controller}`,
+    "advertised.listeners": listeners,
+    "listener.security.protocol.map":
+      "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT",
+    "controller.quorum.voters": `1@${controller}`,
+    "ssl.keystore.type": "PEM",
+    "ssl.keystore.location": joinPath(directory, "broker.pem"),
+    "ssl.truststore.type": "PEM",
+    "ssl.truststore.location": joinPath(directory, "ca.pem"),
+    "listener.name.ssl.ssl.client.auth": "required",
+    "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
+    "listener.name.sasl_ssl.plain.sasl.jaas.config":
+      `${MODULES}.plain.PlainLoginModule required user_alice="alice-secret";`,
+    ...Object.fromEntries([256, 512].map((bits) => [
+      `listener.name.sasl_ssl.scram-sha-${bits}.sasl.jaas.config`,
+      `${MODULES}.scram.ScramLoginModule required;`,
+    ])),
+    "listener.name.sasl_ssl.oauthbearer.sasl.jaas.config":
+      `${MODULES}.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="b";`,
+    "group.share.min.record.lock.duration.ms": "1000",
+    "offsets.topic.num.partitions": "1",
+    "share.coordinator.state.topic.num.partitions": "1",
+    "transaction.state.log.num.partitions": "1",
+    ...extra,
+  });
+  await Deno.writeTextFile(joinPath(directory, "broker.pem"), `${key}\n${pem}`);
+  await Deno.writeTextFile(joinPath(directory, "ca.pem"), issuer.pem);
+  const token = unsecuredToken({ sub: "alice", exp: Date.now() / 1000 + DAY_S }, systemClock);
+  const credentials = { ca: issuer.pem, otherCa: authority({ name: "other" }).pem, cert: pem, key };
+  return { site, settings: { plain, mutualTls, saslTls, token, ...credentials } };
+}
+
+const startKafkaWithUser = (site: NodeSite) =>
+  startKafka(
+    site,
+    [256, 512].map((bits) => `--add-scram=SCRAM-SHA-${bits}=[name=alice,password=alice-secret]`),
+  );
+
+/** Checks what works before any optional package is installed, and then installs them. */
+async function checkWithoutBroker(report: Report, project: InstalledProject): Promise<void> {
+  for (const runtime of RUNTIMES) {
+    await report.check(
+      `${runtime}: the streams guide's first example, and the error without lmdb`,
+      () => runFirstExample(project, runtime),
+    );
+  }
+  await report.check("lmdb and zod install", () => project.addOptionalPackages());
+  await report.check(
+    "queue: the types and the guide's example pass tsc",
+    () => checkQueueTypes(project),
+  );
+  await report.check(
+    "streams: the types and the guide's examples pass tsc and deno check",
+    () => checkStreamsTypes(project),
+  );
+}
+
+async function checkScenarios(
+  report: Report,
+  project: InstalledProject,
+  broker: string,
+  settings: object,
+): Promise<void> {
+  for (const runtime of RUNTIMES) {
+    await report.check(
+      `${runtime} with ${broker}: queue retries, codecs, renewal, stopping, TLS and SASL`,
+      () => project.runScenarios(runtime, "queue_scenarios.mjs", settings),
+    );
+    await report.check(
+      `${runtime} with ${broker}: streams windows, joins, lmdb, compression, codecs, TLS and SASL`,
+      () => project.runScenarios(runtime, "streams_scenarios.mjs", settings),
+    );
+  }
+}
+
+async function checkWithTakhin(
+  report: Report,
+  project: InstalledProject,
+  directory: string,
+): Promise<void> {
+  const registry = `${HOST}:${freePort()}`;
+  const { site, settings } = await createSecuredSite(directory, {
+    "initial.users": "alice:alice-secret",
+    "takhin.registry.address": registry,
+  });
+  await using _node = await startTakhin(site);
+  await checkScenarios(report, project, "Takhin", { ...settings, registry: `http://${registry}` });
+  for (const runtime of RUNTIMES) {
+    await report.check(
+      `${runtime} with Takhin: the queue guide's example`,
+      () => runQueueExample(project, runtime, settings.plain),
+    );
+    await report.check(
+      `${runtime} with Takhin: the streams guide's live example, until SIGTERM`,
+      () => runLiveExample(project, runtime, settings.plain),
+    );
+  }
+}
+
+export async function libraries(report: Report): Promise<void> {
+  // Installing takes longer than the checks. The system tests cover the source on Deno.
+  if (report.isSmall) return report.notRun("the installed takhin/queue and takhin/streams");
+  const directory = await emptyDirectory(dataDirectory("libraries"));
+  const project = new InstalledProject(await emptyDirectory(joinPath(directory, "project")));
+  const install = () => project.install(joinPath(directory, "clone"));
+  if (!await report.check("the packed package installs", install)) return;
+  await checkWithoutBroker(report, project);
+  await checkWithTakhin(report, project, joinPath(directory, "Takhin"));
+  const { site, settings } = await createSecuredSite(joinPath(directory, "Kafka"));
+  await using _node = await startKafkaWithUser(site);
+  await checkScenarios(report, project, "Kafka", settings);
+}
