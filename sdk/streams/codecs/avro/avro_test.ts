@@ -2,6 +2,7 @@ import { Buffer } from "node:buffer";
 import avsc from "avsc";
 import { assert, assertEquals, assertThrows } from "../../../../lib/testing/assert.ts";
 import { fc } from "../../../../lib/testing/fast_check.ts";
+import { DEPTH_MAX } from "./binary.ts";
 import { compileReader } from "./reader.ts";
 import { parseAvroSchema } from "./schema.ts";
 import { compileWriter } from "./writer.ts";
@@ -22,6 +23,13 @@ const record = (name: string, ...fields: [name: string, type: unknown, extra?: o
   fields: fields.map(([name, type, extra]) => ({ name, type, ...extra })),
 });
 const enumOf = (...symbols: string[]) => ({ type: "enum", name: "State", symbols });
+const timestamp = (unit: string) => ({ type: "long", logicalType: `timestamp-${unit}` });
+const decimal = (scale: number, precision = 9) => ({
+  type: "bytes",
+  logicalType: "decimal",
+  precision,
+  scale,
+});
 
 const EVERYTHING = record(
   "shop.Order",
@@ -160,10 +168,33 @@ Deno.test("avro: data of an incompatible schema is undecodable", () => {
     [record("R"), {}, record("R", ["a", "int"]), "R.a is missing"],
     [record("A"), {}, record("B"), "is A, not B"],
     [enumOf("A", "B"), "B", enumOf("A"), "State has no symbol B"],
+    [
+      timestamp("micros"),
+      1,
+      ["null", timestamp("millis")],
+      "timestamp-micros, not timestamp-millis",
+    ],
+    [decimal(4), Uint8Array.of(1), decimal(2), "scale 4, not decimal with scale 2"],
   ];
   for (const [writer, value, reader, message] of cases) {
     assertThrows(() => resolve(writer, value, reader), TypeError, message);
   }
+});
+
+Deno.test("avro: a logical type may be added, removed, or change its precision", () => {
+  assertEquals(resolve("long", 1, timestamp("millis")), 1);
+  assertEquals(resolve(timestamp("millis"), 1, "long"), 1);
+  assertEquals(resolve(decimal(2), Uint8Array.of(1), decimal(2, 12)), Uint8Array.of(1));
+});
+
+Deno.test("avro: the deepest value that can be read can be written, and a circular one cannot", () => {
+  const list = record("Node", ["next", ["null", "Node"]]);
+  const nested = (depth: number) => new Uint8Array(depth).fill(2, 0, -1);
+  assertEquals(encode(list, decode(list, nested(DEPTH_MAX))), nested(DEPTH_MAX));
+  assertThrows(() => decode(list, nested(DEPTH_MAX + 1)), RangeError, "levels of records");
+  const circular: Record<string, unknown> = {};
+  circular.next = circular;
+  assertThrows(() => encode(list, circular), TypeError, "circular");
 });
 
 Deno.test("avro: corrupt data is undecodable, whatever length it claims", () => {

@@ -1,6 +1,9 @@
 /** The primitives of Avro's binary encoding. */
 import { decodeUtf8 } from "../utf8.ts";
 
+/** The maximum nesting of records. It is the same in both directions, so that whatever is read can be stored. */
+export const DEPTH_MAX = 500;
+
 /** Items such as nulls take no bytes, so a value may have this many more items than bytes. */
 const EMPTY_ITEMS_MAX = 100_000;
 const VARINT_BYTES_MAX = 10;
@@ -18,6 +21,8 @@ export const invalidData = (reason: string): Error =>
 
 /** Checks every length, so that corrupt bytes cannot exhaust time or memory. */
 export class Input {
+  /** The number of records that are being read. */
+  depth = 0;
   private position = 0;
   private itemsLeft: number;
 
@@ -105,12 +110,14 @@ export class Input {
 
 /** A growing buffer that is reused for each value. */
 export class Output {
+  /** The number of records that are being written. */
+  depth = 0;
   private buffer = new Uint8Array(INITIAL_BYTES);
   private position = 0;
 
   reset(): void {
     if (this.buffer.length > RETAINED_BYTES_MAX) this.buffer = new Uint8Array(INITIAL_BYTES);
-    this.position = 0;
+    this.position = this.depth = 0;
   }
 
   copy(): Uint8Array {

@@ -1,5 +1,5 @@
 /** Compiles a writer's and a reader's Avro schema to a function that decodes values (schema resolution). */
-import { Input, invalidData } from "./binary.ts";
+import { DEPTH_MAX, Input, invalidData } from "./binary.ts";
 import { defaultOf } from "./defaults.ts";
 import {
   type AvroEnum,
@@ -23,6 +23,8 @@ const PROMOTIONS: Readonly<Record<string, readonly string[]>> = {
   bytes: ["string"],
 };
 
+const ORDINARY_PROPERTY = { enumerable: true, writable: true, configurable: true };
+
 /** Only values that take the failing path are undecodable, as in Java. */
 function failing(reason: string): Read {
   return () => {
@@ -45,12 +47,7 @@ const isPromoted = (writer: AvroType, reader: AvroType) =>
 /** An assignment to `__proto__` would replace the prototype. */
 function set(object: Record<string, unknown>, key: string, value: unknown): void {
   if (key !== "__proto__") object[key] = value;
-  else {Object.defineProperty(object, key, {
-      value,
-      enumerable: true,
-      writable: true,
-      configurable: true,
-    });}
+  else Object.defineProperty(object, key, { ...ORDINARY_PROPERTY, value });
 }
 
 function readSafeLong(input: Input): number {
@@ -108,6 +105,11 @@ class Resolver {
   }
 
   private matched(writer: AvroType, reader: AvroType, location: string): Read {
+    // Java ignores this mismatch, and so returns a number that is off by a power of ten.
+    const [written, expected] = [writer, reader].map((type) => "unit" in type && type.unit);
+    if (written && expected && written !== expected) {
+      return failing(`${location} is ${written}, not ${expected}`);
+    }
     switch (writer.kind) {
       case "null":
         return () => null;
@@ -151,11 +153,15 @@ class Resolver {
     // The template gives the fields the reader's order, so that JSON of the value does not depend on the writer.
     const template = Object.fromEntries(reader.fields.map(({ name }) => [name, null]));
     const readRecord: Read = (input) => {
+      if (++input.depth > DEPTH_MAX) {
+        throw invalidData(`it has more than ${DEPTH_MAX} levels of records`);
+      }
       const record = { ...template };
       for (const { name, read } of steps) {
         const value = read(input);
         if (name !== undefined) set(record, name, value);
       }
+      input.depth--;
       return record;
     };
     this.records.set(writer, known.set(reader, readRecord));

@@ -1,4 +1,9 @@
-/** Parses Avro schemas. Logical types are ignored, so their values have the underlying type. */
+/**
+ * Parses Avro schemas. The values of logical types have the underlying type.
+ *
+ * `avsc` does not fit this codec: it misreads large negative longs, and trusts the item counts of corrupt data.
+ * The registry and Connect have their own value models, JSON text and structs.
+ */
 import { isPlainObject } from "../json_text.ts";
 
 const PRIMITIVES = [
@@ -12,6 +17,12 @@ const PRIMITIVES = [
   "string",
 ] as const;
 const NAME = /^[A-Za-z_]\w*$/;
+const TEMPORAL_TYPE = /^(?:date|(?:time|timestamp|local-timestamp)-(?:millis|micros|nanos))$/;
+
+interface Scaled {
+  /** The logical type that gives a number its meaning, such as `timestamp-millis` or `decimal with scale 2`. */
+  readonly unit?: string;
+}
 
 interface Named {
   /** For a type, this is the full name. */
@@ -44,9 +55,9 @@ export interface AvroUnion {
 }
 
 export type AvroType =
-  | { readonly kind: typeof PRIMITIVES[number] }
+  | Scaled & { readonly kind: typeof PRIMITIVES[number] }
   | { readonly kind: "array" | "map"; readonly items: AvroType }
-  | Named & { readonly kind: "fixed"; readonly size: number }
+  | Named & Scaled & { readonly kind: "fixed"; readonly size: number }
   | AvroRecord
   | AvroEnum
   | AvroUnion;
@@ -93,6 +104,11 @@ function requireDistinct(what: string, names: readonly string[]): void {
 const aliasesOf = (json: Json) =>
   json.aliases === undefined ? [] : listOf(json, "aliases").map(String);
 
+function unitOf({ logicalType, scale = 0 }: Json): string | undefined {
+  if (logicalType === "decimal") return `decimal with scale ${scale}`;
+  return TEMPORAL_TYPE.exec(String(logicalType))?.[0];
+}
+
 function parseField(json: unknown, namespace: string, names: Names): AvroField {
   if (!isPlainObject(json) || typeof json.name !== "string") throw invalid("a field has no name");
   const type = parseType(json.type, namespace, names);
@@ -113,7 +129,7 @@ function parseNamed(json: Json, enclosing: string, names: Names): AvroType {
   if (json.type === "fixed") {
     const size = json.size as number;
     if (!Number.isInteger(size) || size < 0) throw invalid(`"${name}" requires a size`);
-    return define({ kind: "fixed", ...named, size });
+    return define({ kind: "fixed", ...named, size, unit: unitOf(json) });
   }
   if (json.type === "enum") {
     const symbols = listOf(json, "symbols").map(String);
@@ -157,8 +173,10 @@ function parseType(json: unknown, namespace: string, names: Names): AvroType {
     case "enum":
     case "fixed":
       return parseNamed(json, namespace, names);
-    default:
-      return parseType(json.type, namespace, names);
+    default: {
+      const kind = PRIMITIVES.find((primitive) => primitive === json.type);
+      return kind ? { kind, unit: unitOf(json) } : parseType(json.type, namespace, names);
+    }
   }
 }
 

@@ -2,7 +2,7 @@
 import { describe, formatPath } from "../describe.ts";
 import { isPlainObject } from "../json_text.ts";
 import { encodeUtf8 } from "../utf8.ts";
-import { Output } from "./binary.ts";
+import { DEPTH_MAX, Output } from "./binary.ts";
 import { defaultOf } from "./defaults.ts";
 import {
   type AvroRecord,
@@ -97,10 +97,16 @@ function compileRecord(type: AvroRecord, context: Context): Write {
     `an object for the record ${type.name}`,
     (value) => typeOfValue(value) === "object",
     (output, record) => {
+      if (++output.depth > DEPTH_MAX) {
+        throw new TypeError(
+          `The value is circular, or has more than ${DEPTH_MAX} levels of records`,
+        );
+      }
       for (const { name, write, fallback, isInherited } of fields) {
         const value = isInherited && !Object.hasOwn(record, name) ? undefined : record[name];
         writeAt(name, write, output, value === undefined ? fallback : value);
       }
+      output.depth--;
     },
   );
   context.records.set(type, writeRecord);
