@@ -44,10 +44,9 @@ function errorOf(path: string, { status, body }: RegistryResponse): Error {
   const reason = typeof code === "number" && typeof message === "string"
     ? message.slice(0, MESSAGE_CHARACTERS_MAX).replace(/\.?$/, ".")
     : "the response is not from a schema registry. Check the option url.";
+  const remedy = REMEDIES[status] ?? "";
   return new Error(
-    `The schema registry responded to ${path} with status ${status}: ${reason}${
-      REMEDIES[status] ?? ""
-    }`,
+    `The schema registry responded to ${path} with status ${status}: ${reason}${remedy}`,
   );
 }
 

@@ -2,13 +2,15 @@
 import { requireKnownOptions } from "../../../runtime/options.ts";
 import type { AvroOptions, JsonSchemaOptions, StandardSchema } from "../../api.d.ts";
 import { compileReader } from "../avro/reader.ts";
-import { parseAvroSchema } from "../avro/schema.ts";
+import { type AvroType, parseAvroSchema } from "../avro/schema.ts";
 import { compileWriter } from "../avro/writer.ts";
 import { json } from "../json.ts";
 import { validatorOf } from "../standard_schema.ts";
 import type { SchemaType, WriterSchema } from "./client.ts";
 
 export type Decode<T> = (payload: Uint8Array) => T;
+
+type Longs = NonNullable<AvroOptions["longs"]>;
 
 export interface Format<T> {
   /** The codec's `format`. It omits the schema, so that the values of a store can evolve. */
@@ -26,6 +28,23 @@ export interface Format<T> {
 const textOf = (schema: object | string) =>
   typeof schema === "string" ? schema : JSON.stringify(schema);
 
+/** The wire format omits the length of top-level bytes. */
+function payloadWriter(type: AvroType, longs: Longs): (value: unknown) => Uint8Array {
+  const write = compileWriter(type, longs);
+  if (type.kind !== "bytes") return write;
+  return (value) => {
+    const bytes = write(value);
+    return bytes.subarray(bytes.length - (value as Uint8Array).length);
+  };
+}
+
+function payloadReader<T>(writer: AvroType, reader: AvroType, longs: Longs): Decode<T> {
+  const read = compileReader(writer, reader, longs) as Decode<T>;
+  if (writer.kind !== "bytes") return read;
+  const withLength = compileWriter(writer, longs);
+  return (payload) => read(withLength(payload));
+}
+
 export function avroFormat<T>(schema: object | string, options: AvroOptions = {}): Format<T> {
   requireKnownOptions("the Avro codec", options, ["longs"]);
   const { longs = "number" } = options;
@@ -39,10 +58,10 @@ export function avroFormat<T>(schema: object | string, options: AvroOptions = {}
     name: "registry-avro",
     type: "AVRO",
     schema: () => text,
-    encode: compileWriter(type, longs),
-    decode: compileReader(type, type, longs) as Decode<T>,
+    encode: payloadWriter(type, longs),
+    decode: payloadReader(type, type, longs),
     resolve: ({ schema, references }) =>
-      compileReader(parseAvroSchema(schema, references), type, longs) as Decode<T>,
+      payloadReader(parseAvroSchema(schema, references), type, longs),
   };
 }
 

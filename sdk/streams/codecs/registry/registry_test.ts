@@ -6,10 +6,12 @@ import {
   assertRejects,
   assertThrows,
 } from "../../../../lib/testing/assert.ts";
+import { ManualClock } from "../../../../lib/testing/manual_clock.ts";
 import { keepingAlive } from "../../../runtime/clock.ts";
 import type { SchemaRegistryOptions } from "../../api.d.ts";
 import { DECODERS_MAX } from "./decoders.ts";
 import { schemaRegistry } from "./schema_registry.ts";
+import { createTransport } from "./transport.ts";
 
 const URL_OF_FAKE = "http://127.0.0.1:1";
 const SOURCE = { topic: "in", part: "value", use: "source" } as const;
@@ -89,6 +91,21 @@ Deno.test("registry: a request is retried with a new token", async () => {
     "Bearer t0",
     "Bearer t1",
   ]);
+});
+
+Deno.test("registry: a token that never arrives fails the request", async () => {
+  const clock = new ManualClock();
+  const auth = { token: () => new Promise<string>(() => {}) };
+  const request = createTransport({ url: URL_OF_FAKE, auth, retryTimeout: 0 }, clock)("/subjects");
+  clock.advance(60_000);
+  await assertRejects(() => request, Error, "no response within");
+});
+
+Deno.test("registry: top-level Avro bytes have no length, as in Confluent's serializers", () => {
+  const codec = schemaRegistry({ url: URL_OF_FAKE }).avro<Uint8Array>("bytes");
+  assertEquals(codec.encode(Uint8Array.of(2)), intWithId(0));
+  assertEquals(codec.decode(intWithId(0)), Uint8Array.of(2));
+  assertEquals(codec.decode(codec.encode(new Uint8Array(0))), new Uint8Array(0));
 });
 
 Deno.test("registry: the least recently used decoder is evicted", async () => {

@@ -90,24 +90,31 @@ export function createTransport(options: SchemaRegistryOptions, clock: Clock): S
   const authorize = authorizationOf(options.auth);
   const retryMs = toMilliseconds("retryTimeout", options.retryTimeout ?? "1m");
 
-  async function attempt(path: string, body: object | undefined): Promise<RegistryResponse> {
+  async function exchange(
+    path: string,
+    body: object | undefined,
+    signal: AbortSignal,
+  ): Promise<RegistryResponse> {
     const headers = { accept: MEDIA_TYPE, "content-type": MEDIA_TYPE, ...await authorize() };
     const content = body === undefined ? {} : { method: "POST", body: JSON.stringify(body) };
+    const init = { headers, ...content, redirect: "manual", signal } as const;
+    const response = await (options.fetch ?? fetch)(url + path, init);
+    const { status } = response;
+    const result = { status, body: await readBody(response) };
+    if (status < 500 && status !== 408 && status !== 429) return result;
+    throw new Error(`it responded with status ${status}`);
+  }
+
+  /** The timeout does not rely on the signal, which `auth.token` lacks and a custom `fetch` may ignore. */
+  function attempt(path: string, body: object | undefined): Promise<RegistryResponse> {
     const timeout = new AbortController();
-    const timer = clock.schedule(
-      REQUEST_TIMEOUT_MS,
-      () => timeout.abort(new Error(`no response within ${REQUEST_TIMEOUT_MS} ms`)),
-    );
-    try {
-      const init = { headers, ...content, redirect: "manual", signal: timeout.signal } as const;
-      const response = await (options.fetch ?? fetch)(url + path, init);
-      const { status } = response;
-      const result = { status, body: await readBody(response) };
-      if (status < 500 && status !== 408 && status !== 429) return result;
-      throw new Error(`it responded with status ${status}`);
-    } finally {
-      timer.cancel();
-    }
+    return new Promise((resolve, reject) => {
+      const timer = clock.schedule(REQUEST_TIMEOUT_MS, () => {
+        timeout.abort(new Error(`no response within ${REQUEST_TIMEOUT_MS} ms`));
+        reject(timeout.signal.reason);
+      });
+      exchange(path, body, timeout.signal).finally(() => timer.cancel()).then(resolve, reject);
+    });
   }
 
   return async (path, body) => {
@@ -119,10 +126,8 @@ export function createTransport(options: SchemaRegistryOptions, clock: Clock): S
         const leftMs = deadline - clock.monotonic();
         if (leftMs <= 0) {
           throw new Error(
-            `The schema registry at ${url} was unavailable for ${retryMs} ms: ${
-              reasonOf(cause)
-            }. ` +
-              "Check its url, or increase retryTimeout.",
+            `The schema registry at ${url} was unavailable for ${retryMs} ms: ` +
+              `${reasonOf(cause)}. Check its url, or increase retryTimeout.`,
             { cause },
           );
         }
