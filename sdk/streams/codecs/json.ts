@@ -50,6 +50,10 @@ function readBack<T>(value: T, validate: (value: unknown) => T): T {
   );
 }
 
+/** Without it, the error of a table with a transforming schema would seem to be about a valid input record. */
+const WRITE_ADVICE =
+  ". Values are also validated when they are written or stored: if the schema transforms them, use map() instead";
+
 const unchecked = (value: unknown) => value;
 
 export function json<T>(schema?: StandardSchema<T>, options: JsonOptions = {}): Codec<T> {
@@ -69,9 +73,10 @@ export function json<T>(schema?: StandardSchema<T>, options: JsonOptions = {}): 
     };
   }
   const validate = validatorOf(schema);
+  const validateWritten = validatorOf(schema, WRITE_ADVICE);
   return {
     format: "json",
-    encode: (value) => encodeUtf8(JSON.stringify(readBack(value, validate))),
+    encode: (value) => encodeUtf8(JSON.stringify(readBack(value, validateWritten))),
     decode: (bytes) => parseJson(bytes, largeNumbers, validate),
   };
 }

@@ -77,6 +77,14 @@ Deno.test("json: a byte order mark is ignored, and other bytes are undecodable",
   );
 });
 
+Deno.test("json: a value that is too deep to be written is undecodable", () => {
+  const nested = (depth: number) => "[".repeat(depth) + "]".repeat(depth);
+  assertEquals(json().encode(read(json(), nested(257))).length, 2 * 257);
+  for (const depth of [258, 100_000]) {
+    assertThrows(() => read(json(), nested(depth)), RangeError, "nested deeper");
+  }
+});
+
 const Order = z.object({
   items: z.array(z.object({ cents: z.int() })),
   state: z.string().default("new"),
@@ -106,6 +114,8 @@ Deno.test("json with a schema: a transformed value is written only if it is read
   const cents = json(z.object({ price: z.number().transform((price) => price * 100) }));
   assertEquals(read(cents, '{"price":2}'), { price: 200 });
   assertThrows(() => write(cents, { price: 200 }), TypeError, "would change $.price");
+  const lengths = json(z.string().transform((text) => text.length));
+  assertThrows(() => write(lengths, 2), TypeError, "if the schema transforms them");
 });
 
 Deno.test("json with a schema: a default that JSON cannot represent is rejected", () => {

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { describe, formatPath } from "./describe.ts";
 import { decodeUtf8 } from "./utf8.ts";
 
-/** Also ends the search in a circular structure. */
+/** It applies in both directions, so that whatever is read can be stored. It also ends the search in a circular structure. */
 const DEPTH_MAX = 256;
 const TOKEN_CHARACTERS_SHOWN_MAX = 40;
 const BYTE_ORDER_MARK = 0xfeff;
@@ -87,6 +87,14 @@ function textOf(bytes: Uint8Array): string {
   return text.charCodeAt(0) === BYTE_ORDER_MARK ? text.slice(1) : text;
 }
 
+function requireShallow(parsed: unknown, depth = 0): void {
+  if (typeof parsed !== "object" || parsed === null) return;
+  if (depth > DEPTH_MAX) throw new RangeError(`The JSON is nested deeper than ${DEPTH_MAX} levels`);
+  for (const item of Array.isArray(parsed) ? parsed : Object.values(parsed)) {
+    requireShallow(item, depth + 1);
+  }
+}
+
 /** Quotes every unsafe integer, so that a field's type does not depend on its last digits. */
 function quoteLarge(token: string): string {
   return isUnsafeInteger(token) || isInexact(token) ? `"${token}"` : token;
@@ -109,6 +117,7 @@ export function parseJson<T>(
   const text = textOf(bytes);
   // Parsing comes first, because the patterns take linear time only on valid JSON.
   const parsed = JSON.parse(text);
+  if (text.length > 2 * DEPTH_MAX) requireShallow(parsed);
   if (!LARGE_NUMBER.test(text)) return validate(parsed);
   if (largeNumbers === "string") {
     return validate(JSON.parse(text.replace(STRING_OR_NUMBER, quoteLarge)));

@@ -19,14 +19,13 @@ function formatIssue({ message, path = [] }: Issue): string {
   return `${formatPath(keys)}: ${message}`;
 }
 
-/** Returns a function that returns the schema's output, or throws `TypeError`. */
-export function validatorOf<T>(schema: StandardSchema<T>): (value: unknown) => T {
+/** Returns a function that returns the schema's output, or throws `TypeError`, whose message ends with `advice`. */
+export function validatorOf<T>(schema: StandardSchema<T>, advice = ""): (value: unknown) => T {
   const standard = schema?.["~standard"];
   if (standard?.version !== 1 || typeof standard.validate !== "function") {
     throw new TypeError(
-      `Expected a Standard Schema, but got ${
-        describe(schema)
-      }: use Zod 3.24 or later, Valibot or ArkType`,
+      `Expected a Standard Schema, but got ${describe(schema)}: ` +
+        "use Zod 3.24 or later, Valibot or ArkType",
     );
   }
   return (value) => {
@@ -43,6 +42,6 @@ export function validatorOf<T>(schema: StandardSchema<T>): (value: unknown) => T
     const shown = Array.from(result.issues).slice(0, ISSUES_SHOWN_MAX).map(formatIssue);
     const omitted = result.issues.length - shown.length;
     if (omitted > 0) shown.push(`and ${omitted} more`);
-    throw new TypeError(`The value does not match the schema: ${shown.join("; ")}`);
+    throw new TypeError(`The value does not match the schema: ${shown.join("; ")}${advice}`);
   };
 }
