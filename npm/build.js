@@ -88,6 +88,8 @@ async function buildClientLibraries() {
     outdir: join(output, "sdk"),
     target: "node20",
     inject: ["npm/polyfills.js"],
+    // Node.js and Bun print the source line of an uncaught error, which would be an entire chunk.
+    minifyWhitespace: false,
   });
   for (const file of [...SHARED_TYPES, ...libraries.map(([, path]) => `${path}api.d.ts`)]) {
     await cp(join(root, file), join(output, file));
