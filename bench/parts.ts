@@ -32,6 +32,7 @@ import { scaleResults } from "./scale/scale.ts";
 import { shareScale } from "./share/scale.ts";
 import { shareThroughput } from "./share/throughput.ts";
 import { storageResults } from "./storage.ts";
+import { streams } from "./streams/streams.ts";
 import { tiered } from "./tiered/tiered.ts";
 
 /**
@@ -123,6 +124,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   storage: standalone("the storage engine compared with raw disk I/O", storageResults, "extra"),
   tiered: part("tiered storage on MinIO: produce, read, memory, idle", tiered, "extra"),
   connect: part("PostgreSQL CDC compared with Debezium; the sink", connect, "extra"),
+  streams: part("takhin/streams compared with Kafka Streams", streams, "extra"),
   compaction: standalone(
     "log compaction under load",
     (_rounds, directory) => compactionResults(directory),

@@ -76,8 +76,12 @@ export class Kafka implements BrokerKind {
     return new Kafka(this.jars, settings);
   }
 
+  get classPath(): string {
+    return joinPath(this.jars, "*");
+  }
+
   private java(heap: readonly string[], rest: readonly string[]): string[] {
-    return ["java", ...heap, ...JVM_OPTIONS, "-cp", joinPath(this.jars, "*"), ...rest];
+    return ["java", ...heap, ...JVM_OPTIONS, "-cp", this.classPath, ...rest];
   }
 
   /** The version in the file name of the server jar. */

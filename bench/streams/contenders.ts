@@ -1,0 +1,98 @@
+/**
+ * The processes under test. Each reads the commands `start APPLICATION_ID` and `stop` from stdin, prints `done` after
+ * each, and exits when stdin ends. A process runs one application after another, so that its code stays compiled.
+ */
+import { createInterface } from "node:readline";
+import { Readable } from "node:stream";
+import { joinPath } from "../../lib/fs/files.ts";
+import packageJson from "../../package.json" with { type: "json" };
+import { install } from "../../tools/staging.ts";
+import type { Kafka } from "../brokers/kafka.ts";
+import { PROJECT } from "../brokers/takhin.ts";
+import { ProgramError, run } from "../programs.ts";
+
+const SOURCES = joinPath(PROJECT, "bench/streams");
+
+/** The JVM's default is a quarter of the machine's memory, most of which it would fill with garbage. */
+export const HEAP_MIB = 256;
+
+export interface Contender {
+  readonly name: string;
+  readonly command: (address: string, workload: string, stateDirectory: string) => string[];
+}
+
+/** Builds the npm package in `directory`, because applications run that and not the sources. */
+export async function takhinContenders(directory: string) {
+  const { dependencies, devDependencies, peerDependencies } = packageJson;
+  const lmdb = peerDependencies.lmdb.replace(/^\^/, "");
+  const modules = await install(`${directory}/`, { ...dependencies, ...devDependencies, lmdb });
+  const output = [`--modules=${modules}`, `--output=${modules}takhin/dist`];
+  await run([Deno.execPath(), "run", "--allow-all", "npm/build.js", ...output], {
+    directory: PROJECT,
+  });
+  await Deno.copyFile(joinPath(PROJECT, "package.json"), `${modules}takhin/package.json`);
+  // Deno would otherwise find the project's config, which maps the import to the sources.
+  await Deno.writeTextFile(joinPath(directory, "deno.json"), '{"nodeModulesDir":"manual"}');
+  const program = joinPath(directory, "application.mjs");
+  await Deno.copyFile(joinPath(SOURCES, "application.js"), program);
+  const deno = [Deno.execPath(), "run", "--allow-all", program];
+  return {
+    memory: { name: "memory", command: (address, workload) => [...deno, address, workload] },
+    lmdb: { name: "lmdb", command: (...args) => [...deno, ...args] },
+    node: { name: "node", command: (address, workload) => ["node", program, address, workload] },
+  } satisfies Record<string, Contender>;
+}
+
+/** Compiles the program first, because the compiler would otherwise count toward its memory. */
+export async function kafkaContenders({ classPath }: Kafka, directory: string) {
+  const source = joinPath(SOURCES, "Application.java");
+  await run(["javac", "-proc:none", "-cp", classPath, "-d", directory, source]);
+  const java = ["java", `-Xmx${HEAP_MIB}M`, "-cp", `${classPath}:${directory}`, "Application"];
+  return {
+    rocksdb: { name: "kafka-rocksdb", command: (...args) => [...java, ...args, "rocksdb"] },
+    memory: { name: "kafka-memory", command: (...args) => [...java, ...args, "memory"] },
+  } satisfies Record<string, Contender>;
+}
+
+export class ApplicationProcess implements AsyncDisposable {
+  private readonly process: Deno.ChildProcess;
+  private readonly input: WritableStreamDefaultWriter<Uint8Array>;
+  private readonly lines: AsyncIterator<string>;
+  private hasExited = false;
+
+  constructor(readonly name: string, [program, ...args]: readonly string[]) {
+    this.process = new Deno.Command(program, { args, stdin: "piped", stdout: "piped" }).spawn();
+    this.process.status.then(() => this.hasExited = true);
+    this.input = this.process.stdin.getWriter();
+    const output = Readable.fromWeb(this.process.stdout as never);
+    this.lines = createInterface({ input: output })[Symbol.asyncIterator]();
+  }
+
+  get pid(): number {
+    return this.process.pid;
+  }
+
+  /** Resolves once the application's tasks are running. */
+  start(applicationId: string): Promise<void> {
+    return this.send(`start ${applicationId}`);
+  }
+
+  stop(): Promise<void> {
+    return this.send("stop");
+  }
+
+  requireAlive(): void {
+    if (this.hasExited) throw new ProgramError(`the application on ${this.name} exited`);
+  }
+
+  private async send(command: string): Promise<void> {
+    await this.input.write(new TextEncoder().encode(`${command}\n`));
+    const { value = "it exited" } = await this.lines.next();
+    if (value !== "done") throw new ProgramError(`"${command}" failed on ${this.name}: ${value}`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (!this.hasExited) this.process.kill("SIGKILL");
+    await this.process.status;
+  }
+}
