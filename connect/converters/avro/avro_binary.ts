@@ -1,11 +1,9 @@
 /** The primitives of Avro's binary encoding. */
+import { AvroInput, VARINT_BYTES_MAX } from "../../../lib/avro/input.ts";
 import { DataError } from "../../data/errors.ts";
 import type { Output } from "../output.ts";
 import { UTF_8 } from "../text_converters.ts";
 
-/** Items such as empty records take no bytes, so a record may have this many more items than bytes. */
-const EMPTY_ITEMS_MAX = 100_000;
-const VARINT_BYTES_MAX = 10;
 /** The zigzag encoding of a smaller integer is exact as a double. */
 const ZIGZAG_LIMIT = 2 ** 52;
 
@@ -57,95 +55,25 @@ export function writeString(output: Output, value: string): void {
 export const invalidData = (reason: string) => new DataError(`invalid Avro data: ${reason}`);
 
 /** Its methods throw `DataError`. */
-export class Input {
-  private itemsLeft: number;
-
-  constructor(private readonly source: Uint8Array, private position: number) {
-    this.itemsLeft = source.length + EMPTY_ITEMS_MAX;
+export class Input extends AvroInput {
+  protected invalid(reason: string): Error {
+    return invalidData(reason);
   }
 
-  get remaining(): number {
-    return this.source.length - this.position;
-  }
-
-  boolean(): boolean {
-    const byte = this.byte();
-    if (byte > 1) throw invalidData("a boolean is neither 0 nor 1");
-    return byte === 1;
-  }
-
-  int(): number {
-    let zigzag = 0;
-    for (let factor = 1; factor <= 2 ** 28; factor *= 128) {
-      const byte = this.byte();
-      zigzag += (byte & 127) * factor;
-      if (byte < 128 && zigzag < 2 ** 32) return zigzag >>> 1 ^ -(zigzag & 1);
-      if (byte < 128) break;
-    }
-    throw invalidData("an int has more than 32 bits");
-  }
-
-  long(): bigint {
-    let [low, high] = [0, 0];
-    for (let count = 0; count < VARINT_BYTES_MAX; count++) {
-      const byte = this.byte();
-      if (count < 7) low += (byte & 127) * 128 ** count;
-      else high += (byte & 127) * 128 ** (count - 7);
-      if (byte >= 128) continue;
-      if (high === 0) return BigInt(low % 2 === 0 ? low / 2 : -(low + 1) / 2);
-      if (high >= 2 ** 15) break;
-      const zigzag = BigInt(high) << 49n | BigInt(low);
-      return zigzag >> 1n ^ -(zigzag & 1n);
-    }
-    throw invalidData("a long has more than 64 bits");
-  }
-
-  float(): number {
-    scratch32.set(this.view(4));
-    return scratch.getFloat32(0, true);
-  }
-
-  double(): number {
-    scratch64.set(this.view(8));
-    return scratch.getFloat64(0, true);
-  }
-
-  /** Returns a copy. */
-  bytes(length = this.int()): Uint8Array {
-    return new Uint8Array(this.view(length));
+  override long(): bigint {
+    return BigInt(super.long());
   }
 
   string(): string {
     return UTF_8.decode(this.view(this.int()));
   }
 
-  /** Reads the index of an enum's symbol or a union's member, and returns that choice. */
-  choice<T>(choices: readonly T[]): T {
-    const index = this.int();
-    if (index >= 0 && index < choices.length) return choices[index];
-    throw invalidData(`index ${index} is out of range for ${choices.length} choices`);
-  }
-
   /** Reads the blocks of an array or a map. */
   items<T>(readItem: (input: Input) => T): T[] {
     const items: T[] = [];
-    for (let count = this.int(); count !== 0; count = this.int()) {
-      // A negative count is followed by the size of the block.
-      if (count < 0) this.long();
-      this.itemsLeft -= Math.abs(count);
-      if (this.itemsLeft < 0) throw invalidData("it has more items than its size allows");
-      for (let i = Math.abs(count); i > 0; i--) items.push(readItem(this));
+    for (let count = this.block(); count > 0; count = this.block()) {
+      while (count-- > 0) items.push(readItem(this));
     }
     return items;
-  }
-
-  private byte(): number {
-    if (this.position >= this.source.length) throw invalidData("it is truncated");
-    return this.source[this.position++];
-  }
-
-  private view(length: number): Uint8Array {
-    if (length < 0 || length > this.remaining) throw invalidData("it is truncated");
-    return this.source.subarray(this.position, this.position += length);
   }
 }

@@ -1,14 +1,11 @@
 /** The primitives of Avro's binary encoding. */
+import { AvroInput } from "../../../../lib/avro/input.ts";
 import { decodeUtf8 } from "../utf8.ts";
 
 /** The maximum nesting of records. It is the same in both directions, so that whatever is read can be stored. */
 export const DEPTH_MAX = 500;
 
-/** Items such as nulls take no bytes, so a value may have this many more items than bytes. */
-const EMPTY_ITEMS_MAX = 100_000;
-const VARINT_BYTES_MAX = 10;
-/** Up to this many bytes of a varint, or below this magnitude, zigzag arithmetic is exact in a double. */
-const EXACT_VARINT_BYTES_MAX = 7;
+/** Below this magnitude, zigzag arithmetic is exact in a double. */
 const EXACT_MAGNITUDE = 2 ** 52;
 const INITIAL_BYTES = 1024;
 const RETAINED_BYTES_MAX = 64 * 1024;
@@ -19,92 +16,16 @@ const scratchView = new DataView(scratch.buffer);
 export const invalidData = (reason: string): Error =>
   new RangeError(`Invalid Avro data: ${reason}`);
 
-/** Checks every length, so that corrupt bytes cannot exhaust time or memory. */
-export class Input {
+export class Input extends AvroInput {
   /** The number of records that are being read. */
   depth = 0;
-  private position = 0;
-  private itemsLeft: number;
 
-  constructor(private readonly source: Uint8Array) {
-    this.itemsLeft = source.length + EMPTY_ITEMS_MAX;
-  }
-
-  get remaining(): number {
-    return this.source.length - this.position;
-  }
-
-  boolean(): boolean {
-    const byte = this.byte();
-    if (byte > 1) throw invalidData("a boolean is neither 0 nor 1");
-    return byte === 1;
-  }
-
-  int(): number {
-    const value = this.long();
-    if (typeof value === "number" && (value | 0) === value) return value;
-    throw invalidData("an int has more than 32 bits");
-  }
-
-  /** Returns a bigint only if the value is not a safe integer. */
-  long(): number | bigint {
-    let low = 0;
-    for (let count = 0, factor = 1; count < EXACT_VARINT_BYTES_MAX; count++, factor *= 128) {
-      const byte = this.byte();
-      low += (byte & 127) * factor;
-      if (byte < 128) return low % 2 === 0 ? low / 2 : -(low + 1) / 2;
-    }
-    let zigzag = BigInt(low);
-    for (let count = EXACT_VARINT_BYTES_MAX; count < VARINT_BYTES_MAX; count++) {
-      const byte = this.byte();
-      zigzag |= BigInt(byte & 127) << BigInt(7 * count);
-      if (byte >= 128) continue;
-      if (zigzag >> 64n !== 0n) break;
-      const value = zigzag >> 1n ^ -(zigzag & 1n);
-      return Number.isSafeInteger(Number(value)) ? Number(value) : value;
-    }
-    throw invalidData("a long has more than 64 bits");
-  }
-
-  float(): number {
-    for (let i = 0; i < 4; i++) scratch[i] = this.byte();
-    return scratchView.getFloat32(0, true);
-  }
-
-  double(): number {
-    for (let i = 0; i < 8; i++) scratch[i] = this.byte();
-    return scratchView.getFloat64(0, true);
+  protected invalid(reason: string): Error {
+    return invalidData(reason);
   }
 
   string(): string {
     return decodeUtf8(this.view(this.int()));
-  }
-
-  view(length: number): Uint8Array {
-    if (length < 0 || length > this.remaining) throw invalidData("it is truncated");
-    return this.source.subarray(this.position, this.position += length);
-  }
-
-  /** Reads the index of an enum's symbol or a union's branch, and returns that choice. */
-  choice<T>(choices: readonly T[]): T {
-    const index = this.int();
-    if (index >= 0 && index < choices.length) return choices[index];
-    throw invalidData(`index ${index} is out of range for ${choices.length} choices`);
-  }
-
-  /** Returns the number of items in the next block of an array or a map. The last block has none. */
-  block(): number {
-    const count = this.int();
-    // A negative count is followed by the size of the block.
-    if (count < 0) this.long();
-    this.itemsLeft -= Math.abs(count);
-    if (this.itemsLeft < 0) throw invalidData("it has more items than its size allows");
-    return Math.abs(count);
-  }
-
-  private byte(): number {
-    if (this.position >= this.source.length) throw invalidData("it is truncated");
-    return this.source[this.position++];
   }
 }
 

@@ -127,9 +127,9 @@ class Resolver {
       case "string":
       case "bytes":
         if (reader.kind === "string") return (input) => input.string();
-        return (input) => new Uint8Array(input.view(input.int()));
+        return (input) => input.bytes();
       case "fixed":
-        return (input) => new Uint8Array(input.view(writer.size));
+        return (input) => input.bytes(writer.size);
       case "enum":
         return readEnum(writer, reader as AvroEnum);
       case "array":
