@@ -40,5 +40,7 @@ Deno.test("only the wrappers that verify certificates use the runtime's TLS clie
     "lib/tls/runtime_tls_client.ts",
     // It runs only on Node.js and Bun.
     "sdk/runtime/node_connect.ts",
+    // On Deno, it uses the runtime only without TLS.
+    "sdk/streams/codecs/registry/transport.ts",
   ]);
 });

@@ -1,11 +1,13 @@
 /** Failures of the registry. tests/system/streams_library/registry_test.ts uses a real one. */
 import { z } from "zod";
+import { HttpClientError } from "../../../../lib/net/http_client.ts";
 import {
   assert,
   assertEquals,
   assertRejects,
   assertThrows,
 } from "../../../../lib/testing/assert.ts";
+import { authority, certificate } from "../../../../lib/testing/certificates.ts";
 import { ManualClock } from "../../../../lib/testing/manual_clock.ts";
 import { keepingAlive } from "../../../runtime/clock.ts";
 import type { SchemaRegistryOptions } from "../../api.d.ts";
@@ -99,6 +101,18 @@ Deno.test("registry: a token that never arrives fails the request", async () => 
   const request = createTransport({ url: URL_OF_FAKE, auth, retryTimeout: 0 }, clock)("/subjects");
   clock.advance(60_000);
   await assertRejects(() => request, Error, "no response within");
+});
+
+Deno.test("registry: on Deno, HTTPS uses the client that verifies certificates", async () => {
+  const { key, pem } = certificate({ name: "registry", issuer: authority({ name: "unknown" }) });
+  const address = { hostname: "127.0.0.1", port: 0, onListen() {} };
+  await using server = Deno.serve({ ...address, key, cert: pem }, () => Response.json([]));
+  const registry = schemaRegistry({
+    url: `https://127.0.0.1:${server.addr.port}`,
+    retryTimeout: 0,
+  });
+  const error = await assertRejects(() => registry.avro("int").bind!(SOURCE), Error, "certificate");
+  assert(error.cause instanceof HttpClientError);
 });
 
 Deno.test("registry: top-level Avro bytes have no length, as in Confluent's serializers", () => {

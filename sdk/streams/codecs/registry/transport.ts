@@ -77,6 +77,26 @@ async function readBody(response: Response): Promise<unknown> {
   }
 }
 
+interface Outgoing {
+  readonly method?: "POST";
+  readonly headers: Record<string, string>;
+  readonly body?: string;
+  readonly redirect: "manual";
+  readonly signal: AbortSignal;
+}
+
+/** Deno's `fetch` accepts some invalid certificates (ADR 15). */
+async function defaultFetch(url: string, request: Outgoing): Promise<Response> {
+  if (typeof Deno === "undefined" || !url.startsWith("https:")) return await fetch(url, request);
+  // This module loads only on Deno.
+  const { httpRequest } = await import("../../../../lib/net/http_client.ts");
+  return await httpRequest(url, {
+    ...request,
+    followsRedirects: false,
+    bodyBytesMax: RESPONSE_BYTES_MAX,
+  });
+}
+
 /** `fetch` reports the reason in the error's cause. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
@@ -96,9 +116,9 @@ export function createTransport(options: SchemaRegistryOptions, clock: Clock): S
     signal: AbortSignal,
   ): Promise<RegistryResponse> {
     const headers = { accept: MEDIA_TYPE, "content-type": MEDIA_TYPE, ...await authorize() };
-    const content = body === undefined ? {} : { method: "POST", body: JSON.stringify(body) };
-    const init = { headers, ...content, redirect: "manual", signal } as const;
-    const response = await (options.fetch ?? fetch)(url + path, init);
+    const content = body && { method: "POST" as const, body: JSON.stringify(body) };
+    const init: Outgoing = { headers, ...content, redirect: "manual", signal };
+    const response = await (options.fetch ?? defaultFetch)(url + path, init);
     const { status } = response;
     const result = { status, body: await readBody(response) };
     if (status < 500 && status !== 408 && status !== 429) return result;
