@@ -65,6 +65,7 @@ export interface JsonOptions {
   readonly largeNumbers?: "reject" | "string";
 }
 
+/** The built-in codecs. */
 export const codec: Codecs;
 
 export interface Topic<in out K, in out V> {
@@ -136,6 +137,7 @@ export interface TableOptions<K, V> extends SourceOptions<K, V> {
   readonly name?: string;
 }
 
+/** Declares the operators of an application. `start`, `test` and `reset` end the declaration. */
 export class Topology {
   /** `applicationId` is the consumer group, and the prefix of the internal topics. */
   constructor(applicationId: string);
@@ -190,6 +192,7 @@ export type CodecFor<V, T> = Codec<T> & { readonly encode: (value: NonNullable<V
  * stream share. `undefined` counts as null if a callback returns a key or a value, but is an error in an aggregation.
  */
 export interface Stream<K, V, W = void> {
+  /** Keeps the records for which `predicate` returns true. */
   filter<N extends V>(predicate: (value: V, key: K, window: W) => value is N): Stream<K, N, W>;
   filter(predicate: Callback<K, V, W, boolean>): Stream<K, V, W>;
   /** Replaces each value and keeps the key (`mapValues`). */
@@ -271,6 +274,7 @@ export interface Stream<K, V, W = void> {
 
   /** Aggregations drop and count records with a null key or a null value. */
   count(name: string): StoredTable<NonNullable<K>, number>;
+  /** Starts with each key's first value. If `reducer` returns null, the key is deleted. */
   reduce(
     name: string,
     reducer: Reducer<NonNullable<V>>,
@@ -282,6 +286,7 @@ export interface Stream<K, V, W = void> {
     initial: () => NoInfer<A>,
     add: Aggregator<NonNullable<K>, NonNullable<V>, NoInfer<A>>,
   ): StoredTable<NonNullable<K>, A>;
+  /** Divides each key's records into windows, for an aggregation. */
   window(windows: TimeWindows): TimeWindowedStream<NonNullable<K>, NonNullable<V>>;
   window(windows: SessionWindows): SessionWindowedStream<NonNullable<K>, NonNullable<V>>;
   /** Keeps the latest value of each key. */
@@ -323,11 +328,13 @@ export interface Materialized<V> {
 
 /** A null result of a mapper or a joiner deletes the key. */
 export interface Table<in out K, V> {
+  /** Deletes the rows for which `predicate` returns false. */
   filter(predicate: (value: V, key: K) => boolean): Table<K, V>;
   filter<T = V>(
     predicate: (value: V, key: K) => boolean,
     store: Materialized<T> & { readonly codec?: CodecFor<V, T> },
   ): StoredTable<K, T>;
+  /** Replaces each value and keeps the key (`mapValues`). */
   map<R>(mapper: (value: V, key: K) => Inferred<R>): Table<K, NonNullable<R>>;
   map<R>(
     mapper: (value: V, key: K) => NoInfer<R> | null | undefined,
@@ -365,10 +372,12 @@ export interface TableJoin<K, Left, Missing> {
   ): StoredTable<K, R>;
 }
 
+/** A table that has a store, and so can be queried. */
 export interface StoredTable<K, V> extends Table<K, V> {
   readonly storeName: string;
 }
 
+/** A table that every instance holds completely. It can be joined with a stream, and queried. */
 export interface GlobalTable<in out K, V> {
   readonly storeName: string;
   readonly isGlobal: true;
@@ -434,6 +443,7 @@ export interface JoinWindow {
   readonly grace: Duration;
 }
 
+/** Aggregates the records of each key and window. `name` names the store. */
 export interface TimeWindowedStream<K, V> {
   count(name: string): WindowedTable<K, number>;
   reduce(name: string, reducer: Reducer<V>): WindowedTable<K, V>;
@@ -445,6 +455,7 @@ export interface TimeWindowedStream<K, V> {
   ): WindowedTable<K, A>;
 }
 
+/** Aggregates the records of each key and session. `name` names the store. */
 export interface SessionWindowedStream<K, V> {
   count(name: string): WindowedTable<K, number>;
   reduce(name: string, reducer: (aggregate: V, value: V) => V): WindowedTable<K, V>;
@@ -458,6 +469,7 @@ export interface SessionWindowedStream<K, V> {
   ): WindowedTable<K, A>;
 }
 
+/** The results of a windowed aggregation. It can be queried. */
 export interface WindowedTable<K, V> {
   readonly storeName: string;
   /** Emits every update. A session that is merged into another one has a null value. */
@@ -481,6 +493,7 @@ export interface StreamRecord<K, V> {
   readonly headers: readonly Header[];
 }
 
+/** The result of `Topology.store`. A processor opens it with `ProcessorContext.store`. */
 export interface Store<in out K, in out V> {
   readonly storeName: string;
   readonly key: Codec<K>;
@@ -513,6 +526,7 @@ export interface ProcessorContext<K, R> {
   readonly streamTime: number;
   /** Unix time in milliseconds. The test driver controls it. */
   readonly wallClock: number;
+  /** Returns this task's part of a store that the processor's `stores` option lists. */
   store<SK, SV>(store: Store<SK, SV>): KeyValueStore<SK, SV>;
   /** Emits a record, by default with the timestamp and headers of the current record or timer. */
   forward(
@@ -606,6 +620,7 @@ export interface ApplicationMetrics extends Metrics {
   readonly tasks: readonly TaskStatus[];
 }
 
+/** A running instance. */
 export interface Application extends Queries, AsyncDisposable {
   /** `"recovering"` means that the instance is retrying after a failed commit or a lost connection. */
   readonly state: "rebalancing" | "restoring" | "running" | "recovering" | "stopped" | "failed";
@@ -636,6 +651,7 @@ export interface KeyValueQuery<K, V> {
   get(key: K): Promise<V | undefined>;
   /** Iterates over the partitions of this instance. It throws `NotAvailableError` if one is restoring or moves away. */
   entries(): AsyncIterable<[K, V]>;
+  /** Returns the key's partition, as Java's partitioner selects it, and the instance that has it. */
   ownerOf(key: K): Owner;
 }
 
@@ -669,6 +685,7 @@ export interface TestDriver extends Queries {
   readRecords<K, V>(topic: Topic<K, V>): StreamRecord<K | null, V | null>[];
   /** Advances stream time without a record, which closes windows and fires timers. Only records do that in production. */
   advanceStreamTime(duration: Duration): Promise<void>;
+  /** Advances the wall clock, which fires wall-clock timers. */
   advanceWallClock(duration: Duration): Promise<void>;
   metrics(): Metrics;
 }

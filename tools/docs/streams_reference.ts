@@ -24,7 +24,7 @@ function declarationsOf(source: string): Declaration[] {
 
 function oneLine(text: string): string {
   return text.replace(/,\n *\)/g, ")").replace(/\(\n */g, "(").replace(/\n */g, " ")
-    .replace(/^readonly |(?<=[{;] )readonly |;$/g, "");
+    .replace(/^readonly |(?<=[{;] )readonly |(?<=: )\| |;(?= \}|$)/g, "");
 }
 
 function formatMember({ doc, text }: Declaration): string {
