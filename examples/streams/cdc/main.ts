@@ -39,7 +39,7 @@ await postgres.sql(TABLES);
 
 await using broker = await startBroker({
   temporary: true,
-  config: { "takhin.http.address": "127.0.0.1:0" },
+  config: { "takhin.http.address": "127.0.0.1:0", "group.initial.rebalance.delay.ms": "0" },
 });
 
 async function post(path: string, body: object): Promise<void> {
