@@ -82,6 +82,8 @@ export class ClusterClient {
   private readonly topics = new Map<string, TopicMetadata>();
   private readonly loadingTopics = new Map<string, Promise<TopicMetadata>>();
   private readonly coordinators = new Map<string, Node>();
+  /** A pending socket would keep the process alive after `close`, until its timeout. */
+  private readonly attempts = new Set<AbortController>();
   /** Connections whose first response is outstanding. */
   private readonly handshakes = new Set<PeerConnection>();
   /** The broker that last responded to a request that any broker can serve. */
@@ -113,10 +115,18 @@ export class ClusterClient {
     return opening;
   }
 
-  private connect(address: Address): Promise<PeerConnection> {
+  private async connect(address: Address): Promise<PeerConnection> {
+    if (this.closed) throw new ConnectionError("the client is closed");
     const { clientId = "takhin", requestTimeoutMs, clock, connect, open } = this.options;
-    if (open !== undefined) return open(address);
-    return ClientConnection.connect({ ...address, clientId, requestTimeoutMs, clock, connect });
+    if (open !== undefined) return await open(address);
+    const attempt = new AbortController();
+    const options = { clientId, requestTimeoutMs, clock, connect, signal: attempt.signal };
+    this.attempts.add(attempt);
+    try {
+      return await ClientConnection.connect({ ...address, ...options });
+    } finally {
+      this.attempts.delete(attempt);
+    }
   }
 
   private async open(address: Address): Promise<Broker> {
@@ -430,6 +440,7 @@ export class ClusterClient {
 
   close(): void {
     this.closed = true;
+    for (const attempt of this.attempts) attempt.abort(new Error("the client is closed"));
     for (const { connection } of this.brokers.values()) connection.close();
     for (const connection of this.handshakes) connection.close();
     this.brokers.clear();

@@ -295,3 +295,20 @@ Deno.test("cluster: requireNoError() converts an error code to a KafkaError", ()
     assert(plain.message.length > 0);
   }
 });
+
+Deno.test("cluster: close() aborts a connection attempt, and no later request starts one", async () => {
+  let attempts = 0;
+  const client = new ClusterClient({
+    bootstrapServers: "127.0.0.1:1",
+    clock: new ManualClock(),
+    connect: ({ signal }) =>
+      new Promise((_, reject) => {
+        attempts++;
+        signal!.addEventListener("abort", () => reject(signal!.reason));
+        queueMicrotask(() => client.close());
+      }),
+  });
+  await assertRejects(() => client.nodes(), ConnectionError, "the client is closed");
+  await assertRejects(() => client.nodes(), ConnectionError, "the client is closed");
+  assertEquals(attempts, 1);
+});

@@ -37,6 +37,8 @@ export interface ConnectionOptions {
   readonly requestTimeoutMs?: number;
   /** The timeout for establishing the connection. */
   readonly connectTimeoutMs?: number;
+  /** Aborts the attempt to establish the connection. */
+  readonly signal?: AbortSignal;
   readonly clock?: Clock;
   /** Defaults to `Deno.connect`. */
   readonly connect?: Connect;
@@ -89,6 +91,8 @@ export class ClientConnection {
     const timer = clock.schedule(connectTimeoutMs, () => {
       timeout.abort(new Error(`timed out after ${connectTimeoutMs} ms`));
     });
+    const abort = () => timeout.abort(options.signal!.reason);
+    options.signal?.addEventListener("abort", abort);
     try {
       const socket = await connect({ hostname: host, port, signal: timeout.signal });
       if (isSelfConnect(socket)) {
@@ -102,6 +106,7 @@ export class ClientConnection {
       throw new ConnectionError(`cannot connect to ${host}:${port}: ${reason}`);
     } finally {
       timer.cancel();
+      options.signal?.removeEventListener("abort", abort);
     }
   }
 
