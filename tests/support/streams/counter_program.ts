@@ -31,7 +31,8 @@ if (fault === "crash-in-store") {
 const stop = new AbortController();
 Deno.addSignalListener("SIGTERM", () => stop.abort());
 try {
-  const application = await topology.start({ ...JSON.parse(options), signal: stop.signal });
+  const logger = { info() {}, warn() {} };
+  const application = await topology.start({ ...JSON.parse(options), logger, signal: stop.signal });
   await application.finished;
   console.log(application.metrics().restored);
 } catch (error) {

@@ -8,10 +8,14 @@ import { EndTxn } from "../../../protocol/messages/26_end_txn.ts";
 import { TxnOffsetCommit } from "../../../protocol/messages/28_txn_offset_commit.ts";
 import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
 import { OffsetFetch } from "../../../protocol/messages/09_offset_fetch.ts";
+import { Fetch } from "../../../protocol/messages/01_fetch.ts";
+import { Metadata } from "../../../protocol/messages/03_metadata.ts";
+import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
+import type { Api } from "../../../protocol/schema/schema.ts";
 import { type ApplicationFixture, type Cases, until } from "./application_fixture.ts";
 
 /** Starts `counter_program.ts`. */
-export function spawnCounter(f: ApplicationFixture, options: object, ...args: string[]) {
+function spawnCounter(f: ApplicationFixture, options: object, ...args: string[]) {
   const program = new URL("./counter_program.ts", import.meta.url).href;
   const all = JSON.stringify({ ...f.connection, sessionTimeout: "10m", ...options });
   return new Deno.Command(Deno.execPath(), {
@@ -68,6 +72,20 @@ export const CRASH_CASES: Cases = {
 
   "crash window: a kill during the store's write restores only the changelog's tail": (f) =>
     crashWindow(f, (options) => spawnCounter(f, options, "crash-in-store").output(), 1),
+
+  async "a process exits after stop() although the broker no longer responds"(f) {
+    await f.create();
+    await f.sendKeys("a");
+    await using child = spawnCounter(f, {});
+    await f.expectOutput("a=1");
+    const holds = [ApiVersions, Fetch, Heartbeat, Metadata].map((api: Api) =>
+      f.proxy.hold(f.id, api)
+    );
+    await holds[1].reached;
+    child.kill("SIGTERM");
+    assertEquals((await child.output()).code, 0);
+    for (const hold of holds) hold.release();
+  },
 
   async "zombie: its commit fails on the group's generation, and its buffer is dropped"(f) {
     const { topology, counts } = f.counter();
