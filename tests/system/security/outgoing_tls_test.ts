@@ -36,6 +36,8 @@ Deno.test("only the wrappers that verify certificates use the runtime's TLS clie
   assertEquals(filesMatching(...RUNTIME_CLIENTS), [
     // It shows a user's plugin, which cannot import the wrappers and is not part of the product.
     "examples/connect/plugin.ts",
+    // It calls the node that it starts, without TLS.
+    "examples/streams/cdc/main.ts",
     "lib/net/http_client.ts",
     "lib/tls/runtime_tls_client.ts",
     // It runs only on Node.js and Bun.
