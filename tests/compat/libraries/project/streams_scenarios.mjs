@@ -7,7 +7,16 @@ import { mkdtempSync, readFileSync } from "node:fs";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Queue } from "takhin/queue";
-import { codec, schemaRegistry, sessions, topic, Topology, tumbling } from "takhin/streams";
+import {
+  codec,
+  ProcessingError,
+  schemaRegistry,
+  sessions,
+  topic,
+  Topology,
+  TopologyError,
+  tumbling,
+} from "takhin/streams";
 import { z } from "zod";
 
 const { prefix, plain, saslTls, ca, registry } = JSON.parse(readFileSync(process.argv[2], "utf8"));
@@ -77,6 +86,22 @@ async function lmdb() {
   }
 }
 
+/** Neither a failed start nor a failed application may keep the process alive. */
+async function failuresAndReset() {
+  const input = events("failures");
+  const options = { bootstrapServers: plain };
+  const topology = new Topology(named("failures"));
+  topology.table(input);
+  await assert.rejects(topology.start(options), TopologyError);
+  await produce(input, [["k", "not an event"]]);
+  await assert.rejects(topology.start(options).then((app) => app.finished), ProcessingError);
+  const skipping = { deadLetters: named("dead"), logger: { info() {}, warn() {} } };
+  const hasDropped = (app) => app.metrics().dropped.undecodable === 1;
+  await runUntil(topology, hasDropped, skipping);
+  await topology.reset(options);
+  await runUntil(topology, hasDropped, skipping);
+}
+
 async function compression(type) {
   const input = events(type);
   const written = [{ at: 0, text: "compressible ".repeat(20_000) }, { at: 1, text: "short" }];
@@ -110,6 +135,7 @@ async function registryCodecs() {
 await Promise.all([
   windowsAndJoins(),
   lmdb(),
+  failuresAndReset(),
   ...["gzip", "snappy", "lz4", "zstd"].map(compression),
   secured(),
   // Apache Kafka has no schema registry.
