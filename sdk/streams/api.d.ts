@@ -179,10 +179,12 @@ export interface AsyncOptions {
 /** A callback's result as the next operator receives it. */
 export type UndefinedAsNull<R> = R extends void ? null : R;
 
-/** The same as `R`, but `{ status: "paid" }` is inferred with its literal type, so it needs no `as const`. */
+/** The same as `R`, but a result such as `{ status: "paid" }` or `[id, 1]` keeps its literal or tuple type without `as const`. */
 export type Inferred<R> = R | (R & Literals);
 
-type Literals = "" | boolean | readonly Literals[] | { readonly [property: string]: Literals };
+type Literals = "" | 0 | boolean | readonly [] | readonly Literals[] | {
+  readonly [property: string]: Literals;
+};
 
 /** A codec for the type `T`, which must include the values `V`. */
 export type CodecFor<V, T> = Codec<T> & { readonly encode: (value: NonNullable<V>) => unknown };
@@ -216,12 +218,12 @@ export interface Stream<K, V, W = void> {
    */
   keyBy<N>(
     name: string,
-    selector: Callback<K, V, W, NoInfer<N> | null | undefined>,
+    selector: Callback<K, V, W, Inferred<NoInfer<N>> | null | undefined>,
     key: Codec<N>,
   ): Stream<N | null, V>;
   keyBy<N, T>(
     name: string,
-    selector: Callback<K, V, W, NoInfer<N> | null | undefined>,
+    selector: Callback<K, V, W, Inferred<NoInfer<N>> | null | undefined>,
     key: Codec<N>,
     value: CodecFor<V, T>,
   ): Stream<N | null, T | Extract<V, null>>;
@@ -236,7 +238,7 @@ export interface Stream<K, V, W = void> {
   /** Joins each record with the row that `selector` names. */
   join<G, T, R>(
     table: GlobalTable<G, T>,
-    selector: (value: NonNullable<V>, key: K) => NoInfer<G> | null | undefined,
+    selector: (value: NonNullable<V>, key: K) => Inferred<NoInfer<G>> | null | undefined,
     joiner: (value: NonNullable<V>, row: T, key: K) => Inferred<R>,
   ): Stream<K, UndefinedAsNull<R>, W>;
   /** Joins records that have the same key and are close in time. */
@@ -254,7 +256,7 @@ export interface Stream<K, V, W = void> {
   ): Stream<K, UndefinedAsNull<R>, W>;
   leftJoin<G, T, R>(
     table: GlobalTable<G, T>,
-    selector: (value: NonNullable<V>, key: K) => NoInfer<G> | null | undefined,
+    selector: (value: NonNullable<V>, key: K) => Inferred<NoInfer<G>> | null | undefined,
     joiner: (value: NonNullable<V>, row: T | null, key: K) => Inferred<R>,
   ): Stream<K, UndefinedAsNull<R>, W>;
   /** An unmatched left record is emitted when its window closes. */
@@ -283,7 +285,7 @@ export interface Stream<K, V, W = void> {
   aggregate<A>(
     name: string,
     codec: Codec<A>,
-    initial: () => NoInfer<A>,
+    initial: () => Inferred<NoInfer<A>>,
     add: Aggregator<NonNullable<K>, NonNullable<V>, NoInfer<A>>,
   ): StoredTable<NonNullable<K>, A>;
   /** Divides each key's records into windows, for an aggregation. */
@@ -295,9 +297,10 @@ export interface Stream<K, V, W = void> {
   /**
    * Runs custom code with stores and timers. `setup` is called whenever a task starts, also after a failure,
    * and returns the function that processes each record. Keep all state in stores. The processor may change keys,
-   * so its output is repartitioned like that of `keyBy`.
+   * so its output is repartitioned like that of `keyBy`. `R` is the type of the `codec` option, or else that of the
+   * input values. To forward another type, or null, name it: `process<Alert | null>(...)`.
    */
-  process<R>(
+  process<R = V>(
     name: string,
     options: ProcessorOptions<R>,
     setup: (context: ProcessorContext<K, R>) => (record: StreamRecord<K, V>) => void,
@@ -315,7 +318,7 @@ export interface Stream<K, V, W = void> {
 declare const RECORDS: unique symbol;
 
 export type Reducer<V> = (aggregate: V, value: V) => V | null;
-export type Aggregator<K, V, A> = (aggregate: A, value: V, key: K) => A | null;
+export type Aggregator<K, V, A> = (aggregate: A, value: V, key: K) => Inferred<A> | null;
 
 // # Tables
 
@@ -329,6 +332,7 @@ export interface Materialized<V> {
 /** A null result of a mapper or a joiner deletes the key. */
 export interface Table<in out K, V> {
   /** Deletes the rows for which `predicate` returns false. */
+  filter<N extends V>(predicate: (value: V, key: K) => value is N): Table<K, N>;
   filter(predicate: (value: V, key: K) => boolean): Table<K, V>;
   filter<T = V>(
     predicate: (value: V, key: K) => boolean,
@@ -337,7 +341,7 @@ export interface Table<in out K, V> {
   /** Replaces each value and keeps the key (`mapValues`). */
   map<R>(mapper: (value: V, key: K) => Inferred<R>): Table<K, NonNullable<R>>;
   map<R>(
-    mapper: (value: V, key: K) => NoInfer<R> | null | undefined,
+    mapper: (value: V, key: K) => Inferred<NoInfer<R>> | null | undefined,
     store: Required<Materialized<R>>,
   ): StoredTable<K, R>;
   readonly join: TableJoin<K, V, never>;
@@ -346,12 +350,12 @@ export interface Table<in out K, V> {
   /** Regroups the rows through the topic `APP-NAME-repartition`, which needs `value` unless the values still have a codec. A row with a null group is omitted. */
   groupBy<N>(
     name: string,
-    selector: (value: V, key: K) => NoInfer<N> | null | undefined,
+    selector: (value: V, key: K) => Inferred<NoInfer<N>> | null | undefined,
     key: Codec<N>,
   ): GroupedTable<N, V>;
   groupBy<N, T>(
     name: string,
-    selector: (value: V, key: K) => NoInfer<N> | null | undefined,
+    selector: (value: V, key: K) => Inferred<NoInfer<N>> | null | undefined,
     key: Codec<N>,
     value: CodecFor<V, T>,
   ): GroupedTable<N, T>;
@@ -367,7 +371,7 @@ export interface TableJoin<K, Left, Missing> {
   ): Table<K, NonNullable<R>>;
   <T, R>(
     other: Table<K, T>,
-    joiner: (left: Left, right: T | Missing) => NoInfer<R> | null | undefined,
+    joiner: (left: Left, right: T | Missing) => Inferred<NoInfer<R>> | null | undefined,
     store: Required<Materialized<R>>,
   ): StoredTable<K, R>;
 }
@@ -391,7 +395,7 @@ export interface GroupedTable<K, V> {
   aggregate<A>(
     name: string,
     codec: Codec<A>,
-    initial: () => NoInfer<A>,
+    initial: () => Inferred<NoInfer<A>>,
     add: Aggregator<K, V, NoInfer<A>>,
     subtract: Aggregator<K, V, NoInfer<A>>,
   ): StoredTable<K, A>;
@@ -450,7 +454,7 @@ export interface TimeWindowedStream<K, V> {
   aggregate<A>(
     name: string,
     codec: Codec<A>,
-    initial: () => NoInfer<A>,
+    initial: () => Inferred<NoInfer<A>>,
     add: Aggregator<K, V, NoInfer<A>>,
   ): WindowedTable<K, A>;
 }
@@ -463,9 +467,9 @@ export interface SessionWindowedStream<K, V> {
   aggregate<A>(
     name: string,
     codec: Codec<A>,
-    initial: () => NoInfer<A>,
-    add: (aggregate: NoInfer<A>, value: V, key: K) => NoInfer<A>,
-    merge: (left: NoInfer<A>, right: NoInfer<A>, key: K) => NoInfer<A>,
+    initial: () => Inferred<NoInfer<A>>,
+    add: (aggregate: NoInfer<A>, value: V, key: K) => Inferred<NoInfer<A>>,
+    merge: (left: NoInfer<A>, right: NoInfer<A>, key: K) => Inferred<NoInfer<A>>,
   ): WindowedTable<K, A>;
 }
 

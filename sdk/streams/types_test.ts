@@ -111,6 +111,7 @@ function _streamTypesAreInferred(app: published.Topology): void {
   const lengths = app.stream(words).process("h", { codec: codec.number }, (context) => (record) => {
     context.forward(record.key, record.value.length);
   });
+  stream.process("i", {}, ({ forward }) => ({ key, value }) => forward(key, value)).to(orders);
   typeOf(lengths).is<Stream<string | null, number>>(true);
 }
 
@@ -134,7 +135,7 @@ function _literalsNeedNoAssertion(app: published.Topology): void {
   // @ts-expect-error: The values do not match the codec.
   paid.filter(() => true, { name: "d", codec: codec.string });
   const nested = stream.map(({ cents }) => ({ ok: true, n: 1, lines: [{ kind: "fee", cents }] }));
-  type Nested = { ok: true; n: number; lines: { kind: "fee"; cents: number }[] };
+  type Nested = { ok: true; n: 1; lines: [{ kind: "fee"; cents: number }] };
   typeOf(nested).is<Stream<string | null, Nested>>(true);
   const events = stream.map(({ cents }) => ({ type: "order", cents }))
     .merge(app.stream(words).map((word) => ({ type: "word", word })));
@@ -143,12 +144,37 @@ function _literalsNeedNoAssertion(app: published.Topology): void {
   typeOf(stream.map((order) => order.cents > 0)).is<Stream<string | null, boolean>>(true);
   typeOf(stream.map((order) => new Date(order.placedAt))).is<Stream<string | null, Date>>(true);
   typeOf(stream.map((order): unknown => order)).is<Stream<string | null, unknown>>(true);
-  typeOf(stream.map((order) => [order.cents])).is<Stream<string | null, number[]>>(true);
+  typeOf(stream.map((o) => [o.status, o.cents])).is<
+    Stream<string | null, [Order["status"], number]>
+  >(true);
   typeOf(stream.flatMap((o) => new Set([o.customerId]))).is<Stream<string | null, string>>(true);
   typeOf(stream.flatMap((o) => o.coupon ? [o.coupon] : [])).is<Stream<string | null, string>>(true);
   stream.flatMap(function* (order) {
     yield { ...order, status: "paid" };
   }).to(orders);
+}
+
+function _literalsAreCheckedAgainstCodecs(app: published.Topology): void {
+  const [stream, table] = [app.stream(orders), app.table(orders)];
+  const state = codec.json<{ status: Order["status"] }>();
+  const pair = codec.json<[number, number]>();
+  stream.aggregate("a", state, () => ({ status: "open" }), (_) => ({ status: "paid" }));
+  stream.aggregate(
+    "b",
+    pair,
+    () => [0, 0],
+    ([count, sum], order) => [count + 1, sum + order.cents],
+  );
+  stream.window(sessions({ gap: 1, grace: 0 }))
+    .aggregate("c", pair, () => [0, 0], ([a, b]) => [a, b], ([a], [b]) => [a, b]);
+  stream.keyBy("d", (order) => [order.cents, order.placedAt], pair);
+  stream.join(app.globalTable(topic("e", pair, pair)), (order) => [order.cents, 0], () => 1);
+  table.groupBy("f", (_) => ({ status: "paid" }), state);
+  table.map((_) => ({ status: "paid" }), { name: "g", codec: state });
+  // @ts-expect-error: There is no such status.
+  stream.aggregate("h", state, () => ({ status: "lost" }), (aggregate) => aggregate);
+  // @ts-expect-error: The key has two elements.
+  stream.keyBy("i", (order) => [order.cents], pair);
 }
 
 function _tableTypesAreInferred(app: published.Topology): void {
@@ -161,6 +187,8 @@ function _tableTypesAreInferred(app: published.Topology): void {
     .aggregate("d", codec.number, () => 0, (sum, o) => sum + o.cents, (sum, o) => sum - o.cents)
     .toStream().to(counts);
   table.map((order) => order.status).groupBy("e", (status) => status, codec.string, codec.string);
+  const paid = table.map((order) => order.status).filter((status) => status === "paid");
+  typeOf(paid).is<Table<string, "paid">>(true);
   const other = app.table(counts);
   typeOf(table.join(other, (order, n) => order.cents * n)).is<Table<string, number>>(true);
   table.leftJoin(other, (order, n) => order.cents * (n ?? 1), { name: "f", codec: codec.number });

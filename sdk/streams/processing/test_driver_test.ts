@@ -75,7 +75,7 @@ Deno.test("test driver: a failed call has no effect, and the processors restart"
   const [test, counts] = driver((stream) => {
     const counts = stream.count("counts");
     counts.toStream().to(out);
-    stream.process("fail", {}, (context) => {
+    stream.process<number>("fail", {}, (context) => {
       setups++;
       return ({ value }) => context.forward("time", value === "bad" ? NaN : context.streamTime);
     }).to(out);
