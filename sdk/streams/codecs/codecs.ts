@@ -1,5 +1,6 @@
 /** The built-in codecs. The binary ones are big-endian, like Java's. */
 import type { Codec, Codecs } from "../api.d.ts";
+import { poolable } from "../model/pooled_encoders.ts";
 import { describe } from "./describe.ts";
 import { json } from "./json.ts";
 import { isInexact } from "./json_text.ts";
@@ -24,27 +25,26 @@ function viewOf(format: string, bytes: Uint8Array, length: number): DataView {
   return scratchView;
 }
 
-function copyScratch(length: number): Uint8Array {
-  const bytes = new Uint8Array(length);
-  for (let i = 0; i < length; i++) bytes[i] = scratch[i];
+function copyScratch(bytes: Uint8Array): Uint8Array {
+  for (let i = 0; i < bytes.length; i++) bytes[i] = scratch[i];
   return bytes;
 }
 
 const string: Codec<string> = {
   format: "string",
-  encode(value) {
+  encode: poolable((value, allocate) => {
     if (typeof value !== "string") throw mismatch("string", "a string", value);
-    return encodeUtf8(value);
-  },
+    return encodeUtf8(value, allocate);
+  }),
   decode: decodeUtf8,
 };
 
 const number: Codec<number> = {
   format: "number",
-  encode(value) {
+  encode: poolable((value, allocate) => {
     if (!Number.isFinite(value)) throw mismatch("number", "a finite number", value);
-    return encodeUtf8(String(value));
-  },
+    return encodeUtf8(String(value), allocate);
+  }),
   decode(bytes) {
     const text = decodeUtf8(bytes);
     if (!JSON_NUMBER.test(text)) {
@@ -62,24 +62,24 @@ const number: Codec<number> = {
 
 const int32: Codec<number> = {
   format: "int32",
-  encode(value) {
+  encode: poolable((value, allocate) => {
     if (typeof value !== "number" || (value | 0) !== value) {
       throw mismatch("int32", "a 32-bit integer", value);
     }
     scratchView.setInt32(0, value);
-    return copyScratch(4);
-  },
+    return copyScratch(allocate(4));
+  }),
   decode: (bytes) => viewOf("int32", bytes, 4).getInt32(0),
 };
 
 const int64: Codec<number> = {
   format: "int64",
-  encode(value) {
+  encode: poolable((value, allocate) => {
     if (!Number.isSafeInteger(value)) throw mismatch("int64", "a safe integer", value);
     scratchView.setInt32(0, Math.floor(value / TWO_TO_THE_32));
     scratchView.setUint32(4, value >>> 0);
-    return copyScratch(8);
-  },
+    return copyScratch(allocate(8));
+  }),
   decode(bytes) {
     const view = viewOf("int64", bytes, 8);
     const value = view.getInt32(0) * TWO_TO_THE_32 + view.getUint32(4);
@@ -92,11 +92,11 @@ const int64: Codec<number> = {
 
 const double: Codec<number> = {
   format: "double",
-  encode(value) {
+  encode: poolable((value, allocate) => {
     if (typeof value !== "number") throw mismatch("double", "a number", value);
     scratchView.setFloat64(0, value);
-    return copyScratch(8);
-  },
+    return copyScratch(allocate(8));
+  }),
   decode: (bytes) => viewOf("double", bytes, 8).getFloat64(0),
 };
 

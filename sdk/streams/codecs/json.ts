@@ -1,6 +1,7 @@
 /** The JSON codec. Whatever it encodes, it decodes to an equal value, because stores rely on that. */
 import { requireKnownOptions } from "../../runtime/options.ts";
 import type { Codec, JsonOptions, StandardSchema } from "../api.d.ts";
+import { poolable } from "../model/pooled_encoders.ts";
 import { formatPath } from "./describe.ts";
 import { findUnsupported, isPlainObject, parseJson, unsupportedError } from "./json_text.ts";
 import { validatorOf } from "./standard_schema.ts";
@@ -65,10 +66,10 @@ export function json<T>(schema?: StandardSchema<T>, options: JsonOptions = {}): 
   if (schema === undefined) {
     return {
       format: "json",
-      encode(value) {
+      encode: poolable((value, allocate) => {
         requireSupported(value, false);
-        return encodeUtf8(JSON.stringify(value));
-      },
+        return encodeUtf8(JSON.stringify(value), allocate);
+      }),
       decode: (bytes) => parseJson(bytes, largeNumbers, unchecked) as T,
     };
   }
@@ -76,7 +77,9 @@ export function json<T>(schema?: StandardSchema<T>, options: JsonOptions = {}): 
   const validateWritten = validatorOf(schema, WRITE_ADVICE);
   return {
     format: "json",
-    encode: (value) => encodeUtf8(JSON.stringify(readBack(value, validateWritten))),
+    encode: poolable((value, allocate) =>
+      encodeUtf8(JSON.stringify(readBack(value, validateWritten)), allocate)
+    ),
     decode: (bytes) => parseJson(bytes, largeNumbers, validate),
   };
 }

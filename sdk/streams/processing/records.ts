@@ -1,6 +1,8 @@
 /** Conversions between records as users see them and as bytes. */
 import type { Codec, Header } from "../api.d.ts";
+import { pooledCopy } from "../model/bytes.ts";
 import type { Codecs, RawHeaders } from "../model/plan.ts";
+import { pooledEncoder } from "../model/pooled_encoders.ts";
 
 export const NO_HEADERS: readonly never[] = Object.freeze([]);
 
@@ -25,12 +27,12 @@ export function checkedCodecs({ key, value }: Codecs): Codecs {
   return {
     key: {
       format: key.format,
-      encode: (input) => new Uint8Array(encode(key, input)),
+      encode: pooledEncoder(key.encode) ?? ((input) => pooledCopy(encode(key, input))),
       decode: (bytes) => decode(key, bytes),
     },
     value: {
       format: value.format,
-      encode: (input) => encode(value, input),
+      encode: pooledEncoder(value.encode) ?? ((input) => encode(value, input)),
       decode: (bytes) => decode(value, bytes),
     },
   };

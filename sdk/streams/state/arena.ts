@@ -3,8 +3,8 @@
  * collector's cost depends on the size of the state. Entries are appended. A chunk that becomes less than half full
  * has its entries moved and is reused.
  */
+import { copyOf, copyRange } from "../model/bytes.ts";
 import type { KeyValueEntry, StoredValue } from "../model/stores.ts";
-import { copyOf, copyRange } from "./bytes.ts";
 import type { Order } from "./key_layout.ts";
 
 const CHUNK_BYTES = 16 * 1024;

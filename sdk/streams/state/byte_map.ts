@@ -1,4 +1,5 @@
 /** A hash table of byte keys and values with sorted indexes. Unlike `Map`, it is not limited to 2^24 entries. */
+import { hashOf } from "../model/bytes.ts";
 import type { KeyValueEntry, StoredValue } from "../model/stores.ts";
 import { Arena } from "./arena.ts";
 import type { Entries, KeyRange } from "./backend.ts";
@@ -7,22 +8,10 @@ import { SortedIndex } from "./sorted_index.ts";
 
 const CAPACITY_MIN = 16;
 /** The estimated memory of an entry in the hash table and the indexes. */
-const INDEX_BYTES_PER_ENTRY = 40;
+const INDEX_BYTES_PER_ENTRY = 48;
 /** Hashes are not negative, so this marks an ID that is free. */
 const NO_HASH = -1;
 export const NO_ID = -1;
-
-/** Producers choose the keys, so they must not be able to predict which ones collide. */
-const HASH_SEED = Math.floor(Math.random() * 2 ** 31);
-
-function hashOf(key: Uint8Array): number {
-  let hash = HASH_SEED;
-  for (let i = 0; i < key.length; i++) {
-    hash = Math.imul(hash ^ key[i], 0x9e3779b1);
-    hash ^= hash >>> 15;
-  }
-  return Math.imul(hash, 0x85ebca6b) >>> 2;
-}
 
 export class ByteMap implements Entries {
   readonly #arena = new Arena();
@@ -51,7 +40,7 @@ export class ByteMap implements Entries {
 
   /** Returns `NO_ID` if the key is absent. An entry keeps its ID until it is deleted. */
   idOf(key: Uint8Array): number {
-    return this.#size === 0 ? NO_ID : this.#find(key, hashOf(key));
+    return this.#size === 0 ? NO_ID : this.#find(key, hashOf(key, key.length));
   }
 
   keyOf(id: number): Uint8Array {
@@ -67,12 +56,10 @@ export class ByteMap implements Entries {
     return id === NO_ID ? undefined : this.#arena.value(id);
   }
 
-  first({ order, from, includesFrom, to }: KeyRange): KeyValueEntry | undefined {
+  first(range: KeyRange): KeyValueEntry | undefined {
     if (this.#size === 0) return undefined;
-    const id = this.#indexOf(order).first(from, includesFrom);
-    if (id === undefined) return undefined;
-    if (to !== null && this.#arena.compare(order, id, to) >= 0) return undefined;
-    return this.#arena.entry(id);
+    const id = this.#indexOf(range.order).first(range);
+    return id === undefined ? undefined : this.#arena.entry(id);
   }
 
   /** In no particular order. */
@@ -83,7 +70,7 @@ export class ByteMap implements Entries {
   }
 
   set(key: Uint8Array, value: Uint8Array, timestamp: number): void {
-    const hash = hashOf(key);
+    const hash = hashOf(key, key.length);
     const existing = this.#find(key, hash);
     if (existing !== NO_ID) return this.#arena.replace(existing, key, value, timestamp);
     const id = this.#takeId();

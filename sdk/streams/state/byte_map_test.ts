@@ -1,8 +1,8 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
+import { NO_BYTES } from "../model/bytes.ts";
 import { rangeAfter } from "./backend.ts";
 import { ByteMap } from "./byte_map.ts";
-import { NO_BYTES } from "./bytes.ts";
 import { BY_BYTES } from "./key_layout.ts";
 import { bytes, text } from "./testing/fixtures.ts";
 import { WriteBuffer } from "./write_buffer.ts";

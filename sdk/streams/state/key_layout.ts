@@ -2,20 +2,23 @@
  * The keys of entries and their orders. An entry's key is also the key of its changelog record, so it must not change:
  * the plain key in a key-value store, and `key, time: uint64, tag: uint64` (big-endian) in a window store.
  */
-import type { StoreKind } from "../model/stores.ts";
 import {
   allocate,
   compareRanges,
   copyOf,
   copyRange,
+  hashOf,
   readUint64,
   writeUint32,
   writeUint64,
-} from "./bytes.ts";
+} from "../model/bytes.ts";
+import type { StoreKind } from "../model/stores.ts";
 
 const TIME_BYTES = 8;
 const TAG_BYTES = 8;
 const LENGTH_BYTES = 4;
+/** As many as a double holds exactly. */
+const RANKED_BYTES = 6;
 export const WINDOW_SUFFIX_BYTES = TIME_BYTES + TAG_BYTES;
 
 /** Its time is not a safe integer, so no range includes it. */
@@ -39,6 +42,8 @@ export function tagOf(entryKey: Uint8Array): number {
 
 export interface Order {
   readonly compare: typeof compareRanges;
+  /** Indexes in memory sort by this first, which is faster. It must not contradict `compare` within any range that is read. */
+  rank(key: Uint8Array): number;
   /** Encodes a key so that comparing unsigned bytes gives this order. */
   toSortable(key: Uint8Array): Uint8Array;
   fromSortable(sortable: Uint8Array): Uint8Array;
@@ -46,14 +51,23 @@ export interface Order {
 
 export const BY_BYTES: Order = {
   compare: compareRanges,
+  rank(key) {
+    let prefix = 0;
+    for (let i = 0; i < RANKED_BYTES; i++) prefix = prefix * 256 + (i < key.length ? key[i] : 0);
+    return prefix;
+  },
   toSortable: (key) => key,
   fromSortable: (sortable) => sortable,
 };
 
-/** Orders by length first, which keeps the entries of a key together even if it is a prefix of another key. */
+/**
+ * Orders by length first, which keeps the entries of a key together even if it is a prefix of another key. A range
+ * must not span several keys.
+ */
 export const BY_KEY: Order = {
   compare: (a, aStart, aEnd, b, bStart, bEnd) =>
     aEnd - aStart - (bEnd - bStart) || compareRanges(a, aStart, aEnd, b, bStart, bEnd),
+  rank: (key) => hashOf(key, key.length - WINDOW_SUFFIX_BYTES),
   toSortable(key) {
     const sortable = allocate(LENGTH_BYTES + key.length);
     writeUint32(sortable, 0, key.length);
@@ -72,6 +86,7 @@ export const BY_TIME: Order = {
       compareRanges(a, aStart, aTime, b, bStart, bTime) ||
       compareRanges(a, aEnd - TAG_BYTES, aEnd, b, bEnd - TAG_BYTES, bEnd);
   },
+  rank: timeOf,
   toSortable(key) {
     const keyEnd = key.length - WINDOW_SUFFIX_BYTES;
     const sortable = allocate(key.length + countZeros(key, 0, keyEnd) + 2);

@@ -1,3 +1,4 @@
+import { allocate, NO_BYTES, pooledCopy } from "../model/bytes.ts";
 import type {
   Change,
   KeyValueBytes,
@@ -6,7 +7,6 @@ import type {
   StoredValue,
 } from "../model/stores.ts";
 import { type Entries, type KeyRange, rangeAfter } from "./backend.ts";
-import { allocate, copyOf, NO_BYTES } from "./bytes.ts";
 import { BY_BYTES } from "./key_layout.ts";
 import type { WriteBuffer } from "./write_buffer.ts";
 
@@ -20,7 +20,7 @@ export class KeyValueView implements KeyValueReader {
   range(from: Uint8Array | null, to: Uint8Array | null): Iterable<KeyValueEntry> {
     return this.#iterate({
       order: BY_BYTES,
-      from: from === null ? NO_BYTES : copyOf(from, 0, from.length),
+      from: from === null ? NO_BYTES : pooledCopy(from),
       includesFrom: true,
       to: to === null ? null : successorOf(to),
     });
@@ -29,7 +29,7 @@ export class KeyValueView implements KeyValueReader {
   *#iterate(range: KeyRange): Generator<KeyValueEntry> {
     for (let entry; (entry = this.entries.first(range)) !== undefined;) {
       // The caller may modify the entry's key.
-      range = rangeAfter(range, copyOf(entry.key, 0, entry.key.length));
+      range = rangeAfter(range, pooledCopy(entry.key));
       yield entry;
     }
   }

@@ -5,6 +5,7 @@
 import { Buffer } from "node:buffer";
 import type { Clock } from "../../../lib/async/clock.ts";
 import { asBuffer } from "../../../lib/bytes.ts";
+import { allocate, copyOf, copyRange, NO_BYTES } from "../model/bytes.ts";
 import type {
   Change,
   KeyValueEntry,
@@ -13,7 +14,6 @@ import type {
   StoredValue,
 } from "../model/stores.ts";
 import { type Backend, type Entries, identityOf, type KeyRange, sortedStores } from "./backend.ts";
-import { allocate, copyOf, copyRange, NO_BYTES } from "./bytes.ts";
 import { compareKeys, type Order, ORDERS } from "./key_layout.ts";
 import { KeyTree } from "./key_tree.ts";
 import type { Database } from "./lmdb.ts";

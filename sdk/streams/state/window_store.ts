@@ -1,3 +1,4 @@
+import { copyOf, NO_BYTES } from "../model/bytes.ts";
 import type {
   Change,
   StoredValue,
@@ -6,7 +7,6 @@ import type {
   WindowReader,
 } from "../model/stores.ts";
 import { type Entries, type KeyRange, rangeAfter } from "./backend.ts";
-import { copyOf, NO_BYTES } from "./bytes.ts";
 import {
   BY_KEY,
   BY_TIME,

@@ -1,8 +1,8 @@
 /** The uncommitted writes to one store. It reads as `puts` plus the committed entries that are not in `deletes`. */
+import { NO_BYTES } from "../model/bytes.ts";
 import type { Change, KeyValueEntry, StoredValue } from "../model/stores.ts";
 import { type Entries, type KeyRange, rangeAfter } from "./backend.ts";
 import { ByteMap, NO_ID } from "./byte_map.ts";
-import { NO_BYTES } from "./bytes.ts";
 import { compareKeys, type Order } from "./key_layout.ts";
 
 export class WriteBuffer implements Pick<Entries, "get" | "first"> {

@@ -1,3 +1,4 @@
+import { allocate, writeUint64 } from "../model/bytes.ts";
 import type { WindowEntry } from "../model/stores.ts";
 
 interface Held {
@@ -27,18 +28,11 @@ function precedesKey(held: Held, next: WindowEntry): boolean {
 }
 
 function windowedKey({ key, time, tag }: WindowEntry): Uint8Array {
-  const bytes = new Uint8Array(key.length + 16);
+  const bytes = allocate(key.length + 16);
   bytes.set(key);
-  writeInt64(bytes, key.length, time);
-  writeInt64(bytes, key.length + 8, tag);
+  writeUint64(bytes, key.length, time);
+  writeUint64(bytes, key.length + 8, tag);
   return bytes;
-}
-
-/** A `DataView` would move each small array off the JavaScript heap, which costs more than the whole comparison. */
-function writeInt64(bytes: Uint8Array, offset: number, value: number): void {
-  for (let index = 7, rest = value; rest > 0; index--, rest = Math.floor(rest / 256)) {
-    bytes[offset + index] = rest % 256;
-  }
 }
 
 function compareBytes(a: Uint8Array, b: Uint8Array): number {

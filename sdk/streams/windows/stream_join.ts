@@ -6,6 +6,7 @@
  * matches a record that may already have been emitted as unmatched.
  */
 import type { Codec } from "../api.d.ts";
+import { pooledCopy } from "../model/bytes.ts";
 import {
   type Forward,
   type Message,
@@ -142,7 +143,7 @@ class StreamJoin implements Operator {
     const { timestamp } = record;
     const key = this.#keyCodec.encode(record.key);
     // The joiner and downstream operators could change the value, or make the codec reuse its buffer.
-    const value = new Uint8Array(own.codec.encode(record.value));
+    const value = pooledCopy(own.codec.encode(record.value));
     const from = Math.max(0, timestamp - other.reachMs);
     const to = timestamp + own.reachMs;
     const isRetained = timestamp >= own.retainedFrom;

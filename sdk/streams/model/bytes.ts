@@ -1,4 +1,4 @@
-/** Operations on ranges of bytes that are faster than the built-in ones for the short keys and values of a store. */
+/** Operations on ranges of bytes that are faster than the built-in ones for short keys and values. */
 
 /** Up to this length, a loop is faster than creating a view and calling `set`. */
 const LOOP_BYTES_MAX = 32;
@@ -40,6 +40,10 @@ export function copyOf(source: Uint8Array, start: number, end: number): Uint8Arr
   return copy;
 }
 
+export function pooledCopy(bytes: Uint8Array): Uint8Array {
+  return copyOf(bytes, 0, bytes.length);
+}
+
 /** Compares as unsigned bytes. A prefix comes first. */
 export function compareRanges(
   a: Uint8Array,
@@ -57,6 +61,19 @@ export function compareRanges(
   return aEnd - aStart - (bEnd - bStart);
 }
 
+/** Producers choose the keys, so they must not be able to predict which ones collide. */
+const HASH_SEED = Math.floor(Math.random() * 2 ** 31);
+
+/** Hashes the bytes before `end` to a non-negative integer, which differs between processes. */
+export function hashOf(bytes: Uint8Array, end: number): number {
+  let hash = HASH_SEED;
+  for (let i = 0; i < end; i++) {
+    hash = Math.imul(hash ^ bytes[i], 0x9e3779b1);
+    hash ^= hash >>> 15;
+  }
+  return Math.imul(hash, 0x85ebca6b) >>> 2;
+}
+
 export function writeUint32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value >>> 24;
   bytes[at + 1] = value >>> 16;
@@ -70,7 +87,9 @@ export function writeUint64(bytes: Uint8Array, at: number, value: number): void 
 }
 
 export function readUint64(bytes: Uint8Array, at: number): number {
-  let value = 0;
-  for (let i = 0; i < 8; i++) value = value * 256 + bytes[at + i];
-  return value;
+  return readUint32(bytes, at) * 2 ** 32 + readUint32(bytes, at + 4);
+}
+
+function readUint32(bytes: Uint8Array, at: number): number {
+  return (bytes[at] << 24 | bytes[at + 1] << 16 | bytes[at + 2] << 8 | bytes[at + 3]) >>> 0;
 }
