@@ -34,6 +34,7 @@ export function groupBy(
     codecFix,
     write: (sink) => regroup(select, sink),
   };
+  table.origin.isMaterialized = true;
   table.oldValues.require();
   const changes = { graph, port: graph.add(node), key, value, keyChanges: [node] };
   return new GroupedTableBuilder(changes, rows);

@@ -67,7 +67,9 @@ export class Sources {
     const { port } = this.#read("table", operator, use, time);
     const { key, value } = use;
     const store = graph.addStore(operator, { name, key, value, contents: "table" });
-    return storeUpdates(graph, operator, store, [[port, dropNullKeys]]);
+    const table = storeUpdates(graph, operator, store, [[port, dropNullKeys]]);
+    table.flow.origin.isMaterialized = options.name !== undefined;
+    return table;
   }
 
   globalTable(topic: unknown, options: { name?: string }): GlobalTableHandle {

@@ -46,6 +46,7 @@ function joinTable(flow: Flow, type: JoinType, table: TableFlow, joiner: unknown
   const operator = graph.unnamed(type);
   graph.requireOwn(operator, table.graph);
   requireSameKeyFormat(operator, flow.key, table.key);
+  table.origin.isMaterialized = true;
   const isLeftJoin = type === "leftJoin";
   const step = lookupJoin({
     table: table.lookup,

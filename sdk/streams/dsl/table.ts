@@ -35,6 +35,16 @@ export interface TableFlow {
   /** The stores that `lookup` reads. */
   readonly stores: readonly StorePlan[];
   readonly oldValues: OldValueDemand;
+  /** The nearest stored table or join, which this table shares with all its plain filters and maps. */
+  readonly origin: TableOrigin;
+}
+
+export interface TableOrigin {
+  /**
+   * Whether Kafka would have the old rows at this point of the declaration. It stores a source table only if the table
+   * has a name or once a join or `groupBy` reads it. Until then, a filter emits a tombstone for every rejected update.
+   */
+  isMaterialized: boolean;
 }
 
 /** Old values cost a read and a decoding, so a table sends them only if a downstream operator requires them. */
@@ -59,6 +69,7 @@ interface StoreOptions {
 }
 
 const NO_OLD_VALUES: OldValues = { areSent: false };
+const ALL_OLD_VALUES: OldValues = { areSent: true };
 
 /** Implements `Table`. */
 export class TableBuilder {
@@ -67,21 +78,25 @@ export class TableBuilder {
   filter(predicate: unknown): TableBuilder;
   filter(predicate: unknown, store: StoreOptions): StoredTableBuilder;
   filter(predicate: unknown, store?: StoreOptions): TableBuilder {
-    const { graph, port, value, lookup, oldValues } = this.flow;
+    const { graph, port, value, lookup, origin } = this.flow;
     const operator = this.#label("filter", store);
     const mapper = keepIf(synchronous(operator, "predicate", predicate));
+    const oldValues = new OldValueDemand([this.flow]);
+    if (origin.isMaterialized) oldValues.require();
     if (store !== undefined) {
       const plan = this.#addStore(operator, "filter", store, value);
-      const step = chain(mapUpdates(mapper, NO_OLD_VALUES), materialize(plan, { areSent: true }));
-      const output = graph.addSteps(operator, [[port, chain(step, skipEmptyUpdates)]], {
-        writes: [plan],
-      });
+      const step = chain(mapUpdates(mapper, NO_OLD_VALUES), materialize(plan, ALL_OLD_VALUES));
+      const filtered = chain(step, skipEmptyUpdates(ALL_OLD_VALUES));
+      const output = graph.addSteps(operator, [[port, filtered]], { writes: [plan] });
       return new StoredTableBuilder(graph, output, plan, new OldValueDemand());
     }
-    oldValues.require();
-    const step = chain(mapUpdates(mapper, oldValues), skipEmptyUpdates);
-    const output = graph.addSteps(operator, [[port, step]]);
-    return new TableBuilder({ ...this.flow, port: output, lookup: mapLookup(lookup, mapper) });
+    const step = chain(mapUpdates(mapper, oldValues), skipEmptyUpdates(oldValues));
+    return new TableBuilder({
+      ...this.flow,
+      port: graph.addSteps(operator, [[port, step]]),
+      lookup: mapLookup(lookup, mapper),
+      oldValues,
+    });
   }
 
   map(mapper: unknown): TableBuilder;
@@ -143,6 +158,7 @@ export class TableBuilder {
     const plan = store && this.#addStore(operator, type, store, value);
     const leftSide = { lookup: left.lookup, isRequired: type !== "outerJoin" };
     const rightSide = { lookup: right.lookup, isRequired: type === "join" };
+    left.origin.isMaterialized = right.origin.isMaterialized = true;
     if (!rightSide.isRequired) left.oldValues.require();
     if (!leftSide.isRequired) right.oldValues.require();
     const steps = (oldValues: OldValues): [Port, Step][] => [
@@ -150,13 +166,15 @@ export class TableBuilder {
       [right.port, joinUpdates(rightSide, leftSide, (a, b) => call(b, a), oldValues)],
     ];
     const stores = [...new Set([...left.stores, ...right.stores])];
-    if (plan !== undefined) {
-      return storeUpdates(graph, operator, plan, steps(NO_OLD_VALUES), stores);
-    }
+    // As in Kafka, a stored join passes the demand on too, which removes tombstones at upstream filters.
     const oldValues = new OldValueDemand([left, right]);
+    if (plan !== undefined) {
+      return storeUpdates(graph, operator, plan, steps(NO_OLD_VALUES), stores, oldValues);
+    }
     const port = graph.addSteps(operator, steps(oldValues), { reads: stores });
     const lookup = joinLookup(leftSide, rightSide, call);
-    return new TableBuilder({ graph, port, key, value, lookup, stores, oldValues });
+    const origin = { isMaterialized: true };
+    return new TableBuilder({ graph, port, key, value, lookup, stores, oldValues, origin });
   }
 
   #label(method: string, store: StoreOptions | undefined): string {
@@ -192,6 +210,7 @@ export class StoredTableBuilder extends TableBuilder {
       lookup: storeLookup(store, "task"),
       stores: [store],
       oldValues,
+      origin: { isMaterialized: true },
     });
     this.storeName = store.name;
   }
@@ -204,8 +223,8 @@ export function storeUpdates(
   store: StorePlan,
   steps: readonly [Port, Step][],
   reads: readonly StorePlan[] = [],
+  oldValues = new OldValueDemand(),
 ): StoredTableBuilder {
-  const oldValues = new OldValueDemand();
   const write = materialize(store, oldValues);
   const stored = steps.map(([port, step]): [Port, Step] => [port, chain(step, write)]);
   const port = graph.addSteps(operator, stored, { writes: [store], reads });

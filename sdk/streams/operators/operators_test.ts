@@ -95,15 +95,30 @@ Deno.test("an aggregator that mutates its aggregate does not change the old valu
   assertEquals(results, ["1=1@1", "1=0@2", "2=1@2"]);
 });
 
-Deno.test("a filtered table emits a tombstone only for a row that it had", async () => {
-  const keep = (value: string): boolean => value !== "no";
-  const inputs = ["no", "yes", "no", "no", null].map((value, i): Input => [a, "k", value, i]);
-  for (const isStored of [false, true]) {
-    const test = driver((app) => {
+const keep = (value: string): boolean => value !== "no";
+const FILTER_INPUTS = ["no", "yes", "no", "no", null].map((value, i): Input => [a, "k", value, i]);
+
+Deno.test("a filter of an unnamed source table emits a tombstone for every rejected update", async () => {
+  const test = driver((app) => app.table(a).filter(keep).toStream().to(out));
+  assertEquals(
+    await run(test, FILTER_INPUTS),
+    ["k=null@0", "k=yes@1", "k=null@2", "k=null@3", "k=null@4"],
+  );
+});
+
+Deno.test("a filter emits a tombstone only for a row that it had, if it or its input is materialized", async () => {
+  const filters = [
+    (app: Topology) => app.table(a).filter(keep, { name: "kept" }),
+    (app: Topology) => app.table(a, { name: "rows" }).filter(keep),
+    (app: Topology) => {
       const table = app.table(a);
-      (isStored ? table.filter(keep, { name: "kept" }) : table.filter(keep)).toStream().to(out);
-    });
-    assertEquals(await run(test, inputs), ["k=yes@1", "k=null@2"]);
+      app.stream(b).join(table, (value) => value).to(out);
+      return table.filter(keep);
+    },
+  ];
+  for (const filter of filters) {
+    const test = driver((app) => filter(app).toStream().to(out));
+    assertEquals(await run(test, FILTER_INPUTS), ["k=yes@1", "k=null@2"]);
   }
 });
 

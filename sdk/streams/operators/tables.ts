@@ -49,10 +49,12 @@ export function materialize(plan: StorePlan, oldValues: OldValues): Step {
   };
 }
 
-/** Omits the deletion of a row that did not exist. Its input must carry old values. */
-export const skipEmptyUpdates: Step = (_, forward) => (update) => {
-  if (update.value !== null || update.oldValue !== null) forward(update);
-};
+/** Omits the deletion of a row that did not exist, if old values show that. */
+export function skipEmptyUpdates(oldValues: OldValues): Step {
+  return (_, forward) => (update) => {
+    if (!oldValues.areSent || update.value !== null || update.oldValue !== null) forward(update);
+  };
+}
 
 /** A filter is a mapper that deletes the rejected rows. */
 export function keepIf(predicate: UserFunction): UserFunction {
