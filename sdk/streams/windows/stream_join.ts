@@ -13,6 +13,7 @@ import {
   message,
   type Operator,
   type OperatorContext,
+  type RawHeaders,
   type StorePlan,
 } from "../model/plan.ts";
 import type { WindowBytes, WindowEntry } from "../model/stores.ts";
@@ -106,7 +107,7 @@ class StreamJoin implements Operator {
 
   advanceStreamTime(streamTime: number): void {
     this.#streamTime = Math.max(this.#streamTime, streamTime);
-    this.#emitClosed();
+    this.#emitClosed(NO_HEADERS);
     advanceRetention(this.#left, streamTime);
     advanceRetention(this.#right, streamTime);
   }
@@ -135,7 +136,9 @@ class StreamJoin implements Operator {
     }
     if (record.value === null) return this.#context.drop("nullValue");
     advanceRetention(own, timestamp);
-    if (timestamp === this.#streamTime && this.#checkTime < this.#openFrom(own)) this.#emitClosed();
+    if (timestamp === this.#streamTime && this.#checkTime < this.#openFrom(own)) {
+      this.#emitClosed(record.headers);
+    }
     this.#join(record, own, other);
   }
 
@@ -190,8 +193,11 @@ class StreamJoin implements Operator {
     this.#output(message(record.key, result, timestamp, record.headers));
   }
 
-  /** Emits the unmatched records whose windows have closed, by time, and the right side first on a tie. */
-  #emitClosed(): void {
+  /**
+   * Emits the unmatched records whose windows have closed, by time, and the right side first on a tie. As in Kafka,
+   * they have the headers of the record that closed them.
+   */
+  #emitClosed(headers: RawHeaders): void {
     const lefts = this.#left.unmatched?.takeBefore(this.#openFrom(this.#left));
     const rights = this.#right.unmatched?.takeBefore(this.#openFrom(this.#right));
     let left = lefts?.next().value;
@@ -200,19 +206,19 @@ class StreamJoin implements Operator {
     while (left || right) {
       if (right && (!left || right.time <= left.time)) {
         lastTime = right.time;
-        this.#emitUnmatched(this.#right, right);
+        this.#emitUnmatched(this.#right, right, headers);
         right = rights?.next().value;
       } else if (left) {
         lastTime = left.time;
-        this.#emitUnmatched(this.#left, left);
+        this.#emitUnmatched(this.#left, left, headers);
         left = lefts?.next().value;
       }
     }
     this.#checkTime = this.#nextCheckTime(lastTime);
   }
 
-  #emitUnmatched(side: Side, { key, value, time }: WindowEntry): void {
-    const record = message(this.#keyCodec.decode(key), side.codec.decode(value), time, NO_HEADERS);
+  #emitUnmatched(side: Side, { key, value, time }: WindowEntry, headers: RawHeaders): void {
+    const record = message(this.#keyCodec.decode(key), side.codec.decode(value), time, headers);
     this.#emit(side, record, null, time);
   }
 

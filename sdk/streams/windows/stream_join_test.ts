@@ -57,6 +57,14 @@ Deno.test("left join: an unmatched record is emitted after its window closes, wi
   assertEquals(await send(test, "Rc16"), ["La0+null@0"]);
 });
 
+Deno.test("left join: an unmatched result has the headers of the record that closed its window", async () => {
+  const test = start("left", { within: 10, grace: 0 });
+  const headers = [{ key: "closing", value: null }];
+  await test.send(lefts, "a", "x", { timestamp: 0, headers: [{ key: "own", value: null }] });
+  await test.send(rights, "b", "y", { timestamp: 11, headers });
+  assertEquals(test.readRecords(output).map((record) => record.headers), [headers]);
+});
+
 Deno.test("left join: as in Kafka, the next check waits for the last unmatched record", async () => {
   const test = start("left", { within: 10, grace: 0 });
   assertEquals(await send(test, "La0 Lb5 Lc8 Rx11 Rx18"), ["La0+null@0"]);
