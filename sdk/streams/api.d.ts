@@ -274,7 +274,7 @@ export interface Stream<K, V, W = void> {
     joiner: (left: NonNullable<V> | null, right: NonNullable<T> | null, key: K | L) => Inferred<R>,
   ): Stream<K | L, UndefinedAsNull<R>>;
 
-  /** Aggregations drop and count records with a null key or a null value. */
+  /** Aggregations without windows drop and count records with a null key or a null value. */
   count(name: string): StoredTable<NonNullable<K>, number>;
   /** Starts with each key's first value. If `reducer` returns null, the key is deleted. */
   reduce(
@@ -288,9 +288,9 @@ export interface Stream<K, V, W = void> {
     initial: () => Inferred<NoInfer<A>>,
     add: Aggregator<NonNullable<K>, NonNullable<V>, NoInfer<A>>,
   ): StoredTable<NonNullable<K>, A>;
-  /** Divides each key's records into windows, for an aggregation. */
-  window(windows: TimeWindows): TimeWindowedStream<NonNullable<K>, NonNullable<V>>;
-  window(windows: SessionWindows): SessionWindowedStream<NonNullable<K>, NonNullable<V>>;
+  /** Divides each key's records into windows, for an aggregation. As in Kafka, it drops null keys but includes null values. */
+  window(windows: TimeWindows): TimeWindowedStream<NonNullable<K>, V>;
+  window(windows: SessionWindows): SessionWindowedStream<NonNullable<K>, V>;
   /** Keeps the latest value of each key. */
   toTable(name: string): StoredTable<NonNullable<K>, NonNullable<V>>;
 
@@ -450,7 +450,10 @@ export interface JoinWindow {
 /** Aggregates the records of each key and window. `name` names the store. */
 export interface TimeWindowedStream<K, V> {
   count(name: string): WindowedTable<K, number>;
-  reduce(name: string, reducer: Reducer<V>): WindowedTable<K, V>;
+  reduce(
+    name: string,
+    reducer: (aggregate: NonNullable<V>, value: V) => V | null,
+  ): WindowedTable<K, NonNullable<V>>;
   aggregate<A>(
     name: string,
     codec: Codec<A>,
@@ -462,7 +465,10 @@ export interface TimeWindowedStream<K, V> {
 /** Aggregates the records of each key and session. `name` names the store. */
 export interface SessionWindowedStream<K, V> {
   count(name: string): WindowedTable<K, number>;
-  reduce(name: string, reducer: (aggregate: V, value: V) => V): WindowedTable<K, V>;
+  reduce(
+    name: string,
+    reducer: (aggregate: NonNullable<V>, value: V) => NonNullable<V>,
+  ): WindowedTable<K, NonNullable<V>>;
   /** `merge` combines two sessions that a record connects. */
   aggregate<A>(
     name: string,

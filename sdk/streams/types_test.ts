@@ -105,6 +105,11 @@ function _streamTypesAreInferred(app: published.Topology): void {
   const windowed = stream.window(sessions({ gap: "1m", grace: 0 })).count("g");
   typeOf(windowed.final()).is<Stream<string, number, Window>>(true);
   windowed.toStream().to(counts);
+  const longest = coupons.window(tumbling({ size: 1, grace: 0 })).reduce("i", (kept, next) => {
+    typeOf(next).is<string | null>(true);
+    return next !== null && next.length > kept.length ? next : kept;
+  });
+  typeOf(longest.final()).is<Stream<string, string, Window>>(true);
   const updates = app.table(words).toStream();
   typeOf(updates.merge(app.stream(words))).is<Stream<string | null, string | null>>(true);
   typeOf(app.stream(words).merge(updates)).is<Stream<string | null, string | null>>(true);

@@ -81,12 +81,12 @@ export class WindowedStreamBuilder {
         : `${method} in sessions with a gap of ${windows.gapMs} ms`,
       settings: [`grace ${windows.graceMs} ms`, `keep ${windows.keepMs} ms`],
     });
-    const spec = { store, ...folds, hasFinal: false, isFinalFirst: false };
+    const spec = { store, ...folds, hasFinal: false };
     const { node } = graph.add({
       kind: "operator",
       name: operator,
       inputs: [input],
-      outputCount: 2,
+      outputCount: 3,
       writes: [store],
       create: (context, outputs) =>
         windows.kind === "time"
@@ -97,14 +97,14 @@ export class WindowedStreamBuilder {
   }
 }
 
-/** The operator reads these when a task starts, after all calls of `final` and `toStream`. */
+/** The operator reads this when a task starts, after all calls of `final`. */
 interface FinalResults {
   hasFinal: boolean;
-  isFinalFirst: boolean;
 }
 
 const UPDATES_OUTPUT = 0;
 const FINAL_OUTPUT = 1;
+const UPDATES_AFTER_FINAL_OUTPUT = 2;
 
 /** Implements `WindowedTable`. */
 export class WindowedTableBuilder {
@@ -113,7 +113,6 @@ export class WindowedTableBuilder {
   readonly #node: GraphNode;
   readonly #store: StorePlan;
   readonly #spec: FinalResults;
-  #hasUpdates = false;
 
   constructor(graph: Graph, node: GraphNode, store: StorePlan, spec: FinalResults) {
     this.storeName = store.name;
@@ -124,15 +123,13 @@ export class WindowedTableBuilder {
   }
 
   toStream(): StreamBuilder {
-    const stream = this.#stream("toStream", UPDATES_OUTPUT);
-    this.#hasUpdates = true;
-    return stream;
+    const output = this.#spec.hasFinal ? UPDATES_AFTER_FINAL_OUTPUT : UPDATES_OUTPUT;
+    return this.#stream("toStream", output);
   }
 
   final(): StreamBuilder {
     const stream = this.#stream("final", FINAL_OUTPUT);
     this.#spec.hasFinal = true;
-    this.#spec.isFinalFirst ||= !this.#hasUpdates;
     return stream;
   }
 

@@ -40,16 +40,16 @@ Deno.test("hopping windows: a partly late record updates its open windows and is
   assertEquals(test.metrics().dropped.late, 1);
 });
 
-Deno.test("windowed aggregations drop null keys and values without advancing stream time", async () => {
+Deno.test("windowed aggregations count a null value, and drop a null key without advancing stream time", async () => {
   const app = new Topology("app");
-  const stream = app.stream(input, { tombstones: true });
-  print(stream.window(tumbling({ size: 10, grace: 0 })).count("n").toStream());
+  const windowed = app.stream(input, { tombstones: true }).window(tumbling({ size: 10, grace: 0 }));
+  print(windowed.count("n").toStream());
   const test = app.test();
   await test.send(input, null, "x", { timestamp: 100 });
-  await test.send(input, "a", null, { timestamp: 100 });
-  assertEquals(await send(test, "a@1"), ["a[0,10]=1@1"]);
+  await test.send(input, "a", null, { timestamp: 1 });
+  assertEquals(await send(test, "a@2"), ["a[0,10]=1@1", "a[0,10]=2@2"]);
   const { nullKey, nullValue } = test.metrics().dropped;
-  assertEquals([nullKey, nullValue], [1, 1]);
+  assertEquals([nullKey, nullValue], [1, 0]);
 });
 
 Deno.test("sessions: a record between two sessions retracts both and merges them in order", async () => {
@@ -86,16 +86,15 @@ Deno.test("final(): results are ordered by window end and key, and advanceStream
 });
 
 Deno.test("final(): results and updates are emitted in the order of their declaration", async () => {
-  for (const isFinalFirst of [true, false]) {
-    const app = new Topology("app");
-    const counts = app.stream(input).window(tumbling({ size: 10, grace: 0 })).count("n");
-    if (isFinalFirst) print(counts.final(), "final ");
-    print(counts.toStream());
-    if (!isFinalFirst) print(counts.final(), "final ");
-    const expected = ["final a[0,10]=1@1", "a[10,20]=1@10"];
-    const results = (await send(app.test(), "a@1 a@10")).slice(1);
-    assertEquals(results, isFinalFirst ? expected : expected.reverse());
-  }
+  const app = new Topology("app");
+  const counts = app.stream(input).window(tumbling({ size: 10, grace: 0 })).count("n");
+  print(counts.toStream(), "before ");
+  print(counts.final(), "final ");
+  print(counts.toStream(), "after ");
+  assertEquals(
+    (await send(app.test(), "a@1 a@10")).slice(2),
+    ["before a[10,20]=1@10", "final a[0,10]=1@1", "after a[10,20]=1@10"],
+  );
 });
 
 Deno.test("final(): a time window's result has the headers of its last update", async () => {

@@ -19,13 +19,16 @@ export interface AggregateSpec<W extends Windows> {
   readonly windows: W;
   /** Whether the output of final results is used. If not, closed windows are not read. */
   readonly hasFinal: boolean;
-  /** Whether that output was declared before the updates. Final results then precede the update that releases them. */
-  readonly isFinalFirst?: boolean;
   initial(): unknown;
   add(aggregate: unknown, value: unknown, key: unknown): unknown;
 }
 
-/** Times in this class are entry times, as `layout.ts` defines them, except for stream time. */
+/**
+ * Times in this class are entry times, as `layout.ts` defines them, except for stream time.
+ *
+ * The outputs are in the order of declaration, as in Kafka: updates, final results, and the updates again for
+ * consumers that were declared after the final results.
+ */
 export class WindowLifecycle {
   readonly store: WindowBytes;
   readonly codecs: Codecs;
@@ -34,7 +37,7 @@ export class WindowLifecycle {
   readonly #closeDelayMs: number;
   readonly #updates: Forward;
   readonly #final: Forward | undefined;
-  readonly #isFinalFirst: boolean;
+  readonly #updatesAfterFinal: Forward;
   readonly #header: StoreHeader;
   /** The largest timestamp that has reached this operator. As in Kafka, it can be behind the task's. */
   #streamTime: number;
@@ -47,7 +50,7 @@ export class WindowLifecycle {
   constructor(
     spec: AggregateSpec<Windows>,
     context: OperatorContext,
-    [updates, final]: readonly Forward[],
+    [updates, final, updatesAfterFinal]: readonly Forward[],
   ) {
     this.store = context.window(spec.store);
     this.codecs = context.codecs(spec.store);
@@ -56,7 +59,7 @@ export class WindowLifecycle {
     this.#closeDelayMs = closeDelayMs(spec.windows);
     this.#updates = updates;
     this.#final = spec.hasFinal ? final : undefined;
-    this.#isFinalFirst = spec.isFinalFirst === true;
+    this.#updatesAfterFinal = updatesAfterFinal;
     this.#header = new StoreHeader(this.store, [-1, -1, -1]);
     [this.#streamTime, this.#closedThrough, this.#headersThrough] = this.#header.fields;
   }
@@ -71,11 +74,10 @@ export class WindowLifecycle {
     return Math.max(this.#closedThrough, this.#streamTime - this.#closeDelayMs);
   }
 
-  /** Returns the operator that passes each record with a key and a value to `aggregate`. */
+  /** Returns the operator that passes each record with a key to `aggregate`. As in Kafka, its value can be null. */
   operator(aggregate: (record: Message, key: Uint8Array) => void): Operator {
     const input = (record: Message): void => {
       if (record.key === null) return this.#context.drop("nullKey");
-      if (record.value === null) return this.#context.drop("nullValue");
       this.#streamTime = Math.max(this.#streamTime, record.timestamp);
       aggregate(record, this.codecs.key.encode(record.key));
       this.#closeWindows();
@@ -98,7 +100,7 @@ export class WindowLifecycle {
     const value = update.value === null ? null : this.codecs.value.encode(update.value);
     this.store.put(key, time, tag, value, update.timestamp);
     this.#putHeaders(key, time, update);
-    if (!this.#isFinalFirst) this.#updates(update);
+    this.#updates(update);
     if (time > this.#closedThrough) {
       this.#firstOpenTime = Math.min(this.#firstOpenTime, time);
       this.#closeWindows();
@@ -107,15 +109,16 @@ export class WindowLifecycle {
       const stored = this.store.get(key, time, tag);
       if (stored !== undefined) this.#emitFinal({ ...stored, key, time, tag });
     }
-    if (this.#isFinalFirst) this.#updates(update);
+    this.#updatesAfterFinal(update);
   }
 
   /** Deletes a session that is merged into another one, and emits its tombstone. */
   retract(session: WindowEntry, key: unknown): void {
     this.store.put(session.key, session.time, session.tag, null, session.timestamp);
-    this.#updates(
-      message(key, null, session.timestamp, NO_HEADERS, windowOf(this.#windows, session)),
-    );
+    const window = windowOf(this.#windows, session);
+    const tombstone = message(key, null, session.timestamp, NO_HEADERS, window);
+    this.#updates(tombstone);
+    this.#updatesAfterFinal(tombstone);
   }
 
   /** A final result has the headers of its window's last update. As in Kafka, updates of sessions have none. */

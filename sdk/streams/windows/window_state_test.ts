@@ -114,7 +114,7 @@ class Host {
       const bounds = window ? `[${window.start},${window.end}]` : "";
       this.#uncommitted.push(`${label}${key}${bounds}=${value}@${timestamp}`);
     });
-    return this.create(context as OperatorContext, outputs);
+    return this.create(context as OperatorContext, [...outputs, () => {}]);
   }
 
   #counted(store: WindowBytes): WindowBytes {
@@ -205,7 +205,8 @@ Deno.test("final results: each accepted record is in exactly one, if grace and k
       const count = host.events.length;
       host.send(...record);
       host.commit();
-      if (!/^(late|nullKey|nullValue)$/.test(host.events[count])) accepted.push(record[1]!);
+      const isDropped = /^(late|nullKey)$/.test(host.events[count]);
+      if (!isDropped && record[1] !== null) accepted.push(record[1]);
       if (random.below(4) === 0) host.restore(create());
     }
     host.send("end", "", 1_000);
