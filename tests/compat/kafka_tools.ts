@@ -145,7 +145,7 @@ class ToolJvm {
   }
 }
 
-async function* lines(stream: ReadableStream<Uint8Array>): AsyncGenerator<string> {
+export async function* lines(stream: ReadableStream<Uint8Array>): AsyncGenerator<string> {
   let rest: string[] = [];
   for await (const text of stream.pipeThrough(new TextDecoderStream())) {
     const [first, ...others] = text.split("\n");

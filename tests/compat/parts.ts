@@ -31,6 +31,7 @@ import { strayLogs } from "./parts/stray_logs.ts";
 import { streams } from "./parts/streams.ts";
 import { streamsFaults } from "./parts/streams_faults.ts";
 import { streamsGroups } from "./parts/streams_groups.ts";
+import { streamsOracle } from "./parts/streams_oracle.ts";
 import { tiered } from "./parts/tiered.ts";
 import { tools } from "./parts/tools.ts";
 import { topicSnapshots } from "./parts/topic_snapshots.ts";
@@ -252,6 +253,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
       "coordinator/group/modern/",
       "tests/compat/streams_groups/",
     ],
+  },
+  "streams-oracle": {
+    run: streamsOracle,
+    lane: "parallel",
+    seconds: { small: 15, full: 200 },
+    protects: ["sdk/streams/", "tests/compat/streams_library/oracle/"],
   },
   alerts: {
     run: alerts,
