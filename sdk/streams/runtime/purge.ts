@@ -22,19 +22,22 @@ export class RepartitionPurge {
     const byTopic = Map.groupBy(this.pending.values(), ({ topic }) => topic);
     await Promise.all(Array.from(byTopic, async ([topic, offsets]) => {
       try {
-        const leaders = await this.cluster.leaders(topic, offsets.map((each) => each.partition));
-        for (const led of leaders.values()) {
-          await this.purge(topic, offsets.filter(({ partition }) => led.includes(partition)));
-        }
+        await this.cluster.withRetries(() => this.purgeTopic(topic, offsets));
       } catch (error) {
         if (this.cluster.isClosed) return;
-        this.cluster.invalidateTopic(topic);
         this.reporter.warn(
           `purge ${topic}`,
           () => `failed to delete the consumed records of topic "${topic}": ${messageOf(error)}`,
         );
       }
     }));
+  }
+
+  private async purgeTopic(topic: string, offsets: readonly PartitionOffset[]): Promise<void> {
+    const leaders = await this.cluster.leaders(topic, offsets.map((each) => each.partition));
+    for (const led of leaders.values()) {
+      await this.purge(topic, offsets.filter(({ partition }) => led.includes(partition)));
+    }
   }
 
   /** The partitions must have the same leader. */

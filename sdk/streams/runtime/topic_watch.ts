@@ -55,7 +55,7 @@ export async function watchTopics(options: TopicWatchOptions, signal: AbortSigna
     const { topics } = await reporter.retrying(
       "check the topics",
       signal,
-      () => cluster.metadata([...layout.topics.keys()]),
+      () => cluster.withRetries(() => cluster.metadata([...layout.topics.keys()])),
     );
     const change = topics.map((topic) => changeOf(topic, layout, inputs)).find(Boolean);
     sightings = change ? sightings + 1 : 0;
