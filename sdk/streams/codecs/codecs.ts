@@ -49,7 +49,7 @@ const number: Codec<number> = {
     const text = decodeUtf8(bytes);
     if (!JSON_NUMBER.test(text)) {
       throw new SyntaxError(
-        `codec.number requires a number as text, but got ${bytes.length} other bytes`,
+        `codec.number requires a number as text, but the ${bytes.length}-byte value is not one`,
       );
     }
     const value = Number(text);
