@@ -151,7 +151,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   libraries: {
     run: libraries,
     lane: "parallel",
-    seconds: { small: 0, full: 150 },
+    seconds: { small: 0, full: 210 },
     protects: ["sdk/", "client/share/", "npm/", "package.json", "tests/compat/libraries/"],
   },
   "streams-faults": {
