@@ -8,6 +8,7 @@ import {
   copyOf,
   copyRange,
   hashOf,
+  pooledCopy,
   readUint64,
   writeUint32,
   writeUint64,
@@ -46,6 +47,7 @@ export interface Order {
   rank(key: Uint8Array): number;
   /** Encodes a key so that comparing unsigned bytes gives this order. */
   toSortable(key: Uint8Array): Uint8Array;
+  /** Returns new bytes. */
   fromSortable(sortable: Uint8Array): Uint8Array;
 }
 
@@ -57,7 +59,7 @@ export const BY_BYTES: Order = {
     return prefix;
   },
   toSortable: (key) => key,
-  fromSortable: (sortable) => sortable,
+  fromSortable: pooledCopy,
 };
 
 /**

@@ -4,7 +4,7 @@
  */
 import { concatenate } from "../../../lib/bytes.ts";
 import { allocate, copyRange, NO_BYTES, readUint64, writeUint64 } from "../model/bytes.ts";
-import type { Database, Pair } from "./lmdb.ts";
+import type { Database } from "./lmdb.ts";
 
 const NODE_BYTES = 8;
 const SEGMENT_BYTES = 1024;
@@ -25,11 +25,17 @@ export class KeyTree {
     return path.length > depth ? this.database.get(segmentKey(path[depth], key, depth)) : undefined;
   }
 
-  first(from: Uint8Array, includesFrom: boolean): Pair | undefined {
+  /** The caller must not modify the result. */
+  firstKey(from: Uint8Array, includesFrom: boolean): Uint8Array | undefined {
     const path = this.#pathTo(from);
     for (let depth = path.length - 1; depth >= 0; depth--) {
-      const pair = this.#firstIn(path[depth], from, depth, includesFrom && depth === depthOf(from));
-      if (pair !== undefined) return this.#descend(from, depth, pair);
+      const found = this.#firstIn(
+        path[depth],
+        from,
+        depth,
+        includesFrom && depth === depthOf(from),
+      );
+      if (found !== undefined) return this.#descend(from, depth, found);
     }
     return undefined;
   }
@@ -68,20 +74,26 @@ export class KeyTree {
     return path;
   }
 
-  #firstIn(node: number, from: Uint8Array, depth: number, includesFrom: boolean): Pair | undefined {
-    const pair = this.database.first(segmentKey(node, from, depth), includesFrom);
-    return pair !== undefined && readUint64(pair.key, 0) === node ? pair : undefined;
+  /** Returns a key of the database. */
+  #firstIn(
+    node: number,
+    from: Uint8Array,
+    depth: number,
+    includesFrom: boolean,
+  ): Uint8Array | undefined {
+    const found = this.database.firstKey(segmentKey(node, from, depth), includesFrom);
+    return found !== undefined && readUint64(found, 0) === node ? found : undefined;
   }
 
-  /** The first key below `pair`, which is in the node that `from` leads to at this depth. */
-  #descend(from: Uint8Array, depth: number, pair: Pair): Pair {
+  /** The first key below `found`, which is in the node that `from` leads to at this depth. */
+  #descend(from: Uint8Array, depth: number, found: Uint8Array): Uint8Array {
     const segments = depth === 0 ? [] : [from.subarray(0, depth * SEGMENT_BYTES)];
-    while (pair.key.length === NODE_BYTES + SEGMENT_BYTES) {
-      segments.push(pair.key.subarray(NODE_BYTES));
-      pair = this.#firstIn(readUint64(pair.value, 0), NO_BYTES, 0, true)!;
+    while (found.length === NODE_BYTES + SEGMENT_BYTES) {
+      segments.push(found.subarray(NODE_BYTES));
+      found = this.#firstIn(readUint64(this.database.get(found)!, 0), NO_BYTES, 0, true)!;
     }
-    segments.push(pair.key.subarray(NODE_BYTES));
-    return { key: concatenate(segments), value: pair.value };
+    segments.push(found.subarray(NODE_BYTES));
+    return concatenate(segments);
   }
 }
 

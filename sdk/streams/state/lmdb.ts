@@ -1,19 +1,24 @@
 /** The wrapper of the `lmdb` package, an optional peer dependency that is loaded on first use. */
-import { NO_BYTES } from "../model/bytes.ts";
+import { compareRanges, copyOf, NO_BYTES } from "../model/bytes.ts";
 
 /** Only address space. LMDB grows it on demand, but each time maps the file again. */
 const MAP_BYTES = 2 ** 30;
 
-export interface Pair {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-}
+/** Like the package's binary encoding, which allocates a buffer for each key that it reads. */
+const KEY_ENCODER = {
+  writeKey(key: Uint8Array, target: Uint8Array, start: number): number {
+    target.set(key, start);
+    return start + key.length;
+  },
+  readKey: copyOf,
+};
 
 /** One file of ordered pairs. A key has 1 to 1,978 bytes. Nothing is fsynced. */
 export interface Database {
   /** The result is valid only until the next call. */
   get(key: Uint8Array): Uint8Array | undefined;
-  first(from: Uint8Array, includesFrom: boolean): Pair | undefined;
+  /** The caller must not modify the result. */
+  firstKey(from: Uint8Array, includesFrom: boolean): Uint8Array | undefined;
   /** Runs `write`, which may call `put`, `delete` and `clear`. If it throws, nothing is written. */
   transact(write: () => void): void;
   put(key: Uint8Array, value: Uint8Array): void;
@@ -55,30 +60,73 @@ export async function loadLmdb(load: () => Promise<Module> = () => import("lmdb"
       noSync: true,
       mapSize: MAP_BYTES,
       encoding: "binary",
-      keyEncoding: "binary",
+      keyEncoder: KEY_ENCODER,
     });
-  return { open: (path) => wrap(open(path)), lock: (path) => lock(open(path)) };
+  return { open: (path) => new LmdbDatabase(open(path)), lock: (path) => lock(open(path)) };
 }
 
-function wrap(root: Root): Database {
-  return {
-    get(key) {
-      // The result is a reused buffer, whose `length` property is overridden.
-      const bytes = root.getBinaryFast(key);
-      if (bytes === undefined) return undefined;
-      if (bytes.length === 0) return NO_BYTES;
-      return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
-    },
-    first(start, includesFrom) {
-      for (const pair of root.getRange({ start, exclusiveStart: !includesFrom })) return pair;
-      return undefined;
-    },
-    transact: (write) => root.transactionSync(write),
-    put: (key, value) => void root.putSync(key, value),
-    delete: (key) => void root.removeSync(key),
-    clear: () => root.clearSync(),
-    close: () => root.close(),
-  };
+class LmdbDatabase implements Database {
+  /** The last seek's cursor stays open until the next seek or write, because advancing it is much cheaper. */
+  #cursor: Iterator<Uint8Array> | undefined;
+  #cursorKey: Uint8Array = NO_BYTES;
+  #isWriting = false;
+
+  constructor(private readonly root: Root) {}
+
+  get(key: Uint8Array): Uint8Array | undefined {
+    // The result is a reused buffer, whose `length` property is overridden.
+    const bytes = this.root.getBinaryFast(key);
+    if (bytes === undefined) return undefined;
+    if (bytes.length === 0) return NO_BYTES;
+    return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+  }
+
+  firstKey(start: Uint8Array, includesFrom: boolean): Uint8Array | undefined {
+    const current = this.#cursorKey;
+    if (
+      this.#cursor === undefined || includesFrom ||
+      compareRanges(start, 0, start.length, current, 0, current.length) !== 0
+    ) {
+      this.#closeCursor();
+      this.#cursor = this.root.getKeys({ start, exclusiveStart: !includesFrom })[Symbol.iterator]();
+    }
+    const { done, value } = this.#cursor.next();
+    if (done || this.#isWriting) this.#closeCursor();
+    else this.#cursorKey = value;
+    return done ? undefined : value;
+  }
+
+  transact(write: () => void): void {
+    this.#closeCursor();
+    this.#isWriting = true;
+    try {
+      this.root.transactionSync(write);
+    } finally {
+      this.#isWriting = false;
+    }
+  }
+
+  put(key: Uint8Array, value: Uint8Array): void {
+    this.root.putSync(key, value);
+  }
+
+  delete(key: Uint8Array): void {
+    this.root.removeSync(key);
+  }
+
+  clear(): void {
+    this.root.clearSync();
+  }
+
+  close(): Promise<void> {
+    this.#closeCursor();
+    return this.root.close();
+  }
+
+  #closeCursor(): void {
+    this.#cursor?.return?.();
+    this.#cursor = undefined;
+  }
 }
 
 /**

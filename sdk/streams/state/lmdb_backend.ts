@@ -55,11 +55,13 @@ class LmdbEntries implements Entries {
 
   first({ order, from, includesFrom, to }: KeyRange): KeyValueEntry | undefined {
     const index = this.orders.indexOf(order);
-    const pair = this.trees[index].first(order.toSortable(from), includesFrom);
-    if (pair === undefined) return undefined;
-    const key = order.fromSortable(pair.key);
+    const sortable = this.trees[index].firstKey(order.toSortable(from), includesFrom);
+    if (sortable === undefined) return undefined;
+    const key = order.fromSortable(sortable);
     if (to !== null && compareKeys(order, key, to) >= 0) return undefined;
-    const { value, timestamp } = decodeValue(index === 0 ? pair.value : this.#read(key)!);
+    const { value, timestamp } = decodeValue(
+      (index === 0 ? this.trees[0].get(sortable) : this.#read(key))!,
+    );
     return { key, value, timestamp };
   }
 

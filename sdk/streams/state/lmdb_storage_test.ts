@@ -106,7 +106,7 @@ Deno.test("lmdb state: a second instance in the same process is rejected until t
 Deno.test("lmdb state: a commit that fails halfway writes nothing", async () => {
   await using directory = await TemporaryDirectory.create();
   const database = (await loadLmdb()).open(directory.join("task.mdb"));
-  const backend = new LmdbBackend(database, DEFINITION, new ManualClock(), database.close);
+  const backend = new LmdbBackend(database, DEFINITION, new ManualClock(), () => database.close());
   function* failing(): Generator<Change> {
     yield { key: bytes("k"), value: bytes("v"), timestamp: 0 };
     throw new Error("disk full");
