@@ -5,6 +5,7 @@
 import { KafkaError } from "../../protocol/errors.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
 import type { CompressionId } from "../../protocol/records/compression/compression.ts";
+import { EncodedRecord } from "../../protocol/records/encoded_record.ts";
 import { BatchWriter } from "./batch_writer.ts";
 import type { ClusterClient } from "../cluster.ts";
 import { partitionForKey } from "./partitioner.ts";
@@ -82,9 +83,9 @@ interface PartitionQueue {
 }
 
 /** Estimates the size of a record in an uncompressed batch, in bytes. */
-export function estimateRecordSize(
-  { key, value, headers = [] }: Omit<RecordInput, "timestamp">,
-): number {
+export function estimateRecordSize(record: Omit<RecordInput, "timestamp">): number {
+  if (record instanceof EncodedRecord) return RECORD_OVERHEAD_BYTES + record.fieldBytes;
+  const { key, value, headers = [] } = record;
   let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
   for (const header of headers) bytes += header[0].length + (header[1]?.length ?? 0);
   return bytes;

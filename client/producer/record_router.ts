@@ -21,6 +21,10 @@ export interface RoutedRecords<R> extends TopicPartition {
   bytes: number;
 }
 
+function defaultPartition({ key }: RecordInput, calls: number, count: number): number {
+  return key == null ? calls % count : partitionForKey(key, count);
+}
+
 export class RecordRouter {
   /** The topics that were used since the last refresh, with the number of calls that used each. */
   private readonly calls = new Map<string, number>();
@@ -47,9 +51,7 @@ export class RecordRouter {
       this.calls.set(topic, calls + 1);
       const byPartition: (RoutedRecords<R> | undefined)[] = new Array(count);
       for (const record of same) {
-        const { key } = record;
-        const partition = record.partition ??
-          (key == null ? calls % count : partitionForKey(key, count));
+        const partition = record.partition ?? defaultPartition(record, calls, count);
         if (!Number.isInteger(partition) || partition < 0 || partition >= count) {
           const message = `Invalid partition ${partition}: topic ${topic} has ${count} partitions`;
           reject(record, new KafkaError("INVALID_RECORD", message));

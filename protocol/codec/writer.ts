@@ -29,6 +29,9 @@ const INT64_MAX = 2n ** 63n - 1n;
 /** How many bytes `growInSteps` copies between two yields. */
 const GROWTH_STEP_BYTES = 256 * 1024;
 
+/** Up to this length, a loop is faster than creating a view and calling `set`. */
+const LOOP_BYTES_MAX = 32;
+
 export class Writer {
   bytes: Uint8Array;
   private view: DataView;
@@ -202,6 +205,14 @@ export class Writer {
   raw(value: Uint8Array): void {
     const at = this.reserve(value.length);
     this.bytes.set(value, at);
+  }
+
+  /** Like `raw`, but creates no view for a short range. */
+  range(source: Uint8Array, start: number, end: number): void {
+    if (end - start > LOOP_BYTES_MAX) return this.raw(source.subarray(start, end));
+    let at = this.reserve(end - start);
+    const { bytes } = this;
+    for (let i = start; i < end; i++) bytes[at++] = source[i];
   }
 
   private writeLength(length: number, compact: boolean): void {

@@ -15,8 +15,7 @@ import {
   type CompressionLevels,
   DEFAULT_LEVELS,
 } from "./compression/compression.ts";
-
-type Headers = readonly (readonly [key: Uint8Array, value: Uint8Array | null])[];
+import { EncodedRecord, type Headers, writeBlob, writeHeaders } from "./encoded_record.ts";
 
 /** One record to be written. */
 export interface RecordInput {
@@ -77,11 +76,15 @@ export class BatchBuilder {
     r.int8(0);
     r.varlong(input.timestamp - this.baseTimestamp);
     r.varint(this.count);
-    this.blob(input.key ?? null);
-    this.blob(input.value ?? null);
-    this.headers(input.headers ?? []);
-    this.writer.varint(r.pos);
-    this.writer.raw(r.finish());
+    const isEncoded = input instanceof EncodedRecord;
+    if (!isEncoded) {
+      writeBlob(r, input.key ?? null);
+      writeBlob(r, input.value ?? null);
+      this.headers(input.headers ?? []);
+    }
+    this.writer.varint(r.pos + (isEncoded ? input.fieldBytes : 0));
+    this.writer.range(r.bytes, 0, r.pos);
+    if (isEncoded) input.writeFields(this.writer);
     this.count++;
   }
 
@@ -91,19 +94,9 @@ export class BatchBuilder {
     const isRepeated = headers === this.lastHeaders;
     if (isRepeated && this.lastHeaderBytes !== null) return r.raw(this.lastHeaderBytes);
     const start = r.pos;
-    r.varint(headers.length);
-    for (const [key, value] of headers) {
-      this.blob(key);
-      this.blob(value);
-    }
+    writeHeaders(r, headers);
     this.lastHeaders = headers;
     this.lastHeaderBytes = isRepeated ? r.bytes.slice(start, r.pos) : null;
-  }
-
-  private blob(bytes: Uint8Array | null): void {
-    if (bytes === null) return this.record.varint(-1);
-    this.record.varint(bytes.length);
-    this.record.raw(bytes);
   }
 
   /** Returns the finished batch, in a buffer from `allocate` (default: a new one). */

@@ -1,9 +1,8 @@
 /** Commits the work of all running tasks together: first to Kafka, and only then to the local state. */
 import type { PartitionOffset } from "../../../client/admin/group_offsets.ts";
-import type { ProducerRecord } from "../../../client/producer/record_router.ts";
 import { Counters } from "./counters.ts";
 import { isValidator } from "./global_validators.ts";
-import type { OutputBuffer } from "./output_buffer.ts";
+import { OutputBuffer } from "./output_buffer.ts";
 import type { RepartitionPurge } from "./purge.ts";
 import type { RunningTask, StartPoint } from "./running_task.ts";
 import { abortable } from "./waiting.ts";
@@ -22,6 +21,7 @@ export class Committer {
   aborts = 0;
   /** By task ID, the work of a failed commit, which may have succeeded without this instance learning of it. */
   private readonly inDoubt = new Map<string, Omit<TaskCommit, "task">>();
+  private readonly changes = new OutputBuffer();
 
   constructor(
     private readonly writer: Writer,
@@ -38,11 +38,11 @@ export class Committer {
     const tasks = running.filter((task) => task.needsCommit)
       .map((task) => ({ task, offsets: task.offsets(), counters: countersOf(task) }));
     if (tasks.length === 0) return;
-    const changes: ProducerRecord[] = [];
-    for (const { task } of tasks) task.collectChanges(changes);
+    this.changes.clear();
+    for (const { task } of tasks) task.collectChanges(this.changes);
     const writing = this.writer.write({
       output: this.output.records(),
-      changes,
+      changes: this.changes.records(),
       offsets: (written) =>
         tasks.flatMap(({ task, offsets }) => {
           const metadata = task.metadata(written);

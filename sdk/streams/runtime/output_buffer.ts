@@ -1,75 +1,80 @@
 /**
- * The records that the tasks have emitted since the last commit. They are copied into one reused buffer, because a
- * codec may reuse its bytes, and because objects that live until the commit would be promoted to the old generation.
+ * The records of the next commit. They are encoded into one reused buffer, because a codec may reuse its bytes, and
+ * because objects that live until the commit would be promoted to the old generation.
  */
 import type { ProducerRecord } from "../../../client/producer/record_router.ts";
 import { Reader } from "../../../protocol/codec/reader.ts";
 import { Writer } from "../../../protocol/codec/writer.ts";
-import type { RawHeaders } from "../model/plan.ts";
+import {
+  EncodedRecord,
+  writeBlob,
+  writeHeaders,
+} from "../../../protocol/records/encoded_record.ts";
 import type { OutputRecord } from "../model/task.ts";
 
-/** The approximate size of the objects that `records` creates for a record or a header. */
+/** The approximate memory that sending a record takes in addition to its bytes. */
 const OBJECT_BYTES = 256;
 
 /** A buffer that one large commit has grown beyond this is released. */
 const RETAINED_BYTES_MAX = 16 * 1024 * 1024;
 
-const NO_HEADERS: RawHeaders = [];
+const BY_KEY = -1;
+
+class BufferedRecord extends EncodedRecord {
+  constructor(
+    readonly topic: string,
+    readonly partition: number | null,
+    timestamp: number,
+    reader: Reader,
+    fieldBytes: number,
+  ) {
+    super(timestamp, reader, reader.pos, fieldBytes);
+  }
+}
 
 export class OutputBuffer {
   private readonly writer = new Writer();
   /** The topic of each record. */
   private topics: string[] = [];
-  private objects = 0;
 
   /** The estimated memory that committing the records takes. */
   get bytes(): number {
-    return this.writer.pos + this.objects * OBJECT_BYTES;
+    return this.writer.pos + this.topics.length * OBJECT_BYTES;
   }
 
-  add({ topic, timestamp, key, value, headers }: OutputRecord): void {
+  add({ topic, timestamp, key, value, headers }: OutputRecord, partition = BY_KEY): void {
     const { writer } = this;
     this.topics.push(topic);
-    this.objects += 1 + headers.length;
+    writer.varint(partition);
     writer.float64(timestamp);
-    writer.nullableCompactByteArray(key, "key");
-    writer.nullableCompactByteArray(value, "value");
-    writer.uvarint(headers.length);
-    for (const header of headers) {
-      writer.compactByteArray(header[0], "header key");
-      writer.nullableCompactByteArray(header[1], "header value");
-    }
+    const lengthAt = writer.pos;
+    writer.int32(0);
+    const start = writer.pos;
+    writeBlob(writer, key);
+    writeBlob(writer, value);
+    writeHeaders(writer, headers);
+    writer.setInt32(lengthAt, writer.pos - start);
   }
 
-  /** The records are views into the buffer, and are valid until `clear`. */
+  /** The records refer to the buffer, and are valid until `clear`. */
   records(): ProducerRecord[] {
     const reader = new Reader(this.writer.finish());
-    return this.topics.map((topic) => ({
-      topic,
-      partition: null,
-      timestamp: reader.float64(),
-      key: reader.nullableCompactByteArray("key"),
-      value: reader.nullableCompactByteArray("value"),
-      headers: readHeaders(reader),
-    }));
+    return this.topics.map((topic) => {
+      const partition = reader.varint();
+      const record = new BufferedRecord(
+        topic,
+        partition === BY_KEY ? null : partition,
+        reader.float64(),
+        reader,
+        reader.int32(),
+      );
+      reader.pos += record.fieldBytes;
+      return record;
+    });
   }
 
   clear(): void {
     this.writer.reset(RETAINED_BYTES_MAX);
     this.topics = [];
-    this.objects = 0;
   }
-}
-
-function readHeaders(reader: Reader): RawHeaders {
-  const count = reader.uvarint();
-  if (count === 0) return NO_HEADERS;
-  const headers: RawHeaders[number][] = [];
-  while (headers.length < count) {
-    headers.push([
-      reader.compactByteArray("header key"),
-      reader.nullableCompactByteArray("header value"),
-    ]);
-  }
-  return headers;
 }

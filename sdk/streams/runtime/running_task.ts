@@ -1,7 +1,6 @@
 /** Hosts a task between its restore and its next failure or revocation: it feeds the task, and collects its work. */
 import { partitionName, type PartitionOffset } from "../../../client/admin/group_offsets.ts";
 import { partitionForKey } from "../../../client/producer/partitioner.ts";
-import type { ProducerRecord } from "../../../client/producer/record_router.ts";
 import { portableClock } from "../../runtime/clock.ts";
 import type { TaskLayout } from "../cluster/layout.ts";
 import type { SourcePlan, StorePlan } from "../model/plan.ts";
@@ -208,11 +207,11 @@ export class RunningTask {
     return encodeMetadata({ streamTime: this.task.streamTime, changelogEnds });
   }
 
-  collectChanges(into: ProducerRecord[]): void {
+  collectChanges(into: OutputBuffer): void {
     const { partition, subtopology } = this.layout;
     for (const { name, topic } of subtopology.stores) {
       for (const { key, value, timestamp } of this.state.changes(name)) {
-        into.push({ topic, partition, timestamp, key, value, headers: NO_HEADERS });
+        into.add({ topic, timestamp, key, value, headers: NO_HEADERS }, partition);
       }
     }
   }

@@ -1,0 +1,58 @@
+/** A record whose key, value and headers are already in their wire format. A batch copies them without allocating. */
+import { Reader } from "../codec/reader.ts";
+import type { Writer } from "../codec/writer.ts";
+
+export type Headers = readonly (readonly [key: Uint8Array, value: Uint8Array | null])[];
+
+export function writeBlob(writer: Writer, bytes: Uint8Array | null): void {
+  if (bytes === null) return writer.varint(-1);
+  writer.varint(bytes.length);
+  writer.raw(bytes);
+}
+
+export function writeHeaders(writer: Writer, headers: Headers): void {
+  writer.varint(headers.length);
+  for (let i = 0; i < headers.length; i++) {
+    writeBlob(writer, headers[i][0]);
+    writeBlob(writer, headers[i][1]);
+  }
+}
+
+function readBlob(reader: Reader): Uint8Array | null {
+  const length = reader.varint();
+  return length < 0 ? null : reader.bytes.subarray(reader.pos, reader.pos += length);
+}
+
+export class EncodedRecord {
+  /** The range has the key and the value as `writeBlob` writes them, and then the result of `writeHeaders`. */
+  constructor(
+    readonly timestamp: number,
+    private readonly reader: Reader,
+    private readonly start: number,
+    readonly fieldBytes: number,
+  ) {}
+
+  get key(): Uint8Array | null {
+    this.reader.pos = this.start;
+    return readBlob(this.reader);
+  }
+
+  get value(): Uint8Array | null {
+    return readBlob(this.skipBlobs(1));
+  }
+
+  get headers(): Headers {
+    const reader = this.skipBlobs(2);
+    return Array.from({ length: reader.varint() }, () => [readBlob(reader)!, readBlob(reader)]);
+  }
+
+  writeFields(writer: Writer): void {
+    writer.range(this.reader.bytes, this.start, this.start + this.fieldBytes);
+  }
+
+  private skipBlobs(count: number): Reader {
+    this.reader.pos = this.start;
+    for (let i = 0; i < count; i++) readBlob(this.reader);
+    return this.reader;
+  }
+}
