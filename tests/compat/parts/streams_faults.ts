@@ -17,11 +17,17 @@ import { STARTUP_CASES } from "../../support/streams/startup_cases.ts";
 import { createSite, startKafka, startTakhin } from "../nodes.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Check, CheckError, type Report, requireTrue } from "../report.ts";
-import { checkMatches, checkTotals, checkWindows } from "../streams_library/faults/checker.ts";
+import {
+  checkMatches,
+  checkTables,
+  checkTotals,
+  checkWindows,
+} from "../streams_library/faults/checker.ts";
 import { Deployment, INSTANCES } from "../streams_library/faults/deployment.ts";
 import { BROKER_FAULTS, type Fault, INSTANCE_FAULTS } from "../streams_library/faults/faults.ts";
-import { MATCHES, PAYMENTS, TOTALS, WINDOWS } from "../streams_library/faults/topology.ts";
-import { readRows, Workload } from "../streams_library/faults/workload.ts";
+import { referenceUpdates } from "../streams_library/faults/reference.ts";
+import { MATCHES, PAYMENTS, TABLES, TOTALS, WINDOWS } from "../streams_library/faults/topology.ts";
+import { readRows, Workload, writeTables } from "../streams_library/faults/workload.ts";
 
 const BROKERS = { takhin: startTakhin, kafka: startKafka };
 const SELECTED = Deno.env.get("COMPAT_STREAMS_BROKERS")?.split(",") ?? Object.keys(BROKERS);
@@ -72,6 +78,8 @@ function resultSteps({ cluster }: Deployment, workload: Workload): Steps {
       checkWindows(await payments(), await readRows(cluster, WINDOWS)),
     "each payment is joined exactly once": async () =>
       checkMatches(await payments(), await readRows(cluster, MATCHES)),
+    "the final tables equal those of the test driver": async () =>
+      checkTables(await readRows(cluster, TABLES), await referenceUpdates(cluster)),
   };
 }
 
@@ -99,6 +107,7 @@ const directory = (name: string) => emptyDirectory(joinPath(dataDirectory("strea
 async function runFaults(report: Report, broker: keyof typeof BROKERS, scenario: Scenario) {
   await using deployment = await Deployment.create(await directory(broker), BROKERS[broker]);
   await deployment.startBrokers();
+  await writeTables(deployment.cluster);
   await using workload = new Workload(deployment.createClient(), scenario.seed);
   const steps: Steps = {
     "three instances that start together share the tasks": async () => {

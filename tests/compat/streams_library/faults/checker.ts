@@ -77,6 +77,19 @@ export function checkWindows(payments: Payments, results: readonly Row<WindowSum
   return `${results.length} windows, ${late} late payments`;
 }
 
+type Update = Pick<Row<number | null>, "key" | "value">;
+
+/** Applying each list of updates must give the same rows. */
+export function checkTables(actual: readonly Update[], expected: readonly Update[]): string {
+  const [found, rows] = [actual, expected].map((updates) =>
+    [...new Map(updates.map((update) => [update.key, update])).values()]
+      .filter(({ value }) => value !== null)
+  );
+  requireSameByKey("row", found, rows);
+  const tables = Map.groupBy(rows, ({ key }) => key.split(" ")[0]);
+  return Array.from(tables, ([name, { length }]) => `${length} ${name}`).join(", ");
+}
+
 /** Each payment must match its receipt exactly once. Their order depends on when each side arrives. */
 export function checkMatches(
   payments: Payments,

@@ -1,6 +1,6 @@
 import { assertThrows } from "../../../../lib/testing/assert.ts";
 import { CheckError } from "../../report.ts";
-import { checkMatches, checkTotals, checkWindows, type Row } from "./checker.ts";
+import { checkMatches, checkTables, checkTotals, checkWindows, type Row } from "./checker.ts";
 
 const row = <V>(key: string, value: V, timestamp = 0): Row<V> => ({
   partition: 0,
@@ -54,4 +54,12 @@ Deno.test("checkMatches: a lost, repeated or mismatched result fails", () => {
   const matches = (shift: number) =>
     PAYMENTS.map(({ key, value: { id } }) => row<[number, number]>(key, [id, id + shift]));
   assertDetectsFaults((rows) => checkMatches(PAYMENTS, rows), matches(0), matches(1));
+});
+
+Deno.test("checkTables: only the final rows must be equal", () => {
+  const expected = [row("a", 1), row("b", 1), row("a", 2), row("b", null)];
+  checkTables([row("a", 2)], expected);
+  for (const faulty of [[], [row("a", 2), row("a", 1)], [row("a", 2), row("b", 1)]]) {
+    assertThrows(() => checkTables(faulty, expected), CheckError);
+  }
 });

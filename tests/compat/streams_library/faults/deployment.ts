@@ -17,6 +17,10 @@ import {
   PARTITIONS,
   PAYMENTS,
   RECEIPTS,
+  REGIONS,
+  REPARTITIONS,
+  TABLES,
+  TIERS,
   TOTALS,
   WINDOWS,
 } from "./topology.ts";
@@ -36,7 +40,6 @@ const BROKER_CONFIGS = {
 };
 
 const ALL_PARTITIONS = Array.from({ length: PARTITIONS }, (_, i) => i);
-const REPARTITION = `${APPLICATION_ID}-by-account-repartition`;
 
 export class Deployment implements AsyncDisposable {
   /** By node ID. */
@@ -72,7 +75,7 @@ export class Deployment implements AsyncDisposable {
     await Promise.allSettled(starts);
     await Promise.all(starts);
     await this.awaitReplication();
-    for (const { name } of [PAYMENTS, RECEIPTS, TOTALS, WINDOWS, MATCHES]) {
+    for (const { name } of [PAYMENTS, RECEIPTS, REGIONS, TIERS, TOTALS, WINDOWS, MATCHES, TABLES]) {
       await createTopicIfMissing(this.cluster, name, { partitions: PARTITIONS });
     }
   }
@@ -149,7 +152,7 @@ export class Deployment implements AsyncDisposable {
   }
 
   /** Waits until every task has committed the input that exists now. */
-  async awaitProgress(topics = [PAYMENTS.name, RECEIPTS.name, REPARTITION]): Promise<void> {
+  async awaitProgress(topics = [PAYMENTS.name, RECEIPTS.name, REPARTITIONS[0]]): Promise<void> {
     const { cluster } = this;
     for (const topic of topics) {
       const ends = await listOffsets(cluster, topic, ALL_PARTITIONS, LATEST);
@@ -174,21 +177,26 @@ export class Deployment implements AsyncDisposable {
     await this.awaitProgress();
   }
 
-  /** After the input has ended, the repartition topic ends with markers, which need no commit. */
+  /** Call this after the input has ended. */
   async awaitDrained(): Promise<void> {
-    const { cluster } = this;
     await this.awaitProgress([PAYMENTS.name, RECEIPTS.name]);
-    await this.until("the repartition topic is processed", async () => {
+    for (const topic of REPARTITIONS) await this.awaitEmpty(topic);
+  }
+
+  /** A repartition topic ends with markers, which need no commit. */
+  private awaitEmpty(topic: string): Promise<void> {
+    const { cluster } = this;
+    return this.until(`${topic} is processed`, async () => {
       const committed = await committedOffsets(cluster, APPLICATION_ID);
       for (const partition of ALL_PARTITIONS) {
-        const name = partitionName(REPARTITION, partition);
+        const name = partitionName(topic, partition);
         const [stable, end] = await Promise.all(
           (["committed", "uncommitted"] as const).map((isolation) =>
-            resolvePosition(cluster, REPARTITION, partition, "end", isolation)
+            resolvePosition(cluster, topic, partition, "end", isolation)
           ),
         );
         if (stable < end) return `an open transaction in ${name}`;
-        const rest = committedRecords(cluster, REPARTITION, partition, committed.get(name)?.offset);
+        const rest = committedRecords(cluster, topic, partition, committed.get(name)?.offset);
         if (!(await rest.next()).done) return `lag in ${name}`;
       }
       return null;

@@ -8,7 +8,7 @@ import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
 import type { Topic } from "../../../../sdk/streams/mod.ts";
 import { eventually } from "../../eventually.ts";
 import type { Row } from "./checker.ts";
-import { PARTITIONS, PAYMENTS, RECEIPTS, WINDOW_MS } from "./topology.ts";
+import { PARTITIONS, PAYMENTS, RECEIPTS, REGIONS, TIERS, WINDOW_MS } from "./topology.ts";
 
 const ROUND_MS = 40;
 const PAYMENTS_PER_ROUND = 20;
@@ -19,6 +19,19 @@ const ACCOUNTS = 100;
 const LATE_EVERY = 10;
 const LATE_BY_MS = 4 * WINDOW_MS + 1;
 const START_MS = 1_700_000_000_000;
+
+export async function writeTables(cluster: ClusterClient): Promise<void> {
+  const tables = [[REGIONS, "sender-", SENDERS], [TIERS, "a", ACCOUNTS]] as const;
+  for (const [{ name, key, value }, prefix, count] of tables) {
+    const producer = new Producer(cluster, { topic: name });
+    await producer.start();
+    for (let i = 0; i < count; i++) {
+      const row = { key: key.encode(`${prefix}${i}`), value: value.encode(`${name[0]}${i % 3}`) };
+      await producer.send({ ...row, timestamp: 0 });
+    }
+    await producer.flush();
+  }
+}
 
 export class Workload implements AsyncDisposable {
   private isStopping = false;
@@ -63,7 +76,7 @@ export class Workload implements AsyncDisposable {
   }
 }
 
-/** Reads a topic to its end, for which it waits until all transactions are complete. */
+/** Reads a topic to its end, for which it waits until all transactions are complete. A tombstone's value is null. */
 export async function readRows<V>(
   cluster: ClusterClient,
   topic: Topic<string, V>,
@@ -79,7 +92,8 @@ export async function readRows<V>(
       );
       const { records, nextOffset } = await decodeRecords(fetched.get(partition)!, offset);
       for (const record of records) {
-        const [key, value] = [topic.key.decode(record.key!), topic.value.decode(record.value!)];
+        const key = topic.key.decode(record.key!);
+        const value = (record.value && topic.value.decode(record.value)) as V;
         rows.push({ partition, timestamp: record.timestamp, key, value });
       }
       offset = nextOffset;
