@@ -26,7 +26,7 @@ export function compareDefinitions(
     if (old === undefined) add(kind === "store" ? "was added, and starts empty" : "was added");
     else if (old.format !== format) {
       add(`changed its format from ${old.format} to ${format}`, false);
-    } else if (old.settings !== settings) add(`changed from ${old.settings} to ${settings}`);
+    } else if (old.settings !== settings) add(`was (${old.settings}) and is now (${settings})`);
   }
   for (const [label, { name }] of before) {
     if (after.has(label)) continue;

@@ -22,10 +22,15 @@ import {
   describeConfigs,
   describeTopics,
   type InternalTopic,
+  isEncrypted,
+  plaintextWarning,
   requireTopics,
   validateInternalTopic,
 } from "./topics.ts";
 import { topologyTopic, writeTopologyRecord } from "./topology_record.ts";
+
+/** A failover takes about 10 seconds with Kafka's defaults, and a request to a hung broker times out after 30. */
+const OUTAGE_TIMEOUT_MS = 60_000;
 
 export interface PrepareOptions {
   readonly replicationFactor?: number;
@@ -44,14 +49,24 @@ export interface PreparedApplication extends Layout {
 
 type Topics = ReadonlyMap<string, TopicInfo>;
 
-function internalTopics(plan: TopologyPlan, inputs: Topics): InternalTopic[] {
+function internalTopics(plan: TopologyPlan, inputs: Topics, isEncrypted: boolean): InternalTopic[] {
   const inputCounts = new Map(Array.from(inputs, ([name, { partitions }]) => [name, partitions]));
   const repartitions = new Set(repartitionTopics(plan));
   return [
-    { name: topologyTopic(plan.applicationId), partitions: 1, isCompacted: true },
+    {
+      name: topologyTopic(plan.applicationId),
+      partitions: 1,
+      isCompacted: true,
+      isEncrypted: false,
+    },
     ...Array.from(
       internalPartitionCounts(plan, inputCounts),
-      ([name, partitions]) => ({ name, partitions, isCompacted: !repartitions.has(name) }),
+      ([name, partitions]) => ({
+        name,
+        partitions,
+        isCompacted: !repartitions.has(name),
+        isEncrypted,
+      }),
     ),
   ];
 }
@@ -149,13 +164,18 @@ async function prepare(
   const { acceptChanges = [], deadLetters, logger } = options;
   const inputs = await awaitTopics(cluster, inputTopics(plan));
   requireTopics("Source", inputTopics(plan), inputs, "Create it, or correct the name.");
-  const wanted = internalTopics(plan, inputs);
+  const hasEncryptedInput =
+    (await Promise.all(inputTopics(plan).map((name) => isEncrypted(cluster, name)))).includes(true);
+  const wanted = internalTopics(plan, inputs, hasEncryptedInput);
   await activeInstances(cluster, plan.applicationId);
   const { warnings } = await checkHistory(cluster, plan, acceptChanges);
   const existing = await describeTopics(cluster, wanted.map(({ name }) => name));
   await validateAll(cluster, wanted, existing, logger);
   // Nothing is created before this point, so a start that fails the checks leaves nothing behind.
   const outputs = await prepareOutputs(cluster, plan, deadLetters);
+  if (hasEncryptedInput && deadLetters && await isEncrypted(cluster, deadLetters) === false) {
+    logger.warn(plaintextWarning(deadLetters));
+  }
   const created = await createAll(
     cluster,
     wanted.filter(({ name }) => !existing.has(name)),
@@ -180,12 +200,16 @@ async function prepare(
  * Checks the plan against the cluster and creates the missing topics. The result keeps using `cluster`.
  * Throws `TopologyError`, `KafkaError` or `ConnectionError`.
  */
-export function prepareApplication(
+export async function prepareApplication(
   cluster: ClusterClient,
   plan: TopologyPlan,
   options: PrepareOptions,
 ): Promise<PreparedApplication> {
-  return prepare(cluster, plan, options).catch((error) => {
+  try {
+    // An unreachable cluster is probably a wrong address, which must fail soon. A reachable one may be failing over.
+    await cluster.withRetries(() => cluster.nodes());
+    return await cluster.withRetries(() => prepare(cluster, plan, options), OUTAGE_TIMEOUT_MS);
+  } catch (error) {
     throw explainDenied(error, plan.applicationId);
-  });
+  }
 }

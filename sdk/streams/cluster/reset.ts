@@ -4,15 +4,16 @@ import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { codeOf, ErrorCode, errorMessage, KafkaError } from "../../../protocol/errors.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
-import type { ConnectionOptions } from "../../connection.d.ts";
-import { clientFactory, CONNECTION_OPTIONS } from "../../runtime/clients.ts";
+import { clientFactory } from "../../runtime/clients.ts";
 import { keepingAlive } from "../../runtime/clock.ts";
 import { requireKnownOptions } from "../../runtime/options.ts";
+import type { StartOptions } from "../api.d.ts";
 import { TopologyError } from "../model/errors.ts";
 import type { TopologyPlan } from "../model/plan.ts";
 import { explainDenied } from "./errors.ts";
 import { activeInstances } from "./group_protocol.ts";
 import { changelogTopics, repartitionTopics } from "./layout.ts";
+import { START_OPTIONS } from "./start_options.ts";
 import { describeTopics } from "./topics.ts";
 import { otherOwnerOf, readTopologyRecord, topologyTopic } from "./topology_record.ts";
 
@@ -86,9 +87,9 @@ async function reset(cluster: ClusterClient, plan: TopologyPlan): Promise<void> 
 /** It can be repeated after a failure. Local state is discarded at the next start, because topic IDs change. */
 export async function resetApplication(
   plan: TopologyPlan,
-  options: ConnectionOptions = {},
+  options: StartOptions = {},
 ): Promise<void> {
-  requireKnownOptions("reset()", options, CONNECTION_OPTIONS);
+  requireKnownOptions("reset()", options, START_OPTIONS);
   const cluster = clientFactory(options, plan.applicationId)();
   try {
     await keepingAlive(reset(cluster, plan));

@@ -25,6 +25,9 @@ const NO_TIMESTAMP_LIMITS = {
   "message.timestamp.after.max.ms": "9223372036854775807",
 };
 
+/** Apache Kafka has no such config, and Takhin has no broker-wide default for it. */
+const ENCRYPTION = "takhin.encryption";
+
 type Configs = Readonly<Record<string, string>>;
 
 export interface InternalTopic {
@@ -32,6 +35,8 @@ export interface InternalTopic {
   readonly partitions: number;
   /** A compacted topic holds state. The application deletes the records of any other once it has processed them. */
   readonly isCompacted: boolean;
+  /** Whether the topic would otherwise hold an encrypted source's data as plaintext. */
+  readonly isEncrypted: boolean;
 }
 
 /** The configs without which results would be incorrect. */
@@ -117,6 +122,22 @@ export async function describeConfigs(
   });
 }
 
+/** Returns undefined if the principal lacks DescribeConfigs, which is optional for source and output topics. */
+export async function isEncrypted(
+  cluster: ClusterClient,
+  name: string,
+): Promise<boolean | undefined> {
+  try {
+    return (await describeConfigs(cluster, [name])).get(name)![ENCRYPTION] === "true";
+  } catch (error) {
+    if (codeOf(error) !== ErrorCode.TOPIC_AUTHORIZATION_FAILED) throw error;
+  }
+}
+
+export function plaintextWarning(topic: string): string {
+  return `Topic ${topic} stores data from an encrypted source as plaintext: set ${ENCRYPTION}=true on it`;
+}
+
 /** Succeeds too if another instance creates the topic at the same time. */
 export async function createInternalTopic(
   cluster: ClusterClient,
@@ -131,6 +152,7 @@ export async function createInternalTopic(
         ...requiredConfigs(topic),
         ...retentionConfigs(topic),
         ...limits,
+        ...topic.isEncrypted ? { [ENCRYPTION]: "true" } : {},
         "segment.bytes": String(SEGMENT_BYTES),
         "segment.ms": String(SEGMENT_MS),
       },
@@ -166,6 +188,9 @@ export function validateInternalTopic(
       `Internal topic ${topic.name} has ${invalid}, so it would lose records or their timestamps. ` +
         "Change the topic's configuration.",
     );
+  }
+  if (topic.isEncrypted && configs[ENCRYPTION] !== "true") {
+    logger.warn(plaintextWarning(topic.name));
   }
   const risky = differences(retentionConfigs(topic));
   if (risky === "") return;

@@ -1,29 +1,10 @@
 /** Validates `StartOptions` and fills in their defaults. */
-import { CONNECTION_OPTIONS } from "../../runtime/clients.ts";
 import { requireKnownOptions } from "../../runtime/options.ts";
 import type { Logger, StartOptions } from "../api.d.ts";
+import { START_OPTIONS } from "../cluster/start_options.ts";
 import { toMilliseconds } from "../model/duration.ts";
 import type { TopologyPlan } from "../model/plan.ts";
-import {
-  parseProcessingOptions,
-  PROCESSING_OPTIONS,
-  type ProcessingSettings,
-} from "../processing/options.ts";
-
-const START_OPTIONS = [
-  ...CONNECTION_OPTIONS,
-  ...PROCESSING_OPTIONS,
-  "guarantee",
-  "stateDirectory",
-  "address",
-  "startAt",
-  "commitInterval",
-  "sessionTimeout",
-  "replicationFactor",
-  "acceptChanges",
-  "logger",
-  "signal",
-] as const;
+import { parseProcessingOptions, type ProcessingSettings } from "../processing/options.ts";
 
 /** The protocol's fields are int16 and int32. */
 const REPLICATION_FACTOR_MAX = 0x7fff;

@@ -107,7 +107,7 @@ const CHANGE_CASES: Cases = {
     const changed = f.withStores("kept:json:grace 2s", "new");
     const { message } = await fails(f.start(changed), 'acceptChanges: ["kept", "new", "old"]');
     assertEquals(message.split("\n").slice(1, 4), [
-      '- store "kept" changed from grace 1s to grace 2s',
+      '- store "kept" was (grace 1s) and is now (grace 2s)',
       '- store "new" was added, and starts empty',
       '- store "old" was removed',
     ]);
@@ -177,6 +177,8 @@ const RESET_CASES: Cases = {
     const member = f.member(await f.prepare(f.withStores("s")));
     await member.join();
     await fails(reset(f), "1 active member");
+    const startOptions = { ...f.connection, deadLetters: "failed" };
+    await fails(resetApplication(sketchPlan(f.id, []), startOptions), "1 active member");
     assertEquals(await f.topics(), ["-s-changelog", "-topology", ".in"]);
     await member.leave();
     await reset(f);

@@ -1,8 +1,11 @@
+import { ClusterClient } from "../../../client/cluster.ts";
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
+import { prepareApplication } from "../../../sdk/streams/cluster/prepare.ts";
 import { resetApplication } from "../../../sdk/streams/cluster/reset.ts";
 import { sketchPlan } from "../../../sdk/streams/cluster/testing/sketch_plan.ts";
+import { isEncrypted, plaintextWarning } from "../../../sdk/streams/cluster/topics.ts";
 import { SecuredBroker } from "../../support/secured_broker.ts";
 import {
   COORDINATION_CONFIGS,
@@ -39,6 +42,40 @@ Deno.test("streams coordination: members keep their tasks when the coordinator r
     assertEquals(history.at(-1)!.group.member.memberId, history[0].group.member.memberId);
     assertEquals(history.at(-1)!.retained.size, 2);
     assertEquals((await joining)[0].at(-1)!.tasks.size, 2);
+  });
+});
+
+Deno.test("streams coordination: a start outlasts a failover that exhausts a request's retries", async () => {
+  await using node = await TestBroker.start(COORDINATION_CONFIGS);
+  const connection = { bootstrapServers: `127.0.0.1:${node.port}` };
+  await CoordinationFixture.run(connection, async (f) => {
+    using cluster = new ClusterClient({ ...connection, retryTimeoutMs: 0 });
+    const outage = [new KafkaError("COORDINATOR_NOT_AVAILABLE")];
+    cluster.coordinator = (key) =>
+      outage.length > 0 ? Promise.reject(outage.pop()) : f.cluster.coordinator(key);
+    const plan = sketchPlan(f.id, f.withStores("s"));
+    assertEquals((await prepareApplication(cluster, plan, { logger: console })).tasks.size, 4);
+    assertEquals(outage, []);
+  });
+});
+
+Deno.test("streams coordination: the internal topics of an encrypted source are encrypted", async () => {
+  const keys = { "takhin.encryption.keys": `a=${new Uint8Array(32).fill(1).toBase64()}` };
+  await using node = await TestBroker.start({ ...COORDINATION_CONFIGS, ...keys });
+  await CoordinationFixture.run({ bootstrapServers: `127.0.0.1:${node.port}` }, async (f) => {
+    await f.start(f.withStores("old"));
+    await f.create("secret", { configs: { "takhin.encryption": "true" } });
+    await f.create("failed");
+    const added = [{ sources: ["secret"], sinks: ["~r"] }, { sources: ["~r"], stores: ["new"] }];
+    const options = { deadLetters: "failed", acceptChanges: ["secret", "r", "new"] };
+    await f.prepare([...f.withStores("old"), ...added], options);
+    for (const name of ["r-repartition", "new-changelog"]) {
+      assertEquals(await isEncrypted(f.cluster, `${f.id}-${name}`), true);
+    }
+    assertEquals(
+      f.warnings.filter((warning) => warning.includes("plaintext")),
+      [`${f.id}-old-changelog`, "failed"].map(plaintextWarning),
+    );
   });
 });
 

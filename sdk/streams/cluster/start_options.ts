@@ -1,0 +1,18 @@
+/** The option names of `start`. `reset` accepts them too, so that both can take the same object. */
+import { CONNECTION_OPTIONS } from "../../runtime/clients.ts";
+import { PROCESSING_OPTIONS } from "../processing/options.ts";
+
+export const START_OPTIONS = [
+  ...CONNECTION_OPTIONS,
+  ...PROCESSING_OPTIONS,
+  "guarantee",
+  "stateDirectory",
+  "address",
+  "startAt",
+  "commitInterval",
+  "sessionTimeout",
+  "replicationFactor",
+  "acceptChanges",
+  "logger",
+  "signal",
+] as const;
