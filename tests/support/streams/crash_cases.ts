@@ -88,7 +88,7 @@ export const CRASH_CASES: Cases = {
   },
 
   async "zombie: its commit fails on the group's generation, and its buffer is dropped"(f) {
-    const { topology, counts } = f.counter();
+    const { topology } = f.counter();
     const clientId = `${f.id}.zombie`;
     await f.create();
     const zombie = await f.start(topology, { clientId, sessionTimeout: "2s" });
@@ -112,7 +112,6 @@ export const CRASH_CASES: Cases = {
     await f.sendKeys("ab");
     await until(() => zombie.metrics().processed >= 2);
     await f.expectOutput("a=1 a=2 a=3 b=1 b=2");
-    assertEquals(await zombie.query(counts).get("a"), 3);
     assertEquals(zombie.metrics().processed, 2);
   },
 

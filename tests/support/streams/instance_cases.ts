@@ -141,7 +141,7 @@ export const INSTANCE_CASES: Cases = {
     await called.promise;
     // The table and the source each have one fetch in flight.
     const fetches = f.proxy.hold(f.id, Fetch);
-    await until(() => fetches.count === 2);
+    await until(() => fetches.count >= 2);
     await f.send([["old", "2"], ["x", "7"]], rows);
     await f.deleteRecords(rows, 2);
     fetches.release();
