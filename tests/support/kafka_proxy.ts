@@ -35,6 +35,7 @@ export interface Hold {
   readonly reached: Promise<void>;
   /** The number of requests that were held. */
   readonly count: number;
+  readonly isReleased: boolean;
   release(): void;
 }
 
@@ -85,10 +86,11 @@ export class KafkaProxy implements AsyncDisposable {
       return released.promise;
     });
     const release = () => {
+      hold.isReleased = true;
       remove();
       released.resolve();
     };
-    const hold = { reached: reached.promise, count: 0, release };
+    const hold = { reached: reached.promise, count: 0, isReleased: false, release };
     return hold;
   }
 

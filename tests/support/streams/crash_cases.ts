@@ -119,6 +119,9 @@ export const CRASH_CASES: Cases = {
     const { topology } = f.counter();
     const [zombie, successor] = [`${f.id}.zombie`, `${f.id}.successor`];
     await f.create();
+    void f.proxy.once(zombie, InitProducerId, async (send) => {
+      await send({ transactionTimeoutMs: 600_000 });
+    });
     await f.start(topology, { clientId: zombie, sessionTimeout: "2s" });
     const [heartbeats, commit] = [f.proxy.hold(zombie, Heartbeat), f.proxy.hold(zombie, EndTxn)];
     await f.sendKeys("ab");
@@ -127,12 +130,13 @@ export const CRASH_CASES: Cases = {
       const { errorCode } = (await send()).groups[0].topics[0]?.partitions[0] ?? {};
       if (errorCode === ErrorCode.UNSTABLE_OFFSET_COMMIT) commit.release();
     });
-    await f.start(topology, { clientId: successor });
+    const starting = f.start(topology, { clientId: successor });
+    await until(() => commit.isReleased);
+    await starting;
     await f.sendKeys("c");
     await until(async () => (await f.records(f.output)).some(({ key }) => key === "c"));
     await f.expectOutput("a=1 b=1 c=1");
     heartbeats.release();
-    commit.release();
   },
 
   async "a lost EndTxn response is resolved by repeating the request"(f) {

@@ -262,7 +262,10 @@ export const PROCESSING_CASES: Cases = {
   async "startAt latest: earlier input is skipped once, and later input never"(f) {
     await f.create();
     await f.send([["a", "before"]]);
-    await (await f.start(copier(f), { startAt: "latest" })).stop();
+    const first = await f.start(copier(f), { startAt: "latest" });
+    // A crash must not move the start, so it is committed already.
+    assertEquals(first.metrics().commits, 1);
+    await first.stop();
     await f.send([["a", "between"]]);
     await f.start(copier(f), { startAt: "latest" });
     await f.expectOutput("a=between");

@@ -74,9 +74,14 @@ export const RESTORE_CASES: Cases = {
     const { topology, counts, changelog } = await stoppedCounter(f);
     const aborted = await openTransaction(f, changelog, "a", 99);
     const committed = await openTransaction(f, changelog, "b", 7);
+    let blockedFetches = 0;
+    f.proxy.intercept(f.id, Fetch, async (send) => {
+      const [partition] = (await send()).responses[0]?.partitions ?? [];
+      if (partition?.lastStableOffset < partition?.highWatermark) blockedFetches++;
+    });
     const starting = f.start(topology);
     // The first fetch reaches the last stable offset, and the others find nothing new.
-    for (let i = 0; i < 3; i++) await Promise.race([f.proxy.once(f.id, Fetch, () => {}), starting]);
+    await until(() => blockedFetches >= 3);
     await committed.commit();
     await aborted.abort();
     const query = (await starting).query(counts);
