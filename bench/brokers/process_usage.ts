@@ -53,7 +53,7 @@ export function processTree(pid: number): number[] {
 
 const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
 
-function cpuTicks(pid: number): number[] {
+function cpuTicks(pid: number | string): number[] {
   const stat = readUnlessExited(`/proc/${pid}/stat`);
   return stat.slice(stat.lastIndexOf(")") + 2).split(" ").slice(...CPU_FIELDS).map(Number);
 }
@@ -67,6 +67,15 @@ export function cpuSeconds(pid: number): number {
 export function ownCpuSeconds(pid: number): number {
   const [user, system] = cpuTicks(pid);
   return (user + system) / TICKS_PER_SECOND;
+}
+
+/** Returns the CPU time of the threads whose name matches and that have not exited. */
+export function threadCpuSeconds(pid: number, name: RegExp): number {
+  const threads = [...Deno.readDirSync(`/proc/${pid}/task`)].map((each) =>
+    `${pid}/task/${each.name}`
+  );
+  const matching = threads.filter((path) => name.test(readUnlessExited(`/proc/${path}/comm`)));
+  return sum(matching.flatMap((path) => cpuTicks(path).slice(0, 2))) / TICKS_PER_SECOND;
 }
 
 export function hasArgument(pid: number, argument: string): boolean {

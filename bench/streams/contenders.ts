@@ -16,6 +16,12 @@ const SOURCES = joinPath(PROJECT, "bench/streams");
 /** The JVM's default is a quarter of the machine's memory, most of which it would fill with garbage. */
 export const HEAP_MIB = 256;
 
+/** V8's counterpart, as in `deno task start`. By default, Deno fills a young generation of 64 MiB with garbage. */
+export const V8_OPTION = "--max-semi-space-size=8";
+
+/** The CPU time of a thread cannot be read once it has exited. */
+const FIXED_COMPILER_THREADS = "-XX:-UseDynamicNumberOfCompilerThreads";
+
 export interface Contender {
   readonly name: string;
   readonly command: (address: string, workload: string, stateDirectory: string) => string[];
@@ -35,11 +41,17 @@ export async function takhinContenders(directory: string) {
   await Deno.writeTextFile(joinPath(directory, "deno.json"), '{"nodeModulesDir":"manual"}');
   const program = joinPath(directory, "application.mjs");
   await Deno.copyFile(joinPath(SOURCES, "application.js"), program);
-  const deno = [Deno.execPath(), "run", "--allow-all", program];
+  const deno = [Deno.execPath(), "run", "--quiet", "--allow-all"];
+  const limited = [...deno, `--v8-flags=${V8_OPTION}`, program];
+  const inMemory = (name: string, command: readonly string[]): Contender => ({
+    name,
+    command: (address, workload) => [...command, address, workload],
+  });
   return {
-    memory: { name: "memory", command: (address, workload) => [...deno, address, workload] },
-    lmdb: { name: "lmdb", command: (...args) => [...deno, ...args] },
-    node: { name: "node", command: (address, workload) => ["node", program, address, workload] },
+    memory: inMemory("memory", limited),
+    lmdb: { name: "lmdb", command: (...args) => [...limited, ...args] },
+    deno: inMemory("deno", [...deno, program]),
+    node: inMemory("node", ["node", program]),
   } satisfies Record<string, Contender>;
 }
 
@@ -47,7 +59,14 @@ export async function takhinContenders(directory: string) {
 export async function kafkaContenders({ classPath }: Kafka, directory: string) {
   const source = joinPath(SOURCES, "Application.java");
   await run(["javac", "-proc:none", "-cp", classPath, "-d", directory, source]);
-  const java = ["java", `-Xmx${HEAP_MIB}M`, "-cp", `${classPath}:${directory}`, "Application"];
+  const java = [
+    "java",
+    `-Xmx${HEAP_MIB}M`,
+    FIXED_COMPILER_THREADS,
+    "-cp",
+    `${classPath}:${directory}`,
+    "Application",
+  ];
   return {
     rocksdb: { name: "kafka-rocksdb", command: (...args) => [...java, ...args, "rocksdb"] },
     memory: { name: "kafka-memory", command: (...args) => [...java, ...args, "memory"] },

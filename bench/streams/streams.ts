@@ -7,9 +7,17 @@ import {
   scaled,
   selectedLoads,
   withBrokers,
+  withoutWarmup,
 } from "../parts/part.ts";
 import { atLeastOfKafka, atMost, atMostOfKafka, KAFKA, Results, TAKHIN } from "../results.ts";
-import { type Contender, HEAP_MIB, kafkaContenders, takhinContenders } from "./contenders.ts";
+import {
+  type ApplicationProcess,
+  type Contender,
+  HEAP_MIB,
+  kafkaContenders,
+  takhinContenders,
+  V8_OPTION,
+} from "./contenders.ts";
 import { PARTITIONS } from "./topics.ts";
 import { type Measurement, Trials } from "./trial.ts";
 import { VOCABULARY, windowedJoin, wordCount, WORDS_PER_LINE, type Workload } from "./workloads.ts";
@@ -19,8 +27,11 @@ const JOIN_RECORDS = 400_000;
 const WINDOWS = 300_000;
 const GROWTH_FACTOR = 10;
 
-/** The JVM compiles for longer than V8 does. */
-const KAFKA_WARMUP_ROUNDS = 2;
+/** A JVM is warm once it spends less of its CPU time on compilation. */
+const WARM_COMPILING_PERCENT = 15;
+const WARMUP_RUNS_MAX = 4;
+
+const SETTINGS = { "group.initial.rebalance.delay.ms": "0" };
 
 const LOADS = [
   { name: "word count", create: wordCount, records: WORDS },
@@ -37,30 +48,46 @@ interface Pair {
 const describe = (context: PartContext) =>
   `\`takhin/streams\` and Kafka Streams ${context.kafka.version} process the same backlog in ` +
   `${PARTITIONS} partitions of the same Takhin node, with equivalent topologies. Both are ` +
-  "exactly-once, and otherwise have their defaults: one thread, and a commit interval of 100 ms. " +
-  "Every run's output is read back and checked.\n\n" +
-  `- **Word count** splits ${scaled(context, WORDS)} words out of lines of ${WORDS_PER_LINE}, ` +
-  `repartitions them and counts them. The ${VOCABULARY} different words have a Zipf ` +
-  "distribution. Kafka's cache merges a word's updates between commits, whereas Takhin writes " +
-  "every update, which is more work for it, the broker and consumers.\n" +
+  "exactly-once, and otherwise have their defaults, including one thread and a commit interval " +
+  "of 100 ms. Every run's output is read back and checked.\n\n" +
+  `- **Word count** splits lines of ${WORDS_PER_LINE} words, repartitions the ` +
+  `${scaled(context, WORDS)} words and counts them. They follow a Zipf distribution over ` +
+  `${VOCABULARY} keys. Kafka's cache merges a word's updates between commits, whereas Takhin ` +
+  "writes every update, which is more work for the library, the broker and consumers.\n" +
   `- **Join** matches orders and payments within 10 s: ${scaled(context, JOIN_RECORDS)} records ` +
   "of about 65 B, with 1000 pairs per second of event time. Takhin writes a tombstone for each " +
   "expired record, whereas Kafka leaves expiry to the changelog's retention.\n" +
-  '- **Stores.** "Defaults" compares Takhin\'s in-memory stores with RocksDB, "on disk" LMDB with ' +
-  'RocksDB, and "in memory" the in-memory stores of both. "Node.js" is "defaults" on Node.js ' +
-  "instead of Deno. All state fits in memory.\n" +
+  '- **Stores.** "Default stores" compares Takhin\'s in-memory stores with RocksDB, "on disk" LMDB ' +
+  'with RocksDB, and "in memory" the in-memory stores of both. All state fits in memory.\n' +
+  `- **Runtimes.** One option limits the uncollected garbage of each: \`-Xmx${HEAP_MIB}M\` for the ` +
+  `JVM, and \`${V8_OPTION}\` for Deno. The rows "plain Deno" and "plain Node.js" repeat ` +
+  '"default stores" with no option for Takhin, and the same JVM as before.\n' +
   "- **Per core** is words or input records per second of the application's CPU time (all " +
-  "threads), from the start of its tasks to its last commit. Memory is its peak in that run.\n" +
-  "- **Warm-up.** Each process runs a new application in every round. The first " +
-  `${KAFKA_WARMUP_ROUNDS} runs of a JVM and the first run of Takhin are not measured. The JVM has ` +
-  `a heap of at most ${HEAP_MIB} MiB. Neither it nor Deno nor Node.js has any other option.\n` +
+  "threads), from the start of its tasks to its last commit. Memory is its peak RSS in that run.\n" +
+  "- **Warm-up.** A process runs a new application in every round, and is idle during the others' " +
+  "turns. Takhin has one unmeasured run. A JVM has them until its JIT compiler takes less than " +
+  `${WARM_COMPILING_PERCENT} % of a run's CPU time, or ${WARMUP_RUNS_MAX} at most. The compiler's ` +
+  "remaining time is subtracted for Kafka, but not for Takhin.\n" +
   "- **Expired windows** is a windowed count with final results, in which each record has a new " +
   `key. It compares one process's peak after ${scaled(context, WINDOWS)} windows and after ` +
-  `${GROWTH_FACTOR} times as many, once.`;
+  `${GROWTH_FACTOR} times as many, in one round.`;
+
+async function warmUp(
+  context: PartContext,
+  trials: Trials,
+  workload: Workload,
+  process: ApplicationProcess,
+): Promise<void> {
+  for (let run = 0; run < scaled(context, WARMUP_RUNS_MAX); run++) {
+    const measurement = await trials.measure(process, workload);
+    log("warm-up", process.name, measurement);
+    if (measurement.compilingPercent < WARM_COMPILING_PERCENT) return;
+  }
+}
 
 /** Returns each contender's measurements, one per round. */
 async function measureRounds(
-  { rounds }: PartContext,
+  context: PartContext,
   trials: Trials,
   workload: Workload,
   pairs: readonly Pair[],
@@ -72,24 +99,17 @@ async function measureRounds(
     process: processes.use(trials.launch(contender, workload.id)),
     measurements: [] as Measurement[],
   }));
-  for (const { contender, process } of entries) {
-    const warmups = pairs.some(({ theirs }) => theirs === contender) ? KAFKA_WARMUP_ROUNDS : 1;
-    for (let i = 0; i < warmups; i++) {
-      log("warm-up", process.name, await trials.measure(process, workload));
-    }
-  }
-  await inRounds({ rounds, warmupRounds: 0 }, entries, async ({ process, measurements }, round) => {
+  for (const { process } of entries) await warmUp(context, trials, workload, process);
+  await inRounds(withoutWarmup(context), entries, async ({ process, measurements }, round) => {
     measurements.push(await trials.measure(process, workload));
     log(`round ${round + 1}`, process.name, measurements[round]);
   });
   return new Map(entries.map(({ contender, measurements }) => [contender, measurements]));
 }
 
-function log(round: string, name: string, { perCore, rate, peakMiB }: Measurement): void {
-  const figures = `${perCore.toFixed(0)}/s per core, ${rate.toFixed(0)}/s, ${
-    peakMiB.toFixed(0)
-  } MiB`;
-  console.log(`${round}, ${name}: ${figures}`);
+function log(round: string, name: string, measurement: Measurement): void {
+  const figures = Object.entries(measurement).map(([key, value]) => `${key} ${value.toFixed(1)}`);
+  console.log(`${round}, ${name}: ${figures.join(", ")}`);
 }
 
 const FIGURES = [
@@ -100,6 +120,13 @@ const FIGURES = [
 /** These are reported only for the first pair. */
 const DETAILS = [
   { key: "rate", name: "throughput", unit: "1/s", digits: 0 },
+  {
+    key: "compilingPercent",
+    name: "subtracted compilation",
+    unit: "%",
+    digits: 0,
+    better: "neither",
+  },
   { key: "brokerCpuUs", name: "CPU of the broker", unit: "us/record", digits: 2 },
   { key: "outputRecords", name: "output", unit: "records", digits: 0, better: "neither" },
 ] as const;
@@ -146,17 +173,18 @@ export const streams: Part = async (context) => {
     ? await kafkaContenders(kafka, joinPath(directory, "classes"))
     : undefined;
   const pairs = [
-    { name: "defaults", ours: ours.memory, theirs: theirs?.rocksdb },
+    { name: "default stores", ours: ours.memory, theirs: theirs?.rocksdb },
     { name: "on disk", ours: ours.lmdb, theirs: theirs?.rocksdb },
     { name: "in memory", ours: ours.memory, theirs: theirs?.memory },
-    { name: "Node.js", ours: ours.node, theirs: theirs?.rocksdb },
+    { name: "plain Deno", ours: ours.deno, theirs: theirs?.rocksdb },
+    { name: "plain Node.js", ours: ours.node, theirs: theirs?.rocksdb },
   ];
   const growthLoads = [
     { name: "expired windows, in memory", contender: ours.memory },
     { name: "expired windows, on disk", contender: ours.lmdb },
   ];
   await withBrokers(
-    { ...context, brokers: [brokers[0]] },
+    { ...context, brokers: [brokers[0].with(() => SETTINGS)] },
     ([broker]) =>
       broker.withClient(async (client) => {
         const trials = new Trials(broker, client, directory);

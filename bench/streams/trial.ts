@@ -3,7 +3,12 @@ import type { ClusterClient } from "../../client/cluster.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
 import type { Broker } from "../brokers/broker.ts";
-import { cpuSeconds, memoryUsage, resetPeakMemory } from "../brokers/process_usage.ts";
+import {
+  cpuSeconds,
+  memoryUsage,
+  resetPeakMemory,
+  threadCpuSeconds,
+} from "../brokers/process_usage.ts";
 import { MIB } from "../parts/part.ts";
 import { ApplicationProcess, type Contender } from "./contenders.ts";
 import { checkOutput, isProcessed, PARTITIONS, writeInput } from "./topics.ts";
@@ -11,9 +16,14 @@ import { expiringWindows, type Workload } from "./workloads.ts";
 
 const PROCESSING = { intervalMs: 50, timeoutMs: 300_000 };
 
+/** HotSpot's JIT compilers. V8 compiles on threads that also collect garbage, so its compilation is always counted. */
+const COMPILER_THREADS = /^C[12] CompilerThre/;
+
 export interface Measurement {
-  /** Records per second of the application's CPU time. */
+  /** Records per second of the application's CPU time, without the JVM's compilation. */
   readonly perCore: number;
+  /** The share of the JVM's compilation in its entire CPU time. */
+  readonly compilingPercent: number;
   /** Records per second of elapsed time. */
   readonly rate: number;
   readonly peakMiB: number;
@@ -50,8 +60,11 @@ export class Trials {
     await this.waitUntilProcessed(process, id, workload);
     const after = this.times(process);
     const peakMiB = peakOf(process);
+    const seconds = after.application - before.application;
+    const compilingSeconds = after.compiling - before.compiling;
     return {
-      perCore: records / (after.application - before.application),
+      perCore: records / (seconds - compilingSeconds),
+      compilingPercent: 100 * compilingSeconds / seconds,
       rate: records / (after.elapsed - before.elapsed),
       peakMiB,
       brokerCpuUs: (after.broker - before.broker) * 1e6 / records,
@@ -85,6 +98,7 @@ export class Trials {
   private times({ pid }: ApplicationProcess) {
     return {
       application: cpuSeconds(pid),
+      compiling: threadCpuSeconds(pid, COMPILER_THREADS),
       broker: cpuSeconds(this.broker.pid),
       elapsed: performance.now() / 1000,
     };
