@@ -13,17 +13,25 @@ const USAGE = `Usage: deno run -A tests/compat/streams_library/oracle/main.ts CO
   record        Regenerate testdata/recorded.json.br with Kafka's results
   SEED [COUNT]  Compare COUNT cases (default: 1), and print a minimal difference`;
 
-const RECORDED_SEEDS = 400;
+const RECORDED_SEEDS = 250;
+/** The order of an outer join's unmatched results has rare branches, so more seeds are searched for such joins. */
+const OUTER_JOIN_SEEDS = 1250;
+/** A few cases have thousands of results, which would be most of the file. */
+const RECORDED_RESULTS_MAX = 200;
+
+function hasOuterJoin({ steps }: Case): boolean {
+  return steps.some((step) => step.op === "streamJoin" && step.kind === "outerJoin");
+}
 
 async function record(kafka: KafkaOracle): Promise<void> {
-  const cases: (readonly [string, Case])[] = [
-    ...Object.entries(KAFKA_DEFECTS),
-    ...seedRange(0, RECORDED_SEEDS).map((seed) => [`seed ${seed}`, generateCase(seed)] as const),
-  ];
+  const generated = seedRange(0, OUTER_JOIN_SEEDS)
+    .map((seed) => [`seed ${seed}`, generateCase(seed)] as const)
+    .filter(([, testCase], seed) => seed < RECORDED_SEEDS || hasOuterJoin(testCase));
   const recorded: RecordedCase[] = [];
-  for (const [name, { steps, inputs }] of cases) {
+  for (const [name, { steps, inputs }] of [...Object.entries(KAFKA_DEFECTS), ...generated]) {
     const results = await kafka.run({ steps, inputs }, { corrections: ALL_CORRECTIONS });
     if ("error" in results) throw new Error(`Kafka failed to run ${name}: ${results.error}`);
+    if (Object.values(results.topics).flat().length > RECORDED_RESULTS_MAX) continue;
     recorded.push({ name, steps, inputs, results });
   }
   await writeRecording(recorded);
