@@ -10,6 +10,9 @@ const UNITS_MS = [1, 1, 1, 1, 10_000];
 /** Windows and join ranges are clamped at zero, so most cases start there. */
 const START_TIMES_MS = [0, 0, 0, 100, 1_700_000_000_000];
 
+/** With many keys, both sides of a join have unmatched records at the same time. */
+const MANY_KEYS = [...KEYS, ..."cdefghijklm"];
+
 export function generateCase(seed: number): Case {
   const dice = new Dice(seed);
   const unitMs = dice.pick(UNITS_MS);
@@ -23,7 +26,7 @@ function randomInputs(dice: Dice, steps: readonly Step[], unitMs: number): Input
     steps.flatMap((step) => "eventTime" in step && step.eventTime ? step.topic : []),
   );
   const hasProcessor = steps.some((step) => step.op === "process");
-  const keys = KEYS.slice(0, dice.pick([1, 2, 3, 3]));
+  const keys = dice.chance(0.2) ? MANY_KEYS : KEYS.slice(0, dice.pick([1, 2, 3, 3]));
   const nextTime = randomClock(dice, unitMs);
   return Array.from({ length: dice.between(15, 50) }, (_, index): Input => {
     if (hasProcessor && dice.chance(0.15)) return dice.between(0, 12) * unitMs;
