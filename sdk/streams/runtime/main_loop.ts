@@ -168,7 +168,7 @@ export class MainLoop {
     try {
       this.assignment = await abortable(stopping, membership.join());
       this.hasJoined = true;
-      await tasks.assign(this.assignment);
+      await tasks.assign(this.assignment, stopping);
     } finally {
       this.isJoining = false;
     }

@@ -9,6 +9,7 @@ import type { TaskStatus } from "../api.d.ts";
 import type { TaskLayout } from "../cluster/layout.ts";
 import type { Assignment } from "../cluster/membership.ts";
 import type { TaskState } from "../model/stores.ts";
+import { memoryTaskState } from "../state/memory_storage.ts";
 import type { Context } from "./context.ts";
 import { Restorer } from "./restore.ts";
 import { RunningTask, type StartPoint, type TaskEnvironment } from "./running_task.ts";
@@ -66,8 +67,11 @@ export class Tasks {
     }));
   }
 
-  /** No task may have uncommitted work. */
-  async assign({ tasks, retained }: Pick<Assignment, "tasks" | "retained">): Promise<void> {
+  /** No task may have uncommitted work. Opening hundreds of databases takes seconds, so the signal can end that. */
+  async assign(
+    { tasks, retained }: Pick<Assignment, "tasks" | "retained">,
+    signal?: AbortSignal,
+  ): Promise<void> {
     const { layout: { tasks: layouts }, storage } = this.context;
     this.suspend([...this.slots.values()].filter(({ layout }) => !retained.has(layout.id)));
     // A task that was lost and is assigned again is reopened too, because its state may be too old by now.
@@ -79,7 +83,9 @@ export class Tasks {
     for (const id of tasks) {
       if (this.slots.has(id)) continue;
       const layout = layouts.get(id)!;
-      const state = await storage.open(id, layout.state);
+      signal?.throwIfAborted();
+      const isStateless = layout.state.stores.length === 0;
+      const state = isStateless ? memoryTaskState([]) : await storage.open(id, layout.state);
       const idle = { opening: null, start: null, running: null };
       this.slots.set(id, { layout, state, ...idle, latestOffsets: new Map() });
     }

@@ -154,6 +154,16 @@ export const INSTANCE_CASES: Cases = {
     assertEquals(await app.query(table).get("old"), undefined);
   },
 
+  async "a task without stores has no files in the state directory"(f) {
+    const topology = new Topology(f.id);
+    topology.stream(strings(f.input)).to(strings(f.output));
+    const stateDirectory = await f.directory();
+    await f.create();
+    await f.start(topology, { stateDirectory });
+    const files = await Array.fromAsync(Deno.readDir(`${stateDirectory}/${f.id}-state`));
+    assertEquals(files.filter(({ name }) => name.startsWith("task-")), []);
+  },
+
   async "an application with only a global table can be queried"(f) {
     const topology = new Topology(f.id);
     const table = topology.globalTable(strings(f.input));
