@@ -35,6 +35,11 @@ export interface TaskHost {
   emit(record: OutputRecord): void;
   /** Whether a source's partition may have records that are not enqueued yet. The task then waits for them (KIP-695). */
   hasLag(topic: string): boolean;
+  /**
+   * The lowest timestamp that is expected from a source without lag (default: `Infinity`). Until its records arrive,
+   * the task takes no later record from another source.
+   */
+  watermark?(topic: string): number;
   /** Whether the host must commit before the task takes another record. */
   isFull(): boolean;
   onDropped(record: DroppedRecord): void;
@@ -54,9 +59,11 @@ export interface Task {
   nextOffset(topic: string): number | undefined;
   /**
    * Processes records, lowest timestamp first, and fires stream-time timers. Returns the number of records that it
-   * started, once it has none left, must wait, or has run for `budgetMs`.
+   * started, once it has none left, must wait, has run for `budgetMs`, or the next one is later than `timestampMax`.
    */
-  process(budgetMs: number): number;
+  process(budgetMs: number, timestampMax?: number): number;
+  /** The timestamp of the next record, or the last one's while that is unknown. It is `Infinity` if none is expected. */
+  readonly nextTimestamp: number;
   /** Fires the wall-clock timers that are due. */
   punctuate(): void;
   /** The wall-clock time at which `punctuate` has work. It is `Infinity` without timers, and while due ones wait for `mapAsync`. */

@@ -38,6 +38,14 @@ export class Inputs {
   private readonly undecoded = new Fifo<SourceQueue>();
   private readonly byTopic: ReadonlyMap<string, SourceQueue>;
   private mustCheckLag = true;
+  /** The lowest watermark of the empty queues at the last check. */
+  private watermark = Infinity;
+  private lastTimestamp = -1;
+  /**
+   * Tables are not held back for records that have yet to pass through a repartition topic. Their rows are often
+   * newer than the events that look them up, which would then find no match.
+   */
+  private readonly holdsTables: boolean;
 
   constructor(
     private readonly queues: readonly SourceQueue[],
@@ -46,6 +54,7 @@ export class Inputs {
     private readonly wake: () => void,
   ) {
     this.byTopic = new Map(queues.map((queue) => [queue.plan.topic, queue]));
+    this.holdsTables = queues.every(({ plan }) => plan.kind !== "repartition");
   }
 
   queueOf(topic: string): SourceQueue {
@@ -65,8 +74,13 @@ export class Inputs {
     this.mustCheckLag = true;
   }
 
+  get nextTimestamp(): number {
+    if (this.undecoded.length > 0 || this.awaitsFetch()) return this.lastTimestamp;
+    return Math.min(this.decoded.peek()?.message!.timestamp ?? Infinity, this.lowestWatermark());
+  }
+
   /** Removes the next record and returns its queue, or returns null if the task must wait. */
-  take(): SourceQueue | null {
+  take(timestampMax: number): SourceQueue | null {
     for (let queue = this.undecoded.peek(); queue; queue = this.undecoded.peek()) {
       const record = queue.records.peek()!;
       this.cursor.moveTo(queue.name, queue.plan.topic, record.offset);
@@ -77,16 +91,36 @@ export class Inputs {
       if (queue.defect !== null) return this.remove(queue);
       this.decoded.push(queue);
     }
-    if (this.mustCheckLag && this.awaitsFetch()) return null;
-    this.mustCheckLag = false;
-    const queue = this.decoded.pop();
-    return queue === undefined ? null : this.remove(queue);
+    const queue = this.decoded.peek();
+    if (queue === undefined) return null;
+    if (this.mustCheckLag) {
+      if (this.awaitsFetch()) return null;
+      this.watermark = this.lowestWatermark();
+      this.mustCheckLag = false;
+    }
+    const { timestamp } = queue.message!;
+    const isEarly = timestamp > timestampMax || timestamp > this.watermark;
+    if (isEarly && (this.holdsTables || queue.plan.kind !== "table")) return null;
+    if (!isEarly) this.lastTimestamp = timestamp;
+    this.decoded.pop();
+    return this.remove(queue);
   }
 
   /** An empty queue whose partition has lag may be about to receive an earlier record (KIP-695). */
   private awaitsFetch(): boolean {
-    return this.queues.length > 1 &&
-      this.queues.some(({ records, plan }) => records.length === 0 && this.host.hasLag(plan.topic));
+    return this.queues.some(({ records, plan }) =>
+      records.length === 0 && this.host.hasLag(plan.topic)
+    );
+  }
+
+  private lowestWatermark(): number {
+    let lowest = Infinity;
+    for (const { records, plan } of this.queues) {
+      if (records.length === 0) {
+        lowest = Math.min(lowest, this.host.watermark?.(plan.topic) ?? Infinity);
+      }
+    }
+    return lowest;
   }
 
   private remove(queue: SourceQueue): SourceQueue {

@@ -75,14 +75,18 @@ class StreamTask implements Task {
     return this.scheduler.nextTimerMs;
   }
 
-  process(budgetMs: number): number {
+  get nextTimestamp(): number {
+    return this.inputs.nextTimestamp;
+  }
+
+  process(budgetMs: number, timestampMax = Infinity): number {
     const { scheduler, stopwatch, cursor, inputs, host } = this;
     inputs.forgetLag();
     return this.attempt(budgetMs, () => {
       let started = 0;
       do {
         if (!scheduler.resume()) {
-          const queue = scheduler.hasCapacity && !host.isFull() ? inputs.take() : null;
+          const queue = scheduler.hasCapacity && !host.isFull() ? inputs.take(timestampMax) : null;
           if (queue === null) return started;
           this.start(queue);
           started++;

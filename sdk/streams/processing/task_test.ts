@@ -44,6 +44,27 @@ Deno.test("task: an empty input with lag stops the others until it has a record 
   assertEquals([harness.values, harness.task.nextOffset("a")], [["a2", "b3", "a4"], undefined]);
 });
 
+Deno.test("task: no record starts that is later than the host allows", () => {
+  const harness = merging("a");
+  const { task } = harness;
+  harness.add("a", ["a2", 2], ["a4", 4]);
+  assertEquals([task.process(Infinity, 3), task.nextTimestamp], [1, 4]);
+  assertEquals([task.process(Infinity, 4), task.nextTimestamp], [1, Infinity]);
+  harness.lagging.add("a");
+  assertEquals(task.nextTimestamp, 4);
+});
+
+Deno.test("task: the watermark of an empty repartition holds back a stream, but not a table", () => {
+  for (const [kind, expected] of [["stream", ["a2"]], ["table", ["a2", "a4"]]] as const) {
+    const out = sink("out");
+    const sources = [source("a", [out], { kind }), source("r", [out], { kind: "repartition" })];
+    const harness = new Harness(sources, { watermark: (topic) => topic === "r" ? 3 : Infinity });
+    harness.add("a", ["a2", 2], ["a4", 4]);
+    harness.process();
+    assertEquals([harness.values, harness.task.nextTimestamp], [[...expected], 3]);
+  }
+});
+
 Deno.test("task: no record starts while the host is full", () => {
   const harness: Harness = new Harness([source("in", [sink("out")])], {
     isFull: () => harness.output.length >= 2,

@@ -1,5 +1,6 @@
 /** Commits the work of all running tasks together: first to Kafka, and only then to the local state. */
 import type { PartitionOffset } from "../../../client/admin/group_offsets.ts";
+import type { Positions } from "../model/stores.ts";
 import { Counters } from "./counters.ts";
 import { isValidator } from "./global_validators.ts";
 import { OutputBuffer } from "./output_buffer.ts";
@@ -29,15 +30,18 @@ export class Committer {
     private readonly purge: RepartitionPurge,
   ) {}
 
-  /** The tasks must be flushed. If this throws, the caller must discard the work of all of them. */
+  /**
+   * Returns the offset after the last record in each partition that it wrote. The tasks must be flushed. If this
+   * throws, the caller must discard the work of all of them.
+   */
   async commit(
     running: readonly RunningTask[],
     group: Commit["group"],
     signal: AbortSignal,
-  ): Promise<void> {
+  ): Promise<Positions> {
     const tasks = running.filter((task) => task.needsCommit)
       .map((task) => ({ task, offsets: task.offsets(), counters: countersOf(task) }));
-    if (tasks.length === 0) return;
+    if (tasks.length === 0) return new Map();
     this.changes.clear();
     for (const { task } of tasks) task.collectChanges(this.changes);
     const writing = this.writer.write({
@@ -66,6 +70,7 @@ export class Committer {
         if (kind === "repartition") this.purge.committed(offsets[i]);
       }
     }
+    return positions;
   }
 
   /** Counts the work of a commit with an unknown outcome if the task's committed offsets show that it succeeded. */

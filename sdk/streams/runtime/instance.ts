@@ -23,6 +23,7 @@ import { createQueryHost } from "./query_host.ts";
 import { Reporter } from "./reporter.ts";
 import { TaskScheduler } from "./scheduler.ts";
 import { Tasks } from "./tasks.ts";
+import { TimeOrder } from "./time_order.ts";
 import { watchTopics } from "./topic_watch.ts";
 import { abortable, delay, WorkSignal } from "./waiting.ts";
 import { AtLeastOnceWriter, ExactlyOnceWriter, type Writer } from "./writers.ts";
@@ -92,6 +93,8 @@ export class Instance {
       state.committedKeyValue(store.name),
     ]));
     const output = new OutputBuffer();
+    const order = new TimeOrder(plan.subtopologies);
+    const { watermarked } = order;
     const inputs = this.inputs = new Inputs(createClient(), context, wake);
     const writer = this.writer = settings.isExactlyOnce
       ? new ExactlyOnceWriter(createClient(), `${plan.applicationId}-${storage.processId}`)
@@ -100,12 +103,12 @@ export class Instance {
     const committer = this.committer = new Committer(writer, output, this.purge);
     const tasks = this.tasks = new Tasks(
       createClient(),
-      { context, inputs, output, global: ({ name }) => readers.get(name)! },
+      { context, inputs, output, watermarked, global: ({ name }) => readers.get(name)! },
       (id, start) => committer.resolveDoubt(id, start),
     );
     this.loop = new MainLoop({
-      ...{ context, membership, globals, tasks, writer, committer, work },
-      scheduler: new TaskScheduler(output),
+      ...{ context, membership, globals, tasks, order, writer, committer, work },
+      scheduler: new TaskScheduler(output, order),
       stopping: this.stopping.signal,
       aborted: this.aborted.signal,
       onStarted: this.started.resolve,

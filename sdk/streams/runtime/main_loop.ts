@@ -9,6 +9,7 @@ import type { GlobalTable } from "./global_table.ts";
 import type { RunningTask } from "./running_task.ts";
 import type { TaskScheduler } from "./scheduler.ts";
 import type { Tasks } from "./tasks.ts";
+import type { TimeOrder } from "./time_order.ts";
 import { abortable, delay, type WorkSignal, yieldToIo } from "./waiting.ts";
 import type { Writer } from "./writers.ts";
 
@@ -24,6 +25,7 @@ export interface MainLoopParts {
   readonly membership: Membership;
   readonly globals: readonly GlobalTable[];
   readonly tasks: Tasks;
+  readonly order: TimeOrder;
   readonly scheduler: TaskScheduler;
   readonly writer: Writer;
   readonly committer: Committer;
@@ -123,7 +125,7 @@ export class MainLoop {
 
   private async process(): Promise<void> {
     const { tasks: { running }, scheduler, work } = this.parts;
-    const result = scheduler.runSlice(running);
+    const result = scheduler.runSlice(this.parts.tasks);
     const needsCommit = running.some((task) => task.needsCommit);
     const dueMs = this.schedule.dueMs(result === "busy" || running.some((task) => task.isWaiting));
     const untilCommitMs = needsCommit ? dueMs - portableClock.monotonic() : Infinity;
@@ -141,12 +143,15 @@ export class MainLoop {
   }
 
   private async commit(): Promise<void> {
-    const { committer, tasks, aborted } = this.parts;
+    const { committer, tasks, order, aborted } = this.parts;
     if (this.assignment === null) return;
     await this.flush();
     const { commits } = committer;
     const startMs = portableClock.monotonic();
-    await committer.commit(tasks.running, this.assignment.group, aborted);
+    // Input that arrives during the commit is no backlog, and must not hold other sources back.
+    const watermarks = order.watermarks(tasks);
+    const written = await committer.commit(tasks.running, this.assignment.group, aborted);
+    for (const task of tasks.running) task.setWatermarks(watermarks, written);
     if (committer.commits > commits) this.consecutiveFailures = 0;
     this.schedule.committed(startMs, portableClock.monotonic());
   }

@@ -12,6 +12,7 @@ import { Counters } from "./counters.ts";
 import type { Input, Inputs } from "./inputs.ts";
 import type { OutputBuffer } from "./output_buffer.ts";
 import { changelogKey, type CommittedPoint, encodeMetadata } from "./start_point.ts";
+import { Watermark } from "./watermark.ts";
 
 const NO_HEADERS = [] as const;
 
@@ -20,6 +21,8 @@ export interface TaskEnvironment {
   readonly context: Context;
   readonly inputs: Inputs;
   readonly output: OutputBuffer;
+  /** The repartition topics whose readers wait for this instance's upstream tasks. */
+  readonly watermarked: ReadonlySet<string>;
   readonly global: (store: StorePlan) => KeyValueReader;
 }
 
@@ -36,6 +39,7 @@ interface Source {
   /** Undefined if the group has no offset for the partition. */
   committedOffset: number | undefined;
   checksKeys: boolean;
+  readonly watermark: Watermark | null;
 }
 
 export class RunningTask {
@@ -70,7 +74,11 @@ export class RunningTask {
         this.hasOutput = true;
         output.add(record);
       },
-      hasLag: (topic) => this.sources.find(({ plan }) => plan.topic === topic)!.input.hasLag,
+      hasLag: (topic) => this.sourceOf(topic).input.hasLag,
+      watermark: (topic) => {
+        const { input, watermark } = this.sourceOf(topic);
+        return watermark?.at(input.queue.position) ?? Infinity;
+      },
       isFull: () => state.bufferedBytes + output.bytes >= this.bytesMax,
       onDropped: (record) => {
         this.counters.dropped[record.reason]++;
@@ -87,12 +95,17 @@ export class RunningTask {
         cleanOffset: uncommitted?.isLatest ? null : offset,
         committedOffset: uncommitted === undefined ? offset : undefined,
         checksKeys: plan.isPartitionedByKey && plan.kind !== "repartition",
+        watermark: environment.watermarked.has(plan.topic) ? new Watermark() : null,
       };
     });
   }
 
   get streamTime(): number {
     return this.task.streamTime;
+  }
+
+  get nextTimestamp(): number {
+    return this.task.nextTimestamp;
   }
 
   get nextTimerMs(): number {
@@ -133,19 +146,33 @@ export class RunningTask {
     return this.sources.find(({ input }) => input.isOutOfRange);
   }
 
+  private sourceOf(topic: string): Source {
+    return this.sources.find(({ plan }) => plan.topic === topic)!;
+  }
+
+  /** `timestamps` is by topic, and applies after the records up to `written`. Returns whether any has changed. */
+  setWatermarks(timestamps: ReadonlyMap<string, number>, written: Positions): boolean {
+    let hasChanged = false;
+    for (const { input: { topic, partition }, watermark } of this.sources) {
+      const offset = watermark === null ? 0 : written.get(partitionName(topic, partition)) ?? 0;
+      if (watermark?.set(timestamps.get(topic)!, offset)) hasChanged = true;
+    }
+    return hasChanged;
+  }
+
   private positionOf({ input }: Source): number {
     return this.task.nextOffset(input.topic) ?? input.queue.position;
   }
 
   /** Returns whether the task processed any record. `bytesMax` limits its own state buffer plus the output buffer. */
-  process(budgetMs: number, bytesMax: number): boolean {
+  process(budgetMs: number, bytesMax: number, timestampMax: number): boolean {
     const deadlineMs = portableClock.monotonic() + budgetMs;
     const before = this.counters.processed;
     this.bytesMax = bytesMax;
     this.task.punctuate();
     for (let remainingMs = budgetMs; remainingMs > 0;) {
       for (const source of this.sources) this.feed(source);
-      const started = this.task.process(remainingMs);
+      const started = this.task.process(remainingMs, timestampMax);
       if (started === 0) break;
       this.counters.processed += started;
       remainingMs = deadlineMs - portableClock.monotonic();

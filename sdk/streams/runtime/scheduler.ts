@@ -1,35 +1,94 @@
 /** Shares the CPU and the commit buffer among the running tasks. */
+import { MinHeap } from "../../../lib/collections/min_heap.ts";
 import { portableClock } from "../../runtime/clock.ts";
+import type { Positions } from "../model/stores.ts";
 import type { OutputBuffer } from "./output_buffer.ts";
 import type { RunningTask } from "./running_task.ts";
+import type { LocalTasks, TimeOrder } from "./time_order.ts";
 import { SLICE_MS } from "./waiting.ts";
+import { UNKNOWN_TIMESTAMP } from "./watermark.ts";
 
 const TASK_SLICE_MS = 5;
 
 /** The tasks commit early once their output and their state buffers have this size. One record can exceed it. */
 const BUFFERED_BYTES_MAX = 8 * 1024 * 1024;
 
+const NOTHING_WRITTEN: Positions = new Map();
+
 export type SliceResult = "idle" | "busy" | "full";
 
 export class TaskScheduler {
-  /** The next slice continues with this task, so that the first tasks cannot starve the others. */
+  /** The next slice continues with this turn, so that the first tasks cannot starve the others. */
   private next = 0;
+  /** The size of all state buffers, during a slice. */
+  private stateBytes = 0;
 
-  constructor(private readonly output: OutputBuffer) {}
+  constructor(private readonly output: OutputBuffer, private readonly order: TimeOrder) {}
 
   /** Runs the tasks in turn until none can continue, the time slice ends or the buffers are full. */
-  runSlice(tasks: readonly RunningTask[]): SliceResult {
+  runSlice(tasks: LocalTasks): SliceResult {
     const deadlineMs = portableClock.monotonic() + SLICE_MS;
-    let stateBytes = tasks.reduce((sum, task) => sum + task.bufferedBytes, 0);
-    for (let idleTasks = 0; idleTasks < tasks.length;) {
-      const task = tasks[this.next++ % tasks.length];
-      this.next %= tasks.length;
-      const otherBytes = stateBytes - task.bufferedBytes;
-      idleTasks = task.process(TASK_SLICE_MS, BUFFERED_BYTES_MAX - otherBytes) ? 0 : idleTasks + 1;
-      stateBytes = otherBytes + task.bufferedBytes;
-      if (stateBytes + this.output.bytes >= BUFFERED_BYTES_MAX) return "full";
+    const turns = this.turnsOf(tasks);
+    this.stateBytes = tasks.running.reduce((sum, task) => sum + task.bufferedBytes, 0);
+    for (let idleTurns = 0; idleTurns < turns.length;) {
+      const turn = turns[this.next++ % turns.length];
+      this.next %= turns.length;
+      idleTurns = turn() ? 0 : idleTurns + 1;
+      if (this.stateBytes + this.output.bytes >= BUFFERED_BYTES_MAX) return "full";
       if (portableClock.monotonic() >= deadlineMs) return "busy";
     }
-    return "idle";
+    return this.updateWatermarks(tasks) ? "busy" : "idle";
+  }
+
+  /** Each turn returns whether it made progress. */
+  private turnsOf({ running, restoring }: LocalTasks): (() => boolean)[] {
+    const { merged } = this.order;
+    const turns = running.map((task) => {
+      // A task in a merge needs its own turn too, for its timers and the results of `mapAsync`.
+      const timestampMax = merged.has(task.layout.subtopology.id) ? UNKNOWN_TIMESTAMP : Infinity;
+      return () => this.run(task, TASK_SLICE_MS, timestampMax);
+    });
+    for (const id of merged) {
+      const tasks = running.filter(({ layout }) => layout.subtopology.id === id);
+      if (!restoring.has(id)) turns.push(() => this.runMerged(tasks));
+    }
+    return turns;
+  }
+
+  private run(task: RunningTask, budgetMs: number, timestampMax: number): boolean {
+    const otherBytes = this.stateBytes - task.bufferedBytes;
+    const hasProgressed = task.process(budgetMs, BUFFERED_BYTES_MAX - otherBytes, timestampMax);
+    this.stateBytes = otherBytes + task.bufferedBytes;
+    return hasProgressed;
+  }
+
+  /** Takes the records of all tasks in timestamp order, until the task with the earliest one must wait. */
+  private runMerged(tasks: readonly RunningTask[]): boolean {
+    const deadlineMs = portableClock.monotonic() + Math.min(tasks.length * TASK_SLICE_MS, SLICE_MS);
+    const heads = new MinHeap(
+      tasks.map((task) => ({ task, timestamp: task.nextTimestamp })),
+      (a, b) => a.timestamp - b.timestamp,
+    );
+    for (let hasProgressed = false;; hasProgressed = true) {
+      const head = heads.pop();
+      if (head === undefined || head.timestamp === Infinity) return hasProgressed;
+      const remainingMs = deadlineMs - portableClock.monotonic();
+      if (remainingMs <= 0) return true;
+      const hasRun = this.run(head.task, remainingMs, heads.peek()?.timestamp ?? Infinity);
+      const timestamp = head.task.nextTimestamp;
+      if (!hasRun && timestamp === head.timestamp) return hasProgressed;
+      head.timestamp = timestamp;
+      heads.push(head);
+    }
+  }
+
+  /** If no record is on its way to a topic, the watermarks need no commit. Returns whether any has changed. */
+  private updateWatermarks(tasks: LocalTasks): boolean {
+    const { order, output } = this;
+    if (order.watermarked.size === 0 || output.bytes > 0) return false;
+    if (tasks.running.some((task) => task.isWaiting)) return false;
+    const watermarks = order.watermarks(tasks);
+    return tasks.running.filter((task) => task.setWatermarks(watermarks, NOTHING_WRITTEN)).length >
+      0;
   }
 }

@@ -29,6 +29,8 @@ interface Slot {
 
 export class Tasks {
   running: readonly RunningTask[] = [];
+  /** The IDs of the sub-topologies that have a task here which is not running yet. */
+  restoring: ReadonlySet<string> = new Set();
   private readonly slots = new Map<string, Slot>();
   private readonly restorer: Restorer;
   private readonly context: Context;
@@ -89,6 +91,7 @@ export class Tasks {
       const idle = { opening: null, start: null, running: null };
       this.slots.set(id, { layout, state, ...idle, latestOffsets: new Map() });
     }
+    this.listRunning();
   }
 
   /** Discards all uncommitted work. Restores continue if the instance has not lost the tasks. */
@@ -107,7 +110,11 @@ export class Tasks {
   }
 
   private listRunning(): void {
-    this.running = [...this.slots.values()].flatMap(({ running }) => running ?? []);
+    const slots = [...this.slots.values()];
+    this.running = slots.flatMap(({ running }) => running ?? []);
+    this.restoring = new Set(
+      slots.flatMap(({ layout, running }) => running ? [] : layout.subtopology.id),
+    );
   }
 
   /** Restores the suspended tasks and starts the restored ones. Starting can emit, so no commit may be in flight. */

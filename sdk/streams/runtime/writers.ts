@@ -33,7 +33,7 @@ export interface Writer {
   readonly isConnected: boolean;
   /** Gets a new producer. An earlier transaction is complete afterward, one way or the other. */
   connect(): Promise<void>;
-  /** Returns the offset after the last change in each changelog partition. */
+  /** Returns the offset after the last record in each partition. */
   write(commit: Commit): Promise<Positions>;
   /** Whether the `write` that threw this error may have committed its offsets nevertheless. */
   mayHaveCommitted(error: unknown): boolean;
@@ -108,7 +108,7 @@ export class AtLeastOnceWriter implements Writer {
   async write({ output, changes, offsets, group }: Commit): Promise<Positions> {
     try {
       // The output comes first: state can record that a result was emitted, such as the deletion of a closed window.
-      await this.send(output);
+      const outputEnds = await this.send(output);
       if (changes.length > 0) await this.requireMembership(group);
       const positions = await this.send(changes);
       const [failed] = await commitOffsets(
@@ -123,7 +123,7 @@ export class AtLeastOnceWriter implements Writer {
           `topic ${failed.topic}: ${errorMessage(failed.errorCode)}`,
         );
       }
-      return positions;
+      return new Map([...outputEnds, ...positions]);
     } catch (error) {
       this.identity = null;
       throw error;

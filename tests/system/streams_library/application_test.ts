@@ -12,6 +12,7 @@ import {
   strings,
   until,
 } from "../../support/streams/application_fixture.ts";
+import { BACKLOG_CASES } from "../../support/streams/backlog_cases.ts";
 import { CRASH_CASES } from "../../support/streams/crash_cases.ts";
 import { INSTANCE_CASES } from "../../support/streams/instance_cases.ts";
 import { PROCESSING_CASES } from "../../support/streams/processing_cases.ts";
@@ -19,6 +20,7 @@ import { RESTORE_CASES } from "../../support/streams/restore_cases.ts";
 import { TestBroker } from "../../support/test_broker.ts";
 
 Deno.test("streams processing", (t) => runCases(t, PROCESSING_CASES));
+Deno.test("streams backlog", (t) => runCases(t, BACKLOG_CASES));
 Deno.test("streams state", (t) => runCases(t, RESTORE_CASES));
 Deno.test("streams instances", (t) => runCases(t, INSTANCE_CASES));
 Deno.test("streams faults", (t) => runCases(t, CRASH_CASES));
