@@ -13,11 +13,9 @@ import { ProgramError, run } from "../programs.ts";
 
 const SOURCES = joinPath(PROJECT, "bench/streams");
 
-/** The JVM's default is a quarter of the machine's memory, most of which it would fill with garbage. */
+/** The heap limit of the JVM and of V8. Their defaults are gigabytes, and let them accumulate much more garbage. */
 export const HEAP_MIB = 256;
-
-/** V8's counterpart, as in `deno task start`. By default, Deno fills a young generation of 64 MiB with garbage. */
-export const V8_OPTION = "--max-semi-space-size=8";
+const V8_HEAP = `--max-heap-size=${HEAP_MIB}`;
 
 /** The CPU time of a thread cannot be read once it has exited. */
 const FIXED_COMPILER_THREADS = "-XX:-UseDynamicNumberOfCompilerThreads";
@@ -42,7 +40,7 @@ export async function takhinContenders(directory: string) {
   const program = joinPath(directory, "application.mjs");
   await Deno.copyFile(joinPath(SOURCES, "application.js"), program);
   const deno = [Deno.execPath(), "run", "--quiet", "--allow-all"];
-  const limited = [...deno, `--v8-flags=${V8_OPTION}`, program];
+  const limited = [...deno, `--v8-flags=${V8_HEAP}`, program];
   const inMemory = (name: string, command: readonly string[]): Contender => ({
     name,
     command: (address, workload) => [...command, address, workload],
@@ -50,8 +48,8 @@ export async function takhinContenders(directory: string) {
   return {
     memory: inMemory("memory", limited),
     lmdb: { name: "lmdb", command: (...args) => [...limited, ...args] },
-    deno: inMemory("deno", [...deno, program]),
-    node: inMemory("node", ["node", program]),
+    unlimited: inMemory("unlimited", [...deno, program]),
+    node: inMemory("node", ["node", V8_HEAP, program]),
   } satisfies Record<string, Contender>;
 }
 

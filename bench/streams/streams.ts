@@ -16,7 +16,6 @@ import {
   HEAP_MIB,
   kafkaContenders,
   takhinContenders,
-  V8_OPTION,
 } from "./contenders.ts";
 import { PARTITIONS } from "./topics.ts";
 import { type Measurement, Trials } from "./trial.ts";
@@ -43,6 +42,8 @@ interface Pair {
   readonly name: string;
   readonly ours: Contender;
   readonly theirs: Contender | undefined;
+  /** Set if the two run under different conditions. The rows then have no target. */
+  readonly isUnequal?: boolean;
 }
 
 const describe = (context: PartContext) =>
@@ -59,9 +60,9 @@ const describe = (context: PartContext) =>
   "expired record, whereas Kafka leaves expiry to the changelog's retention.\n" +
   '- **Stores.** "Default stores" compares Takhin\'s in-memory stores with RocksDB, "on disk" LMDB ' +
   'with RocksDB, and "in memory" the in-memory stores of both. All state fits in memory.\n' +
-  `- **Runtimes.** One option limits the uncollected garbage of each: \`-Xmx${HEAP_MIB}M\` for the ` +
-  `JVM, and \`${V8_OPTION}\` for Deno. The rows "plain Deno" and "plain Node.js" repeat ` +
-  '"default stores" with no option for Takhin, and the same JVM as before.\n' +
+  `- **Runtimes.** The JVM and Deno both have a heap limit of ${HEAP_MIB} MiB, and no other tuning. ` +
+  '"Node.js" repeats "default stores" on Node.js. "No heap limit" repeats it on Deno without any ' +
+  "option, while the JVM keeps its limit.\n" +
   "- **Per core** is words or input records per second of the application's CPU time (all " +
   "threads), from the start of its tasks to its last commit. Memory is its peak RSS in that run.\n" +
   "- **Warm-up.** A process runs a new application in every round, and is idle during the others' " +
@@ -139,7 +140,8 @@ function recordPairs(
 ): void {
   for (const pair of pairs) {
     for (const { key, ...figure } of pair === pairs[0] ? [...FIGURES, ...DETAILS] : FIGURES) {
-      const named = { ...figure, name: `${load}, ${pair.name}: ${figure.name}` };
+      const name = `${load}, ${pair.name}: ${figure.name}`;
+      const named = { ...figure, name, ...pair.isUnequal ? { target: undefined } : {} };
       for (const each of measured.get(pair.ours)!) results.record(named, TAKHIN, each[key]);
       for (const each of measured.get(pair.theirs) ?? []) results.record(named, KAFKA, each[key]);
     }
@@ -176,8 +178,8 @@ export const streams: Part = async (context) => {
     { name: "default stores", ours: ours.memory, theirs: theirs?.rocksdb },
     { name: "on disk", ours: ours.lmdb, theirs: theirs?.rocksdb },
     { name: "in memory", ours: ours.memory, theirs: theirs?.memory },
-    { name: "plain Deno", ours: ours.deno, theirs: theirs?.rocksdb },
-    { name: "plain Node.js", ours: ours.node, theirs: theirs?.rocksdb },
+    { name: "Node.js", ours: ours.node, theirs: theirs?.rocksdb },
+    { name: "no heap limit", ours: ours.unlimited, theirs: theirs?.rocksdb, isUnequal: true },
   ];
   const growthLoads = [
     { name: "expired windows, in memory", contender: ours.memory },
