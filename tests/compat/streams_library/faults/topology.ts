@@ -11,7 +11,7 @@ import {
 } from "../../../../sdk/streams/mod.ts";
 
 export const APPLICATION_ID = "bank";
-export const PARTITIONS = 6;
+export const PARTITIONS = 4;
 export const SESSION_TIMEOUT_MS = 6_000;
 export const WINDOW_MS = 500;
 

@@ -10,8 +10,8 @@ import { eventually } from "../../eventually.ts";
 import type { Row } from "./checker.ts";
 import { PARTITIONS, PAYMENTS, RECEIPTS, REGIONS, TIERS, WINDOW_MS } from "./topology.ts";
 
-const ROUND_MS = 40;
-const PAYMENTS_PER_ROUND = 20;
+const ROUND_MS = 80;
+const PAYMENTS_PER_ROUND = 30;
 const SENDERS = 40;
 const ACCOUNTS = 100;
 
