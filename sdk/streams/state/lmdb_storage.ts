@@ -5,12 +5,23 @@ import type { StateDefinition, StateStorage, TaskState } from "../model/stores.t
 import { isReusable, sumOf } from "./backend.ts";
 import { type Database, type Lmdb, loadLmdb, type Lock } from "./lmdb.ts";
 import { LmdbBackend, type Metadata, readMetadata } from "./lmdb_backend.ts";
+import { memoryTaskState } from "./memory_storage.ts";
 import { readBootId, StateDirectory } from "./state_directory.ts";
 import { BufferedTaskState } from "./task_state.ts";
 
 export interface Machine {
   readonly clock: Pick<Clock, "now">;
   readonly bootId: string | null;
+}
+
+/** An error of the file system names only an internal file, so this adds the option and its requirements. */
+function failIn({ path }: StateDirectory, cause: unknown): never {
+  if (!(cause instanceof Error && "code" in cause)) throw cause;
+  throw new Error(
+    `Failed to use the state directory ${path}: ${cause.message}. The stateDirectory must be ` +
+      "a writable local directory with free space, and must not be deleted while its instance runs",
+    { cause },
+  );
 }
 
 /** Rejects if another instance of the application uses the directory. */
@@ -22,7 +33,7 @@ export async function openLmdbStorage(
   const { clock, bootId } = machine ?? { clock: portableClock, bootId: await readBootId() };
   const lmdb = await loadLmdb();
   const directory = new StateDirectory(parent, applicationId, bootId);
-  await directory.create();
+  await directory.create().catch((error) => failIn(directory, error));
   const lock = await lmdb.lock(directory.lockPath);
   if (lock === null) {
     throw new Error(
@@ -36,7 +47,7 @@ export async function openLmdbStorage(
     return storage;
   } catch (error) {
     await lock.release();
-    throw error;
+    failIn(directory, error);
   }
 }
 
@@ -67,6 +78,8 @@ class LmdbStorage implements StateStorage {
 
   open(taskId: string, definition: StateDefinition): Promise<TaskState> {
     if (this.#closed !== undefined) return Promise.reject(new Error("The state storage is closed"));
+    // A database costs megabytes of memory and several fsyncs, even if it is empty.
+    if (definition.stores.length === 0) return Promise.resolve(memoryTaskState([]));
     return this.#serialize(async () => {
       if (this.#openTasks.has(taskId)) {
         throw new Error(`The state of task ${taskId} is already open`);
@@ -118,7 +131,9 @@ class LmdbStorage implements StateStorage {
 
   /** Operations on files must not overlap: a task can be assigned again while its state is being closed or removed. */
   #serialize<T>(operation: () => Promise<T>): Promise<T> {
-    const result = this.#lastOperation.then(operation);
+    const result = this.#lastOperation.then(operation).catch((error) =>
+      failIn(this.directory, error)
+    );
     this.#lastOperation = Promise.allSettled([result]).then(() => {});
     return result;
   }

@@ -163,3 +163,23 @@ Deno.test({
     await storage.close();
   },
 });
+
+Deno.test("lmdb state: a task without stores has no files", async () => {
+  await using directory = await TemporaryDirectory.create();
+  const storage = await open(directory.path);
+  const before = namesIn(`${directory.path}/shop-state`);
+  await (await storage.open("stateless", { ...DEFINITION, stores: [] })).close();
+  assertEquals(namesIn(`${directory.path}/shop-state`), before);
+  await storage.close();
+});
+
+Deno.test("lmdb state: a directory that is a file, or is deleted while in use, is explained", async () => {
+  await using directory = await TemporaryDirectory.create();
+  const message = "Failed to use the state directory";
+  await Deno.writeTextFile(`${directory.path}/file`, "");
+  await assertRejects(() => open(`${directory.path}/file`), Error, message);
+  const storage = await open(directory.path);
+  await storage.open("task", DEFINITION);
+  await Deno.remove(`${directory.path}/shop-state`, { recursive: true });
+  await assertRejects(() => storage.close(), Error, message);
+});
