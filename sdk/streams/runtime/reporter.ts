@@ -1,6 +1,6 @@
 /** Logs an instance's problems without flooding the log, and tracks the operations that are being retried. */
 import { portableClock } from "../../runtime/clock.ts";
-import type { DroppedRecord } from "../api.d.ts";
+import type { DroppedRecord, DropReason } from "../api.d.ts";
 import { isRecoverable, messageOf } from "./failures.ts";
 import type { Settings } from "./settings.ts";
 import { abortable, delay } from "./waiting.ts";
@@ -9,6 +9,14 @@ import { abortable, delay } from "./waiting.ts";
 const REPEAT_MS = 30_000;
 
 const RETRY_BACKOFF_MS = 250;
+
+/** The other reasons come with an error. */
+const EXPLANATIONS: Partial<Record<DropReason, string>> = {
+  late: "stream time has passed its window. Raise grace, check for timestamps in the future, or, " +
+    "if instances are catching up through a repartition topic, run only one until it has no lag",
+  nullKey: "the operator needs a key",
+  nullValue: "the operator does not accept tombstones",
+};
 
 export class Reporter {
   /** Subjects are operations, operators and topics, so the topology bounds their number. */
@@ -73,7 +81,7 @@ export class Reporter {
       const origin = source === null
         ? "a timer's record"
         : `the record at offset ${source.offset} of ${source.topic}-${source.partition}`;
-      return `${operator} dropped ${origin}: ${reason}${error ? ` (${error.message})` : ""}`;
+      return `${operator} dropped ${origin}: ${reason} (${error?.message ?? EXPLANATIONS[reason]})`;
     });
     this.settings.onDropped?.(record);
   }
