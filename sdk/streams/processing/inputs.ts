@@ -33,9 +33,10 @@ export class Inputs {
   /** Set while a codec loads. */
   isLoading = false;
   private loadFailure: { readonly cause: unknown } | null = null;
-  /** A queue with records is in one of these two. The heap breaks ties as Java's `PriorityQueue` does. */
+  /** A queue with records is in one of these three. The heap breaks ties as Java's `PriorityQueue` does. */
   private readonly decoded = new MinHeap<SourceQueue>([], byTimestamp);
   private readonly undecoded = new Fifo<SourceQueue>();
+  private defective: SourceQueue | null = null;
   private readonly byTopic: ReadonlyMap<string, SourceQueue>;
   private mustCheckLag = true;
   /** The lowest watermark of the empty queues at the last check. */
@@ -75,22 +76,32 @@ export class Inputs {
   }
 
   get nextTimestamp(): number {
-    if (this.undecoded.length > 0 || this.awaitsFetch()) return this.lastTimestamp;
+    const isUnknown = this.undecoded.length > 0 || this.defective !== null || this.awaitsFetch();
+    if (isUnknown) return this.lastTimestamp;
     return Math.min(this.decoded.peek()?.message!.timestamp ?? Infinity, this.lowestWatermark());
   }
 
-  /** Removes the next record and returns its queue, or returns null if the task must wait. */
-  take(timestampMax: number): SourceQueue | null {
-    for (let queue = this.undecoded.peek(); queue; queue = this.undecoded.peek()) {
+  /** Decodes the first record of each queue. It stops at a defective one, and while a codec loads. */
+  decodeHeads(): void {
+    while (this.defective === null && this.undecoded.length > 0) {
+      const queue = this.undecoded.peek()!;
       const record = queue.records.peek()!;
       this.cursor.moveTo(queue.name, queue.plan.topic, record.offset);
-      if (!this.load(queue, record)) return null;
+      if (!this.load(queue, record)) return;
       this.undecoded.shift();
       this.decode(queue, record);
-      // A defective record has no time to be ordered by.
-      if (queue.defect !== null) return this.remove(queue);
-      this.decoded.push(queue);
+      if (queue.defect === null) this.decoded.push(queue);
+      else this.defective = queue;
     }
+  }
+
+  /** Removes the next record and returns its queue, or returns null if the task must wait. Call `decodeHeads` first. */
+  take(timestampMax: number): SourceQueue | null {
+    const { defective } = this;
+    this.defective = null;
+    // A defective record has no time to be ordered by.
+    if (defective !== null) return this.remove(defective);
+    if (this.undecoded.length > 0) return null;
     const queue = this.decoded.peek();
     if (queue === undefined) return null;
     if (this.mustCheckLag) {

@@ -86,6 +86,8 @@ class StreamTask implements Task {
       let started = 0;
       do {
         if (!scheduler.resume()) {
+          // The host needs the next timestamp also if the task has no capacity, to let other tasks continue.
+          inputs.decodeHeads();
           const queue = scheduler.hasCapacity && !host.isFull() ? inputs.take(timestampMax) : null;
           if (queue === null) return started;
           this.start(queue);

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.
 import type { Codec } from "../api.d.ts";
 import { codec } from "../codecs/codecs.ts";
 import { ProcessingError } from "../model/errors.ts";
-import { Harness, map, microtasks, PARTITION, processor } from "./testing/harness.ts";
+import { Harness, map, mapAsync, microtasks, PARTITION, processor } from "./testing/harness.ts";
 import { type Setup, sink, source, START_MS, STRINGS, textOf } from "./testing/harness.ts";
 
 const NOT_UTF8 = Uint8Array.of(0xff);
@@ -52,6 +52,14 @@ Deno.test("task: no record starts that is later than the host allows", () => {
   assertEquals([task.process(Infinity, 4), task.nextTimestamp], [1, Infinity]);
   harness.lagging.add("a");
   assertEquals(task.nextTimestamp, 4);
+});
+
+Deno.test("task: the next timestamp is known while mapAsync has no capacity", () => {
+  const pending = mapAsync("pending", () => new Promise(() => {}), [sink("out")], 1);
+  const harness = new Harness([source("a", [pending])]);
+  harness.add("a", ["a2", 2], ["a4", 4]);
+  assertEquals([harness.process(), harness.task.nextTimestamp], [1, 4]);
+  harness.task.close();
 });
 
 Deno.test("task: the watermark of an empty repartition holds back a stream, but not a table", () => {
