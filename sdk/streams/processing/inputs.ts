@@ -78,7 +78,8 @@ export class Inputs {
   get nextTimestamp(): number {
     const isUnknown = this.undecoded.length > 0 || this.defective !== null || this.awaitsFetch();
     if (isUnknown) return this.lastTimestamp;
-    return Math.min(this.decoded.peek()?.message!.timestamp ?? Infinity, this.lowestWatermark());
+    const head = this.decoded.peek();
+    return Math.min(head ? head.message!.timestamp : Infinity, this.lowestWatermark());
   }
 
   /** Decodes the first record of each queue. It stops at a defective one, and while a codec loads. */

@@ -4,7 +4,7 @@
  * So the tasks that write such a topic take their records in timestamp order, and its readers hold their other sources
  * back by a watermark. No task waits for a downstream task or for another instance, so there is no deadlock.
  */
-import type { SubtopologyPlan } from "../model/plan.ts";
+import type { SourcePlan, SubtopologyPlan } from "../model/plan.ts";
 import type { RunningTask } from "./running_task.ts";
 import { UNKNOWN_TIMESTAMP } from "./watermark.ts";
 
@@ -14,23 +14,24 @@ export interface LocalTasks {
   readonly restoring: ReadonlySet<string>;
 }
 
-interface Repartition {
-  readonly topic: string;
+/** A stream that the application both writes and reads: a repartition topic, or one that the user has declared. */
+interface Link {
+  readonly source: SourcePlan;
   readonly writer: SubtopologyPlan;
   readonly reader: SubtopologyPlan;
 }
 
-function repartitionsOf(subtopologies: readonly SubtopologyPlan[]): Repartition[] {
-  const writerOf = (topic: string) =>
-    subtopologies.find(({ sinks }) => sinks.some((sink) => sink.topic === topic))!;
+function linksOf(subtopologies: readonly SubtopologyPlan[]): Link[] {
+  const writersOf = ({ topic }: SourcePlan) =>
+    subtopologies.filter(({ sinks }) => sinks.some((sink) => sink.topic === topic));
   return subtopologies.flatMap((reader) =>
-    reader.sources.filter(({ kind }) => kind === "repartition")
-      .map(({ topic }) => ({ topic, writer: writerOf(topic), reader }))
+    reader.sources.filter(({ kind }) => kind !== "table")
+      .flatMap((source) => writersOf(source).map((writer) => ({ source, writer, reader })))
   );
 }
 
 /** The result includes `first`. */
-function downstreamOf(first: SubtopologyPlan, all: readonly Repartition[]): SubtopologyPlan[] {
+function downstreamOf(first: SubtopologyPlan, all: readonly Link[]): SubtopologyPlan[] {
   const found = new Set([first]);
   for (const subtopology of found) {
     for (const { writer, reader } of all) if (writer === subtopology) found.add(reader);
@@ -46,13 +47,14 @@ export class TimeOrder {
   readonly watermarked: ReadonlySet<string>;
 
   constructor(subtopologies: readonly SubtopologyPlan[]) {
-    const repartitions = repartitionsOf(subtopologies);
-    for (const { topic, writer, reader } of repartitions) {
-      const downstream = downstreamOf(reader, repartitions);
+    const links = linksOf(subtopologies);
+    for (const { source, writer, reader } of links) {
+      const downstream = downstreamOf(reader, links);
       if (!downstream.some(({ stores }) => stores.some(({ kind }) => kind === "window"))) continue;
       this.merged.add(writer.id);
-      // In a cycle, a task would wait for its own output after every record.
-      if (!downstream.includes(writer)) this.writers.set(topic, writer.id);
+      // Any other topic can have several writers. In a cycle, a task would wait for its own output after every record.
+      if (source.kind !== "repartition" || downstream.includes(writer)) continue;
+      this.writers.set(source.topic, writer.id);
     }
     this.watermarked = new Set(this.writers.keys());
   }

@@ -68,6 +68,16 @@ export const BACKLOG_CASES: Cases = {
     await expectNoneLost(f, topology, 2);
   },
 
+  async "a window drops no record of a topic that the application writes itself"(f) {
+    const pages = strings(`${f.id}.pages`);
+    await f.create(pages.name);
+    await fill(f, f.input, (i) => [`user${i}`, "page"]);
+    const topology = new Topology(f.id);
+    topology.stream(strings(f.input)).to(pages);
+    topology.stream(pages).window(SECONDS).count("views").toStream().to(numbers(f.output));
+    await expectNoneLost(f, topology, 2);
+  },
+
   "a stream join waits for the side that is repartitioned": (f) => joinAfterRepartition(f, {}),
 
   "a stream join waits for the side that is repartitioned, also with at-least-once": (f) =>
