@@ -5,7 +5,7 @@ function requiredAcls({ errorName }: KafkaError, applicationId: string): string 
   const prefix = `with the prefix ${applicationId}-`;
   switch (errorName) {
     case "TOPIC_AUTHORIZATION_FAILED":
-      return "Read on its source topics, DescribeConfigs on those of global tables, Write on its " +
+      return "Read and DescribeConfigs on its source topics, Write on its " +
         `output topics, and Create, Read, Write, Delete and DescribeConfigs on the topics ${prefix}`;
     case "GROUP_AUTHORIZATION_FAILED":
       return `Read on group ${applicationId}, and Delete to reset it`;

@@ -4,6 +4,7 @@ import type { Logger } from "../api.d.ts";
 import { TopologyError } from "../model/errors.ts";
 import type { TopologyPlan } from "../model/plan.ts";
 import { compareDefinitions } from "./definitions.ts";
+import { plaintextWarnings, sourceEncryption } from "./encryption.ts";
 import { explainDenied } from "./errors.ts";
 import { activeInstances } from "./group_protocol.ts";
 import { checkHistory } from "./history.ts";
@@ -22,8 +23,6 @@ import {
   describeConfigs,
   describeTopics,
   type InternalTopic,
-  isEncrypted,
-  plaintextWarning,
   requireTopics,
   validateInternalTopic,
 } from "./topics.ts";
@@ -164,18 +163,14 @@ async function prepare(
   const { acceptChanges = [], deadLetters, logger } = options;
   const inputs = await awaitTopics(cluster, inputTopics(plan));
   requireTopics("Source", inputTopics(plan), inputs, "Create it, or correct the name.");
-  const hasEncryptedInput =
-    (await Promise.all(inputTopics(plan).map((name) => isEncrypted(cluster, name)))).includes(true);
-  const wanted = internalTopics(plan, inputs, hasEncryptedInput);
+  const encryption = await sourceEncryption(cluster, inputTopics(plan));
+  const wanted = internalTopics(plan, inputs, encryption.isEncrypted);
   await activeInstances(cluster, plan.applicationId);
   const { warnings } = await checkHistory(cluster, plan, acceptChanges);
   const existing = await describeTopics(cluster, wanted.map(({ name }) => name));
   await validateAll(cluster, wanted, existing, logger);
   // Nothing is created before this point, so a start that fails the checks leaves nothing behind.
   const outputs = await prepareOutputs(cluster, plan, deadLetters);
-  if (hasEncryptedInput && deadLetters && await isEncrypted(cluster, deadLetters) === false) {
-    logger.warn(plaintextWarning(deadLetters));
-  }
   const created = await createAll(
     cluster,
     wanted.filter(({ name }) => !existing.has(name)),
@@ -186,7 +181,10 @@ async function prepare(
     ...internal.keys(),
     ...plan.globalTables.map(({ source }) => source.topic),
   ]);
-  for (const warning of warnings) logger.warn(warning);
+  const copies = [...internal.keys()].filter((name) => name !== topologyTopic(plan.applicationId));
+  if (deadLetters !== undefined) copies.push(deadLetters);
+  const plaintext = await plaintextWarnings(cluster, encryption, copies, created);
+  for (const warning of [...warnings, ...plaintext]) logger.warn(warning);
   return {
     ...createLayout(plan, new Map([...outputs, ...inputs, ...internal]), retention),
     async confirm() {

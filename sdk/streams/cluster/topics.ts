@@ -26,7 +26,7 @@ const NO_TIMESTAMP_LIMITS = {
 };
 
 /** Apache Kafka has no such config, and Takhin has no broker-wide default for it. */
-const ENCRYPTION = "takhin.encryption";
+export const ENCRYPTION = "takhin.encryption";
 
 type Configs = Readonly<Record<string, string>>;
 
@@ -122,22 +122,6 @@ export async function describeConfigs(
   });
 }
 
-/** Returns undefined if the principal lacks DescribeConfigs, which is optional for source and output topics. */
-export async function isEncrypted(
-  cluster: ClusterClient,
-  name: string,
-): Promise<boolean | undefined> {
-  try {
-    return (await describeConfigs(cluster, [name])).get(name)![ENCRYPTION] === "true";
-  } catch (error) {
-    if (codeOf(error) !== ErrorCode.TOPIC_AUTHORIZATION_FAILED) throw error;
-  }
-}
-
-export function plaintextWarning(topic: string): string {
-  return `Topic ${topic} stores data from an encrypted source as plaintext: set ${ENCRYPTION}=true on it`;
-}
-
 /** Succeeds too if another instance creates the topic at the same time. */
 export async function createInternalTopic(
   cluster: ClusterClient,
@@ -188,9 +172,6 @@ export function validateInternalTopic(
       `Internal topic ${topic.name} has ${invalid}, so it would lose records or their timestamps. ` +
         "Change the topic's configuration.",
     );
-  }
-  if (topic.isEncrypted && configs[ENCRYPTION] !== "true") {
-    logger.warn(plaintextWarning(topic.name));
   }
   const risky = differences(retentionConfigs(topic));
   if (risky === "") return;

@@ -115,7 +115,6 @@ Deno.test("streams security: the documented ACLs suffice, with SASL, TLS and enc
     .count("counts").toStream().to(numbers(f.output));
   await f.create(f.input, { configs: { "takhin.encryption": "true" } });
   await f.create(f.output);
-  await f.sendKeys("ab");
   const prefix = { name: `${f.id}-`, pattern: "PREFIXED" } as const;
   const operations = ["CREATE", "READ", "WRITE", "DELETE", "DESCRIBE_CONFIGS"] as const;
   await allow(
@@ -127,7 +126,12 @@ Deno.test("streams security: the documented ACLs suffice, with SASL, TLS and enc
   );
   assertStringIncludes((await f.failure(topology, as("alice"))).message, "transactional ID");
   await allow(f, { ...prefix, type: "TRANSACTIONAL_ID", operation: "WRITE" });
+  await (await f.start(topology, as("alice"))).stop();
+  assertStringIncludes(f.warnings.pop()!, `Grant DescribeConfigs on ${f.input}`);
+  await allow(f, { name: f.input, operation: "DESCRIBE_CONFIGS" });
+  await topology.reset(as("admin"));
   const first = await f.start(topology, as("alice"));
+  await f.sendKeys("ab");
   await f.expectOutput("x=1 x=2");
   await first.stop();
   await f.sendKeys("c");

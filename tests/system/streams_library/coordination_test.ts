@@ -2,10 +2,10 @@ import { ClusterClient } from "../../../client/cluster.ts";
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
+import { encryptionOf } from "../../../sdk/streams/cluster/encryption.ts";
 import { prepareApplication } from "../../../sdk/streams/cluster/prepare.ts";
 import { resetApplication } from "../../../sdk/streams/cluster/reset.ts";
 import { sketchPlan } from "../../../sdk/streams/cluster/testing/sketch_plan.ts";
-import { isEncrypted, plaintextWarning } from "../../../sdk/streams/cluster/topics.ts";
 import { SecuredBroker } from "../../support/secured_broker.ts";
 import {
   COORDINATION_CONFIGS,
@@ -70,11 +70,14 @@ Deno.test("streams coordination: the internal topics of an encrypted source are 
     const options = { deadLetters: "failed", acceptChanges: ["secret", "r", "new"] };
     await f.prepare([...f.withStores("old"), ...added], options);
     for (const name of ["r-repartition", "new-changelog"]) {
-      assertEquals(await isEncrypted(f.cluster, `${f.id}-${name}`), true);
+      assertEquals(await encryptionOf(f.cluster, `${f.id}-${name}`), "encrypted");
     }
     assertEquals(
       f.warnings.filter((warning) => warning.includes("plaintext")),
-      [`${f.id}-old-changelog`, "failed"].map(plaintextWarning),
+      [
+        `These topics store data from an encrypted source as plaintext: ${f.id}-old-changelog, failed. ` +
+        "Set takhin.encryption=true on them.",
+      ],
     );
   });
 });
@@ -86,7 +89,7 @@ Deno.test("streams coordination: a denied request names ACLs that are sufficient
   await using f = new CoordinationFixture(connection);
   await createTopic(broker.admin, f.input);
   const sketches = [{ sources: [f.input], stores: ["s"], sinks: [`${f.id}-out`] }];
-  await assertRejects(() => f.prepare(sketches), KafkaError, "Read on its source topics");
+  await assertRejects(() => f.prepare(sketches), KafkaError, "on its source topics");
   await broker.allow({ name: f.input });
   await assertRejects(() => f.prepare(sketches), KafkaError, `Read on group ${f.id}`);
   await broker.allow({ type: "GROUP", name: f.id });
