@@ -85,12 +85,9 @@ export class WindowStore extends WindowView implements WindowBytes {
 
   expire(beforeTime: number): void {
     if (!(beforeTime > this.#earliestTime)) return;
-    let range = timeRange(BY_TIME, NO_BYTES, this.#earliestTime, Infinity);
-    let entry;
-    while ((entry = this.buffer.first(range)) !== undefined && timeOf(entry.key) < beforeTime) {
-      this.buffer.put(entry.key, null, entry.timestamp);
-      range = rangeAfter(range, entry.key);
-    }
+    const lastTime = Math.ceil(beforeTime) - 1;
+    this.buffer.deleteRange(timeRange(BY_TIME, NO_BYTES, this.#earliestTime, lastTime));
+    const entry = this.buffer.first(timeRange(BY_TIME, NO_BYTES, beforeTime, Infinity));
     this.#earliestTime = entry === undefined ? Infinity : timeOf(entry.key);
   }
 

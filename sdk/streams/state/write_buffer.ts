@@ -42,6 +42,17 @@ export class WriteBuffer implements Pick<Entries, "get" | "first"> {
     if (this.committed.has(key)) this.#deletes.set(key, NO_BYTES, timestamp);
   }
 
+  /** Each deletion gets the timestamp of its entry. */
+  deleteRange(range: KeyRange): void {
+    for (let entry; (entry = this.#puts.first(range)) !== undefined;) {
+      this.put(entry.key, null, entry.timestamp);
+    }
+    for (let entry; (entry = this.#firstCommitted(range)) !== undefined;) {
+      this.#deletes.set(entry.key, NO_BYTES, entry.timestamp);
+      range = rangeAfter(range, entry.key);
+    }
+  }
+
   *changes(): Generator<Change> {
     for (const { key, timestamp } of this.#deletes.entries()) {
       if (!this.#puts.has(key)) yield { key, value: null, timestamp };
