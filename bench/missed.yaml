@@ -105,3 +105,14 @@ Kafka Connect:
     through a 64 KiB pipe. This workload was not profiled separately.
   "snapshot with schemas: CPU of both": *schemas
   "snapshot with schemas: rows": *schemas
+Stream processing:
+  "join, on disk: per core": >-
+    Each record costs four LMDB writes (two trees, each with an insertion and a later deletion) and opens a cursor
+    through the package's JavaScript API. Kafka Streams expires records by dropping whole RocksDB segments.
+  "join, on disk: peak memory": &lmdb >-
+    The LMDB package, its dirty pages and its mapped files come on top of the memory that the in-memory stores need,
+    most of which is the runtime, V8's heap and the buffers for fetching and committing.
+  "word count, on disk: peak memory": *lmdb
+  "join, in memory: per core": >-
+    Takhin deletes each expired record from two sorted indexes and writes its tombstone. Kafka Streams drops all
+    records of a timestamp together and writes nothing. The profile is flat: the indexes take about 15 % of the time.
