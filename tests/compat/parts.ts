@@ -157,8 +157,13 @@ export const PARTS: Readonly<Record<string, Part>> = {
   "streams-faults": {
     run: streamsFaults,
     lane: "parallel",
-    seconds: { small: 0, full: 480 },
-    protects: ["sdk/streams/", "tests/compat/streams_library/faults/"],
+    seconds: { small: 60, full: 600 },
+    protects: [
+      "sdk/streams/cluster/",
+      "sdk/streams/runtime/",
+      "sdk/streams/state/",
+      "tests/compat/streams_library/faults/",
+    ],
   },
   "transactional-producer": {
     run: transactionalProducer,
