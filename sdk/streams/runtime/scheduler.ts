@@ -86,7 +86,8 @@ export class TaskScheduler {
   private updateWatermarks(tasks: LocalTasks): boolean {
     const { order, output } = this;
     if (order.watermarked.size === 0 || output.bytes > 0) return false;
-    if (tasks.running.some((task) => task.isWaiting)) return false;
+    // A timer's record in `mapAsync` may cause no commit, so the watermarks cannot wait for it.
+    if (tasks.running.some((task) => task.isWaiting && task.needsCommit)) return false;
     const watermarks = order.watermarks(tasks);
     return tasks.running.filter((task) => task.setWatermarks(watermarks, NOTHING_WRITTEN)).length >
       0;

@@ -103,4 +103,33 @@ export const BACKLOG_CASES: Cases = {
       .to(strings(f.output));
     await expectNoneLost(f, topology, 2);
   },
+
+  async "a join of two repartitioned branches of one stream drops no record"(f) {
+    await fill(f, f.input, (i) => [`key${i}`, `key${i}`]);
+    const topology = new Topology(f.id);
+    const stream = topology.stream(strings(f.input));
+    const right = stream.keyBy("by-key", (_, key) => key, codec.string);
+    stream.keyBy("by-value", (value) => value, codec.string)
+      .join("pairs", right, NEARBY, (value) => value).to(strings(f.output));
+    await expectNoneLost(f, topology, 3);
+  },
+
+  async "a stream join does not wait for a timer's record in mapAsync"(f) {
+    const payments = `${f.id}.payments`;
+    await f.create();
+    await f.create(payments);
+    await f.send([["order", "paid"]], payments);
+    const paid = Promise.withResolvers<void>();
+    const topology = new Topology(f.id);
+    const orders = topology.stream(strings(f.input));
+    orders.process<string>("poll", {}, (context) => {
+      context.schedule(1, "wallClock", () => context.forward("key", "value"));
+      return () => {};
+    }).mapAsync(() => paid.promise).peek(() => {});
+    const paymentStream = topology.stream(strings(payments)).peek(() => paid.resolve());
+    orders.keyBy("by-order", (order) => order, codec.string)
+      .join("paid", paymentStream, NEARBY, (order) => order).to(strings(f.output));
+    const app = await f.start(topology);
+    await until(() => app.metrics().processed === 1);
+  },
 };
