@@ -1,30 +1,34 @@
 /** Chooses the partition for a keyed record, as Kafka's Java producer does. */
 
 /** The 32-bit murmur2 hash with the seed that Kafka uses. */
-export function murmur2(bytes: Uint8Array): number {
+export function murmur2(bytes: Uint8Array, start = 0, end = bytes.length): number {
   const m = 0x5bd1e995;
-  const length = bytes.length;
+  const length = end - start;
   let hash = 0x9747b28c ^ length;
-  const alignedLength = length & ~3;
-  for (let i = 0; i < alignedLength; i += 4) {
+  const alignedEnd = start + (length & ~3);
+  for (let i = start; i < alignedEnd; i += 4) {
     let k = Math.imul(bytes[i] | bytes[i + 1] << 8 | bytes[i + 2] << 16 | bytes[i + 3] << 24, m);
     k ^= k >>> 24;
     hash = Math.imul(hash, m) ^ Math.imul(k, m);
   }
-  switch (length - alignedLength) {
+  switch (end - alignedEnd) {
     case 3:
-      hash ^= bytes[alignedLength + 2] << 16;
+      hash ^= bytes[alignedEnd + 2] << 16;
       // falls through
     case 2:
-      hash ^= bytes[alignedLength + 1] << 8;
+      hash ^= bytes[alignedEnd + 1] << 8;
       // falls through
     case 1:
-      hash = Math.imul(hash ^ bytes[alignedLength], m);
+      hash = Math.imul(hash ^ bytes[alignedEnd], m);
   }
   hash = Math.imul(hash ^ (hash >>> 13), m);
   return hash ^ (hash >>> 15);
 }
 
 export function partitionForKey(key: Uint8Array, partitions: number): number {
-  return (murmur2(key) & 0x7fffffff) % partitions;
+  return partitionForHash(murmur2(key), partitions);
+}
+
+export function partitionForHash(hash: number, partitions: number): number {
+  return (hash & 0x7fffffff) % partitions;
 }

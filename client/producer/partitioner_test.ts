@@ -34,3 +34,10 @@ Deno.test("partitioner: a key always maps to the same partition, and keys spread
   assert(counts.every((count) => count > 100), counts.join());
   assertEquals(partitionForKey(bytes("21"), 7), 3, "the sign bit of a negative hash is cleared");
 });
+
+Deno.test("murmur2: a range has the same hash as a copy of it", () => {
+  const bytes = Uint8Array.from({ length: 16 }, (_, i) => i * 17);
+  for (let end = 3; end < bytes.length; end++) {
+    assertEquals(murmur2(bytes, 3, end), murmur2(bytes.slice(3, end)));
+  }
+});

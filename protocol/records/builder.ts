@@ -69,12 +69,13 @@ export class BatchBuilder {
   }
 
   append(input: RecordInput): void {
-    if (this.count === 0) this.baseTimestamp = input.timestamp;
-    if (input.timestamp > this.maxTimestamp) this.maxTimestamp = input.timestamp;
+    const { timestamp } = input;
+    if (this.count === 0) this.baseTimestamp = timestamp;
+    if (timestamp > this.maxTimestamp) this.maxTimestamp = timestamp;
     const r = this.record;
     r.reset();
     r.int8(0);
-    r.varlong(input.timestamp - this.baseTimestamp);
+    r.varlong(timestamp - this.baseTimestamp);
     r.varint(this.count);
     const isEncoded = input instanceof EncodedRecord;
     if (!isEncoded) {

@@ -4,6 +4,8 @@ import type { Writer } from "../codec/writer.ts";
 
 export type Headers = readonly (readonly [key: Uint8Array, value: Uint8Array | null])[];
 
+const TIMESTAMP_BYTES = 8;
+
 export function writeBlob(writer: Writer, bytes: Uint8Array | null): void {
   if (bytes === null) return writer.varint(-1);
   writer.varint(bytes.length);
@@ -24,17 +26,23 @@ function readBlob(reader: Reader): Uint8Array | null {
 }
 
 export class EncodedRecord {
-  /** The range has the key and the value as `writeBlob` writes them, and then the result of `writeHeaders`. */
+  /**
+   * The range has the key and the value as `writeBlob` writes them, and then the result of `writeHeaders`. The
+   * timestamp precedes it as a float64, because V8 would allocate a separate object for such a large number in a field.
+   */
   constructor(
-    readonly timestamp: number,
     private readonly reader: Reader,
     private readonly start: number,
     readonly fieldBytes: number,
   ) {}
 
+  get timestamp(): number {
+    this.reader.pos = this.start - TIMESTAMP_BYTES;
+    return this.reader.float64();
+  }
+
   get key(): Uint8Array | null {
-    this.reader.pos = this.start;
-    return readBlob(this.reader);
+    return readBlob(this.skipBlobs(0));
   }
 
   get value(): Uint8Array | null {
@@ -44,6 +52,13 @@ export class EncodedRecord {
   get headers(): Headers {
     const reader = this.skipBlobs(2);
     return Array.from({ length: reader.varint() }, () => [readBlob(reader)!, readBlob(reader)]);
+  }
+
+  /** Returns null if the key is null. */
+  hashKey(hash: (bytes: Uint8Array, start: number, end: number) => number): number | null {
+    const reader = this.skipBlobs(0);
+    const length = reader.varint();
+    return length < 0 ? null : hash(reader.bytes, reader.pos, reader.pos + length);
   }
 
   writeFields(writer: Writer): void {

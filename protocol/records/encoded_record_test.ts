@@ -15,16 +15,17 @@ const RECORDS = [
 
 function encodeAll(): EncodedRecord[] {
   const writer = new Writer();
-  const ends = RECORDS.map(({ key, value, headers }) => {
+  const ends = RECORDS.map(({ timestamp, key, value, headers }) => {
+    writer.float64(timestamp);
     writeBlob(writer, key);
     writeBlob(writer, value);
     writeHeaders(writer, headers);
     return writer.pos;
   });
   const reader = new Reader(writer.finish());
-  return RECORDS.map(({ timestamp }, i) => {
-    const start = ends[i - 1] ?? 0;
-    return new EncodedRecord(timestamp, reader, start, ends[i] - start);
+  return ends.map((end, i) => {
+    const start = (ends[i - 1] ?? 0) + Float64Array.BYTES_PER_ELEMENT;
+    return new EncodedRecord(reader, start, end - start);
   });
 }
 
@@ -32,6 +33,12 @@ Deno.test("encoded record: its fields read back unchanged", () => {
   assertEquals(
     encodeAll().map(({ headers, timestamp, value, key }) => ({ timestamp, key, value, headers })),
     RECORDS,
+  );
+  assertEquals(
+    encodeAll().map((record) =>
+      record.hashKey((bytes, start, end) => bytes[end - 1] + end - start)
+    ),
+    [null, 2 + 3, 199 + 200],
   );
 });
 

@@ -24,11 +24,10 @@ class BufferedRecord extends EncodedRecord {
   constructor(
     readonly topic: string,
     readonly partition: number | null,
-    timestamp: number,
     reader: Reader,
     fieldBytes: number,
   ) {
-    super(timestamp, reader, reader.pos, fieldBytes);
+    super(reader, reader.pos, fieldBytes);
   }
 }
 
@@ -46,9 +45,9 @@ export class OutputBuffer {
     const { writer } = this;
     this.topics.push(topic);
     writer.varint(partition);
-    writer.float64(timestamp);
     const lengthAt = writer.pos;
     writer.int32(0);
+    writer.float64(timestamp);
     const start = writer.pos;
     writeBlob(writer, key);
     writeBlob(writer, value);
@@ -61,14 +60,15 @@ export class OutputBuffer {
     const reader = new Reader(this.writer.finish());
     return this.topics.map((topic) => {
       const partition = reader.varint();
+      const fieldBytes = reader.int32();
+      reader.pos += Float64Array.BYTES_PER_ELEMENT;
       const record = new BufferedRecord(
         topic,
         partition === BY_KEY ? null : partition,
-        reader.float64(),
         reader,
-        reader.int32(),
+        fieldBytes,
       );
-      reader.pos += record.fieldBytes;
+      reader.pos += fieldBytes;
       return record;
     });
   }
