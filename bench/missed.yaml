@@ -116,3 +116,9 @@ Stream processing:
   "join, in memory: per core": >-
     Takhin deletes each expired record from two sorted indexes and writes its tombstone. Kafka Streams drops all
     records of a timestamp together and writes nothing. The profile is flat: the indexes take about 15 % of the time.
+  "word count, default stores: per core": &updates >-
+    Takhin writes every update, which is three to four times as many output records as Kafka's cache lets through. The
+    profile is flat: garbage collection takes about 14 %, and no function more than 6 %.
+  "word count, on disk: per core": *updates
+  "word count, in memory: per core": *updates
+  "word count, Node.js: per core": *updates

@@ -21,7 +21,7 @@ import { PARTITIONS } from "./topics.ts";
 import { type Measurement, Trials } from "./trial.ts";
 import { VOCABULARY, windowedJoin, wordCount, WORDS_PER_LINE, type Workload } from "./workloads.ts";
 
-const WORDS = 2_000_000;
+const WORDS = 1_500_000;
 const JOIN_RECORDS = 400_000;
 const WINDOWS = 300_000;
 const GROWTH_FACTOR = 10;
