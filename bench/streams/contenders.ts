@@ -13,7 +13,7 @@ import { ProgramError, run } from "../programs.ts";
 
 const SOURCES = joinPath(PROJECT, "bench/streams");
 
-/** The heap limit of the JVM and of V8. Their defaults are gigabytes, and let them accumulate much more garbage. */
+/** The heap limit of the JVM and of Deno. Their defaults are gigabytes, and let them accumulate much more garbage. */
 export const HEAP_MIB = 256;
 const V8_HEAP = `--max-heap-size=${HEAP_MIB}`;
 
@@ -49,7 +49,8 @@ export async function takhinContenders(directory: string) {
     memory: inMemory("memory", limited),
     lmdb: { name: "lmdb", command: (...args) => [...limited, ...args] },
     unlimited: inMemory("unlimited", [...deno, program]),
-    node: inMemory("node", ["node", V8_HEAP, program]),
+    // On Node.js 20, the heap limit would also shrink the young generation to 2 MiB, which costs much CPU time.
+    node: inMemory("node", ["node", program]),
   } satisfies Record<string, Contender>;
 }
 

@@ -61,7 +61,7 @@ const describe = (context: PartContext) =>
   '- **Stores.** "Default stores" compares Takhin\'s in-memory stores with RocksDB, "on disk" LMDB ' +
   'with RocksDB, and "in memory" the in-memory stores of both. All state fits in memory.\n' +
   `- **Runtimes.** The JVM and Deno both have a heap limit of ${HEAP_MIB} MiB, and no other tuning. ` +
-  '"Node.js" repeats "default stores" on Node.js. "No heap limit" repeats it on Deno without any ' +
+  '"Node.js" and "no heap limit" repeat "default stores" on Node.js and on Deno without any ' +
   "option, while the JVM keeps its limit.\n" +
   "- **Per core** is words or input records per second of the application's CPU time (all " +
   "threads), from the start of its tasks to its last commit. Memory is its peak RSS in that run.\n" +
