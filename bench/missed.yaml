@@ -109,16 +109,8 @@ Stream processing:
   "join, on disk: per core": >-
     Each record costs four LMDB writes (two trees, each with an insertion and a later deletion) and opens a cursor
     through the package's JavaScript API. Kafka Streams expires records by dropping whole RocksDB segments.
-  "join, on disk: peak memory": &lmdb >-
+  "join, on disk: peak memory": >-
     The LMDB package, its dirty pages and its mapped files come on top of the memory that the in-memory stores need,
     most of which is the runtime, V8's heap and the buffers for fetching and committing.
-  "word count, on disk: peak memory": *lmdb
-  "join, in memory: per core": >-
-    Takhin deletes each expired record from two sorted indexes and writes its tombstone. Kafka Streams drops all
-    records of a timestamp together and writes nothing. The profile is flat: the indexes take about 15 % of the time.
-  "word count, default stores: per core": &updates >-
-    Takhin writes every update, which is three to four times as many output records as Kafka's cache lets through. The
-    profile is flat: garbage collection takes about 14 %, and no function more than 6 %.
-  "word count, on disk: per core": *updates
-  "word count, in memory: per core": *updates
-  "word count, Node.js: per core": *updates
+  "join, Node.js: peak memory": >-
+    Node.js runs without a heap limit, so V8 collects garbage later. Deno's peak also rises by half without its limit.
