@@ -31,3 +31,19 @@ export function concatenate(parts: readonly Uint8Array[]): Uint8Array {
   }
   return result;
 }
+
+/** Up to this length, a loop is faster than creating a view and calling `set`. */
+const LOOP_BYTES_MAX = 32;
+
+/** Copies `source[start, end)` to `target[at]`, and creates no view for a short range. */
+export function copyRange(
+  source: Uint8Array,
+  start: number,
+  end: number,
+  target: Uint8Array,
+  at: number,
+): void {
+  if (end - start <= LOOP_BYTES_MAX) {
+    for (let i = start; i < end; i++) target[at++] = source[i];
+  } else target.set(end - start === source.length ? source : source.subarray(start, end), at);
+}

@@ -6,6 +6,7 @@
  * a Fetch response go directly from the log to the socket.
  */
 import type { Steps } from "../../lib/async/pacer.ts";
+import { copyRange } from "../../lib/bytes.ts";
 import type { RawTaggedField, RecordsSource } from "../schema/schema.ts";
 import { utf8FromText } from "./text.ts";
 import { uuidToBytes } from "./uuid.ts";
@@ -28,9 +29,6 @@ const INT64_MAX = 2n ** 63n - 1n;
 
 /** How many bytes `growInSteps` copies between two yields. */
 const GROWTH_STEP_BYTES = 256 * 1024;
-
-/** Up to this length, a loop is faster than creating a view and calling `set`. */
-const LOOP_BYTES_MAX = 32;
 
 export class Writer {
   bytes: Uint8Array;
@@ -209,10 +207,8 @@ export class Writer {
 
   /** Like `raw`, but creates no view for a short range. */
   range(source: Uint8Array, start: number, end: number): void {
-    if (end - start > LOOP_BYTES_MAX) return this.raw(source.subarray(start, end));
-    let at = this.reserve(end - start);
-    const { bytes } = this;
-    for (let i = start; i < end; i++) bytes[at++] = source[i];
+    const at = this.reserve(end - start);
+    copyRange(source, start, end, this.bytes, at);
   }
 
   private writeLength(length: number, compact: boolean): void {

@@ -35,8 +35,8 @@ export async function sourceEncryption(
 }
 
 /**
- * Warns of the `copies` that are plaintext although a source is encrypted. A doubt is reported only for the copies
- * that this start has created, because it also arises on Apache Kafka, which cannot be told from Takhin.
+ * Warns of the `copies` that are plaintext although a source is encrypted. If a source's encryption is unknown, it
+ * warns only of the copies that this start has created, because the broker may be Apache Kafka, which has none.
  */
 export async function plaintextWarnings(
   cluster: ClusterClient,

@@ -1,5 +1,6 @@
 /** Calls `Codec.bind` for each topic and store of a topology. */
 import type { Codec, CodecTarget } from "../api.d.ts";
+import { messageOf } from "../model/errors.ts";
 import type { Codecs, CodecUse, TopologyPlan } from "../model/plan.ts";
 import { requireCodec } from "./topic.ts";
 
@@ -11,7 +12,7 @@ async function bind(codec: Codec<unknown>, target: CodecTarget): Promise<Codec<u
     requireCodec("The result of bind()", bound);
     return bound;
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     throw new Error(`Failed to prepare ${subject}: ${reason}`, { cause });
   }
 }

@@ -1,7 +1,6 @@
 /** Operations on ranges of bytes that are faster than the built-in ones for short keys and values. */
+import { copyRange } from "../../../lib/bytes.ts";
 
-/** Up to this length, a loop is faster than creating a view and calling `set`. */
-const LOOP_BYTES_MAX = 32;
 const POOL_BYTES = 8192;
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
@@ -20,18 +19,6 @@ export function allocate(length: number): Uint8Array {
   // The alignment lets a codec view its bytes as a `Float64Array`.
   poolUsed += (length + 7) & ~7;
   return bytes;
-}
-
-export function copyRange(
-  source: Uint8Array,
-  start: number,
-  end: number,
-  target: Uint8Array,
-  at: number,
-): void {
-  if (end - start <= LOOP_BYTES_MAX) {
-    for (let i = start; i < end; i++) target[at++] = source[i];
-  } else target.set(end - start === source.length ? source : source.subarray(start, end), at);
 }
 
 export function copyOf(source: Uint8Array, start: number, end: number): Uint8Array {

@@ -1,5 +1,5 @@
 import type { DroppedRecord } from "../api.d.ts";
-import { ProcessingError } from "../model/errors.ts";
+import { messageOf, ProcessingError } from "../model/errors.ts";
 
 /** What a task is executing. An exception leaves it unchanged, so it then names the operator that threw. */
 export class Cursor {
@@ -32,11 +32,4 @@ export class Cursor {
     const text = advice === undefined ? message : `${message.replace(/\.$/, "")}. ${advice}`;
     return new ProcessingError(text, operator, this.source, cause);
   }
-}
-
-/** A callback can throw any value, also one that cannot be converted to a string. */
-export function messageOf(thrown: unknown): string {
-  if (typeof thrown !== "object" || thrown === null) return String(thrown);
-  const { message } = thrown as { message?: unknown };
-  return typeof message === "string" ? message : "an object that is not an Error was thrown";
 }

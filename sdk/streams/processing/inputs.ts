@@ -1,9 +1,10 @@
 /** The input queues of a task. They decode records, and choose the next one as Kafka's `PartitionGroup` does. */
 import { MinHeap } from "../../../lib/collections/min_heap.ts";
+import { messageOf } from "../model/errors.ts";
 import { type Codecs, type Forward, type Message, message } from "../model/plan.ts";
 import type { SourcePlan } from "../model/plan.ts";
 import type { InputRecord, TaskHost } from "../model/task.ts";
-import { type Cursor, messageOf } from "./cursor.ts";
+import type { Cursor } from "./cursor.ts";
 import { Fifo } from "./fifo.ts";
 import { decodeNullable, invalidTimestamp, isTimestamp } from "./records.ts";
 

@@ -53,10 +53,6 @@ export function isRecoverable(error: unknown): boolean {
   return isRetriableError(causeOf(error)) || hasErrorName(error, ...RECOVERABLE_ERRORS);
 }
 
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
-
 /** Adds the fix to the errors that have a known one. */
 export function withRemedy(error: unknown): unknown {
   if (!(error instanceof KafkaError) || REMEDIES[error.errorName] === undefined) return error;

@@ -7,13 +7,14 @@ import type { Application, ApplicationMetrics, Queries, StartOptions } from "../
 import { explainDenied } from "../cluster/errors.ts";
 import { Membership } from "../cluster/membership.ts";
 import type { PreparedApplication } from "../cluster/prepare.ts";
+import { messageOf } from "../model/errors.ts";
 import type { TopologyPlan } from "../model/plan.ts";
 import type { TaskState } from "../model/stores.ts";
 import { createQueries } from "../processing/queries.ts";
 import { Committer } from "./committer.ts";
 import type { Context } from "./context.ts";
 import { Counters } from "./counters.ts";
-import { causeOf, messageOf, withRemedy } from "./failures.ts";
+import { causeOf, withRemedy } from "./failures.ts";
 import { GlobalTable } from "./global_table.ts";
 import { Inputs } from "./inputs.ts";
 import { MainLoop } from "./main_loop.ts";

@@ -1,10 +1,11 @@
 /** An instance's only loop that changes tasks: it processes, commits and rebalances, one at a time. */
 import { portableClock } from "../../runtime/clock.ts";
 import type { Assignment, Membership } from "../cluster/membership.ts";
+import { messageOf } from "../model/errors.ts";
 import { CommitSchedule } from "./commit_schedule.ts";
 import type { Committer } from "./committer.ts";
 import type { Context } from "./context.ts";
-import { hasErrorName, isEviction, isRecoverable, messageOf } from "./failures.ts";
+import { hasErrorName, isEviction, isRecoverable } from "./failures.ts";
 import type { GlobalTable } from "./global_table.ts";
 import type { RunningTask } from "./running_task.ts";
 import type { TaskScheduler } from "./scheduler.ts";

@@ -2,7 +2,7 @@
 import { partitionName, type PartitionOffset } from "../../../client/admin/group_offsets.ts";
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
-import { messageOf } from "./failures.ts";
+import { messageOf } from "../model/errors.ts";
 import type { Reporter } from "./reporter.ts";
 
 const REQUEST_TIMEOUT_MS = 10_000;

@@ -6,9 +6,9 @@ import { partitionName } from "../../../client/admin/group_offsets.ts";
 import type { FetchedBatches, FetchPosition } from "../../../client/consumer/fetch.ts";
 import { decodeBatches, type DecodedBatch } from "../../../client/consumer/reader.ts";
 import { RecordCursor } from "../../../protocol/records/record_cursor.ts";
+import { messageOf } from "../model/errors.ts";
 import type { RawHeaders } from "../model/plan.ts";
 import type { InputRecord } from "../model/task.ts";
-import { messageOf } from "./failures.ts";
 
 const RECORDS_PER_TAKE = 256;
 

@@ -3,7 +3,8 @@
  * collector's cost depends on the size of the state. Entries are appended. A chunk that becomes less than half full
  * has its entries moved and is reused.
  */
-import { copyOf, copyRange } from "../model/bytes.ts";
+import { copyRange } from "../../../lib/bytes.ts";
+import { copyOf } from "../model/bytes.ts";
 import type { KeyValueEntry, StoredValue } from "../model/stores.ts";
 import type { Order } from "./key_layout.ts";
 

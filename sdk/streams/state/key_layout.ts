@@ -2,11 +2,11 @@
  * The keys of entries and their orders. An entry's key is also the key of its changelog record, so it must not change:
  * the plain key in a key-value store, and `key, time: uint64, tag: uint64` (big-endian) in a window store.
  */
+import { copyRange } from "../../../lib/bytes.ts";
 import {
   allocate,
   compareRanges,
   copyOf,
-  copyRange,
   hashOf,
   pooledCopy,
   readUint64,

@@ -2,8 +2,8 @@
  * An ordered map in LMDB whose keys may have any length. It is a trie: LMDB's key is `node: uint64, segment`. A short
  * segment ends a key and has its value. A segment of full length has the ID of the node with the rest of the key.
  */
-import { concatenate } from "../../../lib/bytes.ts";
-import { allocate, copyRange, NO_BYTES, readUint64, writeUint64 } from "../model/bytes.ts";
+import { concatenate, copyRange } from "../../../lib/bytes.ts";
+import { allocate, NO_BYTES, readUint64, writeUint64 } from "../model/bytes.ts";
 import type { Database } from "./lmdb.ts";
 
 const NODE_BYTES = 8;

@@ -4,8 +4,8 @@
  */
 import { Buffer } from "node:buffer";
 import type { Clock } from "../../../lib/async/clock.ts";
-import { asBuffer } from "../../../lib/bytes.ts";
-import { allocate, copyOf, copyRange, NO_BYTES } from "../model/bytes.ts";
+import { asBuffer, copyRange } from "../../../lib/bytes.ts";
+import { allocate, copyOf, NO_BYTES } from "../model/bytes.ts";
 import type {
   Change,
   KeyValueEntry,
