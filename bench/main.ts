@@ -51,7 +51,7 @@ const OPTIONS = {
   },
   date: { value: "TEXT", summary: "Date to record with the results (default: $BENCH_DATE)." },
   write: { summary: "Save to bench/RESULTS.md: --full replaces it, named parts update it." },
-  render: { summary: "Regenerate bench/RESULTS.md, for example after editing bench/missed.yaml." },
+  render: { summary: "Regenerate the pages in bench/, for example after editing missed.yaml." },
   help: { letter: "h", summary: "Show this help." },
 } as const satisfies Options;
 
@@ -126,6 +126,9 @@ function plan(args: Arguments): Plan {
         "and --without-kafka",
     );
   }
+  if (args.has("write") && args.texts("against").length > 0) {
+    throw new ArgumentError("--write publishes the results of one checkout; remove --against");
+  }
   const rounds = args.integer("rounds", 1) ?? (quick ? QUICK_ROUNDS : ROUNDS);
   const soakMinutes = args.integer("minutes", 1) ?? SOAK_MINUTES;
   return {
@@ -151,11 +154,9 @@ const QUICK_NOTE =
   "Quick run to check for regressions. The JVM is still warming up, so Kafka looks slower " +
   "than it is. Use --full for a fair comparison.";
 
-async function describeRun(args: Arguments, { rounds, checkouts }: Plan): Promise<Run> {
-  const against: Record<string, string> = {};
-  for (const [name, directory] of checkouts) against[name] = await describeCommit(directory);
+async function describeRun(args: Arguments, { rounds }: Plan): Promise<Run> {
   const date = args.text("date") ?? Deno.env.get("BENCH_DATE");
-  return { commit: await describeCommit(PROJECT), rounds, date, against };
+  return { commit: await describeCommit(PROJECT), rounds, date };
 }
 
 /** Returns whether no part failed. A part that fails does not stop the others. */

@@ -33,7 +33,6 @@ export interface Row {
     readonly text: string;
     /** Null if a value that the comparison needs was not measured. */
     readonly met: boolean | null;
-    readonly ratio?: { readonly share: number; readonly side: "above" | "below" };
   };
 }
 
@@ -43,8 +42,6 @@ export interface Run {
   readonly rounds: number;
   readonly date?: string;
   readonly seconds?: number;
-  /** The commits of the other checkouts that were measured, by column name. */
-  readonly against?: Readonly<Record<string, string>>;
 }
 
 export interface Section {

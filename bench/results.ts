@@ -172,7 +172,7 @@ export class Results {
     const outcomes = ours === undefined
       ? [null]
       : (target.everyRound ? ours : [median(ours)]).map((value) => target.holds(value, theirs));
-    return { ...row, target: { text: target.text, met: allMet(outcomes), ratio: target.ratio } };
+    return { ...row, target: { text: target.text, met: allMet(outcomes) } };
   }
 
   /** Divides Takhin's value by each other checkout's value from the same round. */

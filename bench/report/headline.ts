@@ -18,9 +18,9 @@ const HIGHER_IS_BETTER: readonly Headline[] = [
   { label: "produce, librdkafka, 1 KiB records", section: "Produce", row: "librdkafka, 1 KiB" },
   { label: "consume, Java client, 1 KiB records", section: "Consume", row: "tail, Java, 1 KiB" },
   {
-    label: "consume, librdkafka, 100 B records",
+    label: "consume, librdkafka, 1 KiB records",
     section: "Consume",
-    row: "tail, librdkafka, 100 B",
+    row: "tail, librdkafka, 1 KiB",
   },
   {
     label: "single-record produce requests",

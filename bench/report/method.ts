@@ -1,7 +1,7 @@
 /** The report's first section: what was measured, on which machine, and how. */
 import type { Run } from "../result_types.ts";
 import type { Report } from "./report.ts";
-import { isText, table } from "./section.ts";
+import { table } from "./section.ts";
 
 const METHOD = `
 - **Rounds.** The brokers take turns within each round, and the order rotates. Tables show the median, with the minimum and
@@ -19,14 +19,16 @@ const METHOD = `
   core, which raises tail latencies. Differences within the range of the rounds are noise.
 `;
 
-function describe({ commit, rounds, date }: Run): string {
+export function describeRun(run: Run | undefined): string {
+  if (run === undefined) return "an unknown commit";
+  const { commit, rounds, date } = run;
   const details = [rounds === 1 ? "1 round" : `${rounds} rounds`, ...date ? [date] : []];
   return `commit ${commit} (${details.join(", ")})`;
 }
 
 /** States the commit once if all sections share it, and otherwise lists the sections of each. */
 function provenance({ sections }: Report): string {
-  const byRun = Map.groupBy(sections, ({ run }) => run ? describe(run) : "an unknown commit");
+  const byRun = Map.groupBy(sections, ({ run }) => describeRun(run));
   if (byRun.size > 1) {
     const lines = [...byRun].map(([run, measured]) =>
       `- ${run}: ${measured.map(({ title }) => title).join("; ")}\n`
@@ -38,24 +40,11 @@ function provenance({ sections }: Report): string {
   return [...byRun.keys()].map((run) => `All figures come from ${run}.${duration}\n`).join("");
 }
 
-function otherCheckouts({ sections }: Report): string[] {
-  const sentences = sections.flatMap((section) =>
-    Object.entries(section.run?.against ?? {})
-      .filter(([name]) => !isText(section) && section.brokers.includes(name))
-      .map(([name, commit]) =>
-        `The column "${name}" is another version of Takhin (commit ${commit}). A row that ends in ` +
-        `"/ ${name}" divides Takhin's value by that version's in each round.\n`
-      )
-  );
-  return [...new Set(sentences)];
-}
-
 export function methodMarkdown(report: Report): string {
   const missing = Object.entries(report.missing ?? {}).map(([part, why]) => `\`${part}\` (${why})`);
   return [
     "## Method\n",
     provenance(report),
-    ...otherCheckouts(report),
     ...missing.length === 0 ? [] : [`**Parts without results:** ${missing.join(", ")}.\n`],
     table(["", ""], report.environment) + METHOD,
     "To repeat the measurements, see [Benchmarks](../docs/internals/benchmarks.md).\n",

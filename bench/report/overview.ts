@@ -1,7 +1,8 @@
-/** Renders a bar chart of Takhin relative to Kafka, for every metric whose target is a ratio. */
+/** Renders a bar chart of Takhin relative to Kafka, for every published target that is a ratio. */
+import { type TargetOutcome, targetOutcomes } from "./outcomes.ts";
 import { logScale } from "./scale.ts";
-import { isText, ratioOf } from "./section.ts";
-import type { Row, Section, TextSection } from "../result_types.ts";
+import { ratioOf } from "./section.ts";
+import type { Section, TextSection } from "../result_types.ts";
 import { KAFKA } from "../results.ts";
 import { element, FILLED, label, rule, svgDocument } from "./svg.ts";
 
@@ -13,7 +14,6 @@ const ROW = 22;
 const BAR = 12;
 
 interface Bar {
-  readonly section: string;
   readonly name: string;
   /**
    * The improvement factor. Above 1, Takhin is better, whichever direction is better for the
@@ -23,15 +23,13 @@ interface Bar {
   readonly target: number;
 }
 
-function barOf(section: string, row: Row): Bar | null {
+function barOf({ label: name, row, target: { ratio: target } }: TargetOutcome): Bar | null {
   const ratio = ratioOf(row, KAFKA);
-  const target = row.target?.ratio;
   const isDrawn = ratio !== null && ratio > 0;
   if (!isDrawn || target === undefined) return null;
   const above = target.side === "above";
   return {
-    section,
-    name: row.name,
+    name,
     times: above ? ratio : 1 / ratio,
     target: above ? target.share : 1 / target.share,
   };
@@ -39,9 +37,7 @@ function barOf(section: string, row: Row): Bar | null {
 
 /** Returns the SVG, or null if nothing was compared with Kafka. */
 export function overview(sections: readonly (Section | TextSection)[]): string | null {
-  const bars = sections.flatMap((section) =>
-    isText(section) ? [] : section.rows.flatMap((row) => barOf(section.title, row) ?? [])
-  );
+  const bars = targetOutcomes(sections).flatMap((outcome) => barOf(outcome) ?? []);
   if (bars.length === 0) return null;
   const { position, ticks } = logScale([
     0.5,
@@ -63,12 +59,12 @@ export function overview(sections: readonly (Section | TextSection)[]): string |
         rule(xOf(tick), TOP, xOf(tick), bottom),
         label(xOf(tick), bottom + 18, `${tick} x`, tickStyle),
       ]),
-      ...bars.map(({ section, name, times, target }, i) => {
+      ...bars.map(({ name, times, target }, i) => {
         const y = TOP + i * ROW + ROW / 2;
         const [from, to] = [xOf(1), xOf(times)].sort((a, b) => a - b);
         const bar = { class: times >= 1 ? "takhin" : "kafka", ...FILLED };
         const mark = { class: "ink", "stroke-width": 2 };
-        return label(LEFT - 12, y + 4, `${section}: ${name}`, { "text-anchor": "end" }) +
+        return label(LEFT - 12, y + 4, name, { "text-anchor": "end" }) +
           element("rect", { x: from, y: y - BAR / 2, width: to - from, height: BAR, ...bar }) +
           rule(xOf(target), y - BAR / 2 - 2, xOf(target), y + BAR / 2 + 2, mark);
       }),

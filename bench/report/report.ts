@@ -10,6 +10,7 @@ import { KAFKA } from "../results.ts";
 import { linePlot } from "./line_plot.ts";
 import { methodMarkdown } from "./method.ts";
 import { overview } from "./overview.ts";
+import { resultsJson } from "./results_json.ts";
 import { isText, sectionMarkdown } from "./section.ts";
 import type { Section, TextSection } from "../result_types.ts";
 import { summaryMarkdown } from "./summary.ts";
@@ -91,11 +92,14 @@ export async function readReport(): Promise<Report> {
   }
 }
 
+export async function readExplanations(): Promise<Explanations> {
+  return (parseYaml(await Deno.readTextFile(MISSED)) ?? {}) as Explanations;
+}
+
 /** Writes the results, the page and the plots, and deletes obsolete plots. */
 export async function writeReport(report: Report): Promise<void> {
-  await Deno.writeTextFile(DATA, `${JSON.stringify(report, null, 2)}\n`);
-  const explanations = parseYaml(await Deno.readTextFile(MISSED)) ?? {};
-  const { page, targets, plots } = render(report, explanations as Explanations);
+  await Deno.writeTextFile(DATA, resultsJson(report));
+  const { page, targets, plots } = render(report, await readExplanations());
   await Deno.writeTextFile(PAGE, page);
   await Deno.writeTextFile(TARGETS, targets);
   await Deno.mkdir(PLOTS, { recursive: true });

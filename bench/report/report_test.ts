@@ -2,16 +2,24 @@ import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import type { Section, TextSection } from "../result_types.ts";
 import { atLeastOfKafka, KAFKA, Results, TAKHIN } from "../results.ts";
 import { HEADLINES, headlineTable } from "./headline.ts";
-import { readReport, render, type Report, withMissing, withSection } from "./report.ts";
+import {
+  readExplanations,
+  readReport,
+  render,
+  type Report,
+  withMissing,
+  withSection,
+} from "./report.ts";
+import { resultsJson } from "./results_json.ts";
 
 const EMPTY = { environment: [["machine", "2 cores"]], sections: [] };
 
 function produce(takhin: number, title = "Produce") {
   const results = new Results(title, "To one partition.");
-  const figure = { name: "1 KiB", unit: "MB/s", target: atLeastOfKafka(1.3) };
+  const figure = { name: "Java, 1 KiB", unit: "MB/s", target: atLeastOfKafka(1.5) };
   results.record(figure, TAKHIN, takhin);
   results.record(figure, KAFKA, 100);
-  const points = [{ x: 1024, figure: "1 KiB" }];
+  const points = [{ x: 1024, figure: figure.name }];
   const axis = { label: "size" };
   results.plot({ name: "produce", title: "By <size>", x: axis, y: axis, lines: [{ points }] });
   return results.section();
@@ -35,15 +43,13 @@ Deno.test("report: a part's section replaces its earlier one, and sections are i
 });
 
 Deno.test("report: a missed target is listed with its explanation, separately from the measurements", () => {
-  const explanations = { Produce: { "1 KiB": "The client is the bottleneck." } };
+  const explanations = { "Produce throughput, Java, 1 KiB": "The client is the bottleneck." };
   const missed = add(EMPTY, produce(110));
   const { page, targets } = render(missed, explanations);
   assertMatch(page, /110\.0/);
-  assertEquals(page.includes("1.3"), false);
-  assertMatch(
-    targets,
-    /1 KiB.*1\.1 x, target at least 1\.3 x Kafka's\. The client is the bottleneck\./,
-  );
+  assertEquals(page.includes("1.5"), false);
+  assertMatch(targets, /1 KiB.*\*\*missed\*\*.*at least 1\.5 x Kafka's.*110\.0.*1\.10/);
+  assertMatch(targets, /1 KiB\.\*\* The client is the bottleneck\./);
   assertMatch(render(missed, {}).targets, /Not investigated yet\./);
   assertEquals(
     render(add(EMPTY, produce(150)), explanations).targets.includes("bottleneck"),
@@ -107,4 +113,23 @@ Deno.test("report: the pages link to every plot", () => {
     assertMatch(page + targets, new RegExp(`\\(plots/${name}\\.svg\\)`));
   }
   assertMatch(plots.get("produce")!, /By &lt;size&gt;/);
+});
+
+Deno.test("report: the committed pages match the stored results", async () => {
+  const { page, targets } = render(await readReport(), await readExplanations());
+  for (const [file, text] of [["RESULTS.md", page], ["TARGETS.md", targets]]) {
+    const committed = await Deno.readTextFile(new URL(`../${file}`, import.meta.url));
+    assertEquals(committed, text, "run `deno task bench --render`");
+  }
+});
+
+Deno.test("resultsJson(): writes each row on one line, and loses nothing", () => {
+  const section = produce(90);
+  const report = add(add(EMPTY, MICRO), section);
+  const text = resultsJson({ ...report, missing: undefined });
+  assertEquals(JSON.parse(text), JSON.parse(JSON.stringify({ ...report, missing: undefined })));
+  assertEquals(
+    text.split("\n").filter((line) => line.includes('"values"')).map((line) => line.trim()),
+    [JSON.stringify(section.rows[0])],
+  );
 });

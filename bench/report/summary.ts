@@ -3,7 +3,7 @@ import type { Row, Section, TextSection } from "../result_types.ts";
 import { KAFKA, median, TAKHIN } from "../results.ts";
 import { headlineTable } from "./headline.ts";
 import { isText } from "./section.ts";
-import { targetOutcomes } from "./targets.ts";
+import { targetOutcomes } from "./outcomes.ts";
 
 const RATE_UNITS = ["MB/s", "1/s"];
 
@@ -46,11 +46,11 @@ function whereKafkaWins(sections: readonly (Section | TextSection)[]): string[] 
 
 export function summaryMarkdown(sections: readonly (Section | TextSection)[]): string {
   const targets = targetOutcomes(sections);
+  const met = targets.filter(({ verdict }) => verdict === "met");
   return [
     "## Summary\n",
     headlineTable(sections),
-    `Takhin meets ${targets.filter(({ met }) => met).length} of the project's ${targets.length} ` +
-    "[targets](TARGETS.md).\n",
+    `Takhin meets ${met.length} of the ${targets.length} [published targets](TARGETS.md).\n`,
     ...whereKafkaWins(sections),
   ].filter((text) => text !== "").join("\n");
 }

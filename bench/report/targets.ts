@@ -1,68 +1,66 @@
-/** Renders the project's performance targets, with explanations for the missed ones. */
-import { TAKHIN } from "../results.ts";
-import { cell, isText, ratioOf, table } from "./section.ts";
-import type { Row, Section, TextSection } from "../result_types.ts";
+/** Renders `TARGETS.md`: the published targets, with the cause of each miss. */
+import type { Section, TextSection } from "../result_types.ts";
+import { KAFKA, TAKHIN } from "../results.ts";
+import { OTHER_TARGETS, type PublishedTarget, STANDING_TARGETS } from "../targets.ts";
+import { describeRun } from "./method.ts";
+import { type TargetOutcome, targetOutcomes, type Verdict } from "./outcomes.ts";
+import { cell, ratioOf, table } from "./section.ts";
 
-/** The reasons for missed targets, by section title and row name. */
-export type Explanations = Readonly<Record<string, Readonly<Record<string, string>>>>;
+/** The causes of missed targets, by label. */
+export type Explanations = Readonly<Record<string, string>>;
 
-/** Enough decimals to distinguish a near miss from its target. */
-const RATIO_DECIMALS = 3;
+const LEGEND =
+  `Figures are medians, with the range of the rounds in parentheses; a figure without a range was measured once. A target is met
+only if Takhin's worst round meets it, compared with Kafka's best. If only the medians meet it, the result is inconclusive.
+[RESULTS.md](RESULTS.md) has the machine, the method and all other measurements.
+`;
 
-export interface TargetOutcome {
-  readonly section: string;
-  readonly reference: string;
-  readonly row: Row;
-  readonly text: string;
-  readonly met: boolean;
+function cellsOf({ label, verdict, target, row }: TargetOutcome): string[] {
+  return [
+    label,
+    verdict === "missed" ? "**missed**" : verdict,
+    target.text,
+    `${cell(row.values[TAKHIN], row.digits)} ${row.unit}`,
+    target.ratio === undefined ? "" : ratioOf(row, KAFKA)?.toFixed(2) ?? "",
+  ];
 }
 
-export function targetOutcomes(sections: readonly (Section | TextSection)[]): TargetOutcome[] {
-  return sections.flatMap((section) =>
-    isText(section) ? [] : section.rows.flatMap((row) => {
-      const { text, met = null } = row.target ?? {};
-      if (text === undefined || met === null) return [];
-      return [{ section: section.title, reference: section.reference, row, text, met }];
-    })
-  );
+function tableOf(outcomes: readonly TargetOutcome[]): string {
+  const hasRatios = outcomes.some(({ target }) => target.ratio !== undefined);
+  const head = ["metric", "result", "target", "Takhin", ...hasRatios ? ["Takhin / Kafka"] : []];
+  return table(head, outcomes.map((each) => cellsOf(each).slice(0, head.length)));
 }
 
-/** Formats the median with its unit, and its ratio to the reference's. */
-function formatResult({ row, reference }: TargetOutcome): [value: string, ratio: string] {
-  const { unit, digits, values } = row;
-  const value = `${cell(values[TAKHIN], digits)} ${unit}`.trimEnd();
-  const ratio = ratioOf(row, reference);
-  return [value, ratio === null ? "" : `${Number(ratio.toFixed(RATIO_DECIMALS))} x`];
+function totals(outcomes: readonly TargetOutcome[]): string {
+  const count = (wanted: Verdict) => outcomes.filter(({ verdict }) => verdict === wanted).length;
+  const runs = new Set(outcomes.map(({ run }) => describeRun(run)));
+  const source = runs.size === 0 ? "" : ` All figures come from ${[...runs].join(" and ")}.`;
+  return `${count("met")} met, **${count("missed")} missed**, ` +
+    `${count("inconclusive")} inconclusive.${source}\n`;
 }
 
-/** Lists the missed targets with their explanations, followed by the targets that are met. */
 export function targetsMarkdown(
   sections: readonly (Section | TextSection)[],
   explanations: Explanations,
 ): string {
-  const outcomes = targetOutcomes(sections);
-  const missed = outcomes.filter(({ met }) => !met);
-  const met = outcomes.filter((each) => each.met);
-  const reasons = missed.map((each) => {
-    const { section, row: { name }, text } = each;
-    const reason = explanations[section]?.[name] ?? "Not investigated yet.";
-    const [value, ratio] = formatResult(each);
-    return `- **${section}: ${name}**: ${
-      each.row.target?.ratio ? ratio : value
-    }, target ${text}. ${reason}\n`;
-  });
-  const tables = [...Map.groupBy(met, ({ section }) => section)].map(([section, rows]) => {
-    const cells = rows.map((each) => {
-      const [value, ratio] = formatResult(each);
-      return [each.row.name, each.row.target?.ratio ? ratio : value, each.text];
-    });
-    return `\n### ${section}\n\n${table(["metric", "result", "target"], cells)}`;
-  });
+  const group = (title: string, targets: readonly PublishedTarget[]): string[] => {
+    const outcomes = targetOutcomes(sections, targets);
+    const causes = outcomes.filter(({ verdict }) => verdict === "missed")
+      .map(({ label }) => `- **${label}.** ${explanations[label] ?? "Not investigated yet."}\n`);
+    const unmeasured = targets.map(({ label }) => label)
+      .filter((label) => !outcomes.some((each) => each.label === label));
+    return [
+      `## ${title}\n`,
+      tableOf(outcomes),
+      ...unmeasured.length === 0 ? [] : [`**Not measured:** ${unmeasured.join("; ")}.\n`],
+      ...causes.length === 0 ? [] : ["Causes of the misses:\n", causes.join("")],
+    ];
+  };
   return [
-    "# Project targets\n\n",
-    "The targets for the measurements in [RESULTS.md](RESULTS.md). Most require outperforming " +
-    `Kafka, not just matching it. ${met.length} of ${outcomes.length} are met.\n`,
-    ...reasons.length === 0 ? [] : ["\n## Missed\n\n", ...reasons],
-    ...tables.length === 0 ? [] : ["\n## Met\n", ...tables],
-  ].join("");
+    "# Performance targets\n",
+    totals(targetOutcomes(sections)),
+    LEGEND,
+    ...group("Standing targets: over 100,000 messages/s, and p99 under 10 ms", STANDING_TARGETS),
+    ...group("Throughput, latency, memory and startup", OTHER_TARGETS),
+  ].join("\n");
 }
