@@ -45,7 +45,9 @@ class UnavailableError extends Error {
   override name = "UnavailableError";
 
   constructor(cause: string, readonly retryAfterMs = 0) {
-    super(`The console, schema registry and REST proxy are unavailable: ${cause}.`);
+    super(
+      `The console, schema registry, REST proxy and Connect REST API are unavailable: ${cause}.`,
+    );
   }
 }
 
