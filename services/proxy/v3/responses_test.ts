@@ -1,4 +1,8 @@
-/** Confluent REST Proxy responds to these requests with the same status, error code and fields. */
+/**
+ * The expected statuses, error codes and fields were written from a reading of Confluent's source:
+ * `api/v3/openapi.yaml` and `Errors.java` in confluentinc/kafka-rest, and `KafkaExceptionMapper.java`
+ * in confluentinc/rest-utils. They are not recorded responses, and no test runs Confluent's proxy.
+ */
 import { runCases, type TestCase } from "../testing/test_cases.ts";
 import { ProxyNode } from "../testing/proxy_node.ts";
 import { LoopDeadline } from "../../../lib/testing/wait.ts";
