@@ -29,12 +29,18 @@ function findLayer(path: string): Layer | undefined {
     .sort((a, b) => b.path.length - a.path.length)[0];
 }
 
-function isTestFile(path: string): boolean {
+export function isTestFile(path: string): boolean {
   return /_test\.tsx?$/.test(path);
 }
 
 function isTestCode(path: string, layer: Layer): boolean {
   return layer.isDevelopment === true || isTestFile(path) || path.includes("/testing/");
+}
+
+/** Returns whether a file is shipped. */
+export function isProductCode(path: string): boolean {
+  const layer = findLayer(path);
+  return layer !== undefined && !isTestCode(path, layer);
 }
 
 function checkFile(file: SourceFile): string[] {

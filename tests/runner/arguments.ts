@@ -1,0 +1,38 @@
+/** Builds the command line of `deno test` from the arguments of a test task. */
+
+const PRELOADS = ["test_timeout", "no_instance_role", "no_profiles", "no_child_coverage"];
+
+/** The same as a node's, so that the tests notice if the product needs more. */
+const PERMISSIONS = ["read", "write", "net", "env", "sys", "ffi", "run"];
+
+/** The options of `deno test` whose value can be the next argument. */
+const OPTIONS_WITH_VALUE: ReadonlySet<string> = new Set([
+  "--coverage-threshold",
+  "--filter",
+  "--junit-path",
+  "--preload",
+  "--repeats",
+  "--reporter",
+  "--retry",
+  "--seed",
+  "--shard",
+]);
+
+/** Returns whether the arguments select files or directories. */
+export function hasPath(args: readonly string[]): boolean {
+  return args.some((arg, i) => !arg.startsWith("-") && !OPTIONS_WITH_VALUE.has(args[i - 1]));
+}
+
+/** `deno task check` checks the types, so the tests do that only with `--check`. */
+export function denoTestArguments(args: readonly string[]): string[] {
+  return [
+    "test",
+    "--parallel",
+    // Deno would search for it from the entry modules, which are outside the project.
+    "--config=deno.json",
+    ...args.some((arg) => /^--(no-)?check\b/.test(arg)) ? [] : ["--no-check"],
+    ...PRELOADS.map((name) => `--preload=./tests/support/preload/${name}.ts`),
+    ...PERMISSIONS.map((name) => `--allow-${name}`),
+    ...args,
+  ];
+}

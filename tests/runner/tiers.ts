@@ -1,0 +1,50 @@
+/** Assigns every test file to exactly one tier (ADR 36). */
+import type { SourceFile } from "../../tools/layers/import_graph.ts";
+import { isTestFile } from "../../tools/layers/violations.ts";
+
+/** `deno task test` runs the first tier, and `deno task test:system` the other two. */
+export const TIERS = ["quick", "system", "simulation"] as const;
+
+export type Tier = typeof TIERS[number];
+
+/** Path prefixes that decide a file's tier. The first match applies. */
+export const TIER_BY_PREFIX: readonly (readonly [prefix: string, tier: Tier])[] = [
+  ["tests/sim/core/", "quick"],
+  ["tests/sim/one_seed_test.ts", "quick"],
+  ["tests/sim/", "simulation"],
+  // A real node, from produce to consume.
+  ["tests/system/clients/kafkajs_test.ts", "quick"],
+  ["tests/system/", "system"],
+  ["tests/cluster/", "system"],
+  // These need curl.
+  ["services/console/http/docs_test.ts", "system"],
+  ["services/proxy/examples_test.ts", "system"],
+];
+
+/** Any other test is a system test if it imports one of these, even indirectly. */
+export const SYSTEM_HARNESSES: readonly string[] = [
+  "tests/support/conda_package.ts",
+  "tests/support/program.ts",
+];
+
+/** Returns the targets and all files that import one of them, directly or indirectly. */
+function dependentsOf(files: readonly SourceFile[], targets: readonly string[]): Set<string> {
+  const edges = files.flatMap(({ path, imports }) =>
+    imports.filter(({ isTypeOnly }) => !isTypeOnly).map(({ target }) => ({ path, target }))
+  );
+  const importers = Map.groupBy(edges, ({ target }) => target);
+  const dependents = new Set(targets);
+  for (const target of dependents) {
+    for (const { path } of importers.get(target) ?? []) dependents.add(path);
+  }
+  return dependents;
+}
+
+/** Maps the path of each test file to its tier. */
+export function assignTiers(files: readonly SourceFile[]): Map<string, Tier> {
+  const needsSystem = dependentsOf(files, SYSTEM_HARNESSES);
+  const tierOf = (path: string): Tier =>
+    TIER_BY_PREFIX.find(([prefix]) => path.startsWith(prefix))?.[1] ??
+      (needsSystem.has(path) ? "system" : "quick");
+  return new Map(files.map(({ path }) => path).filter(isTestFile).map((it) => [it, tierOf(it)]));
+}
