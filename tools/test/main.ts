@@ -7,7 +7,7 @@
  * The options are those of `deno test`.
  */
 import { join } from "node:path";
-import { readSourceFiles } from "../../tools/layers/import_graph.ts";
+import { readSourceFiles } from "../layers/import_graph.ts";
 import { denoTestArguments, hasPath } from "./arguments.ts";
 import { groupFiles, sourceOf } from "./entry_modules.ts";
 import { assignTiers, type Tier, TIERS } from "./tiers.ts";

@@ -1,5 +1,5 @@
-import { assertEquals } from "../lib/testing/assert.ts";
-import { joinPath } from "../lib/fs/files.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { joinPath } from "../../lib/fs/files.ts";
 import { removeTorn } from "./torn_profiles.ts";
 
 Deno.test("removeTorn() deletes truncated profiles and keeps complete ones", async () => {

@@ -1,6 +1,6 @@
 /** Assigns every test file to exactly one tier (ADR 36). */
-import type { SourceFile } from "../../tools/layers/import_graph.ts";
-import { isTestFile } from "../../tools/layers/violations.ts";
+import type { SourceFile } from "../layers/import_graph.ts";
+import { isTestFile } from "../layers/violations.ts";
 
 /** `deno task test` runs the first tier, and `deno task test:system` the other two. */
 export const TIERS = ["quick", "system", "simulation"] as const;

@@ -4,7 +4,7 @@
  *
  * Usage: torn_profiles.ts DIRECTORY
  */
-import { joinPath } from "../lib/fs/files.ts";
+import { joinPath } from "../../lib/fs/files.ts";
 
 /** The last bytes of a complete profile. All other closing braces are indented. */
 const END = new TextEncoder().encode("\n}");

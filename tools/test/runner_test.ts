@@ -1,0 +1,49 @@
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { parseSourceFile, readSourceFiles } from "../layers/import_graph.ts";
+import { denoTestArguments, hasPath } from "./arguments.ts";
+import { groupFiles, ISOLATED_FILES, LONG_PREFIXES } from "./entry_modules.ts";
+import { assignTiers, SYSTEM_HARNESSES, TIER_BY_PREFIX } from "./tiers.ts";
+
+const FILES = readSourceFiles(new URL("../../", import.meta.url));
+const PATHS = FILES.map(({ path }) => path);
+
+Deno.test("test tiers: every file that Deno would discover is in exactly one entry module", () => {
+  const modules = groupFiles([...assignTiers(FILES).keys()]);
+  assertEquals(
+    modules.flatMap(({ files }) => files).sort(),
+    PATHS.filter((path) => /(^|[/_.])test\.tsx?$/.test(path)),
+  );
+  assertEquals(new Set(modules.map(({ name }) => name)).size, modules.length);
+});
+
+Deno.test("test tiers: every path in the rules matches a file", () => {
+  const prefixes = TIER_BY_PREFIX.map(([prefix]) => prefix)
+    .concat(SYSTEM_HARNESSES, LONG_PREFIXES, ISOLATED_FILES);
+  assertEquals(prefixes.filter((prefix) => !PATHS.some((path) => path.startsWith(prefix))), []);
+});
+
+Deno.test("assignTiers() follows indirect imports of a system harness, but not type imports", () => {
+  const file = (path: string, clause: string, target: string) =>
+    parseSourceFile(path, `import ${clause} from ${JSON.stringify(target)};`);
+  const tiers = assignTiers([
+    file("lib/fixture.ts", "{ a }", `../${SYSTEM_HARNESSES[0]}`),
+    file("lib/a_test.ts", "{ a }", "./fixture.ts"),
+    file("lib/b_test.ts", "type { B }", "./fixture.ts"),
+  ]);
+  assertEquals([...tiers], [["lib/a_test.ts", "system"], ["lib/b_test.ts", "quick"]]);
+});
+
+Deno.test("hasPath() distinguishes a path from the value of an option", () => {
+  for (const options of [[], ["--filter", "raft"], ["--filter=raft"], ["--fail-fast"]]) {
+    assertEquals(hasPath(options), false);
+    assertEquals(hasPath([...options, "raft"]), true);
+    assertEquals(hasPath(["raft", ...options]), true);
+  }
+});
+
+Deno.test("denoTestArguments() passes exactly one type-checking option", () => {
+  const checks = (...args: string[]) => denoTestArguments(args).filter((it) => /check/.test(it));
+  assertEquals(checks(), ["--no-check"]);
+  assertEquals(checks("--no-check"), ["--no-check"]);
+  assertEquals(checks("--check"), ["--check"]);
+});
