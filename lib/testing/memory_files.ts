@@ -325,8 +325,7 @@ export class MemoryFiles implements FileSystem {
   list(directory: string): DirectoryEntry[] {
     this.injectFailure("read", directory);
     if (!this.directories.has(directory)) throw new FileSystemError("ENOENT", directory);
-    const within = (paths: Iterable<string>) =>
-      [...paths].filter((path) => path !== "/" && parentOf(path) === directory);
+    const within = (paths: Iterable<string>) => childrenOf(directory, paths);
     const entries = [
       ...within(this.directories.keys()).map((path) => ({ name: nameOf(path), isDirectory: true })),
       ...within(this.files.keys()).map((path) => ({ name: nameOf(path), isDirectory: false })),
@@ -356,10 +355,13 @@ export class MemoryFiles implements FileSystem {
     if (!this.isInBackground) this.onBlockingSync(path);
     const directory = this.directories.get(path);
     if (directory === undefined) return;
-    const entries = [...this.directories, ...this.files]
-      .filter(([each]) => each !== "/" && parentOf(each) === path)
-      .map(([each, entry]): [string, MemoryFile | MemoryDirectory] => [nameOf(each), entry]);
-    directory.synced = new Map(entries);
+    const synced = new Map<string, MemoryFile | MemoryDirectory>();
+    for (const entries of [this.directories, this.files]) {
+      for (const each of childrenOf(path, entries.keys())) {
+        synced.set(nameOf(each), entries.get(each)!);
+      }
+    }
+    directory.synced = synced;
   }
 
   canSyncDisk = true;
@@ -421,6 +423,18 @@ export class MemoryFiles implements FileSystem {
     for (const each of [...this.files.keys()].filter(isWithin)) this.files.delete(each);
     for (const each of [...this.directories.keys()].filter(isWithin)) this.directories.delete(each);
   }
+}
+
+/** Tests with hundreds of logs spend most of their time here, so the cheapest comparisons come first. */
+function childrenOf(directory: string, paths: Iterable<string>): string[] {
+  const slash = directory === "/" ? 0 : directory.length;
+  const children: string[] = [];
+  for (const path of paths) {
+    if (path.length <= slash + 1 || path[slash] !== "/") continue;
+    if (slash > 0 && path[slash - 1] !== directory[slash - 1]) continue;
+    if (parentOf(path) === directory) children.push(path);
+  }
+  return children;
 }
 
 function parentOf(path: string): string {
