@@ -120,9 +120,9 @@ async function get(node: Broker, path: string, apiKey: string) {
   return { status: response.status, body: await response.json() };
 }
 
-Deno.test("release 1db13c1: its three-node cluster starts with all its data", async () => {
+async function assertClusterIsIntact(release: string): Promise<void> {
   await using directory = await TemporaryDirectory.create();
-  await unpackArchive("released/1db13c1/cluster.tar.gz", directory);
+  await unpackArchive(`released/${release}/cluster.tar.gz`, directory);
   await Deno.chmod(directory.join("c.keys"), 0o600);
   const { apiKey, state }: Expected = JSON.parse(
     await Deno.readTextFile(directory.join("expected.json")),
@@ -151,12 +151,18 @@ Deno.test("release 1db13c1: its three-node cluster starts with all its data", as
 
   for (const schema of state.schemas) {
     const path = `/registry/subjects/${schema.subject}/versions/${schema.version}`;
-    // That release omitted the type of Avro schemas.
+    // Release 1db13c1 omitted the type of Avro schemas.
     const body = { schemaType: "AVRO", ...schema };
     assertEquals(await get(node, path, apiKey), { status: 200, body });
   }
   const configPath = "/registry/config/orders-value";
   assertEquals(await get(node, configPath, apiKey), { status: 200, body: state.level });
-  const wrongKey = `${apiKey.slice(0, -1)}0`;
+  const wrongKey = `${apiKey.slice(0, -1)}${apiKey.endsWith("0") ? 1 : 0}`;
   assertEquals((await get(node, configPath, wrongKey)).status, 401);
-});
+}
+
+for (const release of ["1db13c1", "260a153"]) {
+  Deno.test(`release ${release}: its three-node cluster starts with all its data`, async () => {
+    await assertClusterIsIntact(release);
+  });
+}

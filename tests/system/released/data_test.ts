@@ -4,7 +4,9 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { compareAll, readExpected, startOn, unpackArchive } from "../../support/data_directory.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
-for (const release of ["6cd81bb", "1db13c1"]) {
+const RECORD_COUNTS = { "6cd81bb": 8133, "1db13c1": 8133, "260a153": 8196 };
+
+for (const [release, recordCount] of Object.entries(RECORD_COUNTS)) {
   Deno.test(`release ${release}: its node's records and committed offsets are intact`, async () => {
     const testdata = `released/${release}`;
     await using directory = await TemporaryDirectory.create();
@@ -12,7 +14,7 @@ for (const release of ["6cd81bb", "1db13c1"]) {
     await using node = await startOn(directory.join("d"));
     await node.withClient(async (client) => {
       const all = await readExpected(testdata, "read_uncommitted");
-      assertEquals(await compareAll(client, all), 8133);
+      assertEquals(await compareAll(client, all), recordCount);
       const committed = await readExpected(testdata, "read_committed");
       assertEquals(await compareAll(client, committed, "read_committed"), 494);
       // The group had consumed every partition to its end.

@@ -6,7 +6,9 @@ import { readArguments } from "../../../lib/text/args.ts";
 import * as exported from "../../../mod.ts";
 import { listPublicNames } from "./public_names.ts";
 
-/** This list was extracted from help text, which quoted a flag of kafka-configs.sh. Takhin never had it. */
+const NAME_COUNTS = { "1db13c1": 4124, "260a153": 6398 };
+
+/** The lists were extracted from help text, which quoted a flag of kafka-configs.sh. Takhin never had it. */
 const NEVER_OFFERED = ["command client list --add-config"];
 
 async function readLines(path: string): Promise<string[]> {
@@ -27,12 +29,17 @@ Deno.test("release 6cd81bb: every command still accepts its flags", async () => 
   }
 });
 
-Deno.test("release 1db13c1: no export, flag, config, route, JSON field or metric is missing", async () => {
-  const released = await readLines("1db13c1/surface.txt.gz");
-  assertEquals(released.length, 4124);
-  const current = new Set(await listPublicNames());
-  assertEquals(released.filter((name) => !current.has(name)), NEVER_OFFERED);
-});
+/** Listing the names starts a node, so the tests share one list. */
+let currentNames: Promise<string[]> | undefined;
+
+for (const [release, nameCount] of Object.entries(NAME_COUNTS)) {
+  Deno.test(`release ${release}: no export, flag, config, route, JSON field or metric is missing`, async () => {
+    const released = await readLines(`${release}/surface.txt.gz`);
+    assertEquals(released.length, nameCount);
+    const known = new Set([...await (currentNames ??= listPublicNames()), ...NEVER_OFFERED]);
+    assertEquals(released.filter((name) => !known.has(name)), []);
+  });
+}
 
 Deno.test("release 1db13c1: Broker still has its members", async () => {
   await using broker = await exported.startBroker({ temporary: true });
