@@ -1,8 +1,4 @@
-/**
- * Lists every name that a program or a script can depend on. To record a release, run:
- *
- *     deno run -A tests/system/released/public_names.ts | gzip -9n > surface.txt.gz
- */
+/** Lists every name that a program or a script can depend on. */
 import { COMMANDS } from "../../../cli/mod.ts";
 import { lines, run } from "../../../cli/testing/run.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
@@ -133,5 +129,3 @@ export async function listPublicNames(): Promise<string[]> {
   ]);
   return [...names].sort();
 }
-
-if (import.meta.main) console.log((await listPublicNames()).join("\n"));
