@@ -14,6 +14,9 @@ import { IgnoredSettings } from "../broker/configs/ignored_settings.ts";
 
 const REASONS_LOGGED_MAX = 10;
 
+export const INEFFECTIVE_SETTINGS_MESSAGE =
+  "stored security settings have no effect; delete them with kafka-configs";
+
 /**
  * Validates proposed changes, and warns about stored settings that have no effect. Those may come from an
  * earlier version or from Kafka; they can be deleted only while the node runs, so they never stop it.
@@ -45,13 +48,10 @@ export function guardDynamicSecurity(
       ...unsupported ? [unsupported] : [],
     ];
     if (problems.length === 0) return;
-    environment.logger.warn(
-      "stored security settings have no effect; delete them with kafka-configs",
-      {
-        count: problems.length,
-        reasons: problems.slice(0, REASONS_LOGGED_MAX).map(({ message }) => message),
-      },
-    );
+    environment.logger.warn(INEFFECTIVE_SETTINGS_MESSAGE, {
+      count: problems.length,
+      reasons: problems.slice(0, REASONS_LOGGED_MAX).map(({ message }) => message),
+    });
   });
 }
 

@@ -3,6 +3,7 @@ import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { SaslHandshake } from "../../protocol/messages/17_sasl_handshake.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
 import { SecuredBroker } from "../../tests/support/secured_broker.ts";
+import { UNEXPECTED_FAILURE_MESSAGE } from "../network/close_reasons.ts";
 
 Deno.test("before authentication: a request with thousands of elements is not echoed, and causes no error", async () => {
   await using secured = await SecuredBroker.start();
@@ -19,5 +20,5 @@ Deno.test("before authentication: a request with thousands of elements is not ec
   const fields = Array.from({ length: 100_000 }, (_, tag) => [...varint(tag + 100), 0]).flat();
   await tagged.sendFrame(Uint8Array.from([...start, ...varint(100_000), ...fields]));
   await tagged.receiveFrame();
-  assertEquals(secured.node.logger.of("connection failed unexpectedly"), []);
+  assertEquals(secured.node.logger.of(UNEXPECTED_FAILURE_MESSAGE), []);
 });

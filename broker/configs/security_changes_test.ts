@@ -11,6 +11,7 @@ import { Envelope } from "../../protocol/messages/58_envelope.ts";
 import { ANONYMOUS } from "../../security/principal.ts";
 import { authenticateClient } from "../../security/sasl/client_authentication.ts";
 import { unsecuredToken } from "../../security/sasl/token_source.ts";
+import { INEFFECTIVE_SETTINGS_MESSAGE } from "../../server/dynamic_security.ts";
 import { serializePrincipal } from "../authentication/principal_serde.ts";
 import { type Configs, TestBroker } from "../../tests/support/test_broker.ts";
 import { WireClient } from "../../tests/support/wire_client.ts";
@@ -132,7 +133,7 @@ Deno.test("a stored setting that has no effect is logged, and blocks neither a s
   await using node = await TestBroker.start(CONFIGS);
   await storeUnchecked(node, { [key]: "a.B", [other]: "required" });
   await node.restart();
-  assert(JSON.stringify(node.logger.lines).includes(key));
+  assert(JSON.stringify(node.logger.of(INEFFECTIVE_SETTINGS_MESSAGE)).includes(key));
   const client = await node.connect();
   const changes: Record<string, string | null>[] = [{ "message.max.bytes": "1000" }, {
     [other]: null,
@@ -167,5 +168,5 @@ Deno.test("a stored limit of a listener named SSL is not logged as a security se
   await using node = await TestBroker.start(CONFIGS);
   const limit = { "listener.name.ssl.max.connections": "10" };
   assertEquals((await alter(await node.connect(), limit)).errorCode, 0);
-  assert(!JSON.stringify(node.logger.lines).includes("stored security settings"));
+  assertEquals(node.logger.of(INEFFECTIVE_SETTINGS_MESSAGE), []);
 });

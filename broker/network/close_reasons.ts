@@ -3,6 +3,8 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Client } from "./client.ts";
 import { FrameError } from "./frame_reader.ts";
 
+export const UNEXPECTED_FAILURE_MESSAGE = "connection failed unexpectedly";
+
 /** Closes the connection. The message is logged as the reason. */
 export class CloseConnectionError extends Error {
   override name = "CloseConnectionError";
@@ -19,5 +21,5 @@ export function logCloseReason(logger: LogOutput, client: Client, error: unknown
   const failure = error instanceof Error ? error : new Error(String(error));
   if (isExpected(failure)) {
     logger.info("connection closed", { reason: failure.message, ...details });
-  } else logger.error("connection failed unexpectedly", { error: failure.stack, ...details });
+  } else logger.error(UNEXPECTED_FAILURE_MESSAGE, { error: failure.stack, ...details });
 }
