@@ -78,6 +78,23 @@ Deno.test("classic member: stays while it sends heartbeats within its session ti
   assertEquals([...test.group().members.keys()], ["consumer"]);
 });
 
+Deno.test("classic member: JoinGroup, SyncGroup and Heartbeat each restart the session timeout", () => {
+  const sessionSeconds = 6;
+  for (const request of ["joined", "synced", "heartbeat"] as const) {
+    for (let idleSeconds = 0; idleSeconds < sessionSeconds; idleSeconds++) {
+      const test = testGroups();
+      const classic = mixedGroup(test, { sessionTimeoutMs: sessionSeconds * 1000 });
+      const description = `${request} after ${idleSeconds} s`;
+      runFor(test, idleSeconds);
+      classic[request]();
+      runFor(test, sessionSeconds - 1);
+      assertEquals(test.group().memberCount, 2, description);
+      runFor(test, 1);
+      assertEquals([...test.group().members.keys()], ["consumer"], description);
+    }
+  }
+});
+
 Deno.test("classic member: is removed if it does not rejoin within its rebalance timeout", () => {
   const test = testGroups();
   const classic = mixedGroup(test, { rebalanceTimeoutMs: 20_000 });

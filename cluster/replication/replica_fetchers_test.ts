@@ -1,0 +1,112 @@
+import { BrokerConfig } from "../../config/broker_config.ts";
+import { Pacer } from "../../lib/async/pacer.ts";
+import { silentLog } from "../../lib/logging/log_output.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { fc } from "../../lib/testing/fast_check.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import type { FetchRequest } from "../../protocol/messages/01_fetch.ts";
+import { settle } from "../../storage/testing/settle.ts";
+import { TEST_TOPIC_ID, TestLog } from "../../storage/testing/test_log.ts";
+import { TestManager } from "../../storage/testing/test_manager.ts";
+import { EMPTY_IMAGE, NO_LEADER, type PartitionImage } from "../image/metadata_image.ts";
+import { Partition } from "../replicas/partition.ts";
+import { TestHost } from "../testing/test_host.ts";
+import { ReplicaFetchers } from "./replica_fetchers.ts";
+import { ReplicationThrottle } from "./replication_throttle.ts";
+
+const NODE = 1;
+const REPLICAS = [NODE, 2, 3];
+const INDEXES = [0, 1, 2];
+
+function ledBy(leader: number, epoch: number): PartitionImage {
+  return {
+    replicas: REPLICAS,
+    directories: [],
+    isr: REPLICAS,
+    removingReplicas: [],
+    addingReplicas: [],
+    leader,
+    leaderRecoveryState: 0,
+    leaderEpoch: epoch,
+    partitionEpoch: epoch,
+    elr: [],
+    lastKnownElr: [],
+  };
+}
+
+interface PendingFetch {
+  readonly leader: number;
+  readonly request: FetchRequest;
+  readonly fail: (error: Error) => void;
+}
+
+class TestFollower {
+  readonly fetchers: ReplicaFetchers;
+  private readonly logs = new TestManager(new MemoryFiles(), ["/data"]);
+  private readonly config = new BrokerConfig(new Map());
+  private readonly pending: PendingFetch[] = [];
+
+  constructor() {
+    const { clock, manager } = this.logs;
+    const options = { nodeId: NODE, config: this.config, clock };
+    this.fetchers = new ReplicaFetchers({
+      ...options,
+      brokerEpoch: () => 1,
+      logger: silentLog,
+      pacer: new Pacer(clock, queueMicrotask),
+      logs: manager,
+      throttle: new ReplicationThrottle("follower", options, () => EMPTY_IMAGE),
+      brokers: {
+        request: (leader, _api, body: unknown) =>
+          new Promise((_, fail) =>
+            this.pending.push({ leader, request: body as FetchRequest, fail })
+          ),
+      },
+    });
+  }
+
+  /** Fails the requests in flight, because each retry lists all partitions of its fetcher. */
+  async fetchedPartitions(): Promise<string[]> {
+    for (const { fail } of this.pending.splice(0)) fail(new Error("connection lost"));
+    await settle();
+    this.logs.clock.advance(this.config.number("replica.fetch.backoff.ms"));
+    this.logs.endIteration();
+    await settle();
+    return this.pending.flatMap(({ leader, request }) =>
+      request.topics.flatMap(({ partitions }) => partitions)
+        .map((each) => describeFetch(each.partition, leader, each.currentLeaderEpoch))
+    ).sort();
+  }
+}
+
+function describeFetch(index: number, leader: number, epoch: number): string {
+  return `partition ${index} from broker ${leader} in epoch ${epoch}`;
+}
+
+Deno.test("ReplicaFetchers: a partition is fetched only from its current leader, after any elections and removals", async () => {
+  const changes = fc.array(fc.record({
+    index: fc.constantFrom(...INDEXES),
+    leader: fc.constantFrom<number | "removed">(...REPLICAS, NO_LEADER, "removed"),
+  }));
+  await fc.assert(
+    fc.asyncProperty(changes, async (changes) => {
+      const follower = new TestFollower();
+      const partitions = INDEXES.map((index) =>
+        new Partition("topic", TEST_TOPIC_ID, index, new TestLog().log, new TestHost(NODE))
+      );
+      const expected = new Map<number, string>();
+      for (const [epoch, { index, leader }] of changes.entries()) {
+        expected.delete(index);
+        if (leader === "removed") follower.fetchers.remove(partitions[index]);
+        else {
+          partitions[index].applyImage(ledBy(leader, epoch));
+          follower.fetchers.update(partitions[index]);
+          const isFollower = leader !== NODE && leader !== NO_LEADER;
+          if (isFollower) expected.set(index, describeFetch(index, leader, epoch));
+        }
+        assertEquals(await follower.fetchedPartitions(), [...expected.values()].sort());
+      }
+    }),
+    { numRuns: 50, seed: 1 },
+  );
+});
