@@ -18,6 +18,9 @@ const RECORDS_AGE_MS = 600_000;
  */
 export const BASE_TIME = Date.now() - RECORDS_AGE_MS;
 
+/** A timestamp that is still in the future when the longest run ends. */
+export const FUTURE_TIME = BASE_TIME + 86_400_000;
+
 const text = new TextEncoder();
 
 /** Returns records with keys, values, headers and increasing timestamps. */

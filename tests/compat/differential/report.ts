@@ -1,6 +1,6 @@
 /** Compares the responses of two targets. */
 import type { Json } from "../../../protocol/codec/json.ts";
-import type { Target } from "./target.ts";
+import type { SavedResponse } from "./target.ts";
 
 /** An intentional difference, also listed in docs/internals/protocol-differences.md. */
 export interface KnownDifference {
@@ -49,35 +49,26 @@ function* pairwise(
     return named === undefined ? null : String(named);
   };
   const named = new Map<string, [Json | undefined, Json | undefined]>();
-  a.forEach((item, i) => named.set(nameOf(item) ?? String(i), [item, undefined]));
-  b.forEach((item, i) => {
-    const key = nameOf(item) ?? String(i);
-    named.set(key, [named.get(key)?.[0], item]);
-  });
+  for (const [side, items] of [a, b].entries()) {
+    items.forEach((item, i) => {
+      let key = nameOf(item) ?? String(i);
+      // Names can repeat, as those of a config's synonyms do.
+      while (named.get(key)?.[side] !== undefined) key += "'";
+      const pair = named.get(key) ?? [undefined, undefined];
+      pair[side] = item;
+      named.set(key, pair);
+    });
+  }
   for (const [key, [left, right]] of named) yield* differencesOf(`${path}[${key}]`, left, right);
 }
 
-/**
- * Returns all differences between the responses. Both targets must have run the same test cases.
- */
-export function compareResponses(kafka: Target, ours: Target): Difference[] {
-  const differences: Difference[] = [];
-  if (kafka.responses.length !== ours.responses.length) {
-    throw new Error(
-      `response count mismatch: ${kafka.responses.length} from Kafka, ${ours.responses.length} ` +
-        "from Takhin",
-    );
-  }
-  kafka.responses.forEach(({ label, request, response }, i) => {
-    const other = ours.responses[i];
-    if (other.label !== label) {
-      throw new Error(`label mismatch in test case ${i}: "${label}" and "${other.label}"`);
-    }
-    for (const [path, a, b] of differencesOf("", response, other.response)) {
-      differences.push({ label, request, path, kafka: a, ours: b });
-    }
-  });
-  return differences;
+/** Returns all differences between the two brokers' responses to one test case. */
+export function compareResponses(kafka: SavedResponse, ours: SavedResponse): Difference[] {
+  const { label, request } = kafka;
+  return Array.from(
+    differencesOf("", kafka.response, ours.response),
+    ([path, a, b]) => ({ label, request, path, kafka: a, ours: b }),
+  );
 }
 
 /** Separates known differences from unexpected ones. */

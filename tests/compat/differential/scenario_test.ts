@@ -8,7 +8,6 @@ import { JoinGroup } from "../../../protocol/messages/11_join_group.ts";
 import { Heartbeat } from "../../../protocol/messages/12_heartbeat.ts";
 import { ListGroups } from "../../../protocol/messages/16_list_groups.ts";
 import { runScenarios, type Scenario } from "./scenario.ts";
-import { compareResponses } from "./report.ts";
 import { type SavedResponse, Target } from "./target.ts";
 
 async function responsesOf(
@@ -113,23 +112,4 @@ Deno.test("runScenarios: list responses omit other scenarios' groups", async () 
     errorCode: 0,
     groups: [{ groupId: "a", protocolType: "" }, { groupId: "b", protocolType: "" }],
   });
-});
-
-Deno.test("compareResponses: a difference has the test case's label and the field path", () => {
-  const [kafka, ours] = [0, 25].map((errorCode) => {
-    const target = new Target("broker", "127.0.0.1", 0, 0);
-    target.responses.push({
-      label: "Heartbeat v1 demo: a",
-      request: "{}",
-      response: { errorCode },
-    });
-    return target;
-  });
-  assertEquals(compareResponses(kafka, ours), [{
-    label: "Heartbeat v1 demo: a",
-    request: "{}",
-    path: "errorCode",
-    kafka: 0,
-    ours: 25,
-  }]);
 });

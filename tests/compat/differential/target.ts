@@ -3,7 +3,7 @@
  * necessarily differ (ids, addresses, times, message text) are replaced with placeholders.
  */
 import type { Connect } from "../../../lib/net/sockets.ts";
-import { ClientConnection, ConnectionError } from "../../../peers/connection.ts";
+import { ClientConnection, ConnectionError, ReadTimeoutError } from "../../../peers/connection.ts";
 import { type Json, toJson } from "../../../protocol/codec/json.ts";
 import { isUuid, ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { DecodeError } from "../../../protocol/codec/reader.ts";
@@ -13,8 +13,11 @@ import { batchesOf, readRecords } from "../../../protocol/records/read.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../../protocol/schema/schema.ts";
 import { parseVersions } from "../../../protocol/schema/versions.ts";
 
-/** Request timeout. */
+/** The timeout of a test case's request. It is short because some never get a response. */
 export const TIMEOUT_MS = 5_000;
+
+/** The timeout of a setup request, which always gets a response, even if late on a busy machine. */
+const SETUP_TIMEOUT_MS = 60_000;
 
 /** Later timestamps were assigned by the broker, because the test's own records are older. */
 const RECENT = Date.now() - 60_000;
@@ -45,7 +48,7 @@ export function versionsOf({ request }: Api): number[] {
 
 export class Target {
   readonly responses: SavedResponse[] = [];
-  /** Applies to connections that are opened later. */
+  /** The timeout of requests whose response is saved. */
   requestTimeoutMs = TIMEOUT_MS;
   private connection: ClientConnection | null = null;
   private readonly topicNames = new Map<string, string>();
@@ -64,7 +67,7 @@ export class Target {
         host: this.host,
         port: this.port,
         clientId: "differential",
-        requestTimeoutMs: this.requestTimeoutMs,
+        requestTimeoutMs: SETUP_TIMEOUT_MS,
         connect: this.connectSocket,
       });
     }
@@ -93,7 +96,8 @@ export class Target {
     const full = `${api.name} v${version} ${label}`;
     const request = describeRequest(body);
     try {
-      const response = await this.get(api, version, body);
+      const connection = await this.connect();
+      const response = await connection.request(api, version, body, this.requestTimeoutMs);
       const json = toJson(
         api.response,
         version,
@@ -199,16 +203,16 @@ export class Target {
       const items = json.map((item) => this.replace(item, key));
       const objects = items.every((item) => item !== null && typeof item === "object");
       // Kafka stores many of these in hash maps, so their order is arbitrary.
-      return objects ? items.sort((a, b) => JSON.stringify(a) < JSON.stringify(b) ? -1 : 1) : items;
+      return objects ? sortedByText(items) : items;
     }
     if (json !== null && typeof json === "object") {
       // An id next to its name is redundant, and the broker may not have its metadata yet.
       if (json.name && "topicId" in json && json.topicId !== ZERO_UUID) json.topicId = "(id)";
       if ("currentVoters" in json) json.leaderEpoch = json.highWatermark = "(quorum)";
       if (json.name === "log.dirs" || json.name === "log.dir") json.value = "(directory)";
-      return Object.fromEntries(
-        Object.entries(json).map(([name, value]) => [name, this.replace(value, name)]),
-      );
+      const replaced: Record<string, Json> = {};
+      for (const name in json) replaced[name] = this.replace(json[name], name);
+      return replaced;
     }
     return this.replaceScalar(json, key);
   }
@@ -261,6 +265,13 @@ export class Target {
   }
 }
 
+function sortedByText(items: Json[]): Json[] {
+  if (items.length < 2) return items;
+  return items.map((item) => ({ item, text: JSON.stringify(item) }))
+    .sort((a, b) => a.text < b.text ? -1 : 1)
+    .map(({ item }) => item);
+}
+
 /** Formats a request for display. */
 export function describeRequest(body: object): string {
   return JSON.stringify(
@@ -272,6 +283,7 @@ export function describeRequest(body: object): string {
 /** Returns the placeholder for a failed request. */
 export function describeFailure(error: ConnectionError | DecodeError): string {
   if (error instanceof DecodeError) return `(cannot be decoded: ${error.message})`;
+  if (error instanceof ReadTimeoutError) return NO_RESPONSE;
   return error.message.startsWith("request timed out") ? NO_RESPONSE : CLOSED;
 }
 

@@ -8,7 +8,7 @@ import { until } from "./dynamic_configs.ts";
 import type { Target } from "./target.ts";
 
 /** Limit for polling until the broker leads a new partition. */
-const READY_ATTEMPTS_MAX = 200;
+const READY_ATTEMPTS_MAX = 2_000;
 const READY_POLL_MS = 25;
 /** Delay between batches. */
 const BATCH_INTERVAL_MS = 3;
@@ -78,4 +78,10 @@ export async function deleteTopics(target: Target, topicNames: string[]): Promis
   for (const name of topicNames) {
     await until(async () => await target.topicId(name) === ZERO_UUID);
   }
+}
+
+/** Waits until the broker has applied all earlier metadata changes, which it does in order. */
+export async function untilMetadataApplied(target: Target): Promise<void> {
+  await createTopic(target, "barrier");
+  await deleteTopics(target, ["barrier"]);
 }

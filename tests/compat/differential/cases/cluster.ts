@@ -16,7 +16,7 @@ import { UnregisterBroker } from "../../../../protocol/messages/64_unregister_br
 import type { Target } from "../target.ts";
 import { createTopic, deleteTopics } from "../topics_setup.ts";
 
-const COORDINATOR_ATTEMPTS_MAX = 100;
+const COORDINATOR_ATTEMPTS_MAX = 1_000;
 const COORDINATOR_POLL_MS = 30;
 
 export async function testCluster(target: Target): Promise<void> {

@@ -221,9 +221,10 @@ async function testBothLevels(target: Target, name: string, key: ConfigKey): Pro
   const value = otherValue(name, key);
   const before = await sourceOf(target, name);
   for (const broker of [NODE, ALL_NODES]) {
-    await alter(target, `both levels: "${broker}" ${name}`, [BROKER, broker], name, value);
+    if (await alter(target, `both levels: "${broker}" ${name}`, [BROKER, broker], name, value)) {
+      await until(async () => (await sourcesOf(target, name)).includes(dynamicSource(broker)));
+    }
   }
-  if (await sourceOf(target, name) !== before) await untilBoth(target, name);
   await describeAll(target, `both levels: ${name}`, name);
   for (const broker of [NODE, ALL_NODES]) {
     await alter(target, `both levels: "${broker}" ${name} deleted`, [BROKER, broker], name, null);
@@ -235,12 +236,4 @@ function dynamicSource(broker: string): number {
   return broker === NODE
     ? ConfigSource.DYNAMIC_BROKER_CONFIG
     : ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG;
-}
-
-/** Waits until the broker has applied both the per-broker and the cluster-wide value. */
-function untilBoth(target: Target, name: string): Promise<void> {
-  return until(async () => {
-    const sources = await sourcesOf(target, name);
-    return [NODE, ALL_NODES].every((broker) => sources.includes(dynamicSource(broker)));
-  });
 }

@@ -4,7 +4,7 @@ import { AlterConfigs } from "../../../../protocol/messages/33_alter_configs.ts"
 import { IncrementalAlterConfigs } from "../../../../protocol/messages/44_incremental_alter_configs.ts";
 import { ListConfigResources } from "../../../../protocol/messages/74_list_config_resources.ts";
 import type { Target } from "../target.ts";
-import { createTopic, deleteTopics } from "../topics_setup.ts";
+import { createTopic, deleteTopics, untilMetadataApplied } from "../topics_setup.ts";
 
 /** Kafka's ConfigResource types. */
 const TOPIC = 2;
@@ -134,6 +134,7 @@ export async function testConfigs(target: Target): Promise<void> {
 }
 
 async function testDescriptions(target: Target, state: string): Promise<void> {
+  await untilMetadataApplied(target);
   for (const [label, resourceType, resourceName] of RESOURCES) {
     const send = (what: string, configurationKeys: string[] | null, rest: object = {}) =>
       target.sendAllVersions(`${state}: ${label}, ${what}`, DescribeConfigs, {
@@ -243,6 +244,7 @@ async function testFull(target: Target): Promise<void> {
 }
 
 async function testResources(target: Target, state: string): Promise<void> {
+  await untilMetadataApplied(target);
   const types = [
     [],
     [TOPIC],

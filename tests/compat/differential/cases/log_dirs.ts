@@ -10,7 +10,7 @@ import type { Target } from "../target.ts";
 import { createTopic, deleteTopics, fill } from "../topics_setup.ts";
 
 /** Limit and interval for polling until a move completes. */
-const MOVE_ATTEMPTS_MAX = 400;
+const MOVE_ATTEMPTS_MAX = 2_000;
 const MOVE_POLL_MS = 25;
 
 const TOPIC = "logdirs-one";

@@ -3,6 +3,7 @@ import { ZERO_UUID } from "../../../../protocol/codec/uuid.ts";
 import { Metadata } from "../../../../protocol/messages/03_metadata.ts";
 import { DescribeTopicPartitions } from "../../../../protocol/messages/75_describe_topic_partitions.ts";
 import { type Target, UNKNOWN_ID } from "../target.ts";
+import { until } from "../dynamic_configs.ts";
 import { createTopic, deleteTopics } from "../topics_setup.ts";
 
 const INVALID_NAMES = ["", ".", "..", "a b", "ä", "a/b", "n".repeat(249), "n".repeat(250)];
@@ -66,6 +67,7 @@ export async function testMetadata(target: Target): Promise<void> {
   // Versions below 4 cannot disable automatic topic creation.
   await target.sendAllVersions("creates", Metadata, (version) => byName(`meta-auto-${version}`));
   const created = Array.from({ length: 14 }, (_, version) => `meta-auto-${version}`);
+  for (const name of created) await until(async () => await target.topicId(name) !== ZERO_UUID);
   await deleteTopics(target, created);
   await testTopicPartitions(target);
   await deleteTopics(target, ["meta-1", "meta-3"]);

@@ -2,7 +2,7 @@
 import { ListOffsets } from "../../../../protocol/messages/02_list_offsets.ts";
 import { DeleteRecords } from "../../../../protocol/messages/21_delete_records.ts";
 import { OffsetForLeaderEpoch } from "../../../../protocol/messages/23_offset_for_leader_epoch.ts";
-import { BASE_TIME, someBatch } from "../batches.ts";
+import { BASE_TIME, FUTURE_TIME, someBatch } from "../batches.ts";
 import type { Target } from "../target.ts";
 import { createTopic, deleteTopics, fill } from "../topics_setup.ts";
 
@@ -24,7 +24,7 @@ const TIMES = [
   BASE_TIME + 5,
   BASE_TIME + 9,
   BASE_TIME + 10,
-  BASE_TIME + 1_000_000,
+  FUTURE_TIME,
   Infinity,
 ];
 

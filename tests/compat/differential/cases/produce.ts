@@ -23,7 +23,7 @@ const VERSIONS = [3, 6, 7, 8, 9, 12, 13];
 /** One version for each encoding of null records. */
 const NULL_VERSIONS = [3, 13];
 
-const PRODUCER_ID_ATTEMPTS_MAX = 200;
+const PRODUCER_ID_ATTEMPTS_MAX = 2_000;
 const PRODUCER_ID_POLL_MS = 25;
 
 interface Part {
@@ -130,8 +130,9 @@ const SMALLEST = -(2n ** 63n);
 const TIMES: readonly bigint[] = [
   SMALLEST,
   SMALLEST + 1n,
-  SMALLEST + BigInt(BASE_TIME) - 1_000_000n,
-  SMALLEST + BigInt(BASE_TIME) + 10_000_000n,
+  // The difference from the current time overflows for the first (2020), but not the second (2096).
+  SMALLEST + 1_600_000_000_000n,
+  SMALLEST + 4_000_000_000_000n,
   -(2n ** 62n),
   -(2n ** 53n),
   -2n,
@@ -160,7 +161,7 @@ export async function testProduce(target: Target): Promise<void> {
     ["produce-gzip", { "compression.type": "gzip" }],
     ["produce-uncompressed", { "compression.type": "uncompressed" }],
     ["produce-strict", {
-      "message.timestamp.before.max.ms": "3600000",
+      "message.timestamp.before.max.ms": "86400000",
       "message.timestamp.after.max.ms": "3600000",
     }],
   ];

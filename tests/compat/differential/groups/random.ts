@@ -23,7 +23,7 @@ import { versionsOf } from "../target.ts";
 import { joinAndSyncAlone, SOME_METADATA } from "./classic_member.ts";
 import { ConsumerMember } from "./consumer_member.ts";
 import { LATEST } from "./levels.ts";
-import { SESSION_MS_MIN } from "./node_configs.ts";
+import { SESSION_MS_MAX, SESSION_MS_MIN } from "./node_configs.ts";
 import { assignment, commitTopics } from "./requests.ts";
 import { TOPIC_A, TOPIC_B, topicIds } from "./setup.ts";
 
@@ -98,7 +98,7 @@ function values({ classic, consumer, simple, none }: Groups, classicId: string):
       memberId: ["one", "one", "two", "two", "nobody", ""],
       instanceId: [null, null, null, null, "i", ""],
       rackId: [null, null, "r", ""],
-      rebalanceTimeoutMs: [60_000, 60_000, 60_000, -1],
+      rebalanceTimeoutMs: [SESSION_MS_MAX, SESSION_MS_MAX, SESSION_MS_MAX, -1],
       subscribedTopicNames: topics,
       subscribedTopicRegex: [null, null, null, "", "("],
       // With `range`, the assignment does not depend on hash map order.
@@ -115,8 +115,8 @@ function joinValues(groupId: string): ApiValues {
     JoinGroup: {
       groupId: [groupId, groupId, groupId, ""],
       // Sessions must outlast the scenario, because ListGroups filters by state.
-      sessionTimeoutMs: [120_000, 120_000, 120_000, SESSION_MS_MIN - 1],
-      rebalanceTimeoutMs: [120_000],
+      sessionTimeoutMs: [SESSION_MS_MAX, SESSION_MS_MAX, SESSION_MS_MAX, SESSION_MS_MIN - 1],
+      rebalanceTimeoutMs: [SESSION_MS_MAX],
       memberId: ["", "", "", "nobody"],
       groupInstanceId: [null, "i"],
       protocolType: ["consumer", "consumer", ""],
@@ -139,9 +139,15 @@ async function round(
     simple: unique("simple"),
     none: unique("none"),
   };
-  const member = await joinAndSyncAlone(client, `classic ${number}`, groups.classic);
+  const member = await joinAndSyncAlone(client, `classic ${number}`, groups.classic, {
+    sessionTimeoutMs: SESSION_MS_MAX,
+    rebalanceTimeoutMs: SESSION_MS_MAX,
+  });
   for (const name of ["one", "two"]) {
-    await new ConsumerMember(client, name, groups.consumer, { serverAssignor: "range" })
+    await new ConsumerMember(client, name, groups.consumer, {
+      serverAssignor: "range",
+      rebalanceTimeoutMs: SESSION_MS_MAX,
+    })
       .join(`${name} joins, ${number}`);
   }
   const topics = commitTopics(9, new Map(), { [TOPIC_A]: [{ partition: 0 }, { partition: 1 }] });

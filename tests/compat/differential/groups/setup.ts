@@ -12,7 +12,7 @@ export const TOPIC_A = "groups-a";
 export const TOPIC_B = "groups-b";
 export const TOPICS: Readonly<Record<string, number>> = { [TOPIC_A]: 4, [TOPIC_B]: 2 };
 
-const ATTEMPTS_MAX = 500;
+const ATTEMPTS_MAX = 2_000;
 const POLL_INTERVAL_MS = 20;
 
 const GROUP = 0;

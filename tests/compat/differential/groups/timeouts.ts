@@ -136,7 +136,7 @@ async function staticConsumerSessions(client: ScenarioClient): Promise<void> {
 /** A member that does not revoke its partitions in time is removed. */
 async function unrevoked(client: ScenarioClient): Promise<void> {
   const groupId = client.unique("group");
-  const one = new ConsumerMember(client, "one", groupId, { rebalanceTimeoutMs: 300 });
+  const one = new ConsumerMember(client, "one", groupId, SHORT_REBALANCE);
   const two = new ConsumerMember(client, "two", groupId);
   await one.join("one joins");
   await two.join("two joins");

@@ -8,6 +8,7 @@ import {
 import { saltPassword, SCRAM_SHA_256 } from "../../../../security/sasl/scram_keys.ts";
 import type { Target } from "../target.ts";
 import { TIMEOUT_MS } from "../target.ts";
+import { untilMetadataApplied } from "../topics_setup.ts";
 import {
   authenticate,
   authenticateWith,
@@ -119,6 +120,7 @@ async function prepare(admin: Target): Promise<void> {
     return { name, mechanism: 1, iterations: 4096, salt, saltedPassword };
   }));
   await admin.send("users", AlterUserScramCredentials, 0, { upsertions });
+  await untilMetadataApplied(admin);
 }
 
 const LEGACY_CASES:

@@ -20,9 +20,6 @@ export const TOPICS = ["hidden", "seen", "shut"];
 export const SHARE_GROUP = "share";
 export const BUSY_SHARE_GROUP = "share-busy";
 
-/** Kafka's first requests to a share coordinator can take several seconds. */
-const SETUP_TIMEOUT_MS = 60_000;
-
 /** Key types of FindCoordinator. */
 const GROUP = 0;
 const TRANSACTION = 1;
@@ -52,7 +49,6 @@ async function createShareGroups(admin: Target): Promise<void> {
 
 /** Creates the resources and returns the topic ids. */
 export async function createResources(admin: Target): Promise<Map<string, string>> {
-  admin.requestTimeoutMs = SETUP_TIMEOUT_MS;
   const ids = new Map<string, string>();
   for (const name of TOPICS) {
     await createTopic(admin, name);

@@ -191,7 +191,7 @@ async function testUsers(admin: Target): Promise<void> {
       ["alice", "bob"].includes(name)
         ? []
         : credentialInfos.map(({ mechanism }) => ({ name, mechanism }))
-    ),
+    ).sort((a, b) => a.mechanism - b.mechanism || (a.name < b.name ? -1 : 1)),
   });
 }
 

@@ -14,12 +14,8 @@ import { SESSIONS } from "./sessions.ts";
 import { untilShareCoordinating } from "./setup.ts";
 import { STATE } from "./state.ts";
 
-/** All scenarios create their topics over the target's one connection, so its requests queue up. */
-const SETUP_TIMEOUT_MS = 60_000;
-
 function suite(scenarios: readonly Scenario[]): (target: Target) => Promise<void> {
   return async (target) => {
-    target.requestTimeoutMs = SETUP_TIMEOUT_MS;
     await Promise.all([untilShareCoordinating(target), untilTransactions(target)]);
     await runScenarios(target, scenarios);
   };

@@ -6,8 +6,6 @@ import { STREAMS_OTHER_APIS } from "./other_apis.ts";
 import { STREAMS_REBALANCES } from "./rebalances.ts";
 import { STREAMS_REQUESTS } from "./requests.ts";
 
-export { testStreamsPermissions } from "./permissions.ts";
-
 export function testStreamsGroups(target: Target): Promise<void> {
   return runWithTopics(
     target,
