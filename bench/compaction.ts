@@ -6,17 +6,17 @@
 import { ClusterClient } from "../client/cluster.ts";
 import { fetchRecords, listOffset } from "../client/consumer/reader.ts";
 import { BatchBuilder } from "../protocol/records/builder.ts";
+import { sleep } from "../tests/support/sleep.ts";
+import { addTopic } from "../tests/support/topics.ts";
 import { produceBatch, steadyLoad } from "./compaction/load.ts";
 import {
   type CompactionPass,
-  createTopic,
   type LoopReport,
   MeasuredNode,
   startCompaction,
 } from "./compaction/measured_node.ts";
 import { table } from "./report/section.ts";
 import type { TextSection } from "./result_types.ts";
-import { sleep } from "./time.ts";
 
 const RECORDS = 10_000_000;
 const KEYS = 100_000;
@@ -101,7 +101,7 @@ async function requireCompacted(client: ClusterClient): Promise<number> {
 
 /** `directory` must be empty. The caller removes it afterward. */
 export async function compactionResults(directory: string): Promise<TextSection> {
-  await using node = MeasuredNode.start(directory);
+  await using node = new MeasuredNode(directory);
   const { address } = await node.next<{ address: string }>(({ kind }) => kind === "ready");
   const clients = Array.from(
     { length: 3 },
@@ -118,14 +118,16 @@ async function measure(
   node: MeasuredNode,
   [client, producer, consumer]: readonly [ClusterClient, ClusterClient, ClusterClient],
 ): Promise<TextSection> {
-  await createTopic(client, "state", {
-    "cleanup.policy": "compact",
-    "segment.bytes": String(SEGMENT_BYTES),
-    "segment.ms": String(SEGMENT_MS),
-    "min.cleanable.dirty.ratio": "0.01",
-    "file.delete.delay.ms": String(DELETE_DELAY_MS),
+  await addTopic(client, "state", {
+    configs: {
+      "cleanup.policy": "compact",
+      "segment.bytes": String(SEGMENT_BYTES),
+      "segment.ms": String(SEGMENT_MS),
+      "min.cleanable.dirty.ratio": "0.01",
+      "file.delete.delay.ms": String(DELETE_DELAY_MS),
+    },
   });
-  await createTopic(client, "busy", {});
+  await addTopic(client, "busy");
   await fill(client);
   const load = steadyLoad(producer, consumer, "busy");
   await node.report();

@@ -1,7 +1,8 @@
 /** Describes the hardware and software versions of a benchmark run. */
+import { outputOf } from "../tests/support/processes/run.ts";
+import { ProgramError } from "../tests/support/processes/spawn.ts";
 import { kcatVersion } from "./loads/kcat.ts";
 import { rdkafkaVersion } from "./loads/rdkafka.ts";
-import { ProgramError, run } from "./programs.ts";
 
 const GIB = 1024 ** 3;
 
@@ -17,7 +18,7 @@ const REPORT_PATHSPECS = ["RESULTS.md", "TARGETS.md", "results.json", "plots", "
 export async function describeMachine(kafkaVersion: string): Promise<string[][]> {
   const cpu = /^model name\s*: (.*)$/m.exec(await Deno.readTextFile("/proc/cpuinfo"))?.[1];
   const memoryGib = Math.round(Deno.systemMemoryInfo().total / GIB);
-  const java = /version "([^"]+)"/.exec(await run(["java", "-version"]))?.[1];
+  const java = /version "([^"]+)"/.exec(await outputOf(["java", "-version"]))?.[1];
   return [
     ["machine", `${navigator.hardwareConcurrency} cores (${cpu ?? "?"}), ${memoryGib} GiB`],
     ["system", `${Deno.build.os} ${Deno.osRelease()}, ${Deno.build.arch}`],
@@ -29,7 +30,7 @@ export async function describeMachine(kafkaVersion: string): Promise<string[][]>
 
 /** Returns a checkout's commit, with a suffix if the working tree has uncommitted changes. */
 export async function describeCommit(project: string): Promise<string> {
-  const git = async (...args: string[]) => (await run(["git", "-C", project, ...args])).trim();
+  const git = async (...args: string[]) => (await outputOf(["git", "-C", project, ...args])).trim();
   try {
     const commit = await git("rev-parse", "--short", "HEAD");
     const changes = await git("status", "--porcelain", "--", ".", ...REPORT_PATHSPECS);

@@ -5,8 +5,8 @@
  * `bench/RESULTS.md`.
  */
 import { ArgumentError, type Arguments, type Options, readArguments } from "../lib/text/args.ts";
+import { PROJECT } from "../tests/support/processes/spawn.ts";
 import { requireKafka } from "./brokers/install_kafka.ts";
-import { PROJECT } from "./brokers/takhin.ts";
 import { describeCommit, describeMachine } from "./machine.ts";
 import { PARTS } from "./parts.ts";
 import { UnsupportedError } from "./programs.ts";

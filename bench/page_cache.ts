@@ -1,5 +1,5 @@
 /** Keeps the state of the machine's memory from distorting measurements. */
-import { run } from "./programs.ts";
+import { mustRun } from "../tests/support/processes/run.ts";
 
 const MIB = 1024 ** 2;
 
@@ -51,5 +51,5 @@ export async function dropFromCache(path: string): Promise<void> {
   using file = await Deno.open(path);
   await file.syncData();
   // This calls posix_fadvise(POSIX_FADV_DONTNEED) for the whole file.
-  await run(["dd", `if=${path}`, "iflag=nocache", "count=0", "status=none"]);
+  await mustRun(["dd", `if=${path}`, "iflag=nocache", "count=0", "status=none"]);
 }

@@ -1,59 +1,18 @@
-/** Runs external programs with a timeout and captures their output. */
-
-/** The default timeout. */
-const TIMEOUT_MS = 600_000;
-
-/** The maximum length of the output that an error message includes. */
-const QUOTED_CHARS = 2000;
-
-/** A program is missing, failed, timed out, or printed unexpected output. */
-export class ProgramError extends Error {
-  override name = "ProgramError";
-}
+/** Redirects and parses the output of the benchmarks' programs. */
+import { joinPath } from "../lib/fs/files.ts";
+import { ProgramError, QUOTED_CHARS } from "../tests/support/processes/spawn.ts";
 
 /** This machine lacks something that a part needs. The part is skipped and reports nothing. */
 export class UnsupportedError extends Error {
   override name = "UnsupportedError";
 }
 
-export interface RunOptions {
-  readonly directory?: string;
-  readonly environment?: Readonly<Record<string, string>>;
-  readonly timeoutMs?: number;
-}
-
 /**
- * Runs a program and returns its stdout followed by its stderr. Throws `ProgramError` if it fails.
+ * Returns a command that appends its output to `output.log` in `directory`, so that the measuring
+ * process spends no time on it. The shell calls `exec`, so the process ID is the program's.
  */
-export async function run(
-  [program, ...args]: readonly string[],
-  { directory, environment, timeoutMs = TIMEOUT_MS }: RunOptions = {},
-): Promise<string> {
-  const signal = AbortSignal.timeout(timeoutMs);
-  let output: Deno.CommandOutput;
-  try {
-    output = await new Deno.Command(program, {
-      args,
-      cwd: directory,
-      env: environment,
-      signal,
-      stdin: "null",
-      stdout: "piped",
-      stderr: "piped",
-    }).output();
-  } catch (error) {
-    throw new ProgramError(`failed to run ${program}: ${(error as Error).message}`);
-  }
-  const decoder = new TextDecoder();
-  const text = decoder.decode(output.stdout) + decoder.decode(output.stderr);
-  if (signal.aborted) throw new ProgramError(`${program} timed out after ${timeoutMs} ms`);
-  if (!output.success) {
-    throw new ProgramError(
-      `${program} ${args.join(" ")} exited with code ${output.code}: ` +
-        `${text.slice(-QUOTED_CHARS)}`,
-    );
-  }
-  return text;
+export function withOutputFile(directory: string, command: readonly string[]): string[] {
+  return ["/bin/sh", "-c", 'exec "$@" >>"$0" 2>&1', joinPath(directory, "output.log"), ...command];
 }
 
 /**

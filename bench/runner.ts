@@ -1,8 +1,9 @@
 /** Runs parts in temporary directories, shares brokers between them, and cleans up after failures. */
 import { joinPath } from "../lib/fs/files.ts";
+import { PROJECT } from "../tests/support/processes/spawn.ts";
 import { Broker, type BrokerKind } from "./brokers/broker.ts";
 import type { Kafka } from "./brokers/kafka.ts";
-import { PROJECT, takhin } from "./brokers/takhin.ts";
+import { takhin } from "./brokers/takhin.ts";
 import { supplyWarmMemory } from "./page_cache.ts";
 import { type PartEntry, PARTS } from "./parts.ts";
 import { createPreparedDirectory, type PartContext } from "./parts/part.ts";

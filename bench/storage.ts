@@ -3,7 +3,8 @@
  * from memory and files, lookups, recovery and compaction.
  */
 import { joinPath } from "../lib/fs/files.ts";
-import { PROJECT, takhin } from "./brokers/takhin.ts";
+import { PROJECT } from "../tests/support/processes/spawn.ts";
+import { takhin } from "./brokers/takhin.ts";
 import { RAW, Results, TAKHIN } from "./results.ts";
 import { compactionMeasurement } from "./storage/compaction.ts";
 import { indexMeasurements } from "./storage/indexes.ts";

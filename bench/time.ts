@@ -1,7 +1,4 @@
-/** Waiting and timing. */
-import { sleepKeepingAlive, systemClock } from "../lib/async/clock.ts";
-
-export const sleep = (ms: number): Promise<void> => sleepKeepingAlive(systemClock, ms);
+/** Timing. */
 
 /** Returns the duration of `work` in milliseconds. */
 export async function elapsedMs(work: () => Promise<unknown>): Promise<number> {

@@ -1,21 +1,11 @@
 import { assert, assertEquals } from "../lib/testing/assert.ts";
-import project from "../deno.json" with { type: "json" };
+import { startProgram } from "../tests/support/processes/takhin.ts";
 import { batchOf, produceBatch, readValues } from "../tests/support/wire_records.ts";
 import { createTopic, TestBroker } from "../tests/support/test_broker.ts";
 
-const ROOT = new URL("../", import.meta.url);
-
 /** Starts the program as a subprocess with piped standard streams. */
 function spawn(...args: string[]): Deno.ChildProcess {
-  const [, ...program] = project.tasks.takhin.split(" ");
-  return new Deno.Command(Deno.execPath(), {
-    args: [...program, ...args],
-    cwd: ROOT,
-    env: { NO_COLOR: "1" },
-    stdin: "piped",
-    stdout: "piped",
-    stderr: "piped",
-  }).spawn();
+  return startProgram(args, { stdin: "piped" });
 }
 
 /** Starts a node with a topic `t`. */

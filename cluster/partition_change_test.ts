@@ -8,7 +8,7 @@ import {
   type PartitionChangeContext,
   type PartitionTarget,
 } from "./partition_change.ts";
-import { directoryOf, idOf } from "./testing/test_cluster.ts";
+import { directoryOf, idOf } from "./testing/test_controller.ts";
 
 const TOPIC_ID = idOf(1);
 

@@ -12,6 +12,7 @@ import { CreateTopics } from "../protocol/messages/19_create_topics.ts";
 import { AlterClientQuotas } from "../protocol/messages/49_alter_client_quotas.ts";
 import { ANONYMOUS, userNamed } from "../security/principal.ts";
 import type { Caller } from "../services/host.ts";
+import { addTopic, produceRecords } from "../tests/support/topics.ts";
 import { batchOfSize } from "../tests/support/wire_records.ts";
 import { SecuredBroker } from "../tests/support/secured_broker.ts";
 import { TestBroker } from "../tests/support/test_broker.ts";
@@ -33,10 +34,7 @@ const encode = (text: string) => new TextEncoder().encode(text);
 Deno.test("ServiceHost: an in-process client creates a topic, produces and consumes", async () => {
   await using node = await TestBroker.start();
   using client = node.broker.serviceHost.clientOf(CALLER);
-  await client.request(CreateTopics, {
-    topics: [{ name: "orders", numPartitions: 2, replicationFactor: 1 }],
-    timeoutMs: 10_000,
-  });
+  await addTopic(client, "orders", { partitions: 2, replicationFactor: 1 });
   const producer = new Producer(client, { topic: "orders" });
   await producer.start();
   for (let i = 0; i < 3; i++) await producer.send({ value: encode(`${i}`), timestamp: i }, 1);
@@ -207,9 +205,6 @@ Deno.test("ServiceHost: in-process clients find a single node that has no inter-
   });
   using client = node.broker.serviceHost.clientOf(CALLER);
   assertEquals((await client.metadata([])).brokers.length, 1);
-  const producer = new Producer(client, { topic: "orders" });
-  await producer.start();
-  await producer.send({ value: encode("x"), timestamp: 0 }, 0);
-  await producer.flush();
+  await produceRecords(client, "orders", [{ value: encode("x"), timestamp: 0 }], 0);
   assertEquals(await resolvePosition(client, "orders", 0, "end"), 1);
 });

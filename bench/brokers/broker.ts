@@ -3,14 +3,16 @@ import { ClientConnection, ConnectionError } from "../../peers/connection.ts";
 import { ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
-import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
-import { ProgramError } from "../programs.ts";
-import { sleep } from "../time.ts";
+import { freePort } from "../../tests/support/processes/ports.ts";
+import { RunningProgram } from "../../tests/support/processes/running_program.ts";
+import { ProgramError, type SpawnOptions } from "../../tests/support/processes/spawn.ts";
+import { sleep } from "../../tests/support/sleep.ts";
+import { addTopics } from "../../tests/support/topics.ts";
+import { withOutputFile } from "../programs.ts";
 
-/** Timeouts for startup and shutdown. */
+/** The default timeout for startup. */
 const START_MS_MAX = 60_000;
-const STOP_MS_MAX = 120_000;
 
 /** The interval at which a starting broker is polled. */
 const POLL_INTERVAL_MS = 2;
@@ -37,25 +39,18 @@ export interface BrokerKind {
   /** Formats an empty directory. Called once per directory. */
   prepare(directory: string): Promise<void>;
   /** Returns the command that runs a broker in a prepared directory, listening on `port`. */
-  command(directory: string, port: number): Deno.Command;
-}
-
-/** Returns a port that is currently unused. */
-export function freePort(): number {
-  const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  const { port } = listener.addr;
-  listener.close();
-  return port;
+  command(directory: string, port: number): string[];
+  readonly spawnOptions?: SpawnOptions;
 }
 
 export class Broker {
-  private static readonly processes = new Set<Deno.ChildProcess>();
+  private static readonly processes = new Set<RunningProgram>();
 
   private constructor(
     readonly name: string,
     readonly port: number,
     readonly directory: string,
-    private readonly process: Deno.ChildProcess,
+    private readonly process: RunningProgram,
     private readonly launchedMs: number,
     /** The time from launch to the first Metadata response that lists a broker. */
     readonly startMs: number,
@@ -68,17 +63,17 @@ export class Broker {
     port = freePort(),
     timeoutMs = START_MS_MAX,
   ): Promise<Broker> {
-    const command = kind.command(directory, port);
+    const command = withOutputFile(directory, kind.command(directory, port));
     const launched = performance.now();
-    const process = command.spawn();
+    const process = new RunningProgram(kind.name, command, kind.spawnOptions);
     Broker.processes.add(process);
-    process.status.then(() => Broker.processes.delete(process));
+    process.exited.then(() => Broker.processes.delete(process));
     while (!await isResponding(port)) {
-      if (!Broker.processes.has(process)) {
+      if (process.hasExited) {
         throw new ProgramError(`${kind.name} exited during startup; see the logs in ${directory}`);
       }
       if (performance.now() - launched > timeoutMs) {
-        process.kill("SIGKILL");
+        await process.kill();
         throw new ProgramError(
           `${kind.name} did not start within ${timeoutMs} ms; see the logs in ${directory}`,
         );
@@ -90,13 +85,7 @@ export class Broker {
 
   /** Kills every broker that is still running, so that a failed part does not affect the next. */
   static async killAll(): Promise<void> {
-    await Promise.all([...Broker.processes].map((process) => Broker.signal(process, "SIGKILL")));
-  }
-
-  /** Sends the signal unless the process has exited, and waits for it to exit. */
-  private static async signal(process: Deno.ChildProcess, signal: Deno.Signal): Promise<void> {
-    if (Broker.processes.has(process)) process.kill(signal);
-    await process.status;
+    await Promise.all([...Broker.processes].map((process) => process.kill()));
   }
 
   get address(): string {
@@ -109,16 +98,12 @@ export class Broker {
 
   /** Calls `use` with a client that is closed afterward. */
   async withClient<T>(use: (client: ClusterClient) => Promise<T>): Promise<T> {
-    const client = new ClusterClient({
+    using client = new ClusterClient({
       bootstrapServers: this.address,
       clientId: "takhin-bench",
       requestTimeoutMs: TOPIC_TIMEOUT_MS,
     });
-    try {
-      return await use(client);
-    } finally {
-      client.close();
-    }
+    return await use(client);
   }
 
   /** Creates a topic and waits until all its partitions are online. Throws `KafkaError`. */
@@ -136,19 +121,11 @@ export class Broker {
     configs: Configs = {},
   ): Promise<void> {
     // Free the disk space of deleted topics promptly.
-    const all = Object.entries({ "file.delete.delay.ms": "1000", ...configs });
-    await this.withClient(async (client) => {
-      const { topics } = await client.request(CreateTopics, {
-        topics: names.map((name) => ({
-          name,
-          numPartitions,
-          replicationFactor: 1,
-          configs: all.map(([name, value]) => ({ name, value })),
-        })),
-        timeoutMs: TOPIC_TIMEOUT_MS,
-      });
-      for (const { errorCode, errorMessage } of topics) requireNoError(errorCode, errorMessage);
-    });
+    const all = { "file.delete.delay.ms": "1000", ...configs };
+    const options = { partitions: numPartitions, replicationFactor: 1, configs: all };
+    await this.withClient((client) =>
+      addTopics(client, names.map((name) => ({ name, ...options })))
+    );
     await this.waitUntilOnline(names, numPartitions);
   }
 
@@ -195,16 +172,14 @@ export class Broker {
     });
   }
 
-  /** Shuts the broker down gracefully, or kills it after `STOP_MS_MAX`. */
+  /** Shuts the broker down gracefully, or kills it if that times out. */
   async stop(): Promise<void> {
-    const timer = setTimeout(() => this.process.kill("SIGKILL"), STOP_MS_MAX);
-    await Broker.signal(this.process, "SIGTERM");
-    clearTimeout(timer);
+    await this.process.terminate();
   }
 
   /** Kills the broker with SIGKILL. */
   kill(): Promise<void> {
-    return Broker.signal(this.process, "SIGKILL");
+    return this.process.kill();
   }
 }
 

@@ -1,15 +1,12 @@
 /** A cluster of three brokers under test. Each is a separate process on loopback. */
-import { Producer } from "../../client/producer/producer.ts";
-import { requireNoError } from "../../client/cluster.ts";
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { planCluster } from "../../server/local_cluster/cluster_plan.ts";
 import { portOf } from "../../server/local_cluster/node_configs.ts";
-import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
+import { addTopic, produceRecords } from "../../tests/support/topics.ts";
 import { Broker, type BrokerKind, type Configs } from "./broker.ts";
 
 const NODES = 3;
-const TOPIC_TIMEOUT_MS = 60_000;
 
 /** The log files of Takhin and Kafka, and the controllers' messages for a fenced broker. */
 const LOG_FILES = ["output.log", "server.log"];
@@ -90,19 +87,8 @@ export class BrokerCluster implements AsyncDisposable {
   /** Creates a topic whose only replica is on `broker`, and waits until it is online. */
   async createTopicOn(broker: Broker, name: string, configs: Configs): Promise<void> {
     const { id } = this.nodes[this.brokers.indexOf(broker)];
-    const topic = {
-      name,
-      numPartitions: -1,
-      replicationFactor: -1,
-      assignments: [{ partitionIndex: 0, brokerIds: [id] }],
-      configs: Object.entries({ "min.insync.replicas": "1", ...configs })
-        .map(([name, value]) => ({ name, value })),
-    };
-    await broker.withClient(async (client) => {
-      const request = { topics: [topic], timeoutMs: TOPIC_TIMEOUT_MS };
-      const { topics: [{ errorCode, errorMessage }] } = await client.request(CreateTopics, request);
-      requireNoError(errorCode, errorMessage);
-    });
+    const options = { replicas: [[id]], configs: { "min.insync.replicas": "1", ...configs } };
+    await broker.withClient((client) => addTopic(client, name, options));
     await produceOneRecord(broker, name);
   }
 
@@ -135,23 +121,13 @@ export class BrokerCluster implements AsyncDisposable {
 }
 
 /** Creates a topic with a replica on every node. Retries until all brokers have registered. */
-function createTopic(broker: Broker, name: string, numPartitions: number): Promise<void> {
+function createTopic(broker: Broker, name: string, partitions: number): Promise<void> {
   return broker.withClient((client) =>
-    client.withRetries(async () => {
-      const { topics: [{ errorCode, errorMessage }] } = await client.request(CreateTopics, {
-        topics: [{ name, numPartitions, replicationFactor: NODES }],
-        timeoutMs: TOPIC_TIMEOUT_MS,
-      });
-      requireNoError(errorCode, errorMessage);
-    })
+    client.withRetries(() => addTopic(client, name, { partitions, replicationFactor: NODES }))
   );
 }
 
 function produceOneRecord(broker: Broker, topic: string): Promise<void> {
-  return broker.withClient(async (client) => {
-    const producer = new Producer(client, { topic });
-    await producer.start();
-    await producer.send({ value: new Uint8Array(1), timestamp: Date.now() });
-    await producer.flush();
-  });
+  const record = { value: new Uint8Array(1), timestamp: Date.now() };
+  return broker.withClient((client) => produceRecords(client, topic, [record]));
 }

@@ -4,11 +4,13 @@
  */
 import { joinPath } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { formatProperties } from "../../lib/text/properties.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
-import { ProgramError, run } from "../programs.ts";
-import { type BrokerKind, type Configs, freePort, type Settings } from "./broker.ts";
-import { background } from "./launch.ts";
+import { formatStorage, KAFKA_MAIN } from "../../tests/support/processes/kafka.ts";
+import { singleNodeConfigs, writeProperties } from "../../tests/support/processes/node_site.ts";
+import { freePort, HOST } from "../../tests/support/processes/ports.ts";
+import { outputOf } from "../../tests/support/processes/run.ts";
+import { ProgramError } from "../../tests/support/processes/spawn.ts";
+import type { BrokerKind, Configs, Settings } from "./broker.ts";
 
 /** The default `KAFKA_JVM_PERFORMANCE_OPTS` of `kafka-run-class.sh`. */
 const JVM_OPTIONS = [
@@ -44,26 +46,13 @@ rootLogger.appenderRef.file.ref = FILE
 function properties(
   directory: string,
   port: number,
-  controllerPort: number,
   { listeners = "", "cluster.id": _, ...settings }: Configs,
-): string {
+): Configs {
+  const defaults = singleNodeConfigs(port, freePort(), joinPath(directory, "data"));
   // For a node in a multi-node cluster, the settings already include the controller listener.
   const isMultiNode = "controller.quorum.voters" in settings;
-  const controller = isMultiNode ? "" : `CONTROLLER://127.0.0.1:${controllerPort},`;
-  return Object.entries({
-    "process.roles": "broker,controller",
-    "node.id": 1,
-    "controller.quorum.voters": `1@127.0.0.1:${controllerPort}`,
-    "listeners": `PLAINTEXT://127.0.0.1:${port},${controller}${listeners}`.replace(/,$/, ""),
-    "controller.listener.names": "CONTROLLER",
-    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
-    "log.dirs": joinPath(directory, "data"),
-    "offsets.topic.replication.factor": 1,
-    "transaction.state.log.replication.factor": 1,
-    "transaction.state.log.min.isr": 1,
-    "group.initial.rebalance.delay.ms": 0,
-    ...settings,
-  }).map(([key, value]) => `${key}=${value}\n`).join("");
+  const first = isMultiNode ? `PLAINTEXT://${HOST}:${port}` : defaults.listeners;
+  return { ...defaults, "listeners": `${first},${listeners}`.replace(/,$/, ""), ...settings };
 }
 
 export class Kafka implements BrokerKind {
@@ -95,25 +84,22 @@ export class Kafka implements BrokerKind {
 
   private writeConfig(directory: string, port: number): string {
     const path = joinPath(directory, "server.properties");
-    Deno.writeTextFileSync(path, properties(directory, port, freePort(), this.settings(directory)));
-    return path;
+    return writeProperties(path, properties(directory, port, this.settings(directory)));
   }
 
   async prepare(directory: string): Promise<void> {
     const config = this.writeConfig(directory, freePort());
     const clusterId = this.settings(directory)["cluster.id"] ?? randomUuid(systemRandom);
-    const format = ["kafka.tools.StorageTool", "format", "-t", clusterId];
-    await run(this.java(TOOL_HEAP, [...format, "-c", config]));
+    await formatStorage(config, clusterId, [], this.java(TOOL_HEAP, []));
   }
 
-  command(directory: string, port: number): Deno.Command {
-    return this.server(directory, BROKER_HEAP, "kafka.Kafka", this.writeConfig(directory, port));
+  command(directory: string, port: number): string[] {
+    return this.server(directory, BROKER_HEAP, KAFKA_MAIN, this.writeConfig(directory, port));
   }
 
   /** Returns the command that runs a distributed Kafka Connect worker. */
-  connectWorker(directory: string, configs: Configs): Deno.Command {
-    const config = joinPath(directory, "worker.properties");
-    Deno.writeTextFileSync(config, formatProperties(Object.entries(configs)));
+  connectWorker(directory: string, configs: Configs): string[] {
+    const config = writeProperties(joinPath(directory, "worker.properties"), configs);
     const main = "org.apache.kafka.connect.cli.ConnectDistributed";
     return this.server(directory, CONNECT_HEAP, main, config);
   }
@@ -122,16 +108,16 @@ export class Kafka implements BrokerKind {
     const logConfig = joinPath(directory, "log4j2.properties");
     Deno.writeTextFileSync(logConfig, LOG_CONFIG);
     const logging = [`-Dkafka.logs.dir=${directory}`, `-Dlog4j2.configurationFile=${logConfig}`];
-    return background(directory, this.java(heap, [...logging, main, config]));
+    return this.java(heap, [...logging, main, config]);
   }
 
   /** Runs a single-file Java program with Kafka's clients on the class path. Returns its output. */
   program(source: string, args: readonly string[]): Promise<string> {
-    return run(this.java(TOOL_HEAP, [source, ...args]));
+    return outputOf(this.java(TOOL_HEAP, [source, ...args]));
   }
 
   /** Runs one of Kafka's tools and returns its output. */
   tool(className: string, args: readonly string[]): Promise<string> {
-    return run(this.java(TOOL_HEAP, [`org.apache.kafka.tools.${className}`, ...args]));
+    return outputOf(this.java(TOOL_HEAP, [`org.apache.kafka.tools.${className}`, ...args]));
   }
 }

@@ -1,10 +1,7 @@
 /** Launches Takhin from a checkout with the same command and permissions as `deno task start`. */
 import { joinPath } from "../../lib/fs/files.ts";
+import { sourceCommand, startArguments, TAKHIN_ENV } from "../../tests/support/processes/takhin.ts";
 import type { BrokerKind, Settings } from "./broker.ts";
-import { background } from "./launch.ts";
-
-/** The root of this checkout. */
-export const PROJECT = decodeURIComponent(new URL("../..", import.meta.url).pathname);
 
 /** Returns a launcher for the checkout in `project`. */
 export function takhin(
@@ -12,11 +9,11 @@ export function takhin(
   project: string,
   settings: Settings = () => ({}),
 ): BrokerKind {
-  const { tasks } = JSON.parse(Deno.readTextFileSync(joinPath(project, "deno.json")));
-  const program = (tasks.start as string).split(" ").slice(1);
+  const program = sourceCommand(project);
   return {
     name,
     with: (settings) => takhin(name, project, settings),
+    spawnOptions: { cwd: project, env: TAKHIN_ENV },
     prepare: () => Promise.resolve(),
     command(directory, port) {
       const { listeners = "", ...otherConfigs } = settings(directory);
@@ -25,8 +22,7 @@ export function takhin(
         "log.dirs": joinPath(directory, "data"),
         ...otherConfigs,
       };
-      const set = Object.entries(configs).flatMap(([key, value]) => ["--set", `${key}=${value}`]);
-      return background(directory, [Deno.execPath(), ...program, ...set], { cwd: project });
+      return [...program, ...startArguments(configs)];
     },
   };
 }

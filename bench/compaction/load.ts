@@ -6,7 +6,7 @@ import type { ClusterClient } from "../../client/cluster.ts";
 import { fetchRecords } from "../../client/consumer/reader.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
-import { sleep } from "../time.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 
 const ACKS_LEADER = 1;
 const TIMEOUT_MS = 30_000;

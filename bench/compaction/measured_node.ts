@@ -1,11 +1,14 @@
 /** Runs the node for the compaction benchmarks (`node.ts`) as a child process. */
-import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
-import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
+import type { ClusterClient } from "../../client/cluster.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
-import { PROJECT } from "../brokers/takhin.ts";
+import { RunningProgram } from "../../tests/support/processes/running_program.ts";
+import { PROJECT } from "../../tests/support/processes/spawn.ts";
 
 const BROKER_RESOURCE = 4;
 const SET = 0;
+
+/** The node logs nothing during a compaction pass. */
+const LINE_TIMEOUT_MS = 600_000;
 
 /** The `log.cleaner.backoff.ms` that starts compaction. The initial value is several days. */
 const BACKOFF_MS = 100;
@@ -28,37 +31,19 @@ export interface CompactionPass {
 
 /** The child process and its JSON output lines. */
 export class MeasuredNode implements AsyncDisposable {
-  private readonly lines: AsyncIterator<string>;
-  private readonly input: WritableStreamDefaultWriter<Uint8Array>;
+  private readonly program: RunningProgram;
   readonly compacted: CompactionPass[] = [];
 
-  constructor(private readonly child: Deno.ChildProcess) {
-    this.input = child.stdin.getWriter();
-    this.lines = linesOf(child.stdout);
-  }
-
-  static start(directory: string): MeasuredNode {
-    return new MeasuredNode(
-      new Deno.Command(Deno.execPath(), {
-        args: [
-          "run",
-          "--v8-flags=--max-semi-space-size=8",
-          "--allow-all",
-          `${PROJECT}bench/compaction/node.ts`,
-          directory,
-        ],
-        stdin: "piped",
-        stdout: "piped",
-        stderr: "inherit",
-      }).spawn(),
-    );
+  constructor(directory: string) {
+    const deno = [Deno.execPath(), "run", "--v8-flags=--max-semi-space-size=8", "--allow-all"];
+    const command = [...deno, `${PROJECT}bench/compaction/node.ts`, directory];
+    this.program = new RunningProgram("the node", command, { stdin: "piped", stderr: "inherit" });
   }
 
   /** Returns the next output line that matches. Throws if the node logs an error or exits. */
   async next<T>(matches: (line: Record<string, unknown>) => boolean): Promise<T> {
     for (;;) {
-      const { value, done } = await this.lines.next();
-      if (done) throw new Error("the node exited unexpectedly");
+      const value = await this.program.waitForLine(/^/, LINE_TIMEOUT_MS);
       const line = JSON.parse(value);
       if (line.message === "log compacted") this.compacted.push(line);
       if (line.level === "error") throw new Error(value);
@@ -67,40 +52,13 @@ export class MeasuredNode implements AsyncDisposable {
   }
 
   async report(): Promise<LoopReport> {
-    await this.input.write(new TextEncoder().encode("report\n"));
+    await this.program.write("report\n");
     return await this.next<LoopReport>(({ kind }) => kind === "loop");
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.input.close();
-    await this.child.status;
+    await this.program.closeInput();
   }
-}
-
-async function* linesOf(stream: ReadableStream<Uint8Array>): AsyncGenerator<string> {
-  let rest = "";
-  for await (const text of stream.pipeThrough(new TextDecoderStream())) {
-    const lines = (rest + text).split("\n");
-    rest = lines.pop()!;
-    yield* lines;
-  }
-}
-
-export async function createTopic(
-  client: ClusterClient,
-  name: string,
-  configs: Readonly<Record<string, string>>,
-): Promise<void> {
-  const { topics } = await client.request(CreateTopics, {
-    topics: [{
-      name,
-      numPartitions: 1,
-      replicationFactor: 1,
-      configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
-    }],
-    timeoutMs: 30_000,
-  });
-  requireNoError(topics[0].errorCode, topics[0].errorMessage);
 }
 
 /** Lowers the log cleaner's backoff so that it starts compacting. */

@@ -2,11 +2,13 @@
 import { WORKER_FLAG } from "../../connect/worker/protocol.ts";
 import { waitFor } from "../../lib/testing/wait.ts";
 import { ConnectApi } from "../../tests/support/connect/connect_api.ts";
-import { freePort } from "../brokers/broker.ts";
+import { freePort } from "../../tests/support/processes/ports.ts";
+import { RunningProgram } from "../../tests/support/processes/running_program.ts";
 import { requireDebezium } from "../brokers/install_kafka.ts";
 import { cpuSeconds, hasArgument, ownCpuSeconds, processTree } from "../brokers/process_usage.ts";
 import type { HttpNode } from "../http/http_node.ts";
 import type { PartContext } from "../parts/part.ts";
+import { withOutputFile } from "../programs.ts";
 import { DEBEZIUM } from "../results.ts";
 
 const START = { timeoutMs: 120_000, intervalMs: 100 };
@@ -40,7 +42,7 @@ export async function startDebezium(
     [`${kind}.storage.topic`, `connect-${kind}`],
     [`${kind}.storage.replication.factor`, "1"],
   ]);
-  const process = kafka.connectWorker(directory, {
+  const command = kafka.connectWorker(directory, {
     "bootstrap.servers": broker.address,
     "listeners": url,
     "group.id": "connect",
@@ -49,28 +51,21 @@ export async function startDebezium(
     "plugin.path": await requireDebezium(),
     "plugin.discovery": "service_load",
     ...Object.fromEntries(internalTopics),
-  }).spawn();
-  const kill = () => process.kill("SIGKILL");
+  });
+  const process = new RunningProgram("Kafka Connect", withOutputFile(directory, command));
+  const kill = () => process.signal("SIGKILL");
   // The runner exits on a signal without unwinding.
   addEventListener("unload", kill);
-  const exited = process.status.then(() => removeEventListener("unload", kill));
+  process.exited.then(() => removeEventListener("unload", kill));
   const runtime = {
     name: DEBEZIUM,
     api: new ConnectApi(url),
     cpuSeconds: () => cpuSeconds(process.pid),
     workerPids: () => [process.pid],
-    async [Symbol.asyncDispose]() {
-      kill();
-      await exited;
-    },
+    [Symbol.asyncDispose]: () => process.kill(),
   };
   const isHealthy = () =>
     runtime.api.send("GET", "/health").then(({ status }) => status === 200 || null, () => null);
-  try {
-    await waitFor(isHealthy, "Kafka Connect to start", START);
-    return runtime;
-  } catch (error) {
-    await runtime[Symbol.asyncDispose]();
-    throw error;
-  }
+  await process.killOnFailure(waitFor(isHealthy, "Kafka Connect to start", START));
+  return runtime;
 }

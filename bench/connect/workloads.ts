@@ -1,5 +1,6 @@
 /** The workloads of the `connect` part. Each call measures one runtime once. */
 import { waitFor } from "../../lib/testing/wait.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 import { ProducerProbe } from "../loads/producer_probe.ts";
 import {
   atMost,
@@ -10,7 +11,6 @@ import {
   relativeTo,
   type Target,
 } from "../results.ts";
-import { sleep } from "../time.ts";
 import { Capture, jsonConverters, POLL, type Services, TUNING } from "./capture.ts";
 import { startMeter, type Usage } from "./meter.ts";
 import type { Runtime } from "./runtimes.ts";

@@ -1,5 +1,6 @@
 /** Measures a producer's latency while a lagging consumer reads uncached data from a slow disk. */
 import { joinPath } from "../../lib/fs/files.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 import type { Broker } from "../brokers/broker.ts";
 import { fillTopic } from "../loads/fill_topic.ts";
 import { consumeFromStart } from "../loads/generator.ts";
@@ -8,7 +9,6 @@ import { dropFromCache } from "../page_cache.ts";
 import { inRounds, MB, MIB, type Part, scaledSeconds, withBrokers } from "../parts/part.ts";
 import { warmUp } from "../parts/warm_up.ts";
 import { atLeast, atMostOfKafka, type Figure, Results } from "../results.ts";
-import { sleep } from "../time.ts";
 import { Throttle } from "./throttle.ts";
 
 const DISK_BYTES_PER_SECOND = 40 * MB;

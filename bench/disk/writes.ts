@@ -1,11 +1,11 @@
 /** Measures whether a node stays responsive while producers offer more than its disk can write. */
 import { LatencyProbe } from "../../tests/support/load/latency_probe.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 import type { Broker } from "../brokers/broker.ts";
 import { BrokerCluster } from "../brokers/cluster.ts";
 import { produceClosedLoop } from "../loads/generator.ts";
 import { createEmptyDirectory, MB, MIB, type Part, scaledSeconds } from "../parts/part.ts";
 import { atMost, type Figure, inEveryRound, Results, TAKHIN } from "../results.ts";
-import { sleep } from "../time.ts";
 import { Throttle } from "./throttle.ts";
 
 const DISK_MB_PER_SECOND = 40;

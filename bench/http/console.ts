@@ -4,13 +4,14 @@
  */
 import { commitOffsets } from "../../client/admin/group_offsets.ts";
 import { LatencyProbe } from "../../tests/support/load/latency_probe.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 import { type Browser, findBrowser, openBrowser, type Page } from "../../tests/web/browser.ts";
 import { cpuSeconds } from "../brokers/process_usage.ts";
 import { fillTopic } from "../loads/fill_topic.ts";
 import { type Part, scaled } from "../parts/part.ts";
 import { UnsupportedError } from "../programs.ts";
 import { below, median, Results } from "../results.ts";
-import { elapsedMs, sleep } from "../time.ts";
+import { elapsedMs } from "../time.ts";
 import { type HttpNode, withHttpNodes } from "./http_node.ts";
 
 const TOPICS = 5_000;

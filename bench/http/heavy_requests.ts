@@ -1,8 +1,8 @@
 /** The most expensive requests to the schema registry, the REST proxy and the console. */
 import { SCHEMA_TYPES } from "../../services/registry/schemas/parsed_schema.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 import { fillTopic } from "../loads/fill_topic.ts";
 import { type Load, MIB } from "../parts/part.ts";
-import { sleep } from "../time.ts";
 import type { HttpNode } from "./http_node.ts";
 import { recordsPath, requireWritten, stream } from "./proxy_stream.ts";
 import { schemaOfSize, schemaText, type StoredVersion, versionTag } from "./schema_texts.ts";

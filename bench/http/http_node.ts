@@ -1,5 +1,6 @@
 /** A Takhin node with an HTTP listener. */
-import { Broker, type BrokerKind, freePort } from "../brokers/broker.ts";
+import { freePort } from "../../tests/support/processes/ports.ts";
+import { Broker, type BrokerKind } from "../brokers/broker.ts";
 import { createEmptyDirectory, inRounds, type PartContext } from "../parts/part.ts";
 import { KAFKA } from "../results.ts";
 

@@ -1,8 +1,8 @@
 /** Measures how much the schema registry, the REST proxy and the console delay a Kafka producer. */
+import { sleep } from "../../tests/support/sleep.ts";
 import { PROBE_NOTE, ProducerProbe } from "../loads/producer_probe.ts";
 import { type Part, scaled, scaledSeconds, selectedLoads } from "../parts/part.ts";
 import { atMost, type Figure, inEveryRound, Results } from "../results.ts";
-import { sleep } from "../time.ts";
 import { HEAVY_LOADS, longHistories } from "./heavy_requests.ts";
 import { withHttpNodes } from "./http_node.ts";
 import { versionTag, writeVersions } from "./schema_texts.ts";

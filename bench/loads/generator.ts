@@ -1,6 +1,7 @@
 /** Runs the built-in load generator (`generator/`) as a child process. */
-import { PROJECT } from "../brokers/takhin.ts";
-import { lastMatch, ProgramError, run } from "../programs.ts";
+import { outputOf } from "../../tests/support/processes/run.ts";
+import { ProgramError, PROJECT, spawn } from "../../tests/support/processes/spawn.ts";
+import { lastMatch } from "../programs.ts";
 import type {
   ConsumeResult,
   ConsumeSpec,
@@ -28,7 +29,7 @@ const command = (spec: Spec): string[] => [
 async function generate(spec: EndToEndSpec | ProduceSpec | ConsumeSpec): Promise<unknown> {
   const warmupSeconds = "warmupSeconds" in spec ? spec.warmupSeconds : 0;
   const timeoutMs = (warmupSeconds + spec.seconds) * 1000 + TIMEOUT_MARGIN_MS;
-  const output = await run(command(spec), { timeoutMs });
+  const output = await outputOf(command(spec), { timeoutMs });
   // The output can also contain warnings from the runtime.
   return JSON.parse(lastMatch("the load generator", output, /^\{.*\}$/gm)[0]);
 }
@@ -45,8 +46,7 @@ export const consumeFromStart = (spec: Omit<ConsumeSpec, "mode">): Promise<Consu
 
 /** Starts a generator that runs until its stdin is closed. */
 export function spawnGenerator(spec: IdleSpec | ProbeSpec): Deno.ChildProcess {
-  const [program, ...args] = command(spec);
-  return new Deno.Command(program, { args, stdin: "piped", stdout: "piped" }).spawn();
+  return spawn(command(spec), { stdin: "piped", stderr: "inherit" });
 }
 
 /** Calls `use` while the specified number of idle connections is open. */

@@ -8,9 +8,9 @@ import { FindCoordinator } from "../../protocol/messages/10_find_coordinator.ts"
 import { Heartbeat } from "../../protocol/messages/12_heartbeat.ts";
 import { JoinGroup } from "../../protocol/messages/11_join_group.ts";
 import { SyncGroup } from "../../protocol/messages/14_sync_group.ts";
+import { ProgramError } from "../../tests/support/processes/spawn.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 import type { Broker } from "../brokers/broker.ts";
-import { ProgramError } from "../programs.ts";
-import { sleep } from "../time.ts";
 
 const SESSION_TIMEOUT_MS = 45_000;
 const REBALANCE_TIMEOUT_MS = 60_000;

@@ -2,9 +2,9 @@
  * Measures a producer's latency during other work. The producer is a separate process, so the code
  * that drives the work cannot delay it.
  */
+import { ProgramError } from "../../tests/support/processes/spawn.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 import type { Broker } from "../brokers/broker.ts";
-import { ProgramError } from "../programs.ts";
-import { sleep } from "../time.ts";
 import { spawnGenerator } from "./generator.ts";
 import type { ProbeResult } from "./generator/spec.ts";
 

@@ -3,9 +3,10 @@
  * once from the sources in the `node-rdkafka` npm package.
  */
 import { joinPath } from "../../lib/fs/files.ts";
+import { mustRun, outputOf } from "../../tests/support/processes/run.ts";
+import { PROJECT } from "../../tests/support/processes/spawn.ts";
 import type { Broker } from "../brokers/broker.ts";
-import { PROJECT } from "../brokers/takhin.ts";
-import { lastMatch, run } from "../programs.ts";
+import { lastMatch } from "../programs.ts";
 
 /** This version includes librdkafka 2.12. */
 const NODE_RDKAFKA_VERSION = "3.6.1";
@@ -16,17 +17,20 @@ const PROGRAM = joinPath(SOURCES, "examples/rdkafka_performance");
 
 async function build(): Promise<void> {
   await Deno.mkdir(BUILD_DIRECTORY, { recursive: true });
-  const options = { directory: BUILD_DIRECTORY };
-  await run(["npm", "pack", "--silent", `node-rdkafka@${NODE_RDKAFKA_VERSION}`], options);
+  const options = { cwd: BUILD_DIRECTORY };
+  await mustRun(["npm", "pack", "--silent", `node-rdkafka@${NODE_RDKAFKA_VERSION}`], options);
   const archive = `node-rdkafka-${NODE_RDKAFKA_VERSION}.tgz`;
-  await run(["tar", "xzf", archive, "--strip-components=2", "package/deps/librdkafka"], options);
-  const source = { directory: SOURCES };
+  await mustRun(
+    ["tar", "xzf", archive, "--strip-components=2", "package/deps/librdkafka"],
+    options,
+  );
+  const source = { cwd: SOURCES };
   // npm does not preserve executable bits.
-  await run(["chmod", "-R", "u+x", "."], source);
+  await mustRun(["chmod", "-R", "u+x", "."], source);
   const without = ["ssl", "gssapi", "curl", "zstd"].map((name) => `--disable-${name}`);
-  await run(["./configure", ...without, "--enable-static"], source);
-  await run(["make", "-j2", "-C", "src"], source);
-  await run(["make", "-C", "examples", "rdkafka_performance"], source);
+  await mustRun(["./configure", ...without, "--enable-static"], source);
+  await mustRun(["make", "-j2", "-C", "src"], source);
+  await mustRun(["make", "-C", "examples", "rdkafka_performance"], source);
 }
 
 /** Builds the program if it is missing. Throws `ProgramError`. */
@@ -48,7 +52,7 @@ export async function compileWithRdkafka(source: string): Promise<string> {
   const program = joinPath(BUILD_DIRECTORY, source.split("/").at(-1)!.replace(/\.c$/, ""));
   const library = joinPath(SOURCES, "src");
   const libraries = ["-lm", "-lz", "-ldl", "-lpthread"];
-  await run([
+  await mustRun([
     "cc",
     "-O2",
     "-Wall",
@@ -64,7 +68,7 @@ export async function compileWithRdkafka(source: string): Promise<string> {
 
 export async function rdkafkaVersion(): Promise<string> {
   await requireRdkafka();
-  const help = await run(["sh", "-c", `"${PROGRAM}" -h 2>&1 || true`]);
+  const help = await outputOf(["sh", "-c", `"${PROGRAM}" -h 2>&1 || true`]);
   return lastMatch("rdkafka_performance", help, /librdkafka version ([\d.]+)/g)[1];
 }
 
@@ -78,7 +82,7 @@ export async function rdkafkaProduce(
     readonly acks: "1" | "all";
   },
 ): Promise<number> {
-  const output = await run([
+  const output = await outputOf([
     PROGRAM,
     "-P",
     "-t",
@@ -111,7 +115,7 @@ export async function rdkafkaConsume(
   topic: string,
   recordCount: number,
 ): Promise<number> {
-  const output = await run([
+  const output = await outputOf([
     PROGRAM,
     "-C",
     "-t",

@@ -1,8 +1,8 @@
 /** Runs a transactional producer on Kafka's Java client (`TransactionalLoad.java`). */
 import { joinPath } from "../../lib/fs/files.ts";
+import { PROJECT } from "../../tests/support/processes/spawn.ts";
 import type { Broker } from "../brokers/broker.ts";
 import type { Kafka } from "../brokers/kafka.ts";
-import { PROJECT } from "../brokers/takhin.ts";
 import { lastMatch } from "../programs.ts";
 
 export interface TransactionalLoadOptions {

@@ -4,10 +4,11 @@
  * (`window_consumer.c`).
  */
 import { joinPath } from "../../lib/fs/files.ts";
+import { outputOf } from "../../tests/support/processes/run.ts";
+import { PROJECT } from "../../tests/support/processes/spawn.ts";
 import type { Broker } from "../brokers/broker.ts";
 import type { Kafka } from "../brokers/kafka.ts";
-import { PROJECT } from "../brokers/takhin.ts";
-import { lastMatch, run } from "../programs.ts";
+import { lastMatch } from "../programs.ts";
 import { compileWithRdkafka } from "./rdkafka.ts";
 
 export interface Window {
@@ -48,6 +49,6 @@ export async function rdkafkaConsumeWindow(broker: Broker, window: Window): Prom
   const program = await compileWithRdkafka(joinPath(PROJECT, "bench/loads/window_consumer.c"));
   return megabytesPerSecond(
     "window_consumer",
-    await run([program, ...argumentsOf(broker, window)]),
+    await outputOf([program, ...argumentsOf(broker, window)]),
   );
 }

@@ -2,7 +2,7 @@
  * Benchmarks loading the committed offsets from one `__consumer_offsets` partition, as after a
  * restart.
  */
-import { idOf } from "../../cluster/testing/test_cluster.ts";
+import { idOf } from "../../cluster/testing/test_controller.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { ClassicGroup } from "../../coordinator/group/classic/classic_group.ts";
 import { GroupSettings } from "../../coordinator/group/group_settings.ts";

@@ -5,6 +5,7 @@
 import { connect as connectHttp2 } from "node:http2";
 import { apiEntry } from "../../broker/dispatch/api_table.ts";
 import { largeRequests } from "../../tests/support/load/large_requests.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 import { NoResponseError, WireClient } from "../../tests/support/wire_client.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
@@ -15,7 +16,6 @@ import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { AddPartitionsToTxn } from "../../protocol/messages/24_add_partitions_to_txn.ts";
 import { SaslAuthenticate } from "../../protocol/messages/36_sasl_authenticate.ts";
 import { CreatePartitions } from "../../protocol/messages/37_create_partitions.ts";
-import { sleep } from "../time.ts";
 import { connectAs, connectTls, HOST, type Ports } from "./target.ts";
 
 /** How long a case keeps up its load, once its requests are built or its connections are open. */

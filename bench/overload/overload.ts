@@ -1,4 +1,8 @@
 /** How long legitimate clients of a secured node wait while other clients overload it. */
+import { freePort } from "../../tests/support/processes/ports.ts";
+import { outputOf } from "../../tests/support/processes/run.ts";
+import { ProgramError, PROJECT } from "../../tests/support/processes/spawn.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 import { batchOfSize, produceBatch } from "../../tests/support/wire_records.ts";
 import { createTopic } from "../../tests/support/test_broker.ts";
 import { WireClient } from "../../tests/support/wire_client.ts";
@@ -6,13 +10,11 @@ import { requireNoError } from "../../client/cluster.ts";
 import { awaitWithTimeout, systemClock } from "../../lib/async/clock.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { CreateAcls } from "../../protocol/messages/30_create_acls.ts";
-import { Broker, freePort } from "../brokers/broker.ts";
+import { Broker } from "../brokers/broker.ts";
 import { memoryUsage } from "../brokers/process_usage.ts";
-import { PROJECT, takhin } from "../brokers/takhin.ts";
+import { takhin } from "../brokers/takhin.ts";
 import { MIB } from "../parts/part.ts";
-import { ProgramError, run } from "../programs.ts";
 import { atMost, type Figure, Results, TAKHIN } from "../results.ts";
-import { sleep } from "../time.ts";
 import { CASES } from "./cases.ts";
 import {
   authenticate,
@@ -112,7 +114,7 @@ class OverloadRun {
       "--allow-all",
       joinPath(PROJECT, "bench/overload/load.ts"),
     ];
-    const load = run([...program, String(index), JSON.stringify(this.ports)], {
+    const load = outputOf([...program, String(index), JSON.stringify(this.ports)], {
       timeoutMs: TIMEOUT_MS,
     }).finally(() => sleep(COOLDOWN_MS));
     this.httpFailures = 0;

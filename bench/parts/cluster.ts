@@ -2,12 +2,12 @@
  * Benchmarks three nodes on one machine with replication factor 3: throughput, latency, memory,
  * startup and idle CPU.
  */
+import { sleep } from "../../tests/support/sleep.ts";
 import { BrokerCluster } from "../brokers/cluster.ts";
 import { cpuSeconds, memoryUsage } from "../brokers/process_usage.ts";
 import { endToEnd } from "../loads/generator.ts";
 import { producerPerformance } from "../loads/performance_tools.ts";
 import { atLeastOfKafka, atMostOfKafka, type Figure, Results } from "../results.ts";
-import { sleep } from "../time.ts";
 import {
   createEmptyDirectory,
   inRounds,

@@ -1,8 +1,8 @@
 /** Measures the memory cost of an idle connection. */
+import { sleep } from "../../tests/support/sleep.ts";
 import { memoryUsage } from "../brokers/process_usage.ts";
 import { withIdleConnections } from "../loads/generator.ts";
 import { below, type Figure, Results } from "../results.ts";
-import { sleep } from "../time.ts";
 import { inRoundsWithFreshBrokers, type Part } from "./part.ts";
 
 const CONNECTIONS = 5000;

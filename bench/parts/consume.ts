@@ -1,10 +1,10 @@
 /** Measures consumer throughput from files and from memory, and the broker's CPU cost. */
+import { ProgramError } from "../../tests/support/processes/spawn.ts";
 import type { Broker } from "../brokers/broker.ts";
 import { diskReadBytes } from "../brokers/process_usage.ts";
 import { consumerPerformance } from "../loads/performance_tools.ts";
 import { rdkafkaConsume, rdkafkaProduce, requireRdkafka } from "../loads/rdkafka.ts";
 import { javaConsumeWindow, rdkafkaConsumeWindow } from "../loads/window.ts";
-import { ProgramError } from "../programs.ts";
 import { atLeast, atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
 import { measureTransfer, recordTransfer, type Transfer } from "./cpu.ts";
 import {

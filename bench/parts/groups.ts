@@ -1,8 +1,8 @@
 /** Measures the cost of many consumer groups whose members only send heartbeats. */
+import { sleep } from "../../tests/support/sleep.ts";
 import { cpuSeconds, memoryUsage } from "../brokers/process_usage.ts";
 import { withGroups } from "../loads/group_members.ts";
 import { below, Results } from "../results.ts";
-import { sleep } from "../time.ts";
 import { type Part, scaled, withBrokers } from "./part.ts";
 
 const LOAD = { groups: 1000, membersPerGroup: 3, heartbeatIntervalMs: 3000 } as const;

@@ -1,9 +1,9 @@
 /** Measures a broker's resident memory when idle, and while clients produce and consume 1 GB. */
+import { sleep } from "../../tests/support/sleep.ts";
 import { memoryUsage } from "../brokers/process_usage.ts";
 import { kcatConsume } from "../loads/kcat.ts";
 import { producerPerformance } from "../loads/performance_tools.ts";
 import { atMost, atMostOfKafka, type Figure, Results } from "../results.ts";
-import { sleep } from "../time.ts";
 import { inRoundsWithFreshBrokers, MIB, type Part, scaled } from "./part.ts";
 
 /** The delay before idle memory is sampled. */

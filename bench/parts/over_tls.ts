@@ -1,7 +1,8 @@
 /** Adds a TLS listener on a separate port to each broker. */
 import { joinPath } from "../../lib/fs/files.ts";
 import { testdataPath } from "../../lib/testing/testdata.ts";
-import { freePort, type Settings } from "../brokers/broker.ts";
+import { freePort } from "../../tests/support/processes/ports.ts";
+import type { Settings } from "../brokers/broker.ts";
 import type { PartContext } from "./part.ts";
 
 export interface OverTls {

@@ -7,10 +7,10 @@ import { DescribeLogDirs } from "../../protocol/messages/35_describe_log_dirs.ts
 import { requireNoError } from "../../client/cluster.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { LatencyProbe } from "../../tests/support/load/latency_probe.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 import { Broker } from "../brokers/broker.ts";
 import { fillTopic } from "../loads/fill_topic.ts";
 import { below, Results } from "../results.ts";
-import { sleep } from "../time.ts";
 import {
   createPreparedDirectory,
   inRounds,

@@ -2,12 +2,12 @@
  * Checks whether memory or latency grows over time while a broker runs at half its maximum
  * throughput.
  */
+import { sleep } from "../../tests/support/sleep.ts";
 import type { Broker } from "../brokers/broker.ts";
 import { memoryUsage, stealSeconds } from "../brokers/process_usage.ts";
 import { endToEnd } from "../loads/generator.ts";
 import { producerPerformance } from "../loads/performance_tools.ts";
 import { below, median, Results, TAKHIN } from "../results.ts";
-import { sleep } from "../time.ts";
 import { MIB, type Part, type PartContext, scaled, withBrokers } from "./part.ts";
 
 const RECORD_BYTES = 1024;

@@ -1,9 +1,9 @@
 /** Measures the cost of many topics, and the throughput when producing to all of them. */
+import { sleep } from "../../tests/support/sleep.ts";
 import type { Broker } from "../brokers/broker.ts";
 import { memoryUsage } from "../brokers/process_usage.ts";
 import { produceClosedLoop } from "../loads/generator.ts";
 import { atLeastOfKafka, atMostOfKafka, Results } from "../results.ts";
-import { sleep } from "../time.ts";
 import { inRounds, MIB, type Part, scaled, scaledTime, withBrokers } from "./part.ts";
 import { warmUp } from "./warm_up.ts";
 

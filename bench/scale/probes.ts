@@ -1,6 +1,6 @@
 /** Producers that each write to one partition continuously, to measure how long writes are unavailable. */
+import { sleep } from "../../tests/support/sleep.ts";
 import type { TopicPartition, Workload } from "./workload.ts";
-import { sleep } from "../time.ts";
 
 /** The delay between a probe's writes, and before a retry. */
 const WRITE_INTERVAL_MS = 50;

@@ -1,10 +1,10 @@
 /** Three nodes with many partitions, on disk and with default timeouts: latency, idle CPU, failover and restarts. */
+import { ProgramError, PROJECT } from "../../tests/support/processes/spawn.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 import { cpuSeconds, memoryUsage } from "../brokers/process_usage.ts";
-import { PROJECT, takhin } from "../brokers/takhin.ts";
+import { takhin } from "../brokers/takhin.ts";
 import { MIB } from "../parts/part.ts";
-import { ProgramError } from "../programs.ts";
 import { atMost, below, type Figure, median, Results, TAKHIN } from "../results.ts";
-import { sleep } from "../time.ts";
 import { Nodes } from "./nodes.ts";
 import { resumeMs, slowestWriteMs, withProbes } from "./probes.ts";
 import { partitionsOf, REPLICATION_FACTOR, type TopicPartition, Workload } from "./workload.ts";

@@ -11,8 +11,8 @@ import { DeleteRecords } from "../../protocol/messages/21_delete_records.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { batchesOf, readRecords } from "../../protocol/records/read.ts";
-import { ProgramError } from "../programs.ts";
-import { sleep } from "../time.ts";
+import { ProgramError } from "../../tests/support/processes/spawn.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 import type { Nodes } from "./nodes.ts";
 
 export const REPLICATION_FACTOR = 3;

@@ -1,6 +1,8 @@
 /** Measures how many share consumers or share-partitions affect other clients and memory. */
 import { ClusterClient } from "../../client/cluster.ts";
 import { ShareConsumer } from "../../client/share/share_consumer.ts";
+import { ProgramError } from "../../tests/support/processes/spawn.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 import type { Broker } from "../brokers/broker.ts";
 import { memoryUsage } from "../brokers/process_usage.ts";
 import { fillTopic } from "../loads/fill_topic.ts";
@@ -13,9 +15,7 @@ import {
   scaled,
   selectedLoads,
 } from "../parts/part.ts";
-import { ProgramError } from "../programs.ts";
 import { below, Results } from "../results.ts";
-import { sleep } from "../time.ts";
 import { configureGroups, produceBatches, withShareSettings } from "./setup.ts";
 
 const WAVES = 5;

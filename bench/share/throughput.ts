@@ -1,7 +1,7 @@
 /** Measures the throughput of Java share consumers, and the broker's CPU time per record. */
 import { joinPath } from "../../lib/fs/files.ts";
+import { PROJECT } from "../../tests/support/processes/spawn.ts";
 import { cpuSeconds } from "../brokers/process_usage.ts";
-import { PROJECT } from "../brokers/takhin.ts";
 import {
   inRounds,
   type Load,

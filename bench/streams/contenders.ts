@@ -2,14 +2,13 @@
  * The processes under test. Each reads the commands `start APPLICATION_ID` and `stop` from stdin, prints `done` after
  * each, and exits when stdin ends. A process runs one application after another, so that its code stays compiled.
  */
-import { createInterface } from "node:readline";
-import { Readable } from "node:stream";
 import { joinPath } from "../../lib/fs/files.ts";
 import packageJson from "../../package.json" with { type: "json" };
+import { mustRun } from "../../tests/support/processes/run.ts";
+import { RunningProgram } from "../../tests/support/processes/running_program.ts";
+import { ProgramError, PROJECT } from "../../tests/support/processes/spawn.ts";
 import { install } from "../../tools/staging.ts";
 import type { Kafka } from "../brokers/kafka.ts";
-import { PROJECT } from "../brokers/takhin.ts";
-import { ProgramError, run } from "../programs.ts";
 
 const SOURCES = joinPath(PROJECT, "bench/streams");
 
@@ -31,9 +30,7 @@ export async function takhinContenders(directory: string) {
   const lmdb = peerDependencies.lmdb.replace(/^\^/, "");
   const modules = await install(`${directory}/`, { ...dependencies, ...devDependencies, lmdb });
   const output = [`--modules=${modules}`, `--output=${modules}takhin/dist`];
-  await run([Deno.execPath(), "run", "--allow-all", "npm/build.js", ...output], {
-    directory: PROJECT,
-  });
+  await mustRun([Deno.execPath(), "run", "--allow-all", "npm/build.js", ...output]);
   await Deno.copyFile(joinPath(PROJECT, "package.json"), `${modules}takhin/package.json`);
   // Deno would otherwise find the project's config, which maps the import to the sources.
   await Deno.writeTextFile(joinPath(directory, "deno.json"), '{"nodeModulesDir":"manual"}');
@@ -57,7 +54,7 @@ export async function takhinContenders(directory: string) {
 /** Compiles the program first, because the compiler would otherwise count toward its memory. */
 export async function kafkaContenders({ classPath }: Kafka, directory: string) {
   const source = joinPath(SOURCES, "Application.java");
-  await run(["javac", "-proc:none", "-cp", classPath, "-d", directory, source]);
+  await mustRun(["javac", "-proc:none", "-cp", classPath, "-d", directory, source]);
   const java = [
     "java",
     `-Xmx${HEAP_MIB}M`,
@@ -72,18 +69,14 @@ export async function kafkaContenders({ classPath }: Kafka, directory: string) {
   } satisfies Record<string, Contender>;
 }
 
-export class ApplicationProcess implements AsyncDisposable {
-  private readonly process: Deno.ChildProcess;
-  private readonly input: WritableStreamDefaultWriter<Uint8Array>;
-  private readonly lines: AsyncIterator<string>;
-  private hasExited = false;
+/** Generous, because a start includes restoring the state. */
+const COMMAND_TIMEOUT_MS = 600_000;
 
-  constructor(readonly name: string, [program, ...args]: readonly string[]) {
-    this.process = new Deno.Command(program, { args, stdin: "piped", stdout: "piped" }).spawn();
-    this.process.status.then(() => this.hasExited = true);
-    this.input = this.process.stdin.getWriter();
-    const output = Readable.fromWeb(this.process.stdout as never);
-    this.lines = createInterface({ input: output })[Symbol.asyncIterator]();
+export class ApplicationProcess implements AsyncDisposable {
+  private readonly process: RunningProgram;
+
+  constructor(readonly name: string, command: readonly string[]) {
+    this.process = new RunningProgram(name, command, { stdin: "piped", stderr: "inherit" });
   }
 
   get pid(): number {
@@ -100,17 +93,15 @@ export class ApplicationProcess implements AsyncDisposable {
   }
 
   requireAlive(): void {
-    if (this.hasExited) throw new ProgramError(`the application on ${this.name} exited`);
+    if (this.process.hasExited) throw new ProgramError(`the application on ${this.name} exited`);
   }
 
   private async send(command: string): Promise<void> {
-    await this.input.write(new TextEncoder().encode(`${command}\n`));
-    const { value = "it exited" } = await this.lines.next();
+    const value = await this.process.request(command, COMMAND_TIMEOUT_MS);
     if (value !== "done") throw new ProgramError(`"${command}" failed on ${this.name}: ${value}`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (!this.hasExited) this.process.kill("SIGKILL");
-    await this.process.status;
+    await this.process.kill();
   }
 }

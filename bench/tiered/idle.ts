@@ -1,11 +1,11 @@
 /** Counts the store requests of a broker whose tiered partitions are all idle. */
 import { listOffsets } from "../../client/consumer/reader.ts";
 import { waitFor } from "../../lib/testing/wait.ts";
+import { sleep } from "../../tests/support/sleep.ts";
 import { cpuSeconds } from "../brokers/process_usage.ts";
 import { fillTopic } from "../loads/fill_topic.ts";
 import { scaled } from "../parts/part.ts";
 import { atMost, type Results, TAKHIN } from "../results.ts";
-import { sleep } from "../time.ts";
 import { type Setup, TASK_INTERVAL_MS, WAIT } from "./setup.ts";
 import { OFFSET, RECORD_BYTES } from "./topics.ts";
 

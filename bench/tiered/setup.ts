@@ -3,10 +3,11 @@ import { type ListedObject, listPages } from "../../lib/object_store/object_stor
 import { S3Store } from "../../lib/object_store/s3/s3_store.ts";
 import { waitFor } from "../../lib/testing/wait.ts";
 import { TOPICS_PREFIX } from "../../storage/remote/layout.ts";
+import { PROJECT } from "../../tests/support/processes/spawn.ts";
 import { S3Proxy } from "../../tests/support/s3_proxy.ts";
 import { S3_ENV, type S3Server, startS3Server } from "../../tests/support/s3_server.ts";
 import { Broker, type Configs } from "../brokers/broker.ts";
-import { PROJECT, takhin } from "../brokers/takhin.ts";
+import { takhin } from "../brokers/takhin.ts";
 import type { PartContext } from "../parts/part.ts";
 import { TAKHIN, type Target } from "../results.ts";
 

@@ -1,7 +1,8 @@
 /** Measures what tiered storage costs, with MinIO as the object store. */
+import { ProgramError } from "../../tests/support/processes/spawn.ts";
 import { S3_SKIP_REASON } from "../../tests/support/s3_server.ts";
 import { type Part, selectedLoads } from "../parts/part.ts";
-import { ProgramError, UnsupportedError } from "../programs.ts";
+import { UnsupportedError } from "../programs.ts";
 import { Results } from "../results.ts";
 import { measureIdle } from "./idle.ts";
 import { measureMemory } from "./memory.ts";

@@ -5,6 +5,7 @@ import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { systemRandom } from "../../lib/random.ts";
+import { withTimeout } from "../../lib/testing/wait.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
@@ -17,12 +18,7 @@ import { authenticateClient } from "../../security/sasl/client_authentication.ts
 import { SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import { Client } from "../network/client.ts";
 import { nodeClientId } from "../lifecycle/node_client_id.ts";
-import {
-  Credentials,
-  eventually,
-  plainJaas,
-  scramUpsertion,
-} from "../../tests/support/credentials.ts";
+import { Credentials, plainJaas, scramUpsertion } from "../../tests/support/credentials.ts";
 import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { TestCluster, type TestNode } from "../../tests/support/test_cluster.ts";
 import type { WireClient } from "../../tests/support/wire_client.ts";
@@ -52,7 +48,7 @@ async function authenticate(client: WireClient, mechanism: string, user: string,
 const ping = (client: WireClient) => client.request(Metadata, 12, { topics: [] });
 
 const assertCloses = async (what: string, client: WireClient) =>
-  assertEquals(await eventually(`the connection of ${what} to close`, client.isClosed()), true);
+  assertEquals(await withTimeout(`the connection of ${what} to close`, client.isClosed()), true);
 
 Deno.test("revoked connections: only those of removed or changed users are closed", async () => {
   await using node = await start();
@@ -78,7 +74,7 @@ Deno.test("revoked connections: only those of removed or changed users are close
   const { results } = await revoked.dave.request(AlterUserScramCredentials, 0, { upsertions });
   assertEquals(results[0].errorCode, 0);
 
-  await eventually("the fetch response", revoked.alice.receive(Fetch, 12));
+  await withTimeout("the fetch response", revoked.alice.receive(Fetch, 12));
   for (const [user, client] of Object.entries(revoked)) await assertCloses(user, client);
   await Promise.all(kept.map(ping));
   await assertRejects(() => authenticate(early, "PLAIN", "alice"), SaslAuthenticationError);

@@ -4,7 +4,7 @@ import { Fetch, FetchRequest } from "../../protocol/messages/01_fetch.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
 import { valuesIn } from "../../storage/testing/test_log.ts";
 import type { LogSlice } from "../../storage/log/log_slice.ts";
-import { requestOf } from "../../cluster/testing/test_cluster.ts";
+import { requestOf } from "../../cluster/testing/test_controller.ts";
 import { ReplicaCluster } from "../../tests/support/replication/replica_cluster.ts";
 import { RACK_AWARE_SELECTOR } from "./replica_selector.ts";
 

@@ -3,7 +3,7 @@ import { Partition } from "../../cluster/replicas/partition.ts";
 import type { ReadOptions } from "../../cluster/replicas/partition_reading.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { patchMethod } from "../../lib/testing/patches.ts";
-import { requestOf } from "../../cluster/testing/test_cluster.ts";
+import { requestOf } from "../../cluster/testing/test_controller.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import type { Decoded, Draft } from "../../protocol/schema/schema.ts";

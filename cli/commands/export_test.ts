@@ -1,4 +1,5 @@
 /** `export` and `consume` against a broker whose log changes while they read. */
+import { startProgram } from "../../tests/support/processes/takhin.ts";
 import { batchOf } from "../../tests/support/wire_records.ts";
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { FakeBroker } from "../../peers/testing/fake_broker.ts";
@@ -118,11 +119,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
       await using log = new Log();
       const directory = await Deno.makeTempDir();
       await Deno.writeTextFile(`${directory}/t`, "old");
-      const main = new URL("../../main.ts", import.meta.url).href;
-      const child = new Deno.Command(Deno.execPath(), {
-        args: ["run", "-A", main, "export", "t", "-b", log.broker.address, "-o", `${directory}/t`],
-        stderr: "piped",
-      }).spawn();
+      const child = startProgram(["export", "t", "-b", log.broker.address, "-o", `${directory}/t`]);
       log.offsets = Array.from({ length: 100_000 }, (_, offset) => offset);
       log.onSecondFetch = () => child.kill(signal);
       const { code, stderr } = await child.output();

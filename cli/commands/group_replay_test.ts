@@ -4,16 +4,10 @@ import { ClusterClient } from "../../client/cluster.ts";
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
 import { DeleteRecords } from "../../protocol/messages/21_delete_records.ts";
-import {
-  addTopic,
-  append,
-  deadLetter,
-  job,
-  QUICK_GROUPS,
-  readAll,
-} from "../../tests/support/group_fixtures.ts";
+import { deadLetter, job, QUICK_GROUPS, readAll } from "../../tests/support/group_fixtures.ts";
 import { kafkaJs } from "../../tests/support/kafkajs.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
+import { addTopic, produceRecords } from "../../tests/support/topics.ts";
 import { run } from "../testing/run.ts";
 
 const HOUR_MS = 3_600_000;
@@ -26,7 +20,7 @@ async function start() {
   });
   const address = `127.0.0.1:${node.port}`;
   const client = new ClusterClient({ bootstrapServers: address });
-  await addTopic(client, "jobs", 2, { "takhin.encryption": "true" });
+  await addTopic(client, "jobs", { partitions: 2, configs: { "takhin.encryption": "true" } });
   await addTopic(client, "dlq.jobs");
   await alterShareOffsets(client, "workers", [{ topic: "jobs", partition: 1, offset: 0 }]);
   return {
@@ -46,13 +40,13 @@ const EXECUTE = ["--topic", "dlq.jobs", "--execute"];
 Deno.test("group replay: sends each of the group's dead letters back once, with its original headers", async () => {
   await using test = await start();
   const { client, replay } = test;
-  await append(client, "jobs", [job(0), job(1), job(2), job(3)], 1);
-  await append(client, "dlq.jobs", [
+  await produceRecords(client, "jobs", [job(0), job(1), job(2), job(3)], 1);
+  await produceRecords(client, "dlq.jobs", [
     deadLetter(of(0)),
     deadLetter(of(1, "mailers")),
     deadLetter(of(2), "job-2"),
     job(99),
-  ]);
+  ], 0);
   assertMatch((await replay()).err, /has no dead-letter topic/);
 
   const plan = await replay("--topic", "dlq.jobs");
@@ -62,7 +56,7 @@ Deno.test("group replay: sends each of the group's dead letters back once, with 
 
   assertEquals((await replay(...EXECUTE)).err, "Replayed 2 records from dlq.jobs.\n");
   assertEquals((await replay(...EXECUTE)).err, "Replayed 0 records from dlq.jobs.\n");
-  await append(client, "dlq.jobs", [deadLetter(of(3))]);
+  await produceRecords(client, "dlq.jobs", [deadLetter(of(3))], 0);
   assertEquals(JSON.parse((await replay(...EXECUTE, "--json")).out), {
     group: "workers",
     dryRun: false,
@@ -81,19 +75,19 @@ Deno.test("group replay: sends each of the group's dead letters back once, with 
 Deno.test("group replay: without the source record, it uses the copy or reports the dead letter", async () => {
   await using test = await start();
   const { client, replay } = test;
-  await append(client, "jobs", [job(0), job(1), job(2), job(3)], 1);
+  await produceRecords(client, "jobs", [job(0), job(1), job(2), job(3)], 1);
   await client.sendToLeader("jobs", 1, DeleteRecords, {
     topics: [{ name: "jobs", partitions: [{ partitionIndex: 1, offset: 2 }] }],
     timeoutMs: 60_000,
   });
-  await append(client, "dlq.jobs", [
+  await produceRecords(client, "dlq.jobs", [
     deadLetter(of(0)),
     deadLetter(of(1), "job-1"),
     // These two look like dead letters from an earlier topic with the same name.
     { ...deadLetter(of(2)), timestamp: Date.now() - HOUR_MS },
     deadLetter(of(3), "old-3"),
     deadLetter({ ...of(0), topic: "deleted" }),
-  ]);
+  ], 0);
   const { code, err } = await replay(...EXECUTE);
   assertEquals(code, 1);
   assertMatch(err, /dlq.jobs-0, offset 0: Offset 0 of jobs-1 no longer exists/);
@@ -108,14 +102,14 @@ Deno.test("group replay: the topic ID identifies the source record, and a copy k
   await using test = await start();
   const { client, replay } = test;
   const { topicId } = await client.topic("jobs");
-  await append(client, "jobs", [job(0), job(1, Date.now() + HOUR_MS / 2)], 1);
+  await produceRecords(client, "jobs", [job(0), job(1, Date.now() + HOUR_MS / 2)], 1);
   const copy = deadLetter(of(9), "job-9");
   const header = [Buffer.from("x-original-url"), Buffer.from("u")] as const;
-  await append(client, "dlq.jobs", [
+  await produceRecords(client, "dlq.jobs", [
     deadLetter({ ...of(0), "topic.id": "SBPLDKBhRv-bnLLGkySCcg" }),
     deadLetter({ ...of(1), "topic.id": topicId }),
     { ...copy, headers: [header, ...copy.headers!] },
-  ]);
+  ], 0);
   assertMatch((await replay(...EXECUTE)).err, /Offset 0 of jobs-1 is now another record/);
   assertEquals(await readAll(client, "jobs", 2, 1), ["job-1 trace=1", "job-9 x-original-url=u"]);
 });
@@ -124,10 +118,10 @@ Deno.test("group replay: it stops at a dead letter that names a topic that the g
   await using test = await start();
   const { client, replay } = test;
   await addTopic(client, "payments");
-  await append(client, "dlq.jobs", [
+  await produceRecords(client, "dlq.jobs", [
     deadLetter({ ...of(0), topic: "payments" }, "forged"),
     deadLetter(of(0), "job-0"),
-  ]);
+  ], 0);
   const { code, err } = await replay(...EXECUTE);
   assertEquals([code, await readAll(client, "payments", 0)], [1, []]);
   assertMatch(err, /has no offsets in payments/);
@@ -145,7 +139,7 @@ Deno.test("group replay: it stops at a record of an open transaction, and skips 
   try {
     const transaction = await producer.transaction();
     await transaction.send({ topic: "jobs", messages: [{ value: "job-0", partition: 1 }] });
-    await append(client, "dlq.jobs", [deadLetter(of(0), "job-0")]);
+    await produceRecords(client, "dlq.jobs", [deadLetter(of(0), "job-0")], 0);
     assertMatch((await replay(...EXECUTE)).err, /an open transaction\nThe replay stops/);
     await transaction.abort();
   } finally {

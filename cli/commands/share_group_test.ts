@@ -1,15 +1,9 @@
 import { commitOffsets } from "../../client/admin/group_offsets.ts";
 import { ClusterClient } from "../../client/cluster.ts";
 import { assertEquals, assertMatch } from "../../lib/testing/assert.ts";
-import {
-  acquire,
-  addTopic,
-  append,
-  job,
-  joinStreams,
-  QUICK_GROUPS,
-} from "../../tests/support/group_fixtures.ts";
+import { acquire, job, joinStreams, QUICK_GROUPS } from "../../tests/support/group_fixtures.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
+import { addTopic, produceRecords } from "../../tests/support/topics.ts";
 import { kafkaParts } from "../debug_bundle/kafka_parts.ts";
 import { lines, run } from "../testing/run.ts";
 
@@ -19,7 +13,7 @@ async function start() {
   const open = () => new ClusterClient({ bootstrapServers: address });
   const client = open();
   await addTopic(client, "jobs");
-  await append(client, "jobs", Array.from({ length: 10 }, (_, n) => job(n)));
+  await produceRecords(client, "jobs", Array.from({ length: 10 }, (_, n) => job(n)), 0);
   const group = (...args: string[]) => run("group", ...args, "-b", address);
   return {
     client,
@@ -43,7 +37,9 @@ async function bundledGroups(client: ClusterClient) {
 Deno.test("group describe: a share group shows its lag, in-flight records and dead-letter topic", async () => {
   await using test = await start();
   const { client, group } = test;
-  await addTopic(client, "dlq.jobs", 1, { "errors.deadletterqueue.group.enable": "true" });
+  await addTopic(client, "dlq.jobs", {
+    configs: { "errors.deadletterqueue.group.enable": "true" },
+  });
   const key = "errors.deadletterqueue.topic.name";
   const unset = (await group("configs", "workers")).out;
   assertMatch(unset, /topic\.name +default +-\n/);
@@ -106,7 +102,7 @@ Deno.test("group reset-offsets and delete-offsets: they change a share group's s
 Deno.test("group describe: a streams group shows its topology, tasks and lag", async () => {
   await using test = await start();
   const { client, group } = test;
-  await addTopic(client, "wide", 2);
+  await addTopic(client, "wide", { partitions: 2 });
   const member = await joinStreams(client, "app", ["jobs", "wide"]);
   await commitOffsets(client, "app", [{ topic: "jobs", partition: 0, offset: 6 }], member);
   const { type, partitions } = await test.describe("app");

@@ -5,7 +5,8 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { ListGroups } from "../../protocol/messages/16_list_groups.ts";
 import { FakeBroker } from "../../peers/testing/fake_broker.ts";
-import { programCommand } from "../../tests/support/program.ts";
+import { spawn } from "../../tests/support/processes/spawn.ts";
+import { takhinCommand } from "../../tests/support/processes/takhin.ts";
 import { TemporaryDirectory } from "../../tests/support/temporary_directory.ts";
 import { run } from "../testing/run.ts";
 
@@ -44,7 +45,7 @@ function cases(address: string): [typed: string, args: string[]][] {
 
 /** A `takhin` that completes like the real one, and otherwise only records its arguments. */
 async function writeRecorder(directory: TemporaryDirectory, shell: string): Promise<void> {
-  const program = (await programCommand()).map((word) => `'${word}'`).join(" ");
+  const program = takhinCommand().map((word) => `'${word}'`).join(" ");
   await Deno.writeTextFile(directory.join("script.txt"), (await run("completion", shell)).out);
   const text = `#!/bin/sh
 case $1 in
@@ -79,8 +80,7 @@ for (const [shell, { start, load }] of Object.entries(SHELLS)) {
       await using directory = await TemporaryDirectory.create();
       await writeRecorder(directory, shell);
       await Deno.writeTextFile(directory.join("my file.log"), "");
-      const terminal = new Deno.Command("script", {
-        args: ["-qc", start, "/dev/null"],
+      const terminal = spawn(["script", "-qc", start, "/dev/null"], {
         cwd: directory.path,
         env: {
           PATH: directory.path + delimiter + PATH,
@@ -93,7 +93,7 @@ for (const [shell, { start, load }] of Object.entries(SHELLS)) {
         },
         stdin: "piped",
         stdout: "piped",
-      }).spawn();
+      });
       const input = terminal.stdin.getWriter();
       const typed = [load, ...cases(address).map(([line]) => `takhin ${line}`), "exit", ""];
       await input.write(new TextEncoder().encode(typed.join("\n")));

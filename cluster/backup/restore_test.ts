@@ -19,7 +19,7 @@ import { LogSource, SNAPSHOT_DIRECTORY, takeSnapshot } from "../../storage/testi
 import { TEST_TOPIC_ID } from "../../storage/testing/test_log.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
 import { registerBroker } from "../controller/brokers.ts";
-import { FEATURES, idOf } from "../testing/test_cluster.ts";
+import { FEATURES, idOf } from "../testing/test_controller.ts";
 import { readStoredImage } from "../metadata/stored_image.ts";
 import { restoreSnapshot } from "./restore.ts";
 import { StoppedNode } from "./stopped_node.ts";

@@ -3,7 +3,7 @@ import { errorName } from "../../protocol/errors.ts";
 import { CreateAclsRequest } from "../../protocol/messages/30_create_acls.ts";
 import { DeleteAclsRequest } from "../../protocol/messages/31_delete_acls.ts";
 import { createAcl } from "../../security/testing/acls.ts";
-import { requestOf, TestCluster } from "../testing/test_cluster.ts";
+import { requestOf, TestController } from "../testing/test_controller.ts";
 import { createAcls, deleteAcls } from "./acls.ts";
 
 /** The first unused code of each enum. */
@@ -12,7 +12,7 @@ const UNKNOWN_CODES = { resourceType: 8, resourcePatternType: 5, operation: 16, 
 const ANY = { resourceTypeFilter: 1, patternTypeFilter: 1, operation: 1, permissionType: 1 };
 
 Deno.test("CreateAcls: rejects ACLs with unknown codes and creates the valid ones", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const { id: _, patternType: resourcePatternType, ...acl } = createAcl("", {});
   const valid = { ...acl, resourcePatternType };
   const creations = [
@@ -34,7 +34,7 @@ Deno.test("CreateAcls: rejects ACLs with unknown codes and creates the valid one
 });
 
 Deno.test("DeleteAcls: rejects filters with unknown codes and applies the valid ones", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const { id: _, patternType: resourcePatternType, ...acl } = createAcl("", {});
   const creations = [{ ...acl, resourcePatternType }];
   cluster.submit((context) => createAcls(requestOf(CreateAclsRequest, { creations }), context));

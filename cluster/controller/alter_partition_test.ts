@@ -6,7 +6,11 @@ import {
 } from "../../protocol/messages/45_alter_partition_reassignments.ts";
 import { AlterPartitionRequest } from "../../protocol/messages/56_alter_partition.ts";
 import { LeaderRecoveryState, type PartitionImage } from "../image/metadata_image.ts";
-import { requestOf, TestCluster, type TestClusterOptions } from "../testing/test_cluster.ts";
+import {
+  requestOf,
+  TestController,
+  type TestControllerOptions,
+} from "../testing/test_controller.ts";
 import { alterPartition } from "./alter_partition.ts";
 import { alterPartitionReassignments, electLeaders } from "./partitions.ts";
 
@@ -23,7 +27,7 @@ interface Proposal {
 }
 
 /** Proposes an ISR for t-0. Returns the error name and the other response fields. */
-function propose(cluster: TestCluster, isr: readonly number[], proposal: Proposal = {}) {
+function propose(cluster: TestController, isr: readonly number[], proposal: Proposal = {}) {
   const { leader, leaderEpoch, partitionEpoch } = cluster.partition("t");
   const { sender = leader, epochs = {}, recovery = 0, version = 3 } = proposal;
   const epochOf = (id: number) => epochs[id] ?? cluster.image.brokers.get(id)?.epoch ?? -1;
@@ -50,8 +54,8 @@ function propose(cluster: TestCluster, isr: readonly number[], proposal: Proposa
 }
 
 /** Creates a cluster in which t-0 has three replicas and leader 1. */
-function clusterOf(options: TestClusterOptions = {}): TestCluster {
-  const cluster = new TestCluster({ brokers: [1, 2, 3, 4], ...options });
+function clusterOf(options: TestControllerOptions = {}): TestController {
+  const cluster = new TestController({ brokers: [1, 2, 3, 4], ...options });
   cluster.createTopic("t", [[1, 2, 3]], { "min.insync.replicas": "2" });
   return cluster;
 }

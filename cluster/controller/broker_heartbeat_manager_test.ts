@@ -4,7 +4,7 @@ import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { LeaderContact } from "../../raft/raft_listener.ts";
-import { TestCluster } from "../testing/test_cluster.ts";
+import { TestController } from "../testing/test_controller.ts";
 import { BrokerHeartbeatManager } from "./broker_heartbeat_manager.ts";
 import type { ControllerOperation } from "./operation.ts";
 
@@ -13,7 +13,7 @@ const SESSION_MS = 9_000;
 /** Node 1 is the active controller; brokers 2 and 3 are remote. */
 class Fixture {
   readonly clock = new ManualClock();
-  readonly cluster = new TestCluster({ brokers: [1, 2, 3] });
+  readonly cluster = new TestController({ brokers: [1, 2, 3] });
   /** Brokers whose addresses refuse connections. */
   readonly notListening = new Set<number>();
   /** Brokers that never respond. */

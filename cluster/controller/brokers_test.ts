@@ -10,15 +10,15 @@ import {
   FEATURES,
   idOf,
   requestOf,
-  TestCluster,
-} from "../testing/test_cluster.ts";
+  TestController,
+} from "../testing/test_controller.ts";
 import { processHeartbeat, registerController, unregisterBroker } from "./brokers.ts";
 import { LOST_DIRECTORY, MIGRATING_DIRECTORY, UNASSIGNED_DIRECTORY } from "../directory_ids.ts";
 
 const errorOf = (run: () => unknown): ErrorName => assertThrows(run, KafkaError).errorName;
 
 /** Returns the records written during `run`. */
-function written(cluster: TestCluster, run: () => unknown): MetadataRecord[] {
+function written(cluster: TestController, run: () => unknown): MetadataRecord[] {
   const before = cluster.records.length;
   run();
   return cluster.records.slice(before);
@@ -27,7 +27,7 @@ function written(cluster: TestCluster, run: () => unknown): MetadataRecord[] {
 const typesOf = (records: MetadataRecord[]) => records.map(({ type }) => type);
 
 Deno.test("registration: a new broker is fenced, and its epoch is the record's offset", () => {
-  const cluster = new TestCluster({ brokers: [] });
+  const cluster = new TestController({ brokers: [] });
   const offset = cluster.records.length;
   assertEquals(cluster.register(5, { rack: "r1" }), offset);
   const record = cluster.records.at(-1)!;
@@ -52,13 +52,13 @@ Deno.test("registration: a new broker is fenced, and its epoch is the record's o
 });
 
 Deno.test("registration: rejects a broker with a different cluster ID", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const register = () => cluster.register(2, { clusterId: "another" });
   assertEquals(errorOf(register), "INCONSISTENT_CLUSTER_ID");
 });
 
 Deno.test("registration: rejects a duplicate ID while the registered broker is alive", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   assertEquals(errorOf(() => cluster.register(1, {}, true)), "DUPLICATE_BROKER_REGISTRATION");
   const epoch = cluster.image.brokers.get(1)!.epoch;
   cluster.register(1, {}, false);
@@ -66,7 +66,7 @@ Deno.test("registration: rejects a duplicate ID while the registered broker is a
 });
 
 Deno.test("registration: re-registering the same incarnation keeps its epoch and state", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const before = cluster.image.brokers.get(1)!;
   const { incarnationId } = before;
   assertEquals(cluster.register(1, { incarnationId, rack: "moved" }, true), before.epoch);
@@ -75,7 +75,7 @@ Deno.test("registration: re-registering the same incarnation keeps its epoch and
 });
 
 Deno.test("registration: a broker must support every finalized feature level", () => {
-  const cluster = new TestCluster({ brokers: [] });
+  const cluster = new TestController({ brokers: [] });
   const register = (name: string, min: number, max: number) => () =>
     cluster.register(1, {
       features: [
@@ -94,7 +94,7 @@ Deno.test("registration: a broker must support every finalized feature level", (
 });
 
 Deno.test("registration: rejects missing, reserved and duplicate directory IDs", () => {
-  const cluster = new TestCluster({ brokers: [1] });
+  const cluster = new TestController({ brokers: [1] });
   const assertRejected = (...logDirs: string[]) =>
     assertEquals(errorOf(() => cluster.register(2, { logDirs })), "INVALID_REGISTRATION");
   assertRejected();
@@ -103,25 +103,25 @@ Deno.test("registration: rejects missing, reserved and duplicate directory IDs",
   assertRejected(idOf(5), directoryOf(1));
   cluster.register(2, { logDirs: [idOf(5), idOf(6)] });
   cluster.register(1);
-  const older = new TestCluster({ brokers: [], metadataVersion: 16, elr: false });
+  const older = new TestController({ brokers: [], metadataVersion: 16, elr: false });
   older.register(1, { logDirs: [] });
 });
 
 Deno.test("registration: rejects ZooKeeper brokers", () => {
-  const cluster = new TestCluster({ brokers: [] });
+  const cluster = new TestController({ brokers: [] });
   const register = () => cluster.register(1, { isMigratingZkBroker: true });
   assertEquals(errorOf(register), "BROKER_ID_NOT_REGISTERED");
 });
 
 Deno.test("registration: the record version follows metadata.version", () => {
   const versionAt = (metadataVersion: number) =>
-    new TestCluster({ metadataVersion, elr: false }).records
+    new TestController({ metadataVersion, elr: false }).records
       .find(({ type }) => type === "RegisterBrokerRecord")!.version;
   assertEquals([7, 8, 16, 17, 29, 30].map(versionAt), [1, 2, 2, 3, 3, 4]);
 });
 
 Deno.test("registration: replicas that restart with empty disks are never elected", () => {
-  const cluster = new TestCluster({ brokers: [1, 2, 3] });
+  const cluster = new TestController({ brokers: [1, 2, 3] });
   cluster.createTopic("t", [[1, 2, 3]], { "min.insync.replicas": "2" });
   for (const id of [1, 2, 3]) cluster.fence(id);
   cluster.addBroker(1);
@@ -133,7 +133,7 @@ Deno.test("registration: replicas that restart with empty disks are never electe
 });
 
 Deno.test("registration: an unclean shutdown removes the broker from the ELR", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   cluster.createTopic("t");
   const records = written(cluster, () => cluster.register(1));
   assertEquals(typesOf(records), ["PartitionChangeRecord", "RegisterBrokerRecord"]);
@@ -146,7 +146,7 @@ Deno.test("registration: an unclean shutdown removes the broker from the ELR", (
 });
 
 Deno.test("registration: a broker stays in the ELR after a clean shutdown", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   cluster.createTopic("t");
   const { epoch } = cluster.image.brokers.get(1)!;
   cluster.heartbeat(1, { wantShutDown: true });
@@ -159,7 +159,7 @@ Deno.test("registration: a broker stays in the ELR after a clean shutdown", () =
 });
 
 Deno.test("registration: the previous incarnation's partitions fail over to other replicas", () => {
-  const cluster = new TestCluster({ brokers: [1, 2], elr: false });
+  const cluster = new TestController({ brokers: [1, 2], elr: false });
   cluster.createTopic("t", [[1, 2]]);
   cluster.register(1);
   const { leader, isr } = cluster.partition("t");
@@ -167,7 +167,7 @@ Deno.test("registration: the previous incarnation's partitions fail over to othe
 });
 
 Deno.test("heartbeat: a broker is unfenced once it has replayed its registration", () => {
-  const cluster = new TestCluster({ brokers: [] });
+  const cluster = new TestController({ brokers: [] });
   const offset = cluster.register(1);
   const heartbeat = (currentMetadataOffset: number) => {
     const request = requestOf(BrokerHeartbeatRequest, {
@@ -187,14 +187,14 @@ Deno.test("heartbeat: a broker is unfenced once it has replayed its registration
 });
 
 Deno.test("heartbeat: a broker that sets wantFence stays fenced", () => {
-  const cluster = new TestCluster({ brokers: [] });
+  const cluster = new TestController({ brokers: [] });
   cluster.register(1);
   assertEquals(cluster.heartbeat(1, { wantFence: true }).isFenced, true);
   assertEquals(isActive(cluster.image, 1), false);
 });
 
 Deno.test("heartbeat: rejects a stale epoch and an unregistered broker", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const stale = cluster.image.brokers.get(1)!.epoch;
   cluster.register(1);
   assertEquals(errorOf(() => cluster.heartbeat(1, { brokerEpoch: stale })), "STALE_BROKER_EPOCH");
@@ -202,7 +202,7 @@ Deno.test("heartbeat: rejects a stale epoch and an unregistered broker", () => {
 });
 
 Deno.test("heartbeat: cordoned directories are recorded initially and on change", () => {
-  const cluster = new TestCluster({ brokers: [] });
+  const cluster = new TestController({ brokers: [] });
   cluster.register(1, { logDirs: [idOf(1), idOf(2)] });
   const heartbeat = (cordonedLogDirs: string[] | null) =>
     written(cluster, () => cluster.heartbeat(1, { cordonedLogDirs, wantFence: true }))
@@ -215,12 +215,12 @@ Deno.test("heartbeat: cordoned directories are recorded initially and on change"
   assertEquals(heartbeat([idOf(2), idOf(1)]), change);
   assertEquals(heartbeat([idOf(1), idOf(2)]), []);
   assertEquals(heartbeat([idOf(1)]), change);
-  const older = new TestCluster({ metadataVersion: 29 });
+  const older = new TestController({ metadataVersion: 29 });
   assertEquals(written(older, () => older.heartbeat(1, { cordonedLogDirs: [idOf(1)] })), []);
 });
 
 Deno.test("heartbeat: unfencing a broker elects it for its leaderless partitions", () => {
-  const cluster = new TestCluster({ brokers: [1, 2] });
+  const cluster = new TestController({ brokers: [1, 2] });
   cluster.createTopic("a", [[1], [2]]);
   cluster.createTopic("b", [[2, 1]]);
   const leaders = () => [
@@ -236,7 +236,7 @@ Deno.test("heartbeat: unfencing a broker elects it for its leaderless partitions
 });
 
 Deno.test("heartbeat: a broker leaves every ISR before it is fenced", () => {
-  const cluster = new TestCluster({ brokers: [1, 2] });
+  const cluster = new TestController({ brokers: [1, 2] });
   cluster.createTopic("t", [[1, 2]]);
   cluster.createTopic("other", [[2]]);
   const records = written(cluster, () => cluster.fence(1));
@@ -246,7 +246,7 @@ Deno.test("heartbeat: a broker leaves every ISR before it is fenced", () => {
 });
 
 Deno.test("shutdown: a broker without leaderships may stop immediately", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   assertEquals(cluster.heartbeat(1, { wantShutDown: true }), {
     isCaughtUp: true,
     isFenced: true,
@@ -256,7 +256,7 @@ Deno.test("shutdown: a broker without leaderships may stop immediately", () => {
 });
 
 Deno.test("shutdown: a broker hands off its leaderships before it stops", () => {
-  const cluster = new TestCluster({ brokers: [1, 2] });
+  const cluster = new TestController({ brokers: [1, 2] });
   cluster.createTopic("t", [[1, 2]]);
   const records = written(cluster, () => {
     const reply = cluster.heartbeat(1, { wantShutDown: true });
@@ -273,7 +273,7 @@ Deno.test("shutdown: a broker hands off its leaderships before it stops", () => 
 });
 
 Deno.test("shutdown: waits until the new leaders have fetched the change", () => {
-  const cluster = new TestCluster({ brokers: [1, 2] });
+  const cluster = new TestController({ brokers: [1, 2] });
   cluster.createTopic("t", [[1, 2]]);
   cluster.heartbeat(1, { wantShutDown: true });
   cluster.isHandoffComplete = false;
@@ -283,7 +283,7 @@ Deno.test("shutdown: waits until the new leaders have fetched the change", () =>
 });
 
 Deno.test("shutdown: with ELR, the last broker stops and leaves its partitions leaderless", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   cluster.createTopic("t");
   assertEquals(cluster.heartbeat(1, { wantShutDown: true }).shouldShutDown, false);
   assertEquals(cluster.partition("t").leader, -1);
@@ -291,14 +291,14 @@ Deno.test("shutdown: with ELR, the last broker stops and leaves its partitions l
 });
 
 Deno.test("shutdown: a fenced broker may stop immediately", () => {
-  const cluster = new TestCluster({ brokers: [] });
+  const cluster = new TestController({ brokers: [] });
   cluster.register(1);
   assertEquals(cluster.heartbeat(1, { wantShutDown: true }).shouldShutDown, true);
   assertEquals(cluster.image.brokers.get(1)!.fenced, true);
 });
 
 Deno.test("shutdown: wantFence skips controlled shutdown", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   cluster.createTopic("t");
   const reply = cluster.heartbeat(1, { wantShutDown: true, wantFence: true });
   assertEquals([reply.isFenced, reply.shouldShutDown], [true, true]);
@@ -306,7 +306,7 @@ Deno.test("shutdown: wantFence skips controlled shutdown", () => {
 });
 
 Deno.test("heartbeat: unclean election happens only if the topic enables it", () => {
-  const cluster = new TestCluster({ brokers: [1, 2], elr: false });
+  const cluster = new TestController({ brokers: [1, 2], elr: false });
   cluster.createTopic("safe", [[1, 2]]);
   cluster.createTopic("fast", [[1, 2]], { "unclean.leader.election.enable": "true" });
   cluster.fence(2);
@@ -319,7 +319,7 @@ Deno.test("heartbeat: unclean election happens only if the topic enables it", ()
 
 // Otherwise an empty log would replace the lost one as the partition's contents.
 Deno.test("registration: a broker does not lead partitions whose log directory is missing", () => {
-  const cluster = new TestCluster({ brokers: [] });
+  const cluster = new TestController({ brokers: [] });
   cluster.addBroker(1, { logDirs: [idOf(1)] });
   cluster.createTopic("t");
   assertEquals(cluster.partition("t").directories, [idOf(1)]);
@@ -336,7 +336,7 @@ Deno.test("registration: a broker does not lead partitions whose log directory i
 });
 
 Deno.test("UnregisterBroker: removes the broker from the ISR and deletes its registration", () => {
-  const cluster = new TestCluster({ brokers: [1, 2] });
+  const cluster = new TestController({ brokers: [1, 2] });
   cluster.createTopic("t", [[2, 1]]);
   const records = cluster.recordsOf((context) => unregisterBroker(2, context));
   assertEquals(typesOf(records), ["PartitionChangeRecord", "UnregisterBrokerRecord"]);
@@ -354,7 +354,7 @@ Deno.test("ControllerRegistration: is recorded from metadata.version 3.7", () =>
     features: FEATURES,
   });
   const register = (metadataVersion: number) => {
-    const cluster = new TestCluster({ metadataVersion, elr: false });
+    const cluster = new TestController({ metadataVersion, elr: false });
     cluster.submit((context) => registerController(request, context));
     return cluster.image.controllers.get(3);
   };
@@ -368,7 +368,7 @@ Deno.test("ControllerRegistration: is recorded from metadata.version 3.7", () =>
 });
 
 Deno.test("fencing: replicas join the ELR only once the ISR is below min ISR", () => {
-  const cluster = new TestCluster({ brokers: [1, 2, 3] });
+  const cluster = new TestController({ brokers: [1, 2, 3] });
   cluster.apply([metadataRecord("ConfigRecord", 0, {
     resourceType: ConfigResourceType.BROKER,
     resourceName: "",

@@ -3,7 +3,7 @@ import { type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts"
 import { AlterClientQuotasRequest } from "../../protocol/messages/49_alter_client_quotas.ts";
 import { DescribeClientQuotasRequest } from "../../protocol/messages/48_describe_client_quotas.ts";
 import { describeClientQuotas } from "../image/describe_client_quotas.ts";
-import { requestOf, TestCluster } from "../testing/test_cluster.ts";
+import { requestOf, TestController } from "../testing/test_controller.ts";
 import { alterClientQuotas } from "./client_quotas.ts";
 
 type Parts = [type: string, name: string | null][];
@@ -24,7 +24,7 @@ const entryOf = (parts: Parts, values: Values) => ({
 });
 
 function alterAll(
-  cluster: TestCluster,
+  cluster: TestController,
   entries: ReturnType<typeof entryOf>[],
   validateOnly = false,
 ): [ErrorName, string | null][] {
@@ -36,14 +36,14 @@ function alterAll(
   ]);
 }
 
-function alter(cluster: TestCluster, parts: Parts, values: Values): [ErrorName, string | null] {
+function alter(cluster: TestController, parts: Parts, values: Values): [ErrorName, string | null] {
   return alterAll(cluster, [entryOf(parts, values)])[0];
 }
 
 type Filter = [type: string, matchType: number, match: string | null][];
 
 /** Returns the entities that match a filter, as sorted strings. */
-function describe(cluster: TestCluster, filter: Filter, strict = false): string[] {
+function describe(cluster: TestController, filter: Filter, strict = false): string[] {
   const request = requestOf(DescribeClientQuotasRequest, {
     components: filter.map(([entityType, matchType, match]) => ({ entityType, matchType, match })),
     strict,
@@ -56,7 +56,7 @@ function describe(cluster: TestCluster, filter: Filter, strict = false): string[
 }
 
 Deno.test("client quotas: sets and removes values, and writes no record for a no-op", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const before = cluster.records.length;
   assertEquals(alter(cluster, ALICE, { producer_byte_rate: 1024, request_percentage: 12.5 }), [
     "NONE",
@@ -75,7 +75,7 @@ Deno.test("client quotas: sets and removes values, and writes no record for a no
 });
 
 Deno.test("client quotas: validateOnly writes no records", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const before = cluster.records.length;
   const entries = [entryOf(ALICE, { producer_byte_rate: 1 }), entryOf([], {})];
   const errors = alterAll(cluster, entries, true).map(([error]) => error);
@@ -84,7 +84,7 @@ Deno.test("client quotas: validateOnly writes no records", () => {
 });
 
 Deno.test("client quotas: rejects an invalid entity", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const cases: [Parts, RegExp][] = [
     [[], /empty client quota entity/],
     [[["user", ""]], /Empty user/],
@@ -102,7 +102,7 @@ Deno.test("client quotas: rejects an invalid entity", () => {
 });
 
 Deno.test("client quotas: validates keys and values for the entity type", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const ip: Parts = [["ip", null]];
   const cases: [Parts, string, number, RegExp | null][] = [
     [ALICE, "connection_creation_rate", 1, /Invalid configuration key/],
@@ -127,7 +127,7 @@ Deno.test("client quotas: validates keys and values for the entity type", () => 
 });
 
 Deno.test("client quotas: an invalid key fails only its own entity", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const errors = alterAll(cluster, [
     entryOf(ALICE, { producer_byte_rate: 5, consumer_byte_rate: -5 }),
     entryOf([["user", "bob"]], { producer_byte_rate: 6 }),
@@ -137,7 +137,7 @@ Deno.test("client quotas: an invalid key fails only its own entity", () => {
 });
 
 Deno.test("client quotas: a duplicate entity is applied once but reported as failed", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const both: Parts = [["user", "a"], ["client-id", "b"]];
   const results = alterAll(cluster, [
     entryOf(both, { producer_byte_rate: 5 }),
@@ -148,14 +148,14 @@ Deno.test("client quotas: a duplicate entity is applied once but reported as fai
 });
 
 Deno.test("client quotas: a duplicate key fails the entity", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const entry = entryOf(ALICE, { producer_byte_rate: 5 });
   const [[error]] = alterAll(cluster, [{ ...entry, ops: [...entry.ops, ...entry.ops] }]);
   assertEquals([error, describe(cluster, [])], ["INVALID_REQUEST", []]);
 });
 
 Deno.test("client quotas: rejects a request that exceeds the record limit", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const entries = Array.from(
     { length: 10_001 },
     (_, i) => entryOf([["user", `u${i}`]], { producer_byte_rate: 1 }),
@@ -168,8 +168,8 @@ const EXACT = 0;
 const DEFAULT = 1;
 const SPECIFIED = 2;
 
-function clusterWithQuotas(): TestCluster {
-  const cluster = new TestCluster();
+function clusterWithQuotas(): TestController {
+  const cluster = new TestController();
   const entities: Parts[] = [
     [["user", "a"]],
     [["user", null]],

@@ -8,7 +8,7 @@ import { BrokerRegistrationRequest } from "../../protocol/messages/62_broker_reg
 import { BrokerHeartbeatRequest } from "../../protocol/messages/63_broker_heartbeat.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { type TestMember, TestQuorum } from "../../raft/testing/test_quorum.ts";
-import { CLUSTER_ID, directoryOf, FEATURES, idOf, requestOf } from "../testing/test_cluster.ts";
+import { CLUSTER_ID, directoryOf, FEATURES, idOf, requestOf } from "../testing/test_controller.ts";
 import { bootstrapRecords } from "./bootstrap.ts";
 import { Controller } from "./controller.ts";
 import type { ControllerOperation } from "./operation.ts";

@@ -2,7 +2,7 @@ import { assertEquals, assertMatch, assertThrows } from "../../lib/testing/asser
 import { type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
-import { dataOf, TestCluster } from "../testing/test_cluster.ts";
+import { dataOf, TestController } from "../testing/test_controller.ts";
 import {
   type ConfigOperation,
   type ConfigResource,
@@ -24,20 +24,24 @@ const errorOf = ({ errorCode, errorMessage }: ResourceResult): [ErrorName, strin
 ];
 
 /** Sends IncrementalAlterConfigs for one resource. */
-function alter(cluster: TestCluster, resource: ConfigResource, operations: Operations) {
+function alter(cluster: TestController, resource: ConfigResource, operations: Operations) {
   const change = { resource, operations: new Map(Object.entries(operations)) };
   return errorOf(cluster.submit((context) => incrementalAlterConfigs([change], context))[0]);
 }
 
 /** Sends AlterConfigs for one resource. */
-function replace(cluster: TestCluster, resource: ConfigResource, values: Record<string, string>) {
+function replace(
+  cluster: TestController,
+  resource: ConfigResource,
+  values: Record<string, string>,
+) {
   const operations = new Map(Object.entries(values).map(([name, set]) => [name, { set }]));
   const change = { resource, operations };
   return errorOf(cluster.submit((context) => legacyAlterConfigs([change], context))[0]);
 }
 
 function assertRejected(
-  cluster: TestCluster,
+  cluster: TestController,
   resource: ConfigResource,
   operations: Operations,
   error: ErrorName,
@@ -50,11 +54,11 @@ function assertRejected(
   assertEquals(cluster.records.length, written);
 }
 
-const stored = (cluster: TestCluster, { type, name }: ConfigResource) =>
+const stored = (cluster: TestController, { type, name }: ConfigResource) =>
   Object.fromEntries(configsOf(cluster.image, type, name));
 
-function clusterWithTopic(): TestCluster {
-  const cluster = new TestCluster();
+function clusterWithTopic(): TestController {
+  const cluster = new TestController();
   cluster.createTopic("t");
   return cluster;
 }
@@ -159,7 +163,7 @@ Deno.test("configs: resources succeed or fail independently", () => {
 });
 
 Deno.test("configs: topics and nodes must exist, groups and subscriptions need not", () => {
-  const cluster = new TestCluster({ brokers: [1, 2] });
+  const cluster = new TestController({ brokers: [1, 2] });
   const retention = { "retention.ms": { set: "1" } };
   assertRejected(cluster, topic("none"), retention, "UNKNOWN_TOPIC_OR_PARTITION");
   assertRejected(cluster, topic(""), retention, "INVALID_REQUEST", /Default topic resources/);
@@ -183,7 +187,7 @@ Deno.test("configs: topics and nodes must exist, groups and subscriptions need n
 });
 
 Deno.test("configs: group configs must be within the broker's bounds", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const group = { type: GROUP, name: "g" };
   const name = "consumer.session.timeout.ms";
   const low = { [name]: { set: "1" } };
@@ -206,7 +210,7 @@ Deno.test("configs: group configs must be within the broker's bounds", () => {
 });
 
 Deno.test("configs: validates client metrics subscription configs", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const metrics = { type: CLIENT_METRICS, name: "m" };
   const expectRejection = (name: string, value: string, error: ErrorName) =>
     assertRejected(cluster, metrics, { [name]: { set: value } }, error);
@@ -220,7 +224,12 @@ Deno.test("configs: validates client metrics subscription configs", () => {
 
 Deno.test("configs: rejects other resource types", () => {
   for (const type of [ConfigResourceType.UNKNOWN, BROKER_LOGGER, 3]) {
-    assertRejected(new TestCluster(), { type, name: "1" }, { a: { set: "b" } }, "INVALID_REQUEST");
+    assertRejected(
+      new TestController(),
+      { type, name: "1" },
+      { a: { set: "b" } },
+      "INVALID_REQUEST",
+    );
   }
 });
 
@@ -235,7 +244,7 @@ Deno.test("configs: with ELR, min.insync.replicas must be set for the cluster an
   const [error, message] = replace(cluster, broker(""), {});
   assertEquals(error, "INVALID_CONFIG");
   assertMatch(message!, /Cluster-level/);
-  const without = new TestCluster({ elr: false });
+  const without = new TestController({ elr: false });
   for (const operations of [set, removal]) {
     assertEquals(alter(without, broker(""), operations)[0], "NONE");
     assertEquals(alter(without, broker("1"), operations)[0], "NONE");
@@ -243,7 +252,7 @@ Deno.test("configs: with ELR, min.insync.replicas must be set for the cluster an
 });
 
 Deno.test("configs: a lower min.insync.replicas clears the ELR of the topics that it applies to", () => {
-  const cluster = new TestCluster({ brokers: [1, 2] });
+  const cluster = new TestController({ brokers: [1, 2] });
   cluster.createTopic("a", [[1, 2]], { "min.insync.replicas": "2" });
   cluster.createTopic("b", [[1, 2]]);
   const set = (value: string) => ({ "min.insync.replicas": { set: value } });
@@ -256,7 +265,7 @@ Deno.test("configs: a lower min.insync.replicas clears the ELR of the topics tha
   alter(cluster, broker(""), set("1"));
   assertEquals(dataOf(cluster.records, "ClearElrRecord").at(-1)!.topicName, "");
   assertEquals(cluster.partition("b").elr, []);
-  const without = new TestCluster({ elr: false });
+  const without = new TestController({ elr: false });
   without.createTopic("a");
   alter(without, topic("a"), set("1"));
   assertEquals(dataOf(without.records, "ClearElrRecord"), []);
@@ -264,8 +273,8 @@ Deno.test("configs: a lower min.insync.replicas clears the ELR of the topics tha
 
 Deno.test("configs: cordoned.log.dirs requires metadata.version 4.3", () => {
   const operations = { "cordoned.log.dirs": { set: "/a" } };
-  assertEquals(alter(new TestCluster(), broker("1"), operations)[0], "NONE");
-  const older = new TestCluster({ metadataVersion: 29 });
+  assertEquals(alter(new TestController(), broker("1"), operations)[0], "NONE");
+  const older = new TestController({ metadataVersion: 29 });
   assertRejected(older, broker("1"), operations, "INVALID_CONFIG", /metadata\.version >= 4\.3/);
 });
 
@@ -299,7 +308,7 @@ Deno.test("configs: a stored config that is no longer supported is ignored", () 
 });
 
 Deno.test("configs: rejects a request that produces more than 10,000 records", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const operations = new Map(
     Array.from({ length: 5001 }, (_, i) => [`listener.name.l${i}.max.connections`, { set: "1" }]),
   );

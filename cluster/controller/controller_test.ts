@@ -16,13 +16,13 @@ import { BrokerRegistrationRequest } from "../../protocol/messages/62_broker_reg
 import { snapshotBytes, snapshotPath } from "../../raft/log/snapshot.ts";
 import { METADATA_DIRECTORY, TestVoter } from "../../raft/testing/test_voter.ts";
 import { MetadataLoader } from "../metadata/metadata_loader.ts";
-import { CLUSTER_ID, directoryOf, FEATURES, idOf, requestOf } from "../testing/test_cluster.ts";
+import { CLUSTER_ID, directoryOf, FEATURES, idOf, requestOf } from "../testing/test_controller.ts";
 import { bootstrapRecords } from "./bootstrap.ts";
 import { Controller } from "./controller.ts";
 import type { ControllerResult } from "./operation.ts";
 
 /** A controller on a single-voter quorum, with a loader for the committed image. */
-class TestController {
+class ControllerFixture {
   readonly voter: TestVoter;
   readonly controller: Controller;
   readonly loader = new MetadataLoader();
@@ -50,8 +50,8 @@ class TestController {
   static async started(
     files?: MemoryFiles,
     pacer?: (clock: Clock) => Pacer,
-  ): Promise<TestController> {
-    const test = new TestController(files, pacer);
+  ): Promise<ControllerFixture> {
+    const test = new ControllerFixture(files, pacer);
     await test.voter.node.start();
     // The activation records precede this one.
     await test.controller.submit(() => resultOf(metadataRecord("NoOpRecord", 0, {})));
@@ -110,7 +110,7 @@ const feature = (featureLevel: number) =>
 const BEGIN = metadataRecord("BeginTransactionRecord", 0, { name: "open" });
 
 Deno.test("controller: only the first activation bootstraps the cluster", async () => {
-  const first = await TestController.started();
+  const first = await ControllerFixture.started();
   assertEquals(first.types, [
     "Begin",
     ...Array(6).fill("FeatureLevel"),
@@ -120,14 +120,14 @@ Deno.test("controller: only the first activation bootstraps the cluster", async 
   ]);
   assertEquals(first.loader.image.features.get("metadata.version"), 30);
   await first.voter.node.close();
-  const second = await TestController.started(first.files);
+  const second = await ControllerFixture.started(first.files);
   assertEquals(second.types.slice(-2), ["NoOp", "NoOp"]);
   second.voter.node.abandon();
 });
 
 Deno.test("controller: a long operation yields to the event loop and blocks the next operation", async () => {
   const deferred: (() => void)[] = [];
-  const { voter, loader, controller } = await TestController.started(
+  const { voter, loader, controller } = await ControllerFixture.started(
     undefined,
     (clock) => new Pacer(clock, (run) => void deferred.push(run)),
   );
@@ -154,7 +154,7 @@ Deno.test("controller: a long operation yields to the event loop and blocks the 
 });
 
 Deno.test("controller: responds after the records are committed", async () => {
-  const test = await TestController.started();
+  const test = await ControllerFixture.started();
   const { controller, voter } = test;
   const order: string[] = [];
   voter.node.addListener({
@@ -171,7 +171,7 @@ Deno.test("controller: responds after the records are committed", async () => {
 });
 
 Deno.test("controller: an operation sees earlier uncommitted changes", async () => {
-  const test = await TestController.started();
+  const test = await ControllerFixture.started();
   const seen: (number | undefined)[] = [];
   const setLevel = (level: number) =>
     test.controller.submit(({ image }) => {
@@ -187,7 +187,7 @@ Deno.test("controller: an operation sees earlier uncommitted changes", async () 
 });
 
 Deno.test("controller: its image equals the committed image", async () => {
-  const test = await TestController.started();
+  const test = await ControllerFixture.started();
   const { brokerEpoch } = await test.register();
   await test.heartbeat(brokerEpoch, test.voter.node.highWatermark - 1);
   test.controller.inspect(({ image }) => assertEquals(image, test.loader.image));
@@ -195,7 +195,7 @@ Deno.test("controller: its image equals the committed image", async () => {
 });
 
 Deno.test("controller: an operation without records responds without writing", async () => {
-  const { controller, voter } = await TestController.started();
+  const { controller, voter } = await ControllerFixture.started();
   const end = voter.node.logEndOffset;
   assertEquals(await controller.submit(() => resultOf()), "done");
   assertEquals(voter.node.logEndOffset, end);
@@ -203,7 +203,7 @@ Deno.test("controller: an operation without records responds without writing", a
 });
 
 Deno.test("controller: a rejected operation changes nothing", async () => {
-  const { controller, voter } = await TestController.started();
+  const { controller, voter } = await ControllerFixture.started();
   const end = voter.node.logEndOffset;
   const reject = () => {
     throw new KafkaError("POLICY_VIOLATION");
@@ -215,7 +215,7 @@ Deno.test("controller: a rejected operation changes nothing", async () => {
 });
 
 Deno.test("controller: a zero timeout fails with REQUEST_TIMED_OUT", async () => {
-  const { controller, voter } = await TestController.started();
+  const { controller, voter } = await ControllerFixture.started();
   const late = () => controller.submit(() => resultOf(feature(5)), 0);
   assertEquals((await assertRejects(late, KafkaError)).errorName, "REQUEST_TIMED_OUT");
   assertEquals(await controller.submit(() => resultOf(), 1), "done");
@@ -223,7 +223,7 @@ Deno.test("controller: a zero timeout fails with REQUEST_TIMED_OUT", async () =>
 });
 
 Deno.test("controller: a non-leader rejects every operation", async () => {
-  const test = new TestController();
+  const test = new ControllerFixture();
   const { controller } = test;
   const assertNotController = async () => {
     assertEquals(controller.isActive, false);
@@ -256,7 +256,7 @@ Deno.test("controller: a non-leader rejects every operation", async () => {
 });
 
 Deno.test("controller: the broker epoch is the base offset of the registration batch", async () => {
-  const test = await TestController.started();
+  const test = await ControllerFixture.started();
   const end = test.voter.node.logEndOffset;
   assertEquals(await test.register(), { brokerEpoch: end });
   const again = await test.register(2);
@@ -267,7 +267,7 @@ Deno.test("controller: the broker epoch is the base offset of the registration b
 });
 
 Deno.test("controller: a broker is unfenced once it has replayed its registration", async () => {
-  const test = await TestController.started();
+  const test = await ControllerFixture.started();
   const { brokerEpoch } = await test.register();
   const behind = await test.heartbeat(brokerEpoch, brokerEpoch - 1);
   assertEquals([behind.isCaughtUp, behind.isFenced], [false, true]);
@@ -278,10 +278,10 @@ Deno.test("controller: a broker is unfenced once it has replayed its registratio
 });
 
 Deno.test("controller: registrations survive a failover", async () => {
-  const first = await TestController.started();
+  const first = await ControllerFixture.started();
   const { brokerEpoch } = await first.register();
   await first.voter.node.close();
-  const second = await TestController.started(first.files);
+  const second = await ControllerFixture.started(first.files);
   assertEquals((await second.heartbeat(brokerEpoch, brokerEpoch - 1)).isFenced, true);
   assertEquals((await second.heartbeat(brokerEpoch, brokerEpoch)).isFenced, false);
   const unknown = await assertRejects(() => second.heartbeat(brokerEpoch + 1, 0), KafkaError);
@@ -290,11 +290,11 @@ Deno.test("controller: registrations survive a failover", async () => {
 });
 
 Deno.test("controller: activation aborts the previous controller's open transaction", async () => {
-  const first = await TestController.started();
+  const first = await ControllerFixture.started();
   await first.controller.submit(() => resultOf(BEGIN, feature(9)));
   assertEquals(first.level(), 1);
   await first.voter.node.close();
-  const second = await TestController.started(first.files);
+  const second = await ControllerFixture.started(first.files);
   assertEquals(second.types.slice(-4), ["Begin", "FeatureLevel", "Abort", "NoOp"]);
   assertEquals(second.level(), 1);
   second.controller.inspect(({ image }) => assertEquals(image.features.get("group.version"), 1));
@@ -309,7 +309,7 @@ Deno.test("controller: activation restarts an incomplete bootstrap", async () =>
   const values = [BEGIN, feature(9)].map(encodeMetadataRecord);
   await voter.node.append(values).committed;
   await voter.node.close();
-  const test = await TestController.started(files);
+  const test = await ControllerFixture.started(files);
   assertEquals(test.types.slice(0, 4), ["Begin", "FeatureLevel", "Abort", "Begin"]);
   assertEquals(test.level(), 1);
   test.voter.node.abandon();
@@ -320,7 +320,7 @@ Deno.test("controller: loads its state from a snapshot", async () => {
   const values = [...bootstrapRecords(), feature(4)].map(encodeMetadataRecord);
   const path = snapshotPath(METADATA_DIRECTORY, { endOffset: 50, epoch: 3 });
   files.put(path, snapshotBytes(values, 0));
-  const test = await TestController.started(files);
+  const test = await ControllerFixture.started(files);
   test.controller.inspect(({ image }) => {
     assertEquals(image.features.get("group.version"), 4);
     assert(image.offset >= 50);

@@ -1,7 +1,7 @@
 import { assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
 import { type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { CreatePartitionsRequest } from "../../protocol/messages/37_create_partitions.ts";
-import { directoryOf, requestOf, TestCluster } from "../testing/test_cluster.ts";
+import { directoryOf, requestOf, TestController } from "../testing/test_controller.ts";
 import { createPartitions } from "./topics.ts";
 
 interface TopicRequest {
@@ -10,7 +10,7 @@ interface TopicRequest {
   readonly assignments?: number[][];
 }
 
-function add(cluster: TestCluster, topics: TopicRequest[], validateOnly = false) {
+function add(cluster: TestController, topics: TopicRequest[], validateOnly = false) {
   const request = requestOf(CreatePartitionsRequest, {
     validateOnly,
     topics: topics.map(({ name, count, assignments }) => ({
@@ -22,13 +22,13 @@ function add(cluster: TestCluster, topics: TopicRequest[], validateOnly = false)
   return cluster.submit((context) => createPartitions(request, context)).results!;
 }
 
-function errorFor(cluster: TestCluster, requested: TopicRequest): [ErrorName, string | null] {
+function errorFor(cluster: TestController, requested: TopicRequest): [ErrorName, string | null] {
   const [{ errorCode, errorMessage }] = add(cluster, [requested]);
   return [errorName(errorCode!), errorMessage ?? null];
 }
 
 function assertRejected(
-  cluster: TestCluster,
+  cluster: TestController,
   requested: TopicRequest,
   error: ErrorName,
   message: RegExp,
@@ -40,11 +40,11 @@ function assertRejected(
   assertEquals(cluster.records.length, written);
 }
 
-const partitionsOf = (cluster: TestCluster, topic: string) =>
+const partitionsOf = (cluster: TestController, topic: string) =>
   cluster.image.topicsByName.get(topic)!.partitions;
 
 Deno.test("CreatePartitions: appends partitions with the existing replication factor", () => {
-  const cluster = new TestCluster({ brokers: [1, 2, 3] });
+  const cluster = new TestController({ brokers: [1, 2, 3] });
   cluster.createTopic("t", [[1, 2]]);
   const [old] = partitionsOf(cluster, "t");
   assertEquals(errorFor(cluster, { name: "t", count: 4 }), ["NONE", null]);
@@ -57,7 +57,7 @@ Deno.test("CreatePartitions: appends partitions with the existing replication fa
 });
 
 Deno.test("CreatePartitions: accepts a manual assignment for each new partition", () => {
-  const cluster = new TestCluster({ brokers: [1, 2, 3] });
+  const cluster = new TestController({ brokers: [1, 2, 3] });
   cluster.createTopic("t", [[1, 2]]);
   const assignments = [[3, 1], [2, 3]];
   assertEquals(errorFor(cluster, { name: "t", count: 3, assignments }), ["NONE", null]);
@@ -68,7 +68,7 @@ Deno.test("CreatePartitions: accepts a manual assignment for each new partition"
 });
 
 Deno.test("CreatePartitions: the partition count must increase", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   cluster.createTopic("t", [[1], [1]]);
   const of = (count: number) => ({ name: "t", count });
   assertRejected(cluster, of(2), "INVALID_PARTITIONS", /^Topic already has 2 partition\(s\)\.$/);
@@ -77,12 +77,12 @@ Deno.test("CreatePartitions: the partition count must increase", () => {
 });
 
 Deno.test("CreatePartitions: rejects an unknown topic", () => {
-  const [error] = errorFor(new TestCluster(), { name: "none", count: 2 });
+  const [error] = errorFor(new TestController(), { name: "none", count: 2 });
   assertEquals(error, "UNKNOWN_TOPIC_OR_PARTITION");
 });
 
 Deno.test("CreatePartitions: rejects invalid manual assignments", () => {
-  const cluster = new TestCluster({ brokers: [1, 2, 3] });
+  const cluster = new TestController({ brokers: [1, 2, 3] });
   cluster.createTopic("t", [[1, 2]]);
   cluster.fence(3);
   const cases: [count: number, assignments: number[][], message: RegExp][] = [
@@ -108,14 +108,14 @@ Deno.test("CreatePartitions: rejects invalid manual assignments", () => {
 });
 
 Deno.test("CreatePartitions: fails if no broker is active", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   cluster.createTopic("t");
   cluster.fence(1);
   assertRejected(cluster, { name: "t", count: 2 }, "INVALID_REPLICATION_FACTOR", /fenced/);
 });
 
 Deno.test("CreatePartitions: a request creates at most 10,000 partitions", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   cluster.createTopic("a");
   cluster.createTopic("b");
   const tooMany = { name: "a", count: 10_002 };
@@ -126,7 +126,7 @@ Deno.test("CreatePartitions: a request creates at most 10,000 partitions", () =>
 });
 
 Deno.test("CreatePartitions: a duplicate topic gets one error and other topics succeed", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   cluster.createTopic("a");
   cluster.createTopic("b");
   const results = add(cluster, [
@@ -143,7 +143,7 @@ Deno.test("CreatePartitions: a duplicate topic gets one error and other topics s
 });
 
 Deno.test("CreatePartitions: validateOnly writes no records", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   cluster.createTopic("t");
   const before = cluster.records.length;
   assertEquals(add(cluster, [{ name: "t", count: 2 }], true)[0].errorCode, 0);

@@ -9,9 +9,9 @@ import {
   dataOf,
   directoryOf,
   requestOf,
-  TestCluster,
-  type TestClusterOptions,
-} from "../testing/test_cluster.ts";
+  TestController,
+  type TestControllerOptions,
+} from "../testing/test_controller.ts";
 import { UNASSIGNED_DIRECTORY } from "../directory_ids.ts";
 import { createTopics } from "./topics.ts";
 
@@ -31,13 +31,13 @@ const topicOf = (name: string, fields: Partial<Topic> = {}): Topic => ({
 const assigned = (...replicas: number[][]) =>
   replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }));
 
-function create(cluster: TestCluster, topics: Topic[], validateOnly = false) {
+function create(cluster: TestController, topics: Topic[], validateOnly = false) {
   const request = requestOf(CreateTopicsRequest, { topics, validateOnly });
   return cluster.submit((context) => createTopics(request, context)).topics!;
 }
 
 /** Creates one topic and returns the error name and message. */
-function errorFor(cluster: TestCluster, topic: Topic): [ErrorName, string | null] {
+function errorFor(cluster: TestController, topic: Topic): [ErrorName, string | null] {
   const [{ errorCode, errorMessage }] = create(cluster, [topic]);
   return [errorName(errorCode!), errorMessage ?? null];
 }
@@ -47,7 +47,7 @@ function assertRejected(
   topic: Topic,
   error: ErrorName,
   message: RegExp,
-  cluster = new TestCluster(),
+  cluster = new TestController(),
 ): void {
   const written = cluster.records.length;
   const [name, text] = errorFor(cluster, topic);
@@ -57,7 +57,7 @@ function assertRejected(
 }
 
 Deno.test("CreateTopics: writes topic, config and partition records in that order", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const before = cluster.records.length;
   const configs = [{ name: "retention.ms", value: "1000" }];
   const [result] = create(cluster, [topicOf("t", { numPartitions: 2, configs })]);
@@ -90,7 +90,7 @@ Deno.test("CreateTopics: writes topic, config and partition records in that orde
 
 Deno.test("CreateTopics: -1 selects the broker defaults", () => {
   const config = { "num.partitions": "3", "default.replication.factor": "2" };
-  const cluster = new TestCluster({ brokers: [1, 2, 3], config });
+  const cluster = new TestController({ brokers: [1, 2, 3], config });
   const [result] = create(cluster, [topicOf("t")]);
   assertEquals([result.numPartitions, result.replicationFactor], [3, 2]);
   const { partitions } = cluster.image.topicsByName.get("t")!;
@@ -102,11 +102,11 @@ Deno.test("CreateTopics: validates the topic name", () => {
     assertRejected(topicOf(name), "INVALID_TOPIC_EXCEPTION", /^Topic name is invalid: /);
   }
   const longest = "x".repeat(249);
-  assertEquals(errorFor(new TestCluster(), topicOf(longest)), ["NONE", null]);
+  assertEquals(errorFor(new TestController(), topicOf(longest)), ["NONE", null]);
 });
 
 Deno.test("CreateTopics: names that differ only in dots and underscores collide", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   cluster.createTopic("a.b_c");
   for (const name of ["a_b_c", "a.b.c", "a_b.c"]) {
     const message = new RegExp(`'${name}' collides with existing topic: a.b_c$`);
@@ -118,14 +118,14 @@ Deno.test("CreateTopics: names that differ only in dots and underscores collide"
 });
 
 Deno.test("CreateTopics: rejects an existing topic", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   cluster.createTopic("a.b");
   const message = /^Topic 'a.b' already exists/;
   assertRejected(topicOf("a.b"), "TOPIC_ALREADY_EXISTS", message, cluster);
 });
 
 Deno.test("CreateTopics: a duplicate topic gets one error and other topics are created", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const results = create(cluster, [topicOf("twice"), topicOf("once"), topicOf("twice")]);
   assertEquals(results.map(({ name, errorCode }) => [name, errorName(errorCode!)]), [
     ["once", "NONE"],
@@ -157,23 +157,23 @@ Deno.test("CreateTopics: the partition count and replication factor must be posi
 });
 
 Deno.test("CreateTopics: the replication factor cannot exceed the number of brokers", () => {
-  const cluster = new TestCluster({ brokers: [1, 2] });
+  const cluster = new TestController({ brokers: [1, 2] });
   const topic = topicOf("t", { replicationFactor: 3 });
   assertRejected(topic, "INVALID_REPLICATION_FACTOR", /3 time\(s\).*only 2 broker/, cluster);
 });
 
 Deno.test("CreateTopics: fails if no broker is active", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   cluster.fence(1);
   assertRejected(topicOf("t"), "INVALID_REPLICATION_FACTOR", /fenced/, cluster);
-  const shuttingDown = new TestCluster();
+  const shuttingDown = new TestController();
   shuttingDown.createTopic("led");
   shuttingDown.heartbeat(1, { wantShutDown: true });
   assertRejected(topicOf("t"), "INVALID_REPLICATION_FACTOR", /Unable to replicate/, shuttingDown);
 });
 
 Deno.test("CreateTopics: a request creates at most 10,000 partitions", () => {
-  const cluster = new TestCluster({ config: { "num.partitions": "2" } });
+  const cluster = new TestController({ config: { "num.partitions": "2" } });
   const rejection = (topics: Topic[]) =>
     assertThrows(() => create(cluster, topics), KafkaError, "10001").errorName;
   const half = topicOf("a", { numPartitions: 5000 });
@@ -194,7 +194,7 @@ Deno.test("CreateTopics: a request creates at most 10,000 partitions", () => {
 });
 
 Deno.test("CreateTopics: uses a manual assignment unchanged", () => {
-  const cluster = new TestCluster({ brokers: [1, 2, 3] });
+  const cluster = new TestController({ brokers: [1, 2, 3] });
   cluster.fence(3);
   const assignments = assigned([2, 1], [3, 2], [1, 3]).reverse();
   const [result] = create(cluster, [topicOf("t", { assignments })]);
@@ -209,7 +209,7 @@ Deno.test("CreateTopics: uses a manual assignment unchanged", () => {
 });
 
 Deno.test("CreateTopics: rejects invalid manual assignments", () => {
-  const cluster = new TestCluster({ brokers: [1, 2, 3] });
+  const cluster = new TestController({ brokers: [1, 2, 3] });
   cluster.fence(3);
   const cases: [replicas: number[][], message: RegExp][] = [
     [[[]], /an empty replica list/],
@@ -253,7 +253,7 @@ Deno.test("CreateTopics: validates configs", () => {
 });
 
 Deno.test("CreateTopics: the last value of a duplicate config wins", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const configs = ["1", "2"].map((value) => ({ name: "retention.ms", value }));
   create(cluster, [topicOf("t", { configs })]);
   const stored = configsOf(cluster.image, ConfigResourceType.TOPIC, "t");
@@ -261,7 +261,7 @@ Deno.test("CreateTopics: the last value of a duplicate config wins", () => {
 });
 
 Deno.test("CreateTopics: the response lists every effective config, sorted by name", () => {
-  const cluster = new TestCluster({ config: { "log.retention.hours": "2" } });
+  const cluster = new TestController({ config: { "log.retention.hours": "2" } });
   const configs = [{ name: "segment.bytes", value: "1048576" }];
   const shown = create(cluster, [topicOf("t", { configs })])[0].configs!;
   const names = shown.map(({ name }) => name!);
@@ -276,7 +276,7 @@ Deno.test("CreateTopics: the response lists every effective config, sorted by na
 });
 
 Deno.test("CreateTopics: validateOnly returns the same response and writes no records", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const before = cluster.records.length;
   const results = create(cluster, [topicOf("good"), topicOf("bad name")], true);
   assertEquals(results.map(({ errorCode }) => errorName(errorCode!)), [
@@ -288,7 +288,7 @@ Deno.test("CreateTopics: validateOnly returns the same response and writes no re
 });
 
 Deno.test("CreateTopics: topics succeed or fail independently, in request order", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const topics = [topicOf("a"), topicOf("b", { numPartitions: 0 }), topicOf("c")];
   const results = create(cluster, topics);
   assertEquals(results.map(({ name, errorCode }) => [name, errorName(errorCode!)]), [
@@ -300,8 +300,8 @@ Deno.test("CreateTopics: topics succeed or fail independently, in request order"
 });
 
 Deno.test("CreateTopics: the record version follows metadata.version", () => {
-  const versions = (options: TestClusterOptions) => {
-    const cluster = new TestCluster(options);
+  const versions = (options: TestControllerOptions) => {
+    const cluster = new TestController(options);
     cluster.createTopic("t");
     const record = cluster.records.findLast(({ type }) => type === "PartitionRecord")!;
     return [record.version, dataOf([record], "PartitionRecord")[0].directories];
@@ -312,7 +312,7 @@ Deno.test("CreateTopics: the record version follows metadata.version", () => {
 });
 
 Deno.test("CreateTopics: the directory is unassigned if the broker has more than one", () => {
-  const cluster = new TestCluster({ brokers: [] });
+  const cluster = new TestController({ brokers: [] });
   cluster.addBroker(1, { logDirs: [directoryOf(1), directoryOf(2)] });
   cluster.createTopic("t");
   assertEquals(cluster.partition("t").directories, [UNASSIGNED_DIRECTORY]);

@@ -3,7 +3,7 @@ import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { type ErrorName, errorName } from "../../protocol/errors.ts";
 import { DeleteTopicsRequest } from "../../protocol/messages/20_delete_topics.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
-import { idOf, requestOf, TestCluster } from "../testing/test_cluster.ts";
+import { idOf, requestOf, TestController } from "../testing/test_controller.ts";
 import { deleteTopics } from "./delete_topics.ts";
 
 interface TopicRef {
@@ -14,7 +14,7 @@ interface TopicRef {
 type Result = [name: string | null, topicId: string, error: ErrorName];
 
 /** Deletes topics by name or ID. Results are sorted because their order is unspecified. */
-function remove(cluster: TestCluster, ...topics: TopicRef[]): Result[] {
+function remove(cluster: TestController, ...topics: TopicRef[]): Result[] {
   const request = requestOf(DeleteTopicsRequest, {
     topics: topics.map(({ name = null, topicId = ZERO_UUID }) => ({ name, topicId })),
   });
@@ -27,7 +27,7 @@ function remove(cluster: TestCluster, ...topics: TopicRef[]): Result[] {
 }
 
 Deno.test("DeleteTopics: deletes topics and their configs by name or ID", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const a = cluster.createTopic("a", [[1]], { "retention.ms": "1" });
   const b = cluster.createTopic("b");
   cluster.createTopic("c");
@@ -46,7 +46,7 @@ Deno.test("DeleteTopics: deletes topics and their configs by name or ID", () => 
 });
 
 Deno.test("DeleteTopics: older request versions contain only names", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const a = cluster.createTopic("a");
   const request = requestOf(DeleteTopicsRequest, { topicNames: ["a", "b"] }, 5);
   const { responses } = cluster.submit((context) => deleteTopics(request, context));
@@ -57,7 +57,7 @@ Deno.test("DeleteTopics: older request versions contain only names", () => {
 });
 
 Deno.test("DeleteTopics: unknown names and unknown IDs return different errors", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const unknown = idOf(99);
   assertEquals(remove(cluster, { name: "none" }, { topicId: unknown }), [
     [null, unknown, "UNKNOWN_TOPIC_ID"],
@@ -66,7 +66,7 @@ Deno.test("DeleteTopics: unknown names and unknown IDs return different errors",
 });
 
 Deno.test("DeleteTopics: a topic must be specified exactly once, by name or ID", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const a = cluster.createTopic("a");
   assertEquals(remove(cluster, { name: "a", topicId: a }), [["a", a, "INVALID_REQUEST"]]);
   assertEquals(remove(cluster, {}), [[null, ZERO_UUID, "INVALID_REQUEST"]]);
@@ -85,7 +85,7 @@ Deno.test("DeleteTopics: a topic must be specified exactly once, by name or ID",
 });
 
 Deno.test("DeleteTopics: topics succeed or fail independently", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const a = cluster.createTopic("a");
   assertEquals(remove(cluster, { name: "none" }, { name: "a" }), [
     ["a", a, "NONE"],
@@ -95,7 +95,7 @@ Deno.test("DeleteTopics: topics succeed or fail independently", () => {
 });
 
 Deno.test("DeleteTopics: a recreated topic gets a new ID", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const first = cluster.createTopic("a", [[1], [1]], { "retention.ms": "1" });
   remove(cluster, { name: "a" });
   const second = cluster.createTopic("a");

@@ -5,7 +5,7 @@ import { CreateTopicsRequest } from "../../protocol/messages/19_create_topics.ts
 import { CreatePartitionsRequest } from "../../protocol/messages/37_create_partitions.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { ConfigResourceType, configsOf } from "../image/metadata_image.ts";
-import { requestOf, TestCluster } from "../testing/test_cluster.ts";
+import { requestOf, TestController } from "../testing/test_controller.ts";
 import { TopicLogConfigs } from "../replicas/topic_log_configs.ts";
 import { type ConfigOperation, incrementalAlterConfigs, legacyAlterConfigs } from "./configs.ts";
 import { createPartitions, createTopics } from "./topics.ts";
@@ -14,7 +14,7 @@ const POLICY = "cleanup.policy";
 const { TOPIC } = ConfigResourceType;
 
 const newCluster = (config: Record<string, string> = {}, brokers = [1, 2, 3]) =>
-  new TestCluster({
+  new TestController({
     brokers,
     config: {
       "num.partitions": "6",
@@ -24,7 +24,7 @@ const newCluster = (config: Record<string, string> = {}, brokers = [1, 2, 3]) =>
     },
   });
 
-function create(cluster: TestCluster, name: string, numPartitions = -1, policy?: string) {
+function create(cluster: TestController, name: string, numPartitions = -1, policy?: string) {
   const configs = policy === undefined ? [] : [{ name: POLICY, value: policy }];
   const request = requestOf(CreateTopicsRequest, {
     topics: [{ name, numPartitions, replicationFactor: -1, configs }],
@@ -35,7 +35,7 @@ function create(cluster: TestCluster, name: string, numPartitions = -1, policy?:
 }
 
 function alter(
-  cluster: TestCluster,
+  cluster: TestController,
   name: string,
   operations: Record<string, ConfigOperation>,
   alterConfigs = incrementalAlterConfigs,
@@ -48,7 +48,7 @@ function alter(
 }
 
 /** The partition count, the replication factor and the topic-level policy. */
-function describe({ image }: TestCluster, name: string) {
+function describe({ image }: TestController, name: string) {
   const { partitions } = image.topicsByName.get(name)!;
   const policy = configsOf(image, TOPIC, name).get(POLICY);
   return [partitions.length, partitions[0].replicas.length, policy];

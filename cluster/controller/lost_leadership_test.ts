@@ -9,7 +9,7 @@ import {
   type MetadataRecord,
   metadataRecord,
 } from "../../protocol/metadata_records/mod.ts";
-import { CLUSTER_ID } from "../testing/test_cluster.ts";
+import { CLUSTER_ID } from "../testing/test_controller.ts";
 import { bootstrapRecords } from "./bootstrap.ts";
 import { Controller } from "./controller.ts";
 import type { ControllerResult } from "./operation.ts";

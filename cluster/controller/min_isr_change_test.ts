@@ -2,7 +2,7 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { AlterPartitionRequest } from "../../protocol/messages/56_alter_partition.ts";
 import { ConfigResourceType, NO_LEADER, recoveryCandidates } from "../image/metadata_image.ts";
-import { requestOf, TestCluster } from "../testing/test_cluster.ts";
+import { requestOf, TestController } from "../testing/test_controller.ts";
 import { alterPartition } from "./alter_partition.ts";
 import { type ConfigResource, incrementalAlterConfigs, legacyAlterConfigs } from "./configs.ts";
 import { RECORDS_PER_REQUEST_MAX } from "./operation.ts";
@@ -12,7 +12,7 @@ const CLUSTER: ConfigResource = { type: ConfigResourceType.BROKER, name: "" };
 const TOPIC: ConfigResource = { type: ConfigResourceType.TOPIC, name: "t" };
 
 /** Sets the minimum of each resource in one request; null deletes it. */
-function setMinIsr(cluster: TestCluster, ...values: [ConfigResource, number | null][]): void {
+function setMinIsr(cluster: TestController, ...values: [ConfigResource, number | null][]): void {
   const changes = values.map(([resource, value]) => {
     const operation = value === null ? { delete: true } as const : { set: String(value) };
     return { resource, operations: new Map([[MIN_ISR, operation]]) };
@@ -22,14 +22,14 @@ function setMinIsr(cluster: TestCluster, ...values: [ConfigResource, number | nu
 }
 
 /** Topic `t` has replicas 1, 2 and 3. The brokers in `fenced` are fenced in that order. */
-function clusterWith(minIsr: number, fenced: readonly number[]): TestCluster {
-  const cluster = new TestCluster({ brokers: [1, 2, 3] });
+function clusterWith(minIsr: number, fenced: readonly number[]): TestController {
+  const cluster = new TestController({ brokers: [1, 2, 3] });
   cluster.createTopic("t", [[1, 2, 3]], { [MIN_ISR]: String(minIsr) });
   for (const id of fenced) cluster.fence(id);
   return cluster;
 }
 
-const CHANGES: Record<string, (cluster: TestCluster) => void> = {
+const CHANGES: Record<string, (cluster: TestController) => void> = {
   "raising the topic's minimum": (cluster) => setMinIsr(cluster, [TOPIC, 3]),
   "lowering the topic's minimum": (cluster) => setMinIsr(cluster, [TOPIC, 1]),
   "deleting the topic's minimum": (cluster) => setMinIsr(cluster, [TOPIC, null]),
@@ -61,7 +61,7 @@ for (const [name, change] of Object.entries(CHANGES)) {
 
 Deno.test("min ISR: a sole replica is re-elected after the default is set to any value", () => {
   for (const value of [1, 2]) {
-    const cluster = new TestCluster({ brokers: [1, 2] });
+    const cluster = new TestController({ brokers: [1, 2] });
     setMinIsr(cluster, [CLUSTER, 1]);
     cluster.createTopic("t", [[2]]);
     cluster.fence(2);
@@ -85,7 +85,7 @@ Deno.test("min ISR: the ELR is kept if and only if the leader still cannot commi
 
 Deno.test("min ISR: a leader that has not seen a raised minimum cannot change the ISR", () => {
   for (const resource of [TOPIC, CLUSTER]) {
-    const cluster = new TestCluster({ brokers: [1, 2] });
+    const cluster = new TestController({ brokers: [1, 2] });
     const topicId = cluster.createTopic("t", [[1, 2]]);
     const { leaderEpoch, partitionEpoch } = cluster.partition("t");
     setMinIsr(cluster, [resource, 2]);
@@ -112,7 +112,7 @@ Deno.test("min ISR: an unchanged or lower minimum writes no record for a healthy
 });
 
 Deno.test("min ISR: the number of leaderless partitions does not limit the change", () => {
-  const cluster = new TestCluster({ brokers: [1, 2] });
+  const cluster = new TestController({ brokers: [1, 2] });
   const assignments = Array.from({ length: RECORDS_PER_REQUEST_MAX / 2 + 1 }, () => [2]);
   for (const name of ["a", "b"]) cluster.createTopic(name, assignments);
   cluster.fence(2);

@@ -1,7 +1,12 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { dataOf, idOf, TestCluster, type TestClusterOptions } from "../testing/test_cluster.ts";
+import {
+  dataOf,
+  idOf,
+  TestController,
+  type TestControllerOptions,
+} from "../testing/test_controller.ts";
 import { AssignReplicasToDirsRequest } from "../../protocol/messages/73_assign_replicas_to_dirs.ts";
-import { requestOf } from "../testing/test_cluster.ts";
+import { requestOf } from "../testing/test_controller.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { AlterPartitionRequest } from "../../protocol/messages/56_alter_partition.ts";
 import { alterPartition } from "./alter_partition.ts";
@@ -12,9 +17,9 @@ const [ONE, TWO] = [idOf(1), idOf(2)];
 /** Broker 1 has two directories: topic `u` is in the first and topic `t` is in the second. */
 function clusterWith(
   replicas: readonly number[],
-  options: TestClusterOptions = {},
-): TestCluster {
-  const cluster = new TestCluster({ ...options, brokers: replicas.filter((id) => id !== 1) });
+  options: TestControllerOptions = {},
+): TestController {
+  const cluster = new TestController({ ...options, brokers: replicas.filter((id) => id !== 1) });
   cluster.addBroker(1, { logDirs: [ONE, TWO] });
   const [t, u] = [cluster.createTopic("t", [replicas]), cluster.createTopic("u", [replicas])];
   const request = requestOf(AssignReplicasToDirsRequest, {
@@ -29,13 +34,13 @@ function clusterWith(
   return cluster;
 }
 
-function stateOf(cluster: TestCluster, topic: string) {
+function stateOf(cluster: TestController, topic: string) {
   const { leader, leaderEpoch, isr, elr, lastKnownElr } = cluster.partition(topic);
   return { leader, leaderEpoch, isr, elr, lastKnownElr };
 }
 
 /** Sends a heartbeat and returns the resulting records. */
-function heartbeat(cluster: TestCluster, offlineLogDirs: string[], fields = {}) {
+function heartbeat(cluster: TestController, offlineLogDirs: string[], fields = {}) {
   const before = cluster.records.length;
   cluster.heartbeat(1, { offlineLogDirs, ...fields });
   return cluster.records.slice(before);
@@ -124,7 +129,7 @@ Deno.test("offline directory: its partitions stay leaderless until it returns", 
 });
 
 Deno.test("offline directory: is ignored if metadata.version has no directory assignment", () => {
-  const cluster = new TestCluster({ metadataVersion: 16, elr: false });
+  const cluster = new TestController({ metadataVersion: 16, elr: false });
   cluster.createTopic("t");
   assertEquals(heartbeat(cluster, [idOf(1001)]), []);
 });

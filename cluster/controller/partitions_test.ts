@@ -10,7 +10,7 @@ import {
 } from "../../protocol/messages/46_list_partition_reassignments.ts";
 import { LeaderRecoveryState } from "../image/metadata_image.ts";
 import { ignoreFencing } from "../testing/controller_faults.ts";
-import { requestOf, TestCluster } from "../testing/test_cluster.ts";
+import { requestOf, TestController } from "../testing/test_controller.ts";
 import {
   alterPartitionReassignments,
   electLeaders,
@@ -24,7 +24,7 @@ const UNCLEAN = 1;
 type Partitions = Record<string, number[]>;
 
 /** Runs ElectLeaders and returns the error name for each partition. */
-function elect(cluster: TestCluster, electionType: number, partitions: Partitions | null) {
+function elect(cluster: TestController, electionType: number, partitions: Partitions | null) {
   const request = requestOf(ElectLeadersRequest, {
     electionType,
     topicPartitions: partitions === null
@@ -43,8 +43,8 @@ function elect(cluster: TestCluster, electionType: number, partitions: Partition
 }
 
 /** Returns a three-broker cluster in which t-0 is led by 2 instead of its preferred replica 1. */
-function imbalancedCluster(): TestCluster {
-  const cluster = new TestCluster({ brokers: [1, 2, 3] });
+function imbalancedCluster(): TestController {
+  const cluster = new TestController({ brokers: [1, 2, 3] });
   cluster.createTopic("t", [[1, 2], [2, 1]]);
   cluster.fence(1);
   cluster.heartbeat(1);
@@ -54,7 +54,7 @@ function imbalancedCluster(): TestCluster {
 }
 
 /** Sets the ISR, as AlterPartition would. */
-function joinIsr(cluster: TestCluster, topic: string, partitionId: number, isr: number[]): void {
+function joinIsr(cluster: TestController, topic: string, partitionId: number, isr: number[]): void {
   cluster.apply([metadataRecord("PartitionChangeRecord", 2, {
     topicId: cluster.image.topicsByName.get(topic)!.id,
     partitionId,
@@ -83,7 +83,7 @@ Deno.test("elections: a fenced or out-of-sync preferred replica is not available
 });
 
 Deno.test("elections: unclean election applies only to leaderless partitions", () => {
-  const cluster = new TestCluster({ brokers: [1, 2], elr: false });
+  const cluster = new TestController({ brokers: [1, 2], elr: false });
   cluster.createTopic("t", [[1, 2], [2, 1]]);
   cluster.fence(2);
   cluster.fence(1);
@@ -97,7 +97,7 @@ Deno.test("elections: unclean election applies only to leaderless partitions", (
 });
 
 Deno.test("elections: unknown topics and partitions get individual errors", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   cluster.createTopic("t");
   assertEquals(elect(cluster, PREFERRED, { none: [0], t: [0, 5] }), {
     "none-0": "UNKNOWN_TOPIC_OR_PARTITION",
@@ -113,7 +113,7 @@ Deno.test("elections: a request for all partitions omits those that need no elec
 });
 
 Deno.test("elections: rejects an unknown election type", () => {
-  const error = assertThrows(() => elect(new TestCluster(), 2, null), KafkaError);
+  const error = assertThrows(() => elect(new TestController(), 2, null), KafkaError);
   assertEquals(error.errorName, "INVALID_REQUEST");
 });
 
@@ -125,7 +125,7 @@ interface Reassignment {
 }
 
 function reassign(
-  cluster: TestCluster,
+  cluster: TestController,
   { topic = "t", partition = 0, replicas }: Reassignment,
   allowReplicationFactorChange = true,
 ): [ErrorName, string | null] {
@@ -140,13 +140,13 @@ function reassign(
 }
 
 /** Returns the replicas, adding replicas and removing replicas. */
-function stateOf(cluster: TestCluster) {
+function stateOf(cluster: TestController) {
   const { replicas, addingReplicas, removingReplicas } = cluster.partition("t");
   return [replicas, addingReplicas, removingReplicas];
 }
 
-function clusterOfFive(): TestCluster {
-  const cluster = new TestCluster({ brokers: [1, 2, 3, 4, 5] });
+function clusterOfFive(): TestController {
+  const cluster = new TestController({ brokers: [1, 2, 3, 4, 5] });
   cluster.createTopic("t", [[1, 2]]);
   return cluster;
 }
@@ -219,7 +219,7 @@ Deno.test("reassignments: a cancellation that loses records requires unclean lea
 // KAFKA-14424: the reassignment is canceled while the original replicas are dead.
 function cancelWithDeadReplicas(): void {
   for (const unclean of ["false", "true"]) {
-    const cluster = new TestCluster({ brokers: [1, 2, 3, 4] });
+    const cluster = new TestController({ brokers: [1, 2, 3, 4] });
     cluster.createTopic("t", [[1, 2]], { "unclean.leader.election.enable": unclean });
     reassign(cluster, { replicas: [3, 4] });
     joinIsr(cluster, "t", 0, [1, 2, 3]);
@@ -276,7 +276,7 @@ Deno.test("reassignments: rejects a replication factor change if the request dis
   assertRejected([3]);
 });
 
-function list(cluster: TestCluster, topics: Partitions | null) {
+function list(cluster: TestController, topics: Partitions | null) {
   const request = requestOf(ListPartitionReassignmentsRequest, {
     topics: topics === null
       ? null
@@ -317,7 +317,7 @@ Deno.test("reassignments: lists reassignments in progress for all or selected to
 });
 
 Deno.test("markRecovered: updates only the partitions that the broker leads", () => {
-  const cluster = new TestCluster({ brokers: [1, 2] });
+  const cluster = new TestController({ brokers: [1, 2] });
   for (const name of ["a", "b", "c"]) cluster.createTopic(name, [[name === "c" ? 2 : 1]]);
   cluster.register(1);
   cluster.heartbeat(1);

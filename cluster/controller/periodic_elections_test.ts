@@ -3,7 +3,7 @@ import { inNextIteration } from "../../lib/async/clock.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { TestCluster } from "../testing/test_cluster.ts";
+import { TestController } from "../testing/test_controller.ts";
 import type { ControllerContext } from "./operation.ts";
 import { electPreferredLeaders, electUncleanLeaders } from "./periodic_elections.ts";
 import { PeriodicWork } from "./periodic_work.ts";
@@ -12,8 +12,8 @@ import { PeriodicWork } from "./periodic_work.ts";
  * Broker 1 is the preferred leader of all three partitions of `t`. It was fenced and has rejoined
  * the ISR of the first two.
  */
-function imbalancedCluster(): TestCluster {
-  const cluster = new TestCluster({ brokers: [1, 2] });
+function imbalancedCluster(): TestController {
+  const cluster = new TestController({ brokers: [1, 2] });
   const topicId = cluster.createTopic("t", [[1, 2], [1, 2], [1, 2]]);
   cluster.fence(1);
   cluster.heartbeat(1);
@@ -25,7 +25,7 @@ function imbalancedCluster(): TestCluster {
   return cluster;
 }
 
-const leadersOf = ({ image }: TestCluster) =>
+const leadersOf = ({ image }: TestController) =>
   image.topicsByName.get("t")!.partitions.map(({ leader }) => leader);
 
 Deno.test("periodic elections: preferred replicas regain leadership once they are in the ISR", () => {
@@ -37,7 +37,7 @@ Deno.test("periodic elections: preferred replicas regain leadership once they ar
 });
 
 Deno.test("periodic elections: an out-of-sync replica is elected only if the topic enables it", () => {
-  const cluster = new TestCluster({ brokers: [1, 2], elr: false });
+  const cluster = new TestController({ brokers: [1, 2], elr: false });
   cluster.createTopic("t", [[1, 2]], { "unclean.leader.election.enable": "false" });
   cluster.fence(2);
   cluster.fence(1);

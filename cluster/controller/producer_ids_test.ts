@@ -1,18 +1,18 @@
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { dataOf, TestCluster } from "../testing/test_cluster.ts";
+import { dataOf, TestController } from "../testing/test_controller.ts";
 import { allocateProducerIds } from "./producer_ids.ts";
 
-const epochOf = (cluster: TestCluster, brokerId: number) =>
+const epochOf = (cluster: TestController, brokerId: number) =>
   cluster.image.brokers.get(brokerId)!.epoch;
 
-function allocate(cluster: TestCluster, brokerId = 1, epoch = epochOf(cluster, brokerId)) {
+function allocate(cluster: TestController, brokerId = 1, epoch = epochOf(cluster, brokerId)) {
   return cluster.submit((context) => allocateProducerIds(brokerId, epoch, context));
 }
 
 Deno.test("producer IDs: each allocation returns a new block", () => {
-  const cluster = new TestCluster({ brokers: [1, 2] });
+  const cluster = new TestController({ brokers: [1, 2] });
   assertEquals(allocate(cluster, 1), { first: 0, length: 1000 });
   assertEquals(allocate(cluster, 2), { first: 1000, length: 1000 });
   assertEquals(allocate(cluster, 1), { first: 2000, length: 1000 });
@@ -25,7 +25,7 @@ Deno.test("producer IDs: each allocation returns a new block", () => {
 });
 
 Deno.test("producer IDs: rejects a stale broker epoch", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const stale = epochOf(cluster, 1);
   cluster.register(1);
   const errorOf = (brokerId: number, epoch: number) =>
@@ -35,7 +35,7 @@ Deno.test("producer IDs: rejects a stale broker epoch", () => {
 });
 
 Deno.test("producer IDs: allocation fails instead of reusing IDs when they are exhausted", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   const next = (nextProducerId: number) =>
     cluster.apply([metadataRecord("ProducerIdsRecord", 0, { nextProducerId })]);
   next(Number.MAX_SAFE_INTEGER - 1000);

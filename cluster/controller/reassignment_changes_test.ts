@@ -6,20 +6,20 @@ import {
   AlterPartitionReassignmentsRequest,
 } from "../../protocol/messages/45_alter_partition_reassignments.ts";
 import { AlterPartitionRequest } from "../../protocol/messages/56_alter_partition.ts";
-import { requestOf, TestCluster } from "../testing/test_cluster.ts";
+import { requestOf, TestController } from "../testing/test_controller.ts";
 import { alterPartition } from "./alter_partition.ts";
 import { alterPartitionReassignments } from "./partitions.ts";
 
 const BROKERS = [1, 2, 3, 4, 5];
 
-function clusterWith(replicas: number[], configs: Record<string, string> = {}): TestCluster {
-  const cluster = new TestCluster({ brokers: BROKERS });
+function clusterWith(replicas: number[], configs: Record<string, string> = {}): TestController {
+  const cluster = new TestController({ brokers: BROKERS });
   cluster.createTopic("t", [replicas], configs);
   return cluster;
 }
 
 /** Sends one request with an entry for each target. A null target cancels. */
-function reassign(cluster: TestCluster, ...targets: (number[] | null)[]): ErrorName[] {
+function reassign(cluster: TestController, ...targets: (number[] | null)[]): ErrorName[] {
   const partitions = targets.map((replicas) => ({ partitionIndex: 0, replicas }));
   const request = requestOf(AlterPartitionReassignmentsRequest, {
     topics: [{ name: "t", partitions }],
@@ -29,7 +29,7 @@ function reassign(cluster: TestCluster, ...targets: (number[] | null)[]): ErrorN
 }
 
 /** The leader adds a replica to the ISR, unless it is there or no longer assigned. */
-function catchUp(cluster: TestCluster, replica: number): void {
+function catchUp(cluster: TestController, replica: number): void {
   const { leader, leaderEpoch, partitionEpoch, isr, replicas } = cluster.partition("t");
   if (isr.includes(replica) || !replicas.includes(replica)) return;
   const request = requestOf(AlterPartitionRequest, {
@@ -43,7 +43,7 @@ function catchUp(cluster: TestCluster, replica: number): void {
   cluster.submit((context) => alterPartition(request, 2, context));
 }
 
-function assignmentOf(cluster: TestCluster) {
+function assignmentOf(cluster: TestController) {
   const { replicas, addingReplicas: adding, removingReplicas: removing } = cluster.partition("t");
   return { replicas, adding, removing };
 }

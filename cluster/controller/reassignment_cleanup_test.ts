@@ -1,12 +1,12 @@
 import { REASSIGNMENT_OPERATION, REASSIGNMENT_RATE } from "../../config/reassignment_keys.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { TestCluster } from "../testing/test_cluster.ts";
+import { TestController } from "../testing/test_controller.ts";
 import { ReassignmentCleanup } from "./reassignment_cleanup.ts";
 
 /** Broker 2 leads topic `t`, whose preferred leader is broker 1. */
 function fixture(key: string) {
-  const cluster = new TestCluster({ brokers: [1, 2, 3] });
+  const cluster = new TestController({ brokers: [1, 2, 3] });
   const topicId = cluster.createTopic("t", [[1, 2]]);
   const change = (fields: object) =>
     cluster.apply([

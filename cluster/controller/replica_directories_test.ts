@@ -1,7 +1,7 @@
 import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { errorName, KafkaError } from "../../protocol/errors.ts";
 import { AssignReplicasToDirsRequest } from "../../protocol/messages/73_assign_replicas_to_dirs.ts";
-import { directoryOf, idOf, requestOf, TestCluster } from "../testing/test_cluster.ts";
+import { directoryOf, idOf, requestOf, TestController } from "../testing/test_controller.ts";
 import {
   defaultDirectory,
   isInOnlineDirectory,
@@ -15,7 +15,7 @@ import { assignReplicasToDirs } from "./replica_directories.ts";
 type Assignment = [directoryId: string, topicId: string, partitionIndex: number];
 
 function assign(
-  cluster: TestCluster,
+  cluster: TestController,
   assignments: Assignment[],
   brokerId = 1,
   brokerEpoch = cluster.image.brokers.get(brokerId)?.epoch ?? -1,
@@ -32,8 +32,8 @@ function assign(
   return directories!.map(({ topics }) => errorName(topics![0].partitions![0].errorCode!));
 }
 
-function clusterWithTwoDirectories(): TestCluster {
-  const cluster = new TestCluster({ brokers: [2] });
+function clusterWithTwoDirectories(): TestController {
+  const cluster = new TestController({ brokers: [2] });
   cluster.addBroker(1, { logDirs: [idOf(1), idOf(2)] });
   return cluster;
 }
@@ -85,7 +85,7 @@ Deno.test("defaultDirectory: returns the broker's only directory, otherwise UNAS
   assertEquals(defaultDirectory(image, 1), UNASSIGNED_DIRECTORY);
   assertEquals(defaultDirectory(image, 2), directoryOf(2));
   assertEquals(defaultDirectory(image, 9), UNASSIGNED_DIRECTORY);
-  const older = new TestCluster({ metadataVersion: 16, elr: false });
+  const older = new TestController({ metadataVersion: 16, elr: false });
   assertEquals(defaultDirectory(older.image, 1), MIGRATING_DIRECTORY);
 });
 

@@ -2,7 +2,7 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { ConfigSource } from "../../config/broker_config.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { ConfigResourceType } from "../image/metadata_image.ts";
-import { TestCluster } from "../testing/test_cluster.ts";
+import { TestController } from "../testing/test_controller.ts";
 import {
   isUncleanElectionEnabled,
   minIsrOf,
@@ -11,13 +11,18 @@ import {
   topicConfigText,
 } from "./topic_config_values.ts";
 
-function setBrokerConfig(cluster: TestCluster, resourceName: string, name: string, value: string) {
+function setBrokerConfig(
+  cluster: TestController,
+  resourceName: string,
+  name: string,
+  value: string,
+) {
   const resourceType = ConfigResourceType.BROKER;
   cluster.apply([metadataRecord("ConfigRecord", 0, { resourceType, resourceName, name, value })]);
 }
 
 Deno.test("topic configs: precedence is topic, broker, cluster, static config, default", () => {
-  const cluster = new TestCluster({ config: { "log.retention.bytes": "4" } });
+  const cluster = new TestController({ config: { "log.retention.bytes": "4" } });
   const resolve = (topicValues: Record<string, string> = {}) => {
     const overrides = new Map(Object.entries(topicValues));
     const { value, source } = resolveTopicConfig("retention.bytes", overrides, cluster.context);
@@ -31,13 +36,13 @@ Deno.test("topic configs: precedence is topic, broker, cluster, static config, d
   setBrokerConfig(cluster, "1", "log.retention.bytes", "2");
   assertEquals(resolve(), ["2", ConfigSource.DYNAMIC_BROKER_CONFIG]);
   assertEquals(resolve({ "retention.bytes": "1" }), ["1", ConfigSource.TOPIC_CONFIG]);
-  const untouched = new TestCluster().context;
+  const untouched = new TestController().context;
   const { value, source } = resolveTopicConfig("retention.bytes", new Map(), untouched);
   assertEquals([value, source], ["-1", ConfigSource.DEFAULT_CONFIG]);
 });
 
 Deno.test("topic configs: converts broker synonyms that use other units", () => {
-  const cluster = new TestCluster({
+  const cluster = new TestController({
     config: { "log.retention.minutes": "3", "log.roll.hours": "1" },
   });
   const text = (name: "retention.ms" | "segment.ms") =>
@@ -48,7 +53,7 @@ Deno.test("topic configs: converts broker synonyms that use other units", () => 
 });
 
 Deno.test("topic configs: are sorted by name and include internal configs only if set", () => {
-  const { context } = new TestCluster();
+  const { context } = new TestController();
   const names = resolveTopicConfigs(new Map(), context).map(({ name }) => name);
   assertEquals(names, [...names].sort());
   assertEquals(names.includes("internal.segment.bytes"), false);
@@ -58,7 +63,7 @@ Deno.test("topic configs: are sorted by name and include internal configs only i
 });
 
 Deno.test("topic configs: a topic's min.insync.replicas overrides the cluster default", () => {
-  const cluster = new TestCluster({ brokers: [1, 2] });
+  const cluster = new TestController({ brokers: [1, 2] });
   setBrokerConfig(cluster, "", "min.insync.replicas", "2");
   cluster.createTopic("two", [[1, 2]]);
   cluster.createTopic("own", [[1, 2]], { "min.insync.replicas": "1" });
@@ -68,7 +73,7 @@ Deno.test("topic configs: a topic's min.insync.replicas overrides the cluster de
 });
 
 Deno.test("topic configs: a topic's unclean election setting overrides the cluster default", () => {
-  const cluster = new TestCluster();
+  const cluster = new TestController();
   cluster.createTopic("t");
   cluster.createTopic("never", [[1]], { "unclean.leader.election.enable": "false" });
   const allowed = (topic: string) => isUncleanElectionEnabled(topic, cluster.context);

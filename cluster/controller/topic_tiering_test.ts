@@ -7,7 +7,7 @@ import { imageRecords } from "../image/image_records.ts";
 import { incarnationOf } from "../image/incarnation.ts";
 import { ConfigResourceType, EMPTY_IMAGE } from "../image/metadata_image.ts";
 import { tieredTopics } from "../image/tiered_topics.ts";
-import { requestOf, TestCluster } from "../testing/test_cluster.ts";
+import { requestOf, TestController } from "../testing/test_controller.ts";
 import { incrementalAlterConfigs } from "./configs.ts";
 import { firstIncarnationRecords } from "./topic_tiering.ts";
 import { createTopics } from "./topics.ts";
@@ -18,9 +18,9 @@ const { BROKER, TOPIC } = ConfigResourceType;
 const ENABLED = { "remote.log.storage.system.enable": "true", "takhin.audit.topic": "audit" };
 const TIERED = { "remote.storage.enable": "true" };
 
-const newCluster = (config: Configs) => new TestCluster({ brokers: [1], config });
+const newCluster = (config: Configs) => new TestController({ brokers: [1], config });
 
-function create(cluster: TestCluster, name: string, values: Configs = {}): string {
+function create(cluster: TestController, name: string, values: Configs = {}): string {
   const configs = Object.entries(values).map(([name, value]) => ({ name, value }));
   const request = requestOf(CreateTopicsRequest, {
     topics: [{ name, numPartitions: 1, replicationFactor: 1, configs }],
@@ -30,7 +30,7 @@ function create(cluster: TestCluster, name: string, values: Configs = {}): strin
   );
 }
 
-function alter(cluster: TestCluster, type: number, name: string, values: Configs): string {
+function alter(cluster: TestController, type: number, name: string, values: Configs): string {
   const operations = new Map(Object.entries(values).map(([key, set]) => [key, { set }]));
   const changes = [{ resource: { type, name }, operations }];
   return errorName(
@@ -38,7 +38,8 @@ function alter(cluster: TestCluster, type: number, name: string, values: Configs
   );
 }
 
-const tieredNames = ({ image }: TestCluster) => Array.from(tieredTopics(image), ({ name }) => name);
+const tieredNames = ({ image }: TestController) =>
+  Array.from(tieredTopics(image), ({ name }) => name);
 
 Deno.test("takhin.remote.new.topics tiers new topics, except internal ones and those that opt out", () => {
   const cases: [Configs, string[]][] = [
@@ -78,7 +79,7 @@ Deno.test("log.cleanup.policy cannot become compact while a tiered topic inherit
 });
 
 Deno.test("the first incarnation is written once, only with a store, and survives a snapshot", () => {
-  const activate = (cluster: TestCluster) => {
+  const activate = (cluster: TestController) => {
     cluster.submit((context) => ({ records: firstIncarnationRecords(context), response: null }));
     return incarnationOf(cluster.image);
   };

@@ -5,7 +5,7 @@ import {
   type MetadataRecord,
   metadataRecord,
 } from "../../protocol/metadata_records/mod.ts";
-import { idOf } from "../testing/test_cluster.ts";
+import { idOf } from "../testing/test_controller.ts";
 import { applyRecords } from "./apply.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "./metadata_image.ts";
 

@@ -8,7 +8,7 @@ import {
   metadataRecord,
   type MetadataRecordType,
 } from "../../protocol/metadata_records/mod.ts";
-import { directoryOf, idOf } from "../testing/test_cluster.ts";
+import { directoryOf, idOf } from "../testing/test_controller.ts";
 import { applyRecords, type ImageChanges, InconsistentRecordError } from "./apply.ts";
 import {
   configResourceKey,

@@ -9,7 +9,7 @@ import {
   type MetadataRecordType,
 } from "../../protocol/metadata_records/mod.ts";
 import { RandomCluster } from "../testing/random_cluster.ts";
-import { directoryOf, idOf } from "../testing/test_cluster.ts";
+import { directoryOf, idOf } from "../testing/test_controller.ts";
 import { applyRecords } from "./apply.ts";
 import { imageRecords } from "./image_records.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "./metadata_image.ts";

@@ -4,7 +4,7 @@ import { COPY_BYTES_MAX } from "../../storage/manager/future_log.ts";
 import { textRecord } from "../../storage/testing/batches.ts";
 import { CLEANER_BACKOFF_MS } from "../../storage/testing/test_manager.ts";
 import { STEP_BYTES_MAX } from "./replica_moves.ts";
-import { idOf } from "../testing/test_cluster.ts";
+import { idOf } from "../testing/test_controller.ts";
 import {
   DELETED,
   errorOf,

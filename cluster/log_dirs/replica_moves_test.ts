@@ -3,7 +3,7 @@ import type { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { producerBatch, textBatch } from "../../storage/testing/batches.ts";
 import { valuesIn } from "../../storage/testing/test_log.ts";
-import { idOf } from "../testing/test_cluster.ts";
+import { idOf } from "../testing/test_controller.ts";
 import {
   CURRENT,
   DELETED,

@@ -12,7 +12,7 @@ import { METADATA_DIRECTORY, TestVoter } from "../../raft/testing/test_voter.ts"
 import type { ImageChanges } from "../image/apply.ts";
 import { ConfigResourceType, EMPTY_IMAGE, partitionOf } from "../image/metadata_image.ts";
 import { type ImageOrigin, MetadataLoader } from "./metadata_loader.ts";
-import { idOf } from "../testing/test_cluster.ts";
+import { idOf } from "../testing/test_controller.ts";
 
 const feature = (featureLevel: number) =>
   metadataRecord("FeatureLevelRecord", 0, { name: "group.version", featureLevel });

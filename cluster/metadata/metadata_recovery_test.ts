@@ -10,7 +10,7 @@ import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";
 import { incarnationOf, incarnationRecords } from "../image/incarnation.ts";
 import { recoverMetadata } from "./metadata_recovery.ts";
 import { readStoredImage } from "./stored_image.ts";
-import { CLUSTER_ID } from "../testing/test_cluster.ts";
+import { CLUSTER_ID } from "../testing/test_controller.ts";
 
 const FEATURE = { name: "metadata.version", featureLevel: 30 };
 const RECORDS = [encodeMetadataRecord(metadataRecord("FeatureLevelRecord", 0, FEATURE))];

@@ -20,7 +20,7 @@ import { METADATA_DIRECTORY as DIRECTORY, TestVoter } from "../../raft/testing/t
 import { MetadataLoader } from "./metadata_loader.ts";
 import { SnapshotGenerator } from "./snapshot_generator.ts";
 import { RandomCluster } from "../testing/random_cluster.ts";
-import { idOf } from "../testing/test_cluster.ts";
+import { idOf } from "../testing/test_controller.ts";
 
 const feature = (featureLevel: number) =>
   metadataRecord("FeatureLevelRecord", 0, { name: "group.version", featureLevel });

@@ -5,7 +5,7 @@ import { buildBatch } from "../../protocol/records/builder.ts";
 import { leaderChangeBatch } from "../../raft/log/control_batch.ts";
 import { snapshotBytes } from "../../raft/log/snapshot.ts";
 import { readStoredImage } from "./stored_image.ts";
-import { idOf } from "../testing/test_cluster.ts";
+import { idOf } from "../testing/test_controller.ts";
 
 const DIRECTORY = "/data/__cluster_metadata-0";
 

@@ -19,7 +19,7 @@ import {
 import { PartitionObjects } from "../../storage/remote/partition_objects.ts";
 import { writeOwner } from "../../storage/remote/store_owner.ts";
 import { EMPTY_IMAGE } from "../image/metadata_image.ts";
-import { idOf } from "../testing/test_cluster.ts";
+import { idOf } from "../testing/test_controller.ts";
 import { checkpointKey, encodeCheckpoint } from "./checkpoint.ts";
 import { fencePartition } from "./fence.ts";
 import { verifyStore } from "./verify.ts";

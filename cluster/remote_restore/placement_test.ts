@@ -2,7 +2,7 @@ import { assertEquals } from "../../lib/testing/assert.ts";
 import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { applyRecords } from "../image/apply.ts";
 import { EMPTY_IMAGE } from "../image/metadata_image.ts";
-import { idOf } from "../testing/test_cluster.ts";
+import { idOf } from "../testing/test_controller.ts";
 import { Placement } from "./placement.ts";
 
 const topicId = idOf(1);

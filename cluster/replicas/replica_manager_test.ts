@@ -3,7 +3,7 @@ import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { textBatch } from "../../storage/testing/batches.ts";
 import { ConfigResourceType } from "../image/metadata_image.ts";
 import { change, partition, removal, TestReplicas, topic } from "../testing/test_replicas.ts";
-import { idOf } from "../testing/test_cluster.ts";
+import { idOf } from "../testing/test_controller.ts";
 
 const config = (key: string, value: string | null) =>
   metadataRecord("ConfigRecord", 0, {

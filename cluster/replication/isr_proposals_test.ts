@@ -8,7 +8,7 @@ import {
 } from "../../protocol/messages/56_alter_partition.ts";
 import type { Decoded } from "../../protocol/schema/schema.ts";
 import { settle } from "../../storage/testing/settle.ts";
-import { idOf, requestOf } from "../testing/test_cluster.ts";
+import { idOf, requestOf } from "../testing/test_controller.ts";
 import { IsrProposals } from "./isr_proposals.ts";
 import type { IsrProposal } from "./isr.ts";
 

@@ -19,13 +19,13 @@ import { allocateProducerIds } from "../controller/producer_ids.ts";
 import { deleteTopics } from "../controller/delete_topics.ts";
 import { createPartitions, createTopics } from "../controller/topics.ts";
 import { ConfigResourceType, type TopicImage } from "../image/metadata_image.ts";
-import { idOf, requestOf, TestCluster } from "./test_cluster.ts";
+import { idOf, requestOf, TestController } from "./test_controller.ts";
 
 const BROKERS = [1, 2, 3, 4];
 const NAMES = ["a", "b.c", "d"];
 
 /** A test cluster that runs one random operation per step. */
-export class RandomCluster extends TestCluster {
+export class RandomCluster extends TestController {
   private readonly choices: SeededRandom;
 
   constructor(seed: number) {

@@ -17,7 +17,7 @@ import { EMPTY_IMAGE } from "../image/metadata_image.ts";
 import type { PartitionWatcher } from "../replicas/partition.ts";
 import type { DirectoryAssignment } from "../log_dirs/directory_reports.ts";
 import { ReplicaManager } from "../replicas/replica_manager.ts";
-import { idOf } from "./test_cluster.ts";
+import { idOf } from "./test_controller.ts";
 
 export const NODE = 1;
 

@@ -7,7 +7,7 @@ import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_rec
 import { applyRecords } from "../image/apply.ts";
 import { EMPTY_IMAGE } from "../image/metadata_image.ts";
 import { checkpointKey, listCheckpoints } from "../remote_restore/checkpoint.ts";
-import { idOf } from "../testing/test_cluster.ts";
+import { idOf } from "../testing/test_controller.ts";
 import { affectsRestore, CheckpointTask } from "./checkpoint_task.ts";
 import type { TieringContext } from "./context.ts";
 

@@ -1,3 +1,4 @@
+import { runText } from "../../tests/support/processes/run.ts";
 import { assertEquals } from "../testing/assert.ts";
 import { hasGssapi } from "./gssapi.ts";
 
@@ -8,9 +9,8 @@ async function defaultRealmWith(setting: string): Promise<string> {
   await Deno.writeTextFile(path, `[libdefaults]\ndns_lookup_realm = false\n${setting}\n`);
   const script = `import { defaultRealm } from "${import.meta.resolve("./gssapi.ts")}";
     console.log(String(defaultRealm()));`;
-  const options = { args: ["eval", script], env: { KRB5_CONFIG: path } };
-  const { stdout } = await new Deno.Command(Deno.execPath(), options).output();
-  return new TextDecoder().decode(stdout).trim();
+  const env = { KRB5_CONFIG: path };
+  return (await runText([Deno.execPath(), "eval", script], { env })).stdout.trim();
 }
 
 Deno.test({

@@ -1,4 +1,5 @@
 import { relative } from "node:path";
+import { spawn } from "../../tests/support/processes/spawn.ts";
 import { assert, assertEquals, assertThrows } from "../testing/assert.ts";
 import { lockFile } from "./file_lock.ts";
 
@@ -25,11 +26,8 @@ async function otherProcess(
   run: (outcome: string, kill: () => Promise<void>) => void | Promise<void>,
 ): Promise<void> {
   await Deno.writeTextFile(`${path}.ts`, LOCKER);
-  const process = new Deno.Command(Deno.execPath(), {
-    args: ["run", "--quiet", "--no-lock", "--allow-ffi", "--allow-read", `${path}.ts`, path],
-    stdin: "piped",
-    stdout: "piped",
-  }).spawn();
+  const deno = [Deno.execPath(), "run", "--quiet", "--no-lock", "--allow-ffi", "--allow-read"];
+  const process = spawn([...deno, `${path}.ts`, path], { stdin: "piped", stderr: "inherit" });
   const output = process.stdout.getReader();
   const kill = async () => {
     process.kill("SIGKILL");

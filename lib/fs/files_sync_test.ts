@@ -1,4 +1,5 @@
 /** Tests for syncing files, directories and whole file systems. */
+import { runText } from "../../tests/support/processes/run.ts";
 import { assertEquals } from "../testing/assert.ts";
 import { canSyncRange } from "./sync_range.ts";
 import {
@@ -106,13 +107,11 @@ Deno.test({
       const module = new URL("./files.ts", import.meta.url).href;
       const config = new URL("../../deno.json", import.meta.url).pathname;
       // The process would have no descriptor left to write coverage data.
-      const limited = `unset DENO_COVERAGE_DIR && ulimit -n 100 && exec "$0" "$@"`;
+      const limited = `ulimit -n 100 && exec "$0" "$@"`;
       const run = ["run", "--no-check", "--allow-all", `--config=${config}`, script, module];
-      const { stdout, stderr } = await new Deno.Command("sh", {
-        args: ["-c", limited, Deno.execPath(), ...run, joinPath(directory, "a")],
-      }).output();
-      const decoder = new TextDecoder();
-      assertEquals([decoder.decode(stdout), decoder.decode(stderr)], ["true\n10\n", ""]);
+      const command = ["sh", "-c", limited, Deno.execPath(), ...run, joinPath(directory, "a")];
+      const { stdout, stderr } = await runText(command);
+      assertEquals([stdout, stderr], ["true\n10\n", ""]);
     }),
 });
 

@@ -1,3 +1,4 @@
+import { spawn } from "../../tests/support/processes/spawn.ts";
 import { assertEquals, assertRejects } from "../testing/assert.ts";
 import { Channel, ChannelClosedError, type ErrorCodec } from "./channel.ts";
 import { encodeFrame, FrameDecoder } from "./frames.ts";
@@ -44,11 +45,8 @@ Deno.test("Channel: calls start in order, and return results, bytes and errors",
 });
 
 Deno.test("Channel: bytes that are handed over arrive intact, and only they are freed", async () => {
-  const cat = new Deno.Command(Deno.execPath(), {
-    args: ["eval", "await Deno.stdin.readable.pipeTo(Deno.stdout.writable)"],
-    stdin: "piped",
-    stdout: "piped",
-  }).spawn();
+  const script = "await Deno.stdin.readable.pipeTo(Deno.stdout.writable)";
+  const cat = spawn([Deno.execPath(), "eval", script], { stdin: "piped", stderr: "inherit" });
   const original = Uint8Array.from({ length: 1_000_000 }, (_, i) => i % 251);
   const [given, lent] = [original.slice(), original.slice()];
   const methods = { give: () => handOver(given), lend: () => lent };

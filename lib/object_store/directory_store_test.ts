@@ -1,5 +1,6 @@
 import { dirname } from "node:path";
 import { pathToFileURL } from "node:url";
+import { spawn } from "../../tests/support/processes/spawn.ts";
 import { assertEquals } from "../testing/assert.ts";
 import { DirectoryStore } from "./directory_store.ts";
 import { openStore } from "./open_store.ts";
@@ -22,7 +23,7 @@ const IMPORT = `import { DirectoryStore } from "${import.meta.resolve("./directo
 
 function startProcess(code: string): Deno.ChildProcess {
   const args = ["eval", "--no-check", `${IMPORT}${code}`];
-  return new Deno.Command(Deno.execPath(), { args, stdin: "piped", stdout: "piped" }).spawn();
+  return spawn([Deno.execPath(), ...args], { stdin: "piped", stderr: "inherit" });
 }
 
 for (const [name, run] of Object.entries(STORE_CASES)) {

@@ -1,3 +1,4 @@
+import { runText } from "../../tests/support/processes/run.ts";
 import { assertEquals } from "../testing/assert.ts";
 
 const PROGRAM = `
@@ -13,10 +14,8 @@ Deno.test({
     try {
       await Deno.writeTextFile(file, PROGRAM);
       const deno = `'${Deno.execPath()}' run --quiet --no-lock --allow-ffi '${file}'`;
-      const { stdout } = await new Deno.Command("sh", {
-        args: ["-c", `ulimit -n 321 && ${deno}`],
-      }).output();
-      assertEquals(new TextDecoder().decode(stdout).trim(), "321");
+      const { stdout } = await runText(["sh", "-c", `ulimit -n 321 && ${deno}`]);
+      assertEquals(stdout.trim(), "321");
     } finally {
       await Deno.remove(file);
     }

@@ -1,3 +1,4 @@
+import { run } from "../../tests/support/processes/run.ts";
 import { assertEquals, assertStrictEquals, assertThrows } from "../testing/assert.ts";
 import { lazySymbols } from "./lazy_symbols.ts";
 
@@ -33,6 +34,6 @@ const WITHOUT_DESCRIPTORS = `
 Deno.test("lazySymbols() binds a function without a free file descriptor", { ignore }, async () => {
   const script = 'ulimit -n 128 && exec "$0" eval --no-config "$1"';
   const args = ["-c", script, Deno.execPath(), WITHOUT_DESCRIPTORS];
-  const { code, stderr } = await new Deno.Command("sh", { args }).output();
-  assertEquals(code, 7, new TextDecoder().decode(stderr));
+  const { code, stderr } = await run(["sh", ...args]);
+  assertEquals(code, 7, stderr);
 });

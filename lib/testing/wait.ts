@@ -5,6 +5,13 @@ const TIMEOUT_MS = 120_000;
 
 const INTERVAL_MS = 1;
 
+/** The intervals of polls that send requests, and of polls that may run external tools. */
+const REQUEST_INTERVAL_MS = 20;
+const TOOL_INTERVAL_MS = 50;
+
+/** The timeout for an event that should be immediate. */
+const HANG_MS = 20_000;
+
 // Tests may replace the global timer functions.
 const { setTimeout, clearTimeout } = globalThis;
 
@@ -64,6 +71,39 @@ export async function waitUntil(
   options: WaitOptions = {},
 ): Promise<void> {
   await waitFor(async () => await condition() || null, what, options);
+}
+
+/** Like `waitUntil`, but polls less often, for a condition that sends requests. */
+export function until(condition: () => boolean | Promise<boolean>, what?: string): Promise<void> {
+  return waitUntil(condition, what, { intervalMs: REQUEST_INTERVAL_MS });
+}
+
+/**
+ * Like `waitFor`, for polls of other processes. Null is a result, and a timeout reports the last
+ * state that `poll` passed to `observe`.
+ */
+export async function eventually<T>(
+  what: string,
+  poll: (observe: (state: string) => void) => Promise<T | undefined>,
+  timeoutMs?: number,
+): Promise<T> {
+  let observed = "nothing";
+  const pollOnce = async () => {
+    const value = await poll((state) => observed = state);
+    return value === undefined ? null : { value };
+  };
+  try {
+    return (await waitFor(pollOnce, what, { intervalMs: TOOL_INTERVAL_MS, timeoutMs })).value;
+  } catch (error) {
+    if (error instanceof WaitTimeoutError) error.message += `; last observed: ${observed}`;
+    throw error;
+  }
+}
+
+/** Returns the promise's value. Throws `WaitTimeoutError` if the promise hangs. */
+export async function withTimeout<T>(what: string, promise: Promise<T>): Promise<T> {
+  const poll = async () => ({ value: await promise });
+  return (await waitFor(poll, what, { timeoutMs: HANG_MS })).value;
 }
 
 /** Bounds a loop that drives the system itself and must not wait for timers between its steps. */

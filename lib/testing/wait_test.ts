@@ -1,11 +1,17 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "./assert.ts";
-import { LoopDeadline, waitFor, WaitTimeoutError, waitUntil } from "./wait.ts";
+import { eventually, LoopDeadline, waitFor, WaitTimeoutError, waitUntil } from "./wait.ts";
 
 const SHORT = { timeoutMs: 5 };
 
 Deno.test("waitFor() returns the first result, even if it is falsy", async () => {
   const results = [null, undefined, 0, 1];
   assertEquals(await waitFor(() => results.shift()), 0);
+});
+
+Deno.test("eventually() returns null, and reports the last observed state on timeout", async () => {
+  assertEquals(await eventually("null", () => Promise.resolve(null)), null);
+  const wait = () => eventually("a leader", (observe) => Promise.resolve(observe("none")), 5);
+  await assertRejects(wait, WaitTimeoutError, "a leader; last observed: none");
 });
 
 Deno.test("waitFor() rethrows the error of a poll", async () => {

@@ -4,10 +4,11 @@ import { waitFor } from "../../lib/testing/wait.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { DeleteRecords } from "../../protocol/messages/21_delete_records.ts";
-import { addTopic, append, job, QUICK_GROUPS } from "../../tests/support/group_fixtures.ts";
+import { job, QUICK_GROUPS } from "../../tests/support/group_fixtures.ts";
 import { ScrapedMetrics } from "../../tests/support/scraped_metrics.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
+import { addTopic, produceRecords } from "../../tests/support/topics.ts";
 
 const CONFIGS = { ...QUICK_GROUPS, "takhin.http.address": "127.0.0.1:0" };
 const LAG_SUM = "kafka_consumergroup_lag_sum";
@@ -40,7 +41,7 @@ Deno.test("share lag: one node reports the whole sum, and omits it while a share
     { length: PARTITIONS },
     (_, partition) => ({ topic: "jobs", partition, offset: 0 }),
   );
-  for (const { partition } of offsets) await append(client, "jobs", [job(0)], partition);
+  for (const { partition } of offsets) await produceRecords(client, "jobs", [job(0)], partition);
   assertEquals(await alterShareOffsets(client, "workers", offsets), []);
   const scrape = (node = first) => ScrapedMetrics.from(node.broker!.httpUrl!);
   // A scrape does not wait long for a slow share coordinator.
@@ -62,7 +63,7 @@ Deno.test("share lag: it omits deleted records, and the position of a dead-lette
   await using node = await TestBroker.start(CONFIGS);
   using client = node.broker.serviceHost.internalClient("test");
   await addTopic(client, "jobs");
-  await append(client, "jobs", [job(0), job(1), job(2)]);
+  await produceRecords(client, "jobs", [job(0), job(1), job(2)], 0);
   for (const groupId of ["workers", "workers.takhin-replay"]) {
     await alterShareOffsets(client, groupId, [{ topic: "jobs", partition: 0, offset: 0 }]);
   }

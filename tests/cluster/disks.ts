@@ -2,7 +2,7 @@
  * A tmpfs for each node's data directory, which a test can fill up. The mounts disappear with the
  * process.
  */
-import { mustRun } from "../compat/processes.ts";
+import { mustRun } from "../support/processes/run.ts";
 
 const DISK_SIZE = "1g";
 /** The maximum free space on a full disk, in bytes. */

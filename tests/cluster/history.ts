@@ -6,13 +6,14 @@ import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { EARLIEST, LATEST, listOffset } from "../../client/consumer/reader.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
-import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 import { InitProducerId } from "../../protocol/messages/22_init_producer_id.ts";
 import { DescribeQuorum } from "../../protocol/messages/55_describe_quorum.ts";
 import { AcknowledgedRecords } from "../support/load/acknowledged_records.ts";
 import { LoadWriter } from "../support/load/load_writer.ts";
 import { sleep } from "../support/sleep.ts";
 import { readPartition, type ReadRecord } from "../support/records.ts";
+import { addTopic } from "../support/topics.ts";
 import { Consumers } from "./consumers.ts";
 import { NETWORK_FAULTS } from "./network_faults.ts";
 import { NODE_FAULTS } from "./node_faults.ts";
@@ -116,11 +117,7 @@ class History {
 
   private async createTopic(name: string): Promise<void> {
     await this.client.withRetries(async () => {
-      const { topics } = await this.client.request(CreateTopics, {
-        topics: [{ name, numPartitions: PARTITIONS, replicationFactor: 3 }],
-        timeoutMs: TIMEOUT_MS,
-      });
-      requireNoError(topics[0].errorCode, topics[0].errorMessage);
+      await addTopic(this.client, name, { partitions: PARTITIONS, replicationFactor: 3 });
     });
   }
 
@@ -160,16 +157,14 @@ class History {
 
   /** Waits until the condition is true. Throws on timeout, or if a client fails. */
   private async until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-    const endMs = performance.now() + TIMEOUT_MS;
-    while (!await condition()) {
+    const isMet = async () => {
+      if (await condition()) return true;
       for (const { failure } of [this.consumers, ...this.writers]) {
         if (failure !== null) throw failure;
       }
-      if (performance.now() > endMs) {
-        throw new Error(`timed out after ${TIMEOUT_MS} ms waiting until ${what}`);
-      }
-      await sleep(20);
-    }
+      return false;
+    };
+    await waitUntil(isMet, what, { intervalMs: 20, timeoutMs: TIMEOUT_MS });
   }
 
   private async progress(): Promise<void> {

@@ -3,7 +3,7 @@
  * test's namespace has the bridge that connects them. Linux only; run the test process with
  * `inOwnNetwork`.
  */
-import { mustRun } from "../compat/processes.ts";
+import { mustRun } from "../support/processes/run.ts";
 
 /** The pseudo node ID of the test's clients. */
 export const CLIENTS = 254;

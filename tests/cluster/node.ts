@@ -3,12 +3,11 @@
  * failure against Kafka indicates a bug in the test. Kafka requires `deno task compat --install`.
  */
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { formatProperties } from "../../lib/text/properties.ts";
 import type { Configs } from "../../server/local_cluster/node_configs.ts";
-import { javaCommand } from "../compat/nodes.ts";
-import { mustRun } from "../compat/processes.ts";
-import { RunningProgram } from "../compat/running_program.ts";
-import { type LogLine, NodeProcess } from "../support/node_process.ts";
+import { formatStorage, javaCommand, KAFKA_MAIN, KAFKA_READY } from "../support/processes/kafka.ts";
+import { type LogLine, NodeProcess } from "../support/processes/node_process.ts";
+import { writeProperties } from "../support/processes/node_site.ts";
+import { RunningProgram } from "../support/processes/running_program.ts";
 
 export interface ClusterNode {
   readonly pid: number;
@@ -39,7 +38,7 @@ function logSettings(nodeId: string): Configs {
 
 async function startTakhin(configs: Configs, wrapper?: readonly string[]): Promise<ClusterNode> {
   const settings = { ...configs, ...logSettings(configs["node.id"]) };
-  const node = await NodeProcess.launch({
+  const node = NodeProcess.launch({
     dataDirectory: configs["log.dirs"],
     settings,
     wrapper,
@@ -67,15 +66,9 @@ async function startKafka(
   wrapper: readonly string[] = [],
 ): Promise<ClusterNode> {
   const { "cluster.id": clusterId, ...properties } = configs;
-  const file = `${configs["log.dirs"]}.properties`;
-  await Deno.writeTextFile(file, formatProperties(Object.entries(properties)));
-  const format = ["--ignore-formatted", `--cluster-id=${clusterId}`, `--config=${file}`];
-  await mustRun([...javaCommand(128, "warn"), "kafka.tools.StorageTool", "format", ...format]);
-  const program = await RunningProgram.start(
-    `Apache Kafka, node ${configs["node.id"]}`,
-    `${file}.log`,
-    [...wrapper, ...javaCommand(HEAP_MIB, "info"), "kafka.Kafka", file],
-    /Kafka Server started/,
-  );
-  return { pid: program.pid, kill: () => program.kill(), stop: () => program.stop() };
+  const file = writeProperties(`${configs["log.dirs"]}.properties`, properties);
+  await formatStorage(file, clusterId, ["--ignore-formatted"]);
+  const name = `Apache Kafka, node ${configs["node.id"]}`;
+  const command = [...wrapper, ...javaCommand(HEAP_MIB, "info"), KAFKA_MAIN, file];
+  return await new RunningProgram(name, command, { logPath: `${file}.log` }).ready(KAFKA_READY);
 }

@@ -1,4 +1,5 @@
 /** Runs a history of network and disk faults in a process with its own network and mount namespaces. */
+import { spawn } from "../support/processes/spawn.ts";
 import { TemporaryDirectory } from "../support/temporary_directory.ts";
 import type { HistoryOptions } from "./history.ts";
 import { inOwnNetwork } from "./network.ts";
@@ -10,10 +11,10 @@ export async function runInOwnNetwork(
 ): Promise<void> {
   await using directory = await TemporaryDirectory.create();
   const options: HistoryOptions = { ...history, directory: directory.path };
-  const [command, ...args] = [
+  const command = [
     ...inOwnNetwork,
     ...[Deno.execPath(), "run", "--allow-all", "--no-check", PROGRAM, JSON.stringify(options)],
   ];
-  const { success } = await new Deno.Command(command, { args, stdout: "inherit" }).spawn().status;
+  const { success } = await spawn(command, { stdout: "inherit", stderr: "inherit" }).status;
   if (!success) throw new Error("the history of network faults failed; see the output above");
 }

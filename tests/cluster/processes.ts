@@ -7,7 +7,7 @@ import { systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { planCluster } from "../../server/local_cluster/cluster_plan.ts";
 import type { Configs } from "../../server/local_cluster/node_configs.ts";
-import type { LogLine } from "../support/node_process.ts";
+import type { LogLine } from "../support/processes/node_process.ts";
 import type { ClusterNetwork } from "./network.ts";
 import { type ClusterNode, startNode } from "./node.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";

@@ -3,15 +3,9 @@
  * too; if it fails a check, the check is incorrect.
  */
 import { ClusterClient, type TopicMetadata } from "../../client/cluster.ts";
-import { eventually } from "./eventually.ts";
-import {
-  createSite,
-  createSites,
-  type NodeSite,
-  type RunningNode,
-  startKafka,
-  startTakhin,
-} from "./nodes.ts";
+import { eventually } from "../../lib/testing/wait.ts";
+import { createSite, createSites, type NodeSite } from "../support/processes/node_site.ts";
+import { type RunningNode, startKafka, startTakhin } from "../support/processes/running_node.ts";
 
 /** Whether Apache Kafka replaces Takhin. */
 export const isKafka = Deno.env.get("COMPAT_AGAINST") === "kafka";

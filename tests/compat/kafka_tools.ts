@@ -2,8 +2,9 @@
  * Runs Apache Kafka's command-line tools in a pool of long-lived JVMs. Each JVM runs one command at
  * a time; if all are busy, the caller waits for the next free one.
  */
-import { javaCommand } from "./nodes.ts";
-import { ProgramError } from "./processes.ts";
+import { javaCommand } from "../support/processes/kafka.ts";
+import { RunningProgram } from "../support/processes/running_program.ts";
+import { ProgramError } from "../support/processes/spawn.ts";
 
 /** The main class of each tool, by script name. */
 const CLASSES = {
@@ -68,17 +69,17 @@ export class KafkaTools {
   async run(tool: KafkaTool, args: readonly string[], input = ""): Promise<ToolResult> {
     const words = [input, CLASSES[tool], ...args].map(encodeWord);
     const jvm = await this.acquire();
-    const response = await jvm.send(words.join(" "));
-    if (tool === LEAKING_TOOL) jvm.leakedClients++;
-    if (response === undefined || jvm.leakedClients === LEAKED_CLIENTS_MAX) {
-      await jvm.close();
-      this.release(new ToolJvm());
-    } else this.release(jvm);
-    if (response === undefined) {
-      throw new ProgramError(`${tool} terminated the JVM or timed out`);
+    try {
+      const response = await jvm.request(words.join(" "), COMMAND_TIMEOUT_MS);
+      const [code, stdout, stderr] = response.split(" ");
+      return { code: Number(code), stdout: decodeWord(stdout), stderr: decodeWord(stderr) };
+    } catch (cause) {
+      throw new ProgramError(`${tool} failed: ${cause}`, { cause });
+    } finally {
+      if (tool === LEAKING_TOOL) jvm.leakedClients++;
+      if (jvm.leakedClients === LEAKED_CLIENTS_MAX) await jvm.closeInput();
+      this.release(jvm.hasExited ? new ToolJvm() : jvm);
     }
-    const [code, stdout, stderr] = response.split(" ");
-    return { code: Number(code), stdout: decodeWord(stdout), stderr: decodeWord(stderr) };
   }
 
   /** Runs a tool that must succeed, and returns its standard output. */
@@ -104,55 +105,16 @@ export class KafkaTools {
 
   /** Stops the JVMs. No command may be in progress. */
   async close(): Promise<void> {
-    for (const jvm of this.idle) await jvm.close();
+    for (const jvm of this.idle) await jvm.closeInput();
   }
 }
 
 /** A JVM that runs ToolServer, which responds to each request line with one line. */
-class ToolJvm {
+class ToolJvm extends RunningProgram {
   leakedClients = 0;
-  private readonly child: Deno.ChildProcess;
-  private readonly input: WritableStreamDefaultWriter<Uint8Array>;
-  private readonly responses: AsyncIterator<string>;
 
   constructor() {
-    const [program, ...args] = [...javaCommand(HEAP_MIB, "warn"), "ToolServer"];
-    this.child = new Deno.Command(program, {
-      args,
-      stdin: "piped",
-      stdout: "piped",
-      stderr: "inherit",
-    }).spawn();
-    this.input = this.child.stdin.getWriter();
-    this.responses = lines(this.child.stdout);
-  }
-
-  /** Returns undefined if the JVM has exited or was killed on timeout. */
-  async send(request: string): Promise<string | undefined> {
-    await this.input.write(new TextEncoder().encode(`${request}\n`));
-    const timer = setTimeout(() => this.child.kill("SIGKILL"), COMMAND_TIMEOUT_MS);
-    try {
-      const response = await this.responses.next();
-      return response.done ? undefined : response.value;
-    } finally {
-      clearTimeout(timer);
-    }
-  }
-
-  async close(): Promise<void> {
-    await this.input.close().catch(() => {}); // It may have already exited.
-    await this.child.status;
-  }
-}
-
-export async function* lines(stream: ReadableStream<Uint8Array>): AsyncGenerator<string> {
-  let rest: string[] = [];
-  for await (const text of stream.pipeThrough(new TextDecoderStream())) {
-    const [first, ...others] = text.split("\n");
-    rest.push(first);
-    for (const next of others) {
-      yield rest.join("");
-      rest = [next];
-    }
+    const command = [...javaCommand(HEAP_MIB, "warn"), "ToolServer"];
+    super("ToolServer", command, { stdin: "piped", stderr: "inherit" });
   }
 }

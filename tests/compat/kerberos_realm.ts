@@ -1,8 +1,8 @@
 /** A Kerberos realm stored in a directory, with an MIT KDC on a loopback port. */
 import { joinPath } from "../../lib/fs/files.ts";
-import { freePort, HOST } from "./nodes.ts";
-import { mustRun } from "./processes.ts";
-import { RunningProgram } from "./running_program.ts";
+import { freePort, HOST } from "../support/processes/ports.ts";
+import { mustRun } from "../support/processes/run.ts";
+import { RunningProgram } from "../support/processes/running_program.ts";
 
 export const REALM = "COMPAT.TEST";
 
@@ -49,13 +49,10 @@ export class KerberosRealm implements AsyncDisposable {
       await admin("addprinc", "-randkey", principal);
       await admin("ktadd", "-k", keytab(directory, principal), principal);
     }
-    const kdc = await RunningProgram.start(
-      "the KDC",
-      joinPath(directory, "kdc.log"),
-      [`${PROGRAMS}/krb5kdc`, "-n"],
-      /commencing operation/,
-      options,
-    );
+    const kdc = await new RunningProgram("the KDC", [`${PROGRAMS}/krb5kdc`, "-n"], {
+      ...options,
+      logPath: joinPath(directory, "kdc.log"),
+    }).ready(/commencing operation/);
     return new KerberosRealm(directory, config, kdc);
   }
 

@@ -1,6 +1,7 @@
 /** A new Kafka broker and a new Takhin node whose configurations differ only in paths and ports. */
 import { joinPath } from "../../lib/fs/files.ts";
-import { createSite, type RunningNode, startKafka } from "./nodes.ts";
+import { createSite } from "../support/processes/node_site.ts";
+import { type RunningNode, startKafka } from "../support/processes/running_node.ts";
 import { dataDirectory, emptyDirectory } from "./paths.ts";
 import { startBrokerUnderTest } from "./broker_under_test.ts";
 

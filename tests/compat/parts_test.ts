@@ -1,7 +1,8 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
+import { PROJECT } from "../support/processes/spawn.ts";
 import { PARTS } from "./parts.ts";
 import { SYSTEM_TESTS } from "./parts/packages.ts";
-import { filesBelow, PROJECT } from "./paths.ts";
+import { filesBelow } from "./paths.ts";
 
 /** Returns whether any file's project-relative path starts with the prefix. */
 async function matchesFile(prefix: string): Promise<boolean> {

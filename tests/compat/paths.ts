@@ -1,13 +1,8 @@
-/**
- * The paths of the project and of this task's installations and data, which are under
- * `.cache/compat`.
- */
+/** The paths of this task's sources, and of its installations and data under `.cache/compat`. */
 import { joinPath } from "../../lib/fs/files.ts";
+import { PROJECT } from "../support/processes/spawn.ts";
 
 const here = decodeURIComponent(new URL(".", import.meta.url).pathname);
-
-/** The project's root directory. */
-export const PROJECT = decodeURIComponent(new URL("../../", import.meta.url).pathname);
 
 const CACHE = joinPath(PROJECT, ".cache/compat");
 
@@ -16,10 +11,6 @@ export const compatFile = (name: string) => joinPath(here, name);
 
 /** Returns a path under the cache. */
 export const cached = (name: string) => joinPath(CACHE, name);
-
-/** The class path for Kafka, without and with this task's Java programs. */
-export const KAFKA_CLASS_PATH = `${cached("kafka")}/*`;
-export const CLASS_PATH = `${cached("classes/own.jar")}:${KAFKA_CLASS_PATH}`;
 
 /** The `plugin.path` with Debezium and Confluent's AvroConverter. */
 export const CONNECT_PLUGIN_PATH = ["debezium-plugin", "avro-converter"].map(cached);

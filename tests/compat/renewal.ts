@@ -1,8 +1,8 @@
 /** Replaces the certificate of a running node. */
 import { connect } from "node:tls";
 import { testdataPath } from "../../lib/testing/testdata.ts";
-import { eventually } from "./eventually.ts";
-import { HOST } from "./nodes.ts";
+import { eventually } from "../../lib/testing/wait.ts";
+import { HOST } from "../support/processes/ports.ts";
 
 /** Returns the fingerprint of the certificate that the node presents. */
 function presentedFingerprint(port: number): Promise<string> {

@@ -12,9 +12,9 @@ import {
   fileSource,
   waitForLines,
 } from "../support/connect/connect_node.ts";
-import { NodeProcess } from "../support/node_process.ts";
+import { NodeProcess } from "../support/processes/node_process.ts";
+import { runProgram } from "../support/processes/takhin.ts";
 import { sleep } from "../support/sleep.ts";
-import { runProgram } from "../support/program.ts";
 import { TemporaryDirectory } from "../support/temporary_directory.ts";
 
 /** In the order of their ids in a record batch's attributes. */
@@ -214,7 +214,7 @@ Deno.test("a Connect worker loads every connector, and runs Avro and a TypeScrip
 
 Deno.test("start --nodes 3 runs three processes that replicate a topic", async () => {
   await using directory = await TemporaryDirectory.create();
-  await using cluster = await NodeProcess.launch({
+  await using cluster = NodeProcess.launch({
     dataDirectory: directory.join("data"),
     cwd: directory.path,
     arguments: ["--nodes", "3"],

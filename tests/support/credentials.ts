@@ -1,7 +1,6 @@
 /** Creates and revokes credentials on a running node, for tests. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import { apiKeyConfig, type Role } from "../../config/api_keys.ts";
-import { awaitWithTimeout, systemClock } from "../../lib/async/clock.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { AlterUserScramCredentials } from "../../protocol/messages/51_alter_user_scram_credentials.ts";
@@ -9,9 +8,6 @@ import { createApiKey } from "../../security/api_keys.ts";
 import { userNamed } from "../../security/principal.ts";
 import { saltPassword, SCRAM_SHA_256 } from "../../security/sasl/scram_keys.ts";
 import type { Broker } from "../../server/broker.ts";
-
-/** Only turns a hang into a failure; no test depends on it. */
-const HANG_MS = 20_000;
 
 export type AuthHeaders = Readonly<Record<string, string>>;
 
@@ -36,12 +32,6 @@ export async function scramUpsertion(name: string, password: string) {
   const [salt, iterations] = [Uint8Array.of(1, 2), 4096];
   const saltedPassword = await saltPassword(SCRAM_SHA_256, password, salt, iterations);
   return { name, mechanism: SCRAM_SHA_256.code, iterations, salt, saltedPassword };
-}
-
-export async function eventually<T>(what: string, promise: Promise<T>): Promise<T> {
-  const result = await awaitWithTimeout(systemClock, HANG_MS, promise.then((value) => ({ value })));
-  if (result === null) throw new Error(`timed out waiting for: ${what}`);
-  return result.value;
 }
 
 export class Credentials implements Disposable {

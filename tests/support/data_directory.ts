@@ -12,7 +12,7 @@ import {
   READ_UNCOMMITTED,
   readCommitted,
 } from "./committed_records.ts";
-import { NodeProcess } from "./node_process.ts";
+import { NodeProcess } from "./processes/node_process.ts";
 import { assertSameRecords, readPartition, type ReadRecord } from "./records.ts";
 import type { TemporaryDirectory } from "./temporary_directory.ts";
 

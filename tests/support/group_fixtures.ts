@@ -3,11 +3,9 @@ import { GROUP_RESOURCE } from "../../client/admin/group_configs.ts";
 import { alterShareOffsets } from "../../client/admin/share_groups.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { fetchRecords, LATEST, listOffset } from "../../client/consumer/reader.ts";
-import { Producer } from "../../client/producer/producer.ts";
 import type { AcquiredRecord } from "../../client/share/acquired_record.ts";
 import { ShareConsumer } from "../../client/share/share_consumer.ts";
 import { LoopDeadline, waitUntil } from "../../lib/testing/wait.ts";
-import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { StreamsGroupHeartbeat } from "../../protocol/messages/88_streams_group_heartbeat.ts";
 import type { RecordInput } from "../../protocol/records/builder.ts";
@@ -27,35 +25,6 @@ export const QUICK_GROUPS = {
 
 const encode = (text: string) => new TextEncoder().encode(text);
 const decode = (bytes: Uint8Array | null) => bytes && new TextDecoder().decode(bytes);
-
-export async function addTopic(
-  client: ClusterClient,
-  name: string,
-  numPartitions = 1,
-  configs: Readonly<Record<string, string>> = {},
-): Promise<void> {
-  const { topics: [{ errorCode, errorMessage }] } = await client.request(CreateTopics, {
-    topics: [{
-      name,
-      numPartitions,
-      replicationFactor: -1,
-      configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
-    }],
-    timeoutMs: 60_000,
-  });
-  requireNoError(errorCode, errorMessage);
-}
-
-export async function append(
-  client: ClusterClient,
-  topic: string,
-  records: readonly RecordInput[],
-  partition = 0,
-): Promise<void> {
-  await using producer = new Producer(client, { topic });
-  await producer.start();
-  for (const record of records) await producer.send(record, partition);
-}
 
 /** Job `n` has the value `job-n` and the header `trace=n`. */
 export function job(n: number, timestamp = Date.now()): RecordInput {

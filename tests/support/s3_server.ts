@@ -4,8 +4,10 @@
  */
 import { connectTo } from "../../lib/net/http_client.ts";
 import { Signer } from "../../lib/object_store/s3/signer.ts";
-import { waitFor } from "../../lib/testing/wait.ts";
+import { until } from "../../lib/testing/wait.ts";
 import { CondaPackage } from "./conda_package.ts";
+import { freePort } from "./processes/ports.ts";
+import { RunningProgram } from "./processes/running_program.ts";
 import { TemporaryDirectory } from "./temporary_directory.ts";
 
 const MINIO = new CondaPackage("minio-server", "2025.01.20.14.49.07");
@@ -14,9 +16,6 @@ const REGION = "us-east-1";
 const BUCKET = "takhin";
 const KEYS = { accessKeyId: "made-up-key", secretAccessKey: "made-up-secret" } as const;
 
-/** Another process can take the port between its selection and the server's start. */
-const START_ATTEMPTS_MAX = 5;
-const POLL_INTERVAL_MS = 25;
 const POLL_TIMEOUT_MS = 10_000;
 
 /** The environment of a client. It is the same for all servers, so parallel tests can share it. */
@@ -78,11 +77,11 @@ async function createBucket(endpoint: string, authorities: string | null): Promi
   }
 }
 
-function spawn(directory: TemporaryDirectory, port: number): Deno.ChildProcess {
+function spawnMinio(directory: TemporaryDirectory, port: number): RunningProgram {
   const address = `--address=127.0.0.1:${port}`;
   const certificates = `--certs-dir=${directory.join("certs")}`;
-  return new Deno.Command(MINIO.program("minio"), {
-    args: ["server", "--quiet", address, certificates, directory.join("data")],
+  const args = ["server", "--quiet", address, certificates, directory.join("data")];
+  return new RunningProgram("MinIO", [MINIO.program("minio"), ...args], {
     clearEnv: true,
     env: {
       HOME: directory.path,
@@ -94,10 +93,7 @@ function spawn(directory: TemporaryDirectory, port: number): Deno.ChildProcess {
       MINIO_CALLHOME_ENABLE: "off",
       MINIO_BROWSER: "off",
     },
-    stdin: "null",
-    stdout: "piped",
-    stderr: "piped",
-  }).spawn();
+  });
 }
 
 /** Resolves once the bucket exists. */
@@ -105,32 +101,15 @@ async function launch(
   directory: TemporaryDirectory,
   authority: string | null,
 ): Promise<{ endpoint: string; stop(): Promise<void> }> {
-  let log = "";
-  for (let attempt = 0; attempt < START_ATTEMPTS_MAX; attempt++) {
-    const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-    const { port } = listener.addr;
-    listener.close();
-    const endpoint = `${authority === null ? "http" : "https"}://127.0.0.1:${port}`;
-    const child = spawn(directory, port);
-    let hasExited = false;
-    const exited = child.output().then(({ stdout, stderr }) => {
-      hasExited = true;
-      log = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes)).join("");
-    });
-    const stop = async () => {
-      if (!hasExited) child.kill("SIGKILL");
-      await exited;
-    };
-    try {
-      const poll = async () => hasExited ? false : await createBucket(endpoint, authority) || null;
-      const isReady = await waitFor(poll, "MinIO to start", { intervalMs: POLL_INTERVAL_MS });
-      if (isReady) return { endpoint, stop };
-    } catch (error) {
-      await stop();
-      throw new Error(`MinIO did not become ready: ${log}`, { cause: error });
-    }
-  }
-  throw new Error(`MinIO exited at startup: ${log}`);
+  const port = freePort();
+  const endpoint = `${authority === null ? "http" : "https"}://127.0.0.1:${port}`;
+  const minio = spawnMinio(directory, port);
+  const isReady = () => {
+    if (minio.hasExited) throw minio.error("exited at startup");
+    return createBucket(endpoint, authority);
+  };
+  await minio.killOnFailure(until(isReady, "MinIO to start"));
+  return { endpoint, stop: () => minio.kill() };
 }
 
 export async function startS3Server({ tls, parent }: S3ServerOptions = {}): Promise<S3Server> {

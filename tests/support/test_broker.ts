@@ -5,6 +5,7 @@ import { ErrorCode, errorName } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
+import { createTopicsRequest, type TopicOptions } from "./topics.ts";
 import { WireClient } from "./wire_client.ts";
 
 export type Configs = Readonly<Record<string, string>>;
@@ -71,17 +72,10 @@ export class TestBroker implements AsyncDisposable {
 export async function createTopic(
   client: WireClient,
   name: string,
-  { partitions = 1, configs = {} as Configs } = {},
+  options: TopicOptions = {},
 ): Promise<string> {
-  const { topics } = await client.request(CreateTopics, 7, {
-    topics: [{
-      name,
-      numPartitions: partitions,
-      replicationFactor: 1,
-      configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
-    }],
-    timeoutMs: 10_000,
-  });
+  const request = createTopicsRequest([{ replicationFactor: 1, ...options, name }], 10_000);
+  const { topics } = await client.request(CreateTopics, 7, request);
   const [{ errorCode, errorMessage, topicId }] = topics;
   if (errorCode !== ErrorCode.NONE) throw new Error(`${errorName(errorCode)}: ${errorMessage}`);
   return topicId;

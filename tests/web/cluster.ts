@@ -1,11 +1,10 @@
 /** The overview and the brokers page on three nodes. Each scenario continues from the state of the previous one. */
 import { commitOffsets } from "../../client/admin/group_offsets.ts";
-import { requireNoError } from "../../client/cluster.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
-import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import type { Brokers, ClusterPartitions } from "../../services/console/api/brokers.ts";
 import type { Cluster } from "../../services/console/api/cluster.ts";
+import { addTopic } from "../support/topics.ts";
 import type { Locator, Page } from "./browser.ts";
 import type { ClusterFixture } from "./cluster_fixture.ts";
 import {
@@ -25,12 +24,7 @@ const POLL = { intervalMs: 100 };
 
 async function createAssigned(fixture: ClusterFixture, name: string, replicas: number[][]) {
   using client = fixture.node.client();
-  const assignments = replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }));
-  const { topics: [{ errorCode, errorMessage }] } = await client.request(CreateTopics, {
-    topics: [{ name, numPartitions: -1, replicationFactor: -1, assignments }],
-    timeoutMs: 30_000,
-  });
-  requireNoError(errorCode, errorMessage);
+  await addTopic(client, name, { replicas });
   await client.withRetries(() => client.topic(name));
 }
 

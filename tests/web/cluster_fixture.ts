@@ -1,7 +1,7 @@
 /** Three node processes, and browser pages of the console of node 1, which stays up. */
 import { waitUntil } from "../../lib/testing/wait.ts";
-import { launchThreeNodes } from "../support/node_cluster.ts";
-import type { NodeProcess } from "../support/node_process.ts";
+import { launchThreeNodes } from "../support/processes/node_cluster.ts";
+import type { NodeProcess } from "../support/processes/node_process.ts";
 import { TemporaryDirectory } from "../support/temporary_directory.ts";
 import type { Browser } from "./browser.ts";
 import { consoleUrl, PageFixture } from "./console_fixture.ts";

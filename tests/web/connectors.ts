@@ -2,7 +2,7 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { ConnectApi } from "../support/connect/connect_api.ts";
 import { appendLines, fileSink, waitForLines } from "../support/connect/connect_node.ts";
-import { runProgram } from "../support/program.ts";
+import { runProgram } from "../support/processes/takhin.ts";
 import type { Page } from "./browser.ts";
 import type { ConsoleFixture } from "./console_fixture.ts";
 import {

@@ -1,5 +1,5 @@
 /** A running node, and browser pages of its console. */
-import { NodeProcess } from "../support/node_process.ts";
+import { NodeProcess } from "../support/processes/node_process.ts";
 import { TemporaryDirectory } from "../support/temporary_directory.ts";
 import type { Browser, Page } from "./browser.ts";
 

@@ -5,7 +5,7 @@ import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { ReservedPorts } from "../../server/local_cluster/free_ports.ts";
 import { kafkaJs } from "../support/kafkajs.ts";
-import { NodeProcess } from "../support/node_process.ts";
+import { NodeProcess } from "../support/processes/node_process.ts";
 import { TemporaryDirectory } from "../support/temporary_directory.ts";
 
 const NODE_IDS = [1, 2, 3];
@@ -110,7 +110,7 @@ async function startBrokers(resources: AsyncDisposableStack): Promise<NodeProces
     const listeners = `PLAINTEXT://${client(id)},CONTROLLER://${controller(id)}`;
     const settings = { ...common, "node.id": String(id), listeners };
     const dataDirectory = directory.join(`broker-${id}`);
-    nodes.push(resources.use(await NodeProcess.launch({ dataDirectory, settings })));
+    nodes.push(resources.use(NodeProcess.launch({ dataDirectory, settings })));
   }
   await Promise.all(nodes.map((node) => node.logged("takhin is ready")));
   return nodes;

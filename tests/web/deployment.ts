@@ -1,7 +1,7 @@
 /** The console behind a proxy, with authentication, and across a broker restart. */
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { runProgram } from "../support/program.ts";
+import { runProgram } from "../support/processes/takhin.ts";
 import type { ConsoleFixture } from "./console_fixture.ts";
 import {
   api,

@@ -1,14 +1,7 @@
 import { ClusterClient } from "../../client/cluster.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
-import {
-  acquire,
-  addTopic,
-  append,
-  job,
-  joinStreams,
-  readAll,
-  setGroupConfig,
-} from "../support/group_fixtures.ts";
+import { acquire, job, joinStreams, readAll, setGroupConfig } from "../support/group_fixtures.ts";
+import { addTopic, produceRecords } from "../support/topics.ts";
 import { accessibilityProblems, type Page } from "./browser.ts";
 import type { ConsoleFixture } from "./console_fixture.ts";
 import { button, expectText, row, type Scenarios } from "./steps.ts";
@@ -27,10 +20,12 @@ export const SHARE_GROUPS: Scenarios = {
   ) => {
     using client = opener(fixture)();
     await addTopic(client, "jobs");
-    await addTopic(client, "dlq.jobs", 1, { "errors.deadletterqueue.group.enable": "true" });
+    await addTopic(client, "dlq.jobs", {
+      configs: { "errors.deadletterqueue.group.enable": "true" },
+    });
     await setGroupConfig(client, "workers", "errors.deadletterqueue.topic.name", "dlq.jobs");
     await setGroupConfig(client, "workers", "errors.deadletterqueue.copy.record.enable", "true");
-    await append(client, "jobs", [job(0), job(1), job(2), job(3)]);
+    await produceRecords(client, "jobs", [job(0), job(1), job(2), job(3)], 0);
     await using held = await acquire(opener(fixture), "workers", "jobs", 3);
     await held.consumer.acknowledge(held.records[0], "reject");
 
@@ -56,7 +51,7 @@ export const SHARE_GROUPS: Scenarios = {
 
   "groups: a streams group shows its tasks and its topology": async (fixture) => {
     using client = opener(fixture)();
-    await addTopic(client, "words", 2);
+    await addTopic(client, "words", { partitions: 2 });
     await joinStreams(client, "app", ["words"]);
     const page = await fixture.page("groups/app/members");
     await page.getByRole("row", { name: /app-1:7000 0_0, 0_1/ }).waitFor();

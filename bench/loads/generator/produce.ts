@@ -2,7 +2,7 @@
  * Produces as fast as the broker responds, with a fixed number of in-flight requests per
  * connection.
  */
-import { sleep } from "../../time.ts";
+import { sleep } from "../../../tests/support/sleep.ts";
 import { produceFrames, requireProduced } from "./frames.ts";
 import { RawConnection } from "./raw_connection.ts";
 import type { ProduceResult, ProduceSpec } from "./spec.ts";

@@ -7,7 +7,7 @@ import {
   fileSink,
   fileSource,
 } from "../../../tests/support/connect/connect_node.ts";
-import { runProgram } from "../../../tests/support/program.ts";
+import { runProgram } from "../../../tests/support/processes/takhin.ts";
 import { lines, run } from "../../testing/run.ts";
 
 /** A name that needs escaping in a URL. */

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { requestOf } from "../../../cluster/testing/test_cluster.ts";
+import { requestOf } from "../../../cluster/testing/test_controller.ts";
 import { encodeBytes } from "../../../protocol/codec/codec.ts";
 import { ZERO_UUID } from "../../../protocol/codec/uuid.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";

@@ -108,7 +108,9 @@ Deno.test("credentials: a worker loads them from a profile, a container and web 
     close();`;
   const url = JSON.stringify(`data:text/javascript,${encodeURIComponent(worker)}`);
   // The child must not see the credentials of the user who runs the tests.
-  const inherited = Object.entries(Deno.env.toObject()).filter(([name]) => !/^AWS_/.test(name));
+  const inherited = Object.entries(Deno.env.toObject()).filter(([name]) =>
+    !/^(AWS_|DENO_COVERAGE_DIR$)/.test(name)
+  );
   const { stdout, stderr } = await new Deno.Command(Deno.execPath(), {
     args: [
       "eval",

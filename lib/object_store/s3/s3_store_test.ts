@@ -1,4 +1,5 @@
 /** Tests the S3 store against a real MinIO. */
+import { runText } from "../../../tests/support/processes/run.ts";
 import { S3Proxy } from "../../../tests/support/s3_proxy.ts";
 import { type S3Server, s3Test, startS3Server } from "../../../tests/support/s3_server.ts";
 import { assert, assertEquals } from "../../testing/assert.ts";
@@ -98,9 +99,8 @@ async function roundTripInWorker(server: S3Server): Promise<string> {
     close();`;
   const url = JSON.stringify(`data:text/javascript,${encodeURIComponent(worker)}`);
   const args = ["eval", "--no-check", `new Worker(${url}, { type: "module" })`];
-  const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args, env: server.env })
-    .output();
-  return new TextDecoder().decode(stdout.length > 0 ? stdout : stderr).trim();
+  const { stdout, stderr } = await runText([Deno.execPath(), ...args], { env: server.env });
+  return (stdout || stderr).trim();
 }
 
 s3Test("S3 store over TLS: only a certificate from AWS_CA_BUNDLE is trusted", async () => {

@@ -34,7 +34,7 @@ interface Tasks {
   readonly globals: readonly { readonly topic: string; readonly task: Task }[];
 }
 
-export class TestCluster {
+export class DriverCluster {
   /** Store names are unique in a topology, so one state holds them all. */
   readonly state: TaskState;
   private readonly sources: readonly SourcePlan[];

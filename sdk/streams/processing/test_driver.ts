@@ -27,7 +27,7 @@ import {
   isTimestamp,
   show,
 } from "./records.ts";
-import { TestCluster } from "./test_cluster.ts";
+import { DriverCluster } from "./test_cluster.ts";
 
 export function createTestDriver(plan: TopologyPlan, options: TestOptions = {}): TestDriver {
   const driver = new Driver(plan, options);
@@ -45,7 +45,7 @@ export function createTestDriver(plan: TopologyPlan, options: TestOptions = {}):
 
 class Driver implements TestDriver {
   readonly query: Queries["query"];
-  private readonly cluster: TestCluster;
+  private readonly cluster: DriverCluster;
   private readonly calls = new SerialQueue();
   private pendingCalls = 0;
   private readonly inputTopics: readonly string[];
@@ -69,7 +69,7 @@ class Driver implements TestDriver {
     if (settings.deadLetters !== undefined) outputTopics.push(settings.deadLetters);
     this.inputTopics = sources.map(({ topic }) => topic).filter(isPublic);
     this.unread = new Map(outputTopics.filter(isPublic).map((topic) => [topic, []]));
-    this.cluster = new TestCluster(plan, settings, wallClock);
+    this.cluster = new DriverCluster(plan, settings, wallClock);
     this.query = createQueries(plan, {
       codecs: (use) => use,
       partitionCount: () => 1,

@@ -6,6 +6,7 @@ import {
   assertThrows,
 } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
+import { spawn } from "../../../tests/support/processes/spawn.ts";
 import { TemporaryDirectory } from "../../../tests/support/temporary_directory.ts";
 import type { Change } from "../model/stores.ts";
 import { loadLmdb } from "./lmdb.ts";
@@ -123,10 +124,8 @@ Deno.test("lmdb state: the error for a missing package says how to install it", 
 
 /** Returns the last position that the process reported as committed. */
 async function killWhileCommitting(path: string): Promise<number> {
-  await using child = new Deno.Command(Deno.execPath(), {
-    args: ["run", "--allow-all", import.meta.resolve("./testing/committer.ts"), path],
-    stdout: "piped",
-  }).spawn();
+  const args = ["run", "--allow-all", import.meta.resolve("./testing/committer.ts"), path];
+  await using child = spawn([Deno.execPath(), ...args], { stderr: "inherit" });
   let output = "";
   for await (const chunk of child.stdout) {
     if (output === "") {

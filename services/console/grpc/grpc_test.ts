@@ -4,17 +4,11 @@ import {
   createGrpcTransport,
   createGrpcWebTransport,
 } from "@connectrpc/connect-node";
-import {
-  acquire,
-  addTopic,
-  append,
-  job,
-  joinStreams,
-  QUICK_GROUPS,
-} from "../../../tests/support/group_fixtures.ts";
+import { acquire, job, joinStreams, QUICK_GROUPS } from "../../../tests/support/group_fixtures.ts";
 import { TestBroker } from "../../../tests/support/test_broker.ts";
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { readTestText, testdataPath } from "../../../lib/testing/testdata.ts";
+import { addTopic, produceRecords } from "../../../tests/support/topics.ts";
 import { CONSOLE } from "../mount.ts";
 import {
   ConfigService,
@@ -185,7 +179,7 @@ Deno.test("grpc: a group's details have its in-flight records, or its topology a
   const open = () => api.node.broker.serviceHost.internalClient("test");
   using client = open();
   await addTopic(client, "jobs");
-  await append(client, "jobs", [job(0), job(1)]);
+  await produceRecords(client, "jobs", [job(0), job(1)], 0);
   await using held = await acquire(open, "workers", "jobs", 2);
   await joinStreams(client, "app", ["jobs"]);
   const groups = createClient(GroupService, api.transports.connect);

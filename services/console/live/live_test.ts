@@ -1,8 +1,8 @@
 import { createTopic } from "../../../tests/support/test_broker.ts";
-import { Producer } from "../../../client/producer/producer.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
+import { produceRecords } from "../../../tests/support/topics.ts";
 import type { LiveChanges, LiveError, LiveList, LiveRecords } from "../api/live.ts";
 import type { Topic, TopicDetails } from "../api/topics.ts";
 import { ConsoleNode } from "../http/testing/console_node.ts";
@@ -20,12 +20,8 @@ async function start(partitions = 1) {
 
 async function produce({ node }: ConsoleNode, values: readonly string[], partition?: number) {
   using client = node.broker.serviceHost.internalClient("test");
-  const producer = new Producer(client, { topic: "orders" });
-  await producer.start();
-  for (const value of values) {
-    await producer.send({ value: encode(value), timestamp: 1 }, partition);
-  }
-  await producer.flush();
+  const records = values.map((value) => ({ value: encode(value), timestamp: 1 }));
+  await produceRecords(client, "orders", records, partition);
 }
 
 const valuesOf = (messages: readonly LiveRecords[]) =>

@@ -1,7 +1,7 @@
 import { createTopic, TestBroker } from "../../../tests/support/test_broker.ts";
-import { Producer } from "../../../client/producer/producer.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { type Clock, systemClock } from "../../../lib/async/clock.ts";
+import { produceRecords } from "../../../tests/support/topics.ts";
 import { RecordTail, type TailChunk } from "./record_tail.ts";
 import { storedBatches } from "./stored_records.ts";
 
@@ -11,10 +11,11 @@ async function start() {
   await createTopic(await node.connect(), "orders");
   const client = node.broker.serviceHost.internalClient("test");
   const write = async (count: number) => {
-    const producer = new Producer(client, { topic: "orders" });
-    await producer.start();
-    for (let i = 0; i < count; i++) await producer.send({ timestamp: 1, value: new Uint8Array(1) });
-    await producer.flush();
+    await produceRecords(
+      client,
+      "orders",
+      Array(count).fill({ timestamp: 1, value: new Uint8Array(1) }),
+    );
   };
   const dispose = async () => {
     client.close();

@@ -1,7 +1,7 @@
 import { createTopic } from "../../../tests/support/test_broker.ts";
-import { Producer } from "../../../client/producer/producer.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
+import { produceRecords } from "../../../tests/support/topics.ts";
 import { sharedSerdes } from "../../registry/serdes.ts";
 import { Search, type SearchRequest } from "../api/searches.ts";
 import { ConsoleNode } from "../http/testing/console_node.ts";
@@ -19,13 +19,12 @@ type TestRecord = Partial<RecordInput> & { readonly text?: string; readonly part
 
 async function produce(api: ConsoleNode, records: Iterable<TestRecord>): Promise<void> {
   using client = api.client();
-  const producer = new Producer(client, { topic: "orders" });
-  await producer.start();
-  for (const { text, partition, ...record } of records) {
-    const value = text === undefined ? null : encode(text);
-    await producer.send({ timestamp: 1_000, value, ...record }, partition);
-  }
-  await producer.flush();
+  const encoded = Iterator.from(records).map(({ text, ...record }) => ({
+    timestamp: 1_000,
+    value: text === undefined ? null : encode(text),
+    ...record,
+  }));
+  await produceRecords(client, "orders", encoded);
 }
 
 /** Runs a search until it completes or pauses. */

@@ -1,7 +1,6 @@
+import { eventually } from "../../../lib/testing/wait.ts";
 import { TestCluster } from "../../../tests/support/test_cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";
-import { assertEquals } from "../../../lib/testing/assert.ts";
-import { sleep } from "../../../lib/async/clock.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { getAvailability } from "./availability.ts";
 
@@ -12,9 +11,6 @@ const ADMIN = {
   port: 1,
   clientId: "test",
 } as const;
-
-const POLL_MS = 50;
-const POLLS_MAX = 400;
 
 Deno.test("availability: a follower that outlives the quorum reports no controller and no usable leader", async () => {
   await using cluster = await TestCluster.start(3, () => ({
@@ -31,21 +27,22 @@ Deno.test("availability: a follower that outlives the quorum reports no controll
     timeoutMs: 30_000,
   });
   requireNoError(errorCode);
-  const eventually = async (expected: unknown) => {
-    const matches = async () =>
-      serviceHost.topics.has("orders") &&
-      JSON.stringify(await getAvailability(serviceHost, ADMIN)) === JSON.stringify(expected);
-    for (let poll = 0; poll < POLLS_MAX; poll++) {
-      if (await matches()) return;
-      await sleep(serviceHost.clock, POLL_MS);
-    }
-    assertEquals<unknown>(await getAvailability(serviceHost, ADMIN), expected);
-  };
-  await eventually({ hasController: true, unavailableBrokers: [], unavailablePartitionCount: 0 });
+  const expectAvailability = (expected: unknown) =>
+    eventually(JSON.stringify(expected), async (observe) => {
+      if (!serviceHost.topics.has("orders")) return;
+      const actual = JSON.stringify(await getAvailability(serviceHost, ADMIN));
+      observe(actual);
+      return actual === JSON.stringify(expected) || undefined;
+    });
+  await expectAvailability({
+    hasController: true,
+    unavailableBrokers: [],
+    unavailablePartitionCount: 0,
+  });
 
   const others = cluster.nodes.filter((node) => node !== survivor);
   for (const { broker } of others) broker!.abandon();
-  await eventually({
+  await expectAvailability({
     hasController: false,
     unavailableBrokers: others.map(({ id }) => id),
     unavailablePartitionCount: 3,

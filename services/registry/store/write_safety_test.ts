@@ -1,3 +1,4 @@
+import { until } from "../../../lib/testing/wait.ts";
 import type { Broker } from "../../../server/broker.ts";
 import { internalsOf } from "../../../tests/sim/core/internals.ts";
 import { SecuredBroker } from "../../../tests/support/secured_broker.ts";
@@ -5,7 +6,7 @@ import { TestBroker } from "../../../tests/support/test_broker.ts";
 import { TestCluster } from "../../../tests/support/test_cluster.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import { fetchRecords } from "../../../client/consumer/reader.ts";
-import { assert, assertEquals, assertMatch, assertRejects } from "../../../lib/testing/assert.ts";
+import { assertEquals, assertMatch, assertRejects } from "../../../lib/testing/assert.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
 import { type MetadataRecord, metadataRecord } from "../../../protocol/metadata_records/mod.ts";
@@ -16,8 +17,6 @@ import { Registry, sharedRegistry } from "../registry.ts";
 
 const TOPIC = "_schemas";
 const TOPIC_RESOURCE = 2;
-const POLL_MS = 10;
-const POLLS_MAX = 3_000;
 
 const register = ({ serviceHost }: Broker, subject: string, name: string, id?: number) =>
   registerWith(sharedRegistry(serviceHost), subject, name, id);
@@ -61,13 +60,6 @@ async function setConfig(broker: Broker, resourceName: string, name: string, val
 async function autoCreate(broker: Broker, topic: string): Promise<void> {
   using client = broker.serviceHost.internalClient("test");
   await until(async () => (await client.metadata([topic], true)).topics[0].errorCode === 0);
-}
-
-async function until(isMet: () => boolean | Promise<boolean>): Promise<void> {
-  for (let polls = 0; !await isMet(); polls++) {
-    assert(polls < POLLS_MAX, `timed out waiting until ${isMet}`);
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-  }
 }
 
 const HTTP = { "takhin.http.address": "127.0.0.1:0" };

@@ -1,6 +1,5 @@
 /** The faults of a pipeline. Everything is running again when a fault returns. */
 import type { Random } from "../../../lib/random.ts";
-import { waitUntil } from "../../../lib/testing/wait.ts";
 import { sleep } from "../../support/sleep.ts";
 import { between } from "../node_faults.ts";
 import type { ConnectorName, Pipeline } from "./pipeline.ts";
@@ -55,9 +54,8 @@ async function killBackend({ databases }: Pipeline, name: ConnectorName): Promis
   const server = databases[name];
   await using connection = await server.connect();
   const { rows: [{ pid }] } = await connection.query("SELECT pg_backend_pid() AS pid");
-  server.log = "";
   Deno.kill(Number(pid), "SIGKILL");
-  await waitUntil(() => server.log.includes("ready to accept connections"), "crash recovery");
+  await server.waitUntilReady();
 }
 
 /** Each fault is injected for the source and for the sink. */

@@ -1,5 +1,5 @@
 /** Produces and consumes with kcat, the command-line client built on librdkafka. */
-import { mustRun } from "../processes.ts";
+import { mustRun } from "../../support/processes/run.ts";
 import { type CompatRecord, lineOf, linesOf, recordOf } from "../records/lines.ts";
 import type { Codec } from "./mod.ts";
 import { type ClientSecurity, librdkafkaSettings } from "./security.ts";

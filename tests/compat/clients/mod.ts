@@ -1,8 +1,8 @@
 /** A common interface for the third-party clients. */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { javaCommand } from "../nodes.ts";
+import { javaCommand } from "../../support/processes/kafka.ts";
+import { mustRun } from "../../support/processes/run.ts";
 import { cached, compatFile, PYTHON } from "../paths.ts";
-import { mustRun } from "../processes.ts";
 import { linesOf } from "../records/lines.ts";
 import type { CompatRecord } from "../records/lines.ts";
 import {

@@ -1,8 +1,9 @@
 /** Runs a distributed Kafka Connect worker. */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { formatProperties } from "../../../lib/text/properties.ts";
-import { freePort, HOST, javaCommand } from "../nodes.ts";
-import { RunningProgram } from "../running_program.ts";
+import { javaCommand } from "../../support/processes/kafka.ts";
+import { freePort, HOST } from "../../support/processes/ports.ts";
+import { RunningProgram } from "../../support/processes/running_program.ts";
 import { RestClient } from "./rest_client.ts";
 
 const HEAP_MIB = 256;
@@ -58,12 +59,11 @@ export class JavaConnect extends RestClient implements AsyncDisposable {
       ...settings,
     };
     await Deno.writeTextFile(config, formatProperties(Object.entries(properties)));
-    this.program = await RunningProgram.start(
-      "Kafka Connect",
-      `${config}.log`,
-      [...javaCommand(heapMiB, "info"), "ConnectWorker", config],
-      /^the worker has started$/,
-    );
+    this.program = await new RunningProgram("Kafka Connect", [
+      ...javaCommand(heapMiB, "info"),
+      "ConnectWorker",
+      config,
+    ], { logPath: `${config}.log` }).ready(/^the worker has started$/);
     await this.waitFor("/health", /"status":"healthy"/);
   }
 

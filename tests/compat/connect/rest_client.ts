@@ -1,5 +1,5 @@
 /** Calls the REST API of Kafka Connect or of Takhin. */
-import { eventually } from "../eventually.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
 
 const CALL_TIMEOUT_MS = 60_000;
 

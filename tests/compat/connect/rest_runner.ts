@@ -1,5 +1,5 @@
 /** Sends a case to one server, and reduces the response to the parts that both servers must agree on. */
-import { eventually } from "../eventually.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
 import type { RestCase } from "./rest_cases.ts";
 import type { RestClient, RestResponse } from "./rest_client.ts";
 

@@ -4,9 +4,9 @@
  * directories.
  */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { eventually } from "../eventually.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
+import type { RunningNode } from "../../support/processes/running_node.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import type { RunningNode } from "../nodes.ts";
 import { featureLevels } from "./describe_state.ts";
 
 const CONFIGS: readonly (readonly [entity: string, config: string])[] = [

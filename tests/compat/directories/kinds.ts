@@ -7,7 +7,7 @@ import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { CreatePartitions } from "../../../protocol/messages/37_create_partitions.ts";
@@ -16,9 +16,9 @@ import {
   Compression,
   type CompressionId,
 } from "../../../protocol/records/compression/compression.ts";
-import { eventually } from "../eventually.ts";
+import type { RunningNode } from "../../support/processes/running_node.ts";
+import { addTopics } from "../../support/topics.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import type { RunningNode } from "../nodes.ts";
 import { featureLevels } from "./describe_state.ts";
 
 /** Makes segments roll, get compacted and get deleted while the test runs. */
@@ -112,15 +112,7 @@ export async function writeKinds(
 }
 
 async function createTopics(client: ClusterClient, names: readonly string[]): Promise<void> {
-  const { topics } = await client.request(CreateTopics, {
-    topics: names.map((name) => {
-      const { partitions: numPartitions = 1, configs = {} } = TOPIC_KINDS[name] ?? {};
-      const topicConfigs = Object.entries(configs).map(([name, value]) => ({ name, value }));
-      return { name, numPartitions, replicationFactor: 1, configs: topicConfigs };
-    }),
-    timeoutMs: TIMEOUT_MS,
-  });
-  for (const { errorCode, errorMessage } of topics) requireNoError(errorCode, errorMessage);
+  await addTopics(client, names.map((name) => ({ ...TOPIC_KINDS[name], name })));
 }
 
 async function deleteTopics(client: ClusterClient, names: readonly string[]): Promise<void> {

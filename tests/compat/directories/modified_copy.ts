@@ -1,7 +1,8 @@
 /** Copies a stopped node's log directories, modifies the copy, and starts either broker on it. */
 import { ClusterClient } from "../../../client/cluster.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
-import { createSite, type NodeSite, type RunningNode } from "../nodes.ts";
+import { createSite, type NodeSite } from "../../support/processes/node_site.ts";
+import type { RunningNode } from "../../support/processes/running_node.ts";
 import { copyDirectory, emptyDirectory } from "../paths.ts";
 
 export type Start = (site: NodeSite) => Promise<RunningNode>;

@@ -1,11 +1,11 @@
 /** Consumes a topic with a share group across restarts, and checks each delivery against a model. */
+import { eventually } from "../../../lib/testing/wait.ts";
 import { ShareFetch } from "../../../protocol/messages/78_share_fetch.ts";
 import { ShareAcknowledge } from "../../../protocol/messages/79_share_acknowledge.ts";
 import { someBatch } from "../differential/batches.ts";
 import { ACCEPT, REJECT, RELEASE, topicsOf } from "../differential/share/share_session.ts";
 import type { Target } from "../differential/target.ts";
 import { fill } from "../differential/topics_setup.ts";
-import { eventually } from "../eventually.ts";
 import { requireSame, requireTrue } from "../report.ts";
 
 export const GROUP = "workers";

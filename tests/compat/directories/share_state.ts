@@ -3,6 +3,7 @@
  * the same members and stored state as the previous one, and deliver exactly the unfinished records,
  * with the next delivery count.
  */
+import { eventually } from "../../../lib/testing/wait.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";
 import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
@@ -14,6 +15,8 @@ import { ShareGroupDescribe } from "../../../protocol/messages/77_share_group_de
 import { ReadShareGroupState } from "../../../protocol/messages/84_read_share_group_state.ts";
 import { DescribeShareGroupOffsets } from "../../../protocol/messages/90_describe_share_group_offsets.ts";
 import { AlterShareGroupOffsets } from "../../../protocol/messages/91_alter_share_group_offsets.ts";
+import { createSite, type NodeSite } from "../../support/processes/node_site.ts";
+import { startKafka } from "../../support/processes/running_node.ts";
 import { startBrokerUnderTest } from "../broker_under_test.ts";
 import { joinRequest } from "../differential/groups/classic_member.ts";
 import { firstHeartbeat } from "../differential/groups/consumer_member.ts";
@@ -21,8 +24,6 @@ import { commitTopics } from "../differential/groups/requests.ts";
 import { SHARE_CONFIGS, untilShareCoordinating } from "../differential/share/setup.ts";
 import { Target } from "../differential/target.ts";
 import { createTopic } from "../differential/topics_setup.ts";
-import { eventually } from "../eventually.ts";
-import { createSite, type NodeSite, startKafka } from "../nodes.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 import { GROUP, PARTITIONS, ShareDelivery, TOPIC } from "./share_delivery.ts";
 

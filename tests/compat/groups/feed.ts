@@ -3,8 +3,7 @@
  * keep arriving for the whole scenario; `finish` sends the remainder. Record n has the value n.
  */
 import { every, systemClock, type Timer } from "../../../lib/async/clock.ts";
-import { PROJECT } from "../paths.ts";
-import { messageOf, ProgramError } from "../processes.ts";
+import { RunningProgram } from "../../support/processes/running_program.ts";
 
 /** The normal rate, and the lower rate once only `RESERVE_RECORDS` remain. */
 const RECORDS_PER_SECOND = 3000;
@@ -21,19 +20,13 @@ const CHUNK_RECORDS = 10_000;
 const DELIVERY_TIMEOUT_MS = 120_000;
 
 export class Feed implements AsyncDisposable {
-  private readonly input: WritableStreamDefaultWriter<Uint8Array>;
-  private readonly encoder = new TextEncoder();
   private readonly timer: Timer;
-  private readonly stderr: Promise<string>;
   private isPaused = false;
   private fraction = 0;
   private produced = 0;
   private pendingWrite: Promise<void> = Promise.resolve();
-  private failure: Error | null = null;
 
-  private constructor(private readonly child: Deno.ChildProcess, private readonly records: number) {
-    this.input = child.stdin.getWriter();
-    this.stderr = new Response(child.stderr).text();
+  private constructor(private readonly kcat: RunningProgram, private readonly records: number) {
     let last = systemClock.monotonic();
     this.timer = every(systemClock, PERIOD_MS, () => {
       const now = systemClock.monotonic();
@@ -57,14 +50,8 @@ export class Feed implements AsyncDisposable {
       `message.timeout.ms=${DELIVERY_TIMEOUT_MS}`,
     ];
     const args = ["-P", "-E", "-b", bootstrap, "-t", topic, "-K", "\t"];
-    const child = new Deno.Command("kcat", {
-      args: [...args, ...settings.flatMap((each) => ["-X", each])],
-      cwd: PROJECT,
-      stdin: "piped",
-      stdout: "null",
-      stderr: "piped",
-    }).spawn();
-    return new Feed(child, records);
+    const command = ["kcat", ...args, ...settings.flatMap((each) => ["-X", each])];
+    return new Feed(new RunningProgram("kcat", command, { stdin: "piped" }), records);
   }
 
   /** Queues the next records behind any pending writes. */
@@ -72,11 +59,7 @@ export class Feed implements AsyncDisposable {
     let lines = "";
     const end = Math.min(this.produced + count, this.records);
     for (; this.produced < end; this.produced++) lines += `${this.produced}\t${this.produced}\n`;
-    this.pendingWrite = this.pendingWrite
-      .then(() => this.input.write(this.encoder.encode(lines)))
-      .catch((error) => {
-        this.failure ??= new ProgramError(`failed to write records to kcat: ${messageOf(error)}`);
-      });
+    this.pendingWrite = this.pendingWrite.then(() => this.kcat.write(lines));
   }
 
   /** Pauses or resumes producing. */
@@ -92,20 +75,14 @@ export class Feed implements AsyncDisposable {
       this.enqueue(CHUNK_RECORDS);
       await this.pendingWrite;
     }
-    if (this.failure !== null) throw this.failure;
-    await this.input.close();
-    const { code } = await this.child.status;
-    if (code !== 0) throw new ProgramError(`kcat exited with ${code}: ${await this.stderr}`);
+    await this.pendingWrite;
+    if (this.kcat.hasExited) throw this.kcat.error("exited before the end of its input");
+    const { success } = await this.kcat.closeInput(2 * DELIVERY_TIMEOUT_MS);
+    if (!success) throw this.kcat.error("failed to deliver the records");
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.timer.cancel();
-    try {
-      this.child.kill("SIGKILL");
-    } catch (error) {
-      if (!(error instanceof TypeError)) throw error; // It has already exited.
-    }
-    await this.child.status;
-    await this.stderr;
+    await this.kcat.kill();
   }
 }

@@ -41,7 +41,7 @@ export class Group implements AsyncDisposable {
   join(): Member {
     const { kind, bootstrap, group, topic, directory } = this.options;
     const number = ++this.started;
-    const member = Member.start(
+    const member = new Member(
       number,
       kind.command(bootstrap, group, topic),
       joinPath(directory, `member-${number}.log`),

@@ -1,6 +1,5 @@
 /** A group member's process: parses its events, tracks its assignment, and stops it. */
-import { PROJECT } from "../paths.ts";
-import { ProgramError } from "../processes.ts";
+import { RunningProgram } from "../../support/processes/running_program.ts";
 import { type MemberEvent, parseEvent } from "./events.ts";
 
 const LEAVE_MS_MAX = 60_000;
@@ -20,35 +19,28 @@ export class Member {
   private pid: number | null = null;
   private hasLeft = false;
   private isStopping = false;
-  private hasExited = false;
   private failure: Error | null = null;
-  private readonly exited: Promise<Deno.CommandStatus>;
+  private readonly program: RunningProgram;
 
-  private constructor(
+  /** Starts a member and appends its standard error to a file. */
+  constructor(
     /** Members are numbered in join order, starting at 1. */
     readonly number: number,
-    private readonly child: Deno.ChildProcess,
-    private readonly logPath: string,
+    command: readonly string[],
+    logPath: string,
     private readonly listener: EventsListener,
   ) {
-    this.exited = this.monitor();
-  }
-
-  /** Starts a member and redirects its standard error to a file. */
-  static start(
-    number: number,
-    [program, ...args]: readonly string[],
-    logPath: string,
-    listener: EventsListener,
-  ): Member {
-    const child = new Deno.Command(program, {
-      args,
-      cwd: PROJECT,
+    const onLines = (lines: readonly string[]) => this.handleLines(lines);
+    this.program = new RunningProgram(`member ${number}`, command, {
       stdin: "piped",
-      stdout: "piped",
-      stderr: "piped",
-    }).spawn();
-    return new Member(number, child, logPath, listener);
+      logPath,
+      onLines,
+    });
+    this.program.exited.then(() => {
+      if (this.isStopping) return;
+      this.failure ??= this.program.error("exited");
+      listener(this, []);
+    });
   }
 
   /** Throws if the member exited unexpectedly or printed an invalid event. */
@@ -56,32 +48,13 @@ export class Member {
     if (this.failure !== null) throw this.failure;
   }
 
-  private async monitor(): Promise<Deno.CommandStatus> {
-    const log = await Deno.open(this.logPath, { create: true, write: true, truncate: true });
-    const [, , status] = await Promise.all([
-      this.readEvents().catch((error: Error) => this.failure ??= error),
-      this.child.stderr.pipeTo(log.writable),
-      this.child.status,
-    ]);
-    this.hasExited = true;
-    if (!this.isStopping) {
-      const exitStatus = status.signal ?? status.code;
-      this.failure ??= new ProgramError(
-        `member ${this.number} exited with ${exitStatus}; see ${this.logPath}`,
-      );
-      this.listener(this, []);
-    }
-    return status;
-  }
-
-  private async readEvents(): Promise<void> {
-    let rest = "";
-    for await (const text of this.child.stdout.pipeThrough(new TextDecoderStream())) {
-      const lines = (rest + text).split("\n");
-      rest = lines.pop()!;
+  private handleLines(lines: readonly string[]): void {
+    try {
       const events = lines.map(parseEvent);
       for (const event of events) this.apply(event);
       this.listener(this, events);
+    } catch (error) {
+      this.failure ??= error as Error;
     }
   }
 
@@ -116,29 +89,23 @@ export class Member {
    */
   async leave(): Promise<void> {
     this.isStopping = true;
-    const input = this.child.stdin.getWriter();
-    await input.write(new TextEncoder().encode("leave\n"));
-    await input.close();
+    await this.program.write("leave\n");
     const timer = setTimeout(() => this.kill(), LEAVE_MS_MAX);
-    const { code, signal } = await this.exited;
+    const { success } = await this.program.closeInput();
     clearTimeout(timer);
     if (this.failure !== null) throw this.failure;
-    if (code === 0 && this.hasLeft) return;
-    throw new ProgramError(
-      `member ${this.number} failed to leave (exit status ${signal ?? code}); see ` +
-        `${this.logPath}`,
-    );
+    if (!success || !this.hasLeft) throw this.program.error("failed to leave");
   }
 
   /** Sends SIGKILL. Resolves after all of the member's output has been processed. */
   async kill(): Promise<void> {
     this.isStopping = true;
     try {
-      if (this.pid === null) this.child.kill("SIGKILL");
-      else if (!this.hasExited) Deno.kill(this.pid, "SIGKILL");
-    } catch {
-      // It has already exited.
+      if (this.pid === null) this.program.signal("SIGKILL");
+      else if (!this.program.hasExited) Deno.kill(this.pid, "SIGKILL");
+    } catch (error) {
+      if (!(error instanceof Deno.errors.NotFound)) throw error; // It has just exited.
     }
-    await this.exited;
+    await this.program.exited;
   }
 }

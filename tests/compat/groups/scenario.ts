@@ -3,8 +3,8 @@
  * and another joins, one is killed and replaced, and the broker is restarted gracefully and then
  * killed. Finally the group consumes and commits all records.
  */
+import { messageOf } from "../../../sdk/streams/model/errors.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { messageOf } from "../processes.ts";
 import { CheckError, requireTrue } from "../report.ts";
 import { BrokerUnderTest } from "../broker_under_test.ts";
 import type { Offsets } from "./events.ts";

@@ -1,8 +1,9 @@
 /** An application's directory, with the packed package and the files of `project/`. */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { compatFile, PROJECT } from "../paths.ts";
-import { mustDownload, mustRun } from "../processes.ts";
-import { RunningProgram } from "../running_program.ts";
+import { mustDownload, mustRun } from "../../support/processes/run.ts";
+import { RunningProgram } from "../../support/processes/running_program.ts";
+import { PROJECT } from "../../support/processes/spawn.ts";
+import { compatFile } from "../paths.ts";
 
 const TOOLS = "node@20.20.2 bun@1.5.0 typescript@7.1.2 @types/node@20";
 const OPTIONAL_PACKAGES = "lmdb@3.5.9 zod@4.6.7";
@@ -76,7 +77,7 @@ export class InstalledProject {
   start(runtime: Runtime, file: string, readyLine: RegExp): Promise<RunningProgram> {
     const log = this.pathOf(`${file}.${runtime}.log`);
     const command = inDirectory(this.directory, `${COMMANDS[runtime]} ${file}`);
-    return RunningProgram.start(runtime, log, command, readyLine);
+    return new RunningProgram(runtime, command, { logPath: log }).ready(readyLine);
   }
 
   private async execute(command: string): Promise<string> {

@@ -1,8 +1,8 @@
 /** The types of the installed `takhin/streams`, and the two programs of its guide. */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { takhinCommand } from "../nodes.ts";
-import { PROJECT } from "../paths.ts";
-import { mustRun } from "../processes.ts";
+import { mustRun } from "../../support/processes/run.ts";
+import { PROJECT } from "../../support/processes/spawn.ts";
+import { takhinInvocation } from "../../support/processes/takhin.ts";
 import { requireSame } from "../report.ts";
 import type { InstalledProject, Runtime } from "./installed_project.ts";
 
@@ -48,8 +48,8 @@ export async function runLiveExample(
     .replace(/"(lines|word-counts?)"/g, `"${runtime}-$1"`);
   await project.write("count_live.mjs", source);
   await project.write("line.txt", "To be or not to be\n");
-  const takhin = async (...args: string[]) =>
-    mustRun([...await takhinCommand(), ...args, "--bootstrap-server", bootstrap]);
+  const takhin = (...args: string[]) =>
+    mustRun(...takhinInvocation([...args, "--bootstrap-server", bootstrap]));
   await takhin("topic", "create", `${runtime}-lines`, "--partitions", "2");
   await takhin("produce", `${runtime}-lines`, "--file", project.pathOf("line.txt"));
   await using program = await project.start(runtime, "count_live.mjs", /Counting words/);

@@ -3,14 +3,15 @@
  * fire, and the dashboard's queries on a real node's metrics. Prometheus' Go modules parse and
  * evaluate them.
  */
+import { mustDownload, mustRun, run } from "../../support/processes/run.ts";
+import { ProgramError, PROJECT } from "../../support/processes/spawn.ts";
 import { batchOf, fetchPartitions, produceBatch } from "../../support/wire_records.ts";
 import { startWithStore, TIERED_TOPIC } from "../../support/node_with_store.ts";
 import { createTopic } from "../../support/test_broker.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { sleep } from "../../support/sleep.ts";
-import { dataDirectory, emptyDirectory, PROJECT } from "../paths.ts";
-import { mustDownload, mustRun, ProgramError, run } from "../processes.ts";
+import { dataDirectory, emptyDirectory } from "../paths.ts";
 import type { Report } from "../report.ts";
 
 const SOURCE_DIRECTORY = joinPath(PROJECT, "tests/compat/alerts");

@@ -6,7 +6,8 @@ import { API_TABLE } from "../../../broker/dispatch/api_table.ts";
 import { ClientConnection } from "../../../peers/connection.ts";
 import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
 import type { Decoded } from "../../../protocol/schema/schema.ts";
-import { HOST, type RunningNode } from "../nodes.ts";
+import { HOST } from "../../support/processes/ports.ts";
+import type { RunningNode } from "../../support/processes/running_node.ts";
 import { withPair } from "../pair.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 

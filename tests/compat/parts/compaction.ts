@@ -4,17 +4,18 @@
  * each broker opens the logs that the other compacted.
  */
 import { ClusterClient } from "../../../client/cluster.ts";
-import { Producer } from "../../../client/producer/producer.ts";
 import { listOffset } from "../../../client/consumer/reader.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { readTestArchive } from "../../../lib/testing/testdata.ts";
 import { batchesOf, readRecords } from "../../../protocol/records/read.ts";
 import type { BatchView } from "../../../protocol/records/batch.ts";
+import { createSite, type NodeSite } from "../../support/processes/node_site.ts";
+import { type RunningNode, startKafka, startTakhin } from "../../support/processes/running_node.ts";
+import { ProgramError } from "../../support/processes/spawn.ts";
 import { readPartition } from "../../support/records.ts";
+import { produceRecords } from "../../support/topics.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { createSite, type NodeSite, type RunningNode, startKafka, startTakhin } from "../nodes.ts";
 import { copyDirectory, dataDirectory, emptyDirectory } from "../paths.ts";
-import { ProgramError } from "../processes.ts";
 import { type Report, requireSame } from "../report.ts";
 
 const ARCHIVE = "kafka_4_3_1/logs.tar.gz";
@@ -159,10 +160,7 @@ async function roll(
   partition: number,
   timestamp: number,
 ): Promise<void> {
-  const producer = new Producer(client, { topic });
-  await producer.start();
-  await producer.send({ key: ROLL_KEY, value: ROLL_KEY, timestamp }, partition);
-  await producer.flush();
+  await produceRecords(client, topic, [{ key: ROLL_KEY, value: ROLL_KEY, timestamp }], partition);
 }
 
 function isRoll(batch: BatchView): boolean {

@@ -5,11 +5,11 @@
  * worker that loses its coordinator stops its tasks, and they restart from their committed offsets.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
+import { ProgramError } from "../../support/processes/spawn.ts";
 import { INTERNAL_TOPICS, JavaConnect } from "../connect/java_connect.ts";
-import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
-import { ProgramError } from "../processes.ts";
 import { type Check, type Report, requireSame, requireTrue } from "../report.ts";
 import { BrokerUnderTest } from "../broker_under_test.ts";
 

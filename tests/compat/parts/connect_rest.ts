@@ -1,10 +1,12 @@
 /** `connect_rest`: Takhin's Connect REST API responds to the same requests as Kafka Connect does. */
 import { joinPath } from "../../../lib/fs/files.ts";
+import { createSite } from "../../support/processes/node_site.ts";
+import { freePort, HOST } from "../../support/processes/ports.ts";
+import { startTakhin } from "../../support/processes/running_node.ts";
 import { JavaConnect } from "../connect/java_connect.ts";
 import { REST_CASES, type RestCase } from "../connect/rest_cases.ts";
 import { RestClient } from "../connect/rest_client.ts";
 import { describeResponse, sendCase } from "../connect/rest_runner.ts";
-import { createSite, freePort, HOST, startTakhin } from "../nodes.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 

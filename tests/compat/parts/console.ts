@@ -1,7 +1,7 @@
 /** `console`: end-to-end tests of the web console in Chromium against a real node. */
+import { run, succeeds } from "../../support/processes/run.ts";
 import type { Outcome } from "../../web/main.ts";
 import type { SuiteName } from "../../web/scenarios.ts";
-import { run, succeeds } from "../processes.ts";
 import { CheckError, type Report } from "../report.ts";
 
 const SUITES: readonly SuiteName[] = [

@@ -2,13 +2,13 @@
  * `console_api`: schemathesis generates valid and invalid requests from the console's OpenAPI
  * document and validates the responses against it.
  */
+import { run } from "../../support/processes/run.ts";
 import { TestBroker } from "../../support/test_broker.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { CONSOLE } from "../../../services/console/mount.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { addTopic } from "../../support/topics.ts";
 import { dataDirectory, emptyDirectory, PYTHON } from "../paths.ts";
-import { run } from "../processes.ts";
 import { CheckError, type Report } from "../report.ts";
 
 /** The duration of the run. */
@@ -17,9 +17,7 @@ const SECONDS = { small: 25, full: 120 };
 /** Creates a topic, records and a group for the requests to find. */
 async function populate({ broker: { serviceHost } }: TestBroker): Promise<void> {
   using client = serviceHost.internalClient("compat");
-  await client.request(CreateTopics, {
-    topics: [{ name: "orders", numPartitions: 2, replicationFactor: 1 }],
-  });
+  await addTopic(client, "orders", { partitions: 2 });
   const producer = new Producer(client, { topic: "orders" });
   await producer.start();
   for (let i = 0; i < 10; i++) {

@@ -6,18 +6,18 @@
  * For corruption that affects a whole log directory, a table lists Kafka's outcome, and Takhin's if
  * it differs. Every run checks Takhin against the table; `COMPAT_AGAINST=kafka` checks Kafka.
  */
-import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
+import { ClusterClient } from "../../../client/cluster.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { ErrorCode, errorName, KafkaError } from "../../../protocol/errors.ts";
 import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { messageOf } from "../../../sdk/streams/model/errors.ts";
+import { startKafka, startTakhin } from "../../support/processes/running_node.ts";
 import { readPartition } from "../../support/records.ts";
+import { addTopics } from "../../support/topics.ts";
 import { type Copy, openModifiedCopy, siteOf, type Start } from "../directories/modified_copy.ts";
-import { startKafka, startTakhin } from "../nodes.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
-import { messageOf } from "../processes.ts";
 import { type Report, requireSame } from "../report.ts";
 import { brokerName, isKafka, startBrokerUnderTest } from "../broker_under_test.ts";
 
@@ -228,7 +228,7 @@ export async function corruption(report: Report): Promise<void> {
         probeOutcome,
       )
         .catch((error) => {
-          if (messageOf(error).includes("exited with")) return "fails to start";
+          if (messageOf(error).includes("exited without printing")) return "fails to start";
           throw error;
         });
       requireSame(outcome, expected, "outcome");
@@ -277,16 +277,7 @@ async function probeOutcome(client: ClusterClient): Promise<Outcome> {
 async function createTestData(directory: string): Promise<void> {
   await using node = await startTakhin(await siteOf(directory, CONFIG));
   const client = new ClusterClient({ bootstrapServers: node.bootstrap, clientId: "corruption" });
-  const { topics } = await client.request(CreateTopics, {
-    topics: Object.keys(PARTITIONS).map((name) => ({
-      name,
-      numPartitions: 1,
-      replicationFactor: 1,
-      configs: Object.entries(TOPIC_CONFIG).map(([name, value]) => ({ name, value })),
-    })),
-    timeoutMs: 30_000,
-  });
-  for (const { errorCode, errorMessage } of topics) requireNoError(errorCode, errorMessage);
+  await addTopics(client, Object.keys(PARTITIONS).map((name) => ({ name, configs: TOPIC_CONFIG })));
   for (const topic of Object.keys(PARTITIONS)) {
     const producer = new Producer(client, { topic });
     await producer.start();

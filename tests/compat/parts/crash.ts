@@ -12,10 +12,12 @@ import { systemRandom } from "../../../lib/random.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { killUnderLoad } from "../../support/load/kill_rounds.ts";
+import { createSite, type NodeSite } from "../../support/processes/node_site.ts";
+import { mustRun, run } from "../../support/processes/run.ts";
+import { type RunningNode, startTakhin } from "../../support/processes/running_node.ts";
+import { ProgramError } from "../../support/processes/spawn.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { createSite, type NodeSite, type RunningNode, startTakhin } from "../nodes.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
-import { mustRun, ProgramError, run } from "../processes.ts";
 import { CheckError, type Report, requireTrue } from "../report.ts";
 
 const LINE_BYTES = 1024;

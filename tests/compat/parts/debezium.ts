@@ -9,9 +9,13 @@
  */
 import { ClusterClient } from "../../../client/cluster.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
 import { type CdcCase, END_SQL, TEMPLATE_SQL } from "../../support/connect/cdc/cases.ts";
 import { connectionConfig } from "../../support/connect/cdc/connection_config.ts";
 import { POSTGRES_SKIP_REASON, PostgresServer } from "../../support/connect/postgres.ts";
+import { createSite } from "../../support/processes/node_site.ts";
+import { freePort, HOST } from "../../support/processes/ports.ts";
+import { startTakhin } from "../../support/processes/running_node.ts";
 import { AvroRegistry } from "../connect/avro_registry.ts";
 import { AVRO, DEBEZIUM_CASES } from "../connect/debezium_cases.ts";
 import { describeTopic } from "../connect/debezium_records.ts";
@@ -19,8 +23,6 @@ import { JavaConnect } from "../connect/java_connect.ts";
 import type { RestCase } from "../connect/rest_cases.ts";
 import { RestClient } from "../connect/rest_client.ts";
 import { describeResponse, sendCase } from "../connect/rest_runner.ts";
-import { eventually } from "../eventually.ts";
-import { createSite, freePort, HOST, startTakhin } from "../nodes.ts";
 import { CONNECT_PLUGIN_PATH, dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 

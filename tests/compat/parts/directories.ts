@@ -7,22 +7,16 @@
 import { ClusterClient } from "../../../client/cluster.ts";
 import { EARLIEST, listOffset } from "../../../client/consumer/reader.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
 import { LOG_SUFFIX, offsetFileName } from "../../../storage/segment/file_names.ts";
-import { eventually } from "../eventually.ts";
+import { createSite, type NodeSite } from "../../support/processes/node_site.ts";
+import { freePort, HOST } from "../../support/processes/ports.ts";
+import { type RunningNode, startKafka, startTakhin } from "../../support/processes/running_node.ts";
 import { describeKafkaOnly, writeKafkaOnly } from "../directories/kafka_only.ts";
 import { KINDS_CONFIG, writeKinds } from "../directories/kinds.ts";
 import { requireDirectories, requireOnlyKafkaFiles } from "../directories/rules.ts";
 import { describeState } from "../directories/describe_state.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import {
-  createSite,
-  freePort,
-  HOST,
-  type NodeSite,
-  type RunningNode,
-  startKafka,
-  startTakhin,
-} from "../nodes.ts";
 import { copyDirectory, dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 

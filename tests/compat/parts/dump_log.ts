@@ -8,12 +8,13 @@
  */
 import { ConfigResourceType, configsOf } from "../../../cluster/image/metadata_image.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
+import { run } from "../../support/processes/run.ts";
+import { ProgramError } from "../../support/processes/spawn.ts";
+import { takhinInvocation } from "../../support/processes/takhin.ts";
 import { loadMetadataImage, METADATA_LOG_NAME } from "../directories/load_metadata_image.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../../storage/topic_partition.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { takhinCommand } from "../nodes.ts";
 import { dataDirectory, emptyDirectory, filesBelow } from "../paths.ts";
-import { ProgramError, run } from "../processes.ts";
 import { CheckError, type Report, requireTrue } from "../report.ts";
 
 /** The directories to check, keyed by the part that wrote them. */
@@ -215,7 +216,7 @@ function topicOf(path: string): string {
 }
 
 async function takhinDumpLog(files: readonly string[]): Promise<{ code: number; stderr: string }> {
-  return await run([...await takhinCommand(), "dump-log", "--check", ...files]);
+  return await run(...takhinInvocation(["dump-log", "--check", ...files]));
 }
 
 interface Corruption {

@@ -1,9 +1,10 @@
 /**
  * Starts each broker on the other's log directories, then starts the original broker on them again.
  */
+import { createSite, type NodeSite } from "../../support/processes/node_site.ts";
+import { type RunningNode, startKafka } from "../../support/processes/running_node.ts";
 import { type Codec, CODECS, READERS, WRITERS } from "../clients/mod.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { createSite, type NodeSite, type RunningNode, startKafka } from "../nodes.ts";
 import { copyDirectory, dataDirectory, emptyDirectory } from "../paths.ts";
 import { generateRecords } from "../records/generator.ts";
 import { byPartition, lineOf, requireRecords } from "../records/lines.ts";

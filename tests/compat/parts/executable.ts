@@ -9,8 +9,8 @@ import packageJson from "../../../package.json" with { type: "json" };
 import { type Payload, readPayload } from "../../../tools/executable_payload.ts";
 import { type Target, targetOfBinary, TARGETS } from "../../../tools/targets.ts";
 import { extractPayload, permissionFlags } from "../../executable/extract.ts";
+import { mustDownload, mustRun, run, succeeds } from "../../support/processes/run.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
-import { mustDownload, mustRun, run, succeeds } from "../processes.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 import { CONNECT_GUIDE_TEST, SYSTEM_TESTS } from "./packages.ts";
 

@@ -1,8 +1,8 @@
 /** Runs the group tools against both brokers after creating the same group state on each. */
-import { javaCommand } from "../nodes.ts";
+import { javaCommand } from "../../support/processes/kafka.ts";
+import { RunningProgram } from "../../support/processes/running_program.ts";
 import type { Pair } from "../pair.ts";
 import type { Report } from "../report.ts";
-import { RunningProgram } from "../running_program.ts";
 import { GROUP_COMMANDS, GROUP_FILES } from "./group_commands.ts";
 import { writeGroupTopics } from "./group_topics.ts";
 import { HELD_MS, HeldGroups } from "./held_groups.ts";
@@ -64,17 +64,13 @@ class Members implements AsyncDisposable {
 
   static async start({ kafka, takhin }: Pair): Promise<Members> {
     const bootstraps = [kafka.bootstrap, takhin.bootstrap];
-    const java = await RunningProgram.start(
+    const java = await new RunningProgram("HoldingMembers", [
+      ...javaCommand(HEAP_MIB, "warn"),
       "HoldingMembers",
-      commandFile("members.log"),
-      [
-        ...javaCommand(HEAP_MIB, "warn"),
-        "HoldingMembers",
-        bootstraps.join(","),
-        ...HOLDING_MEMBERS,
-      ],
+      bootstraps.join(","),
+      ...HOLDING_MEMBERS,
+    ], { ...{ timeoutMs: JOINING_TIMEOUT_MS }, logPath: commandFile("members.log") }).ready(
       /^all members hold/,
-      { timeoutMs: JOINING_TIMEOUT_MS },
     );
     try {
       const held: HeldGroups[] = [];

@@ -1,8 +1,7 @@
 /** The topics that the groups in the tool tests consume. Both brokers get the same records. */
 import { ClusterClient } from "../../../client/cluster.ts";
 import { Producer } from "../../../client/producer/producer.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
-import { requireTrue } from "../report.ts";
+import { addTopics } from "../../support/topics.ts";
 
 /** `records` is per partition. Their timestamps are one hour apart. */
 export const TRADES = { topic: "trades", partitions: 4, records: 10 };
@@ -27,16 +26,7 @@ export const ALL_RECORDS = TRADES_RECORDS + QUOTES.partitions * QUOTES.records;
 export async function writeGroupTopics(bootstrapServers: string): Promise<void> {
   using client = new ClusterClient({ bootstrapServers });
   const specs = [TRADES, QUOTES, SPARE];
-  const { topics } = await client.request(CreateTopics, {
-    topics: specs.map(({ topic, partitions }) => ({
-      name: topic,
-      numPartitions: partitions,
-      replicationFactor: 1,
-    })),
-  });
-  for (const { name, errorCode } of topics) {
-    requireTrue(errorCode === 0, `failed to create ${name}: error ${errorCode}`);
-  }
+  await addTopics(client, specs.map(({ topic, partitions }) => ({ name: topic, partitions })));
   for (const { topic, partitions, records } of specs) {
     const producer = new Producer(client, { topic });
     await producer.start();

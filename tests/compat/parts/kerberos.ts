@@ -6,14 +6,17 @@ import { joinPath } from "../../../lib/fs/files.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { testdataPath } from "../../../lib/testing/testdata.ts";
 import { randomUuid } from "../../../protocol/codec/uuid.ts";
+import { createSite } from "../../support/processes/node_site.ts";
+import { freePort, HOST } from "../../support/processes/ports.ts";
+import { run } from "../../support/processes/run.ts";
+import { startTakhin } from "../../support/processes/running_node.ts";
+import { takhinInvocation } from "../../support/processes/takhin.ts";
 import { installedWriters, PARTITIONS, roundTrip } from "../clients/round_trip.ts";
 import { type ClientSecurity, javaProperties } from "../clients/security.ts";
 import { installPythonGssapi } from "../install/mod.ts";
 import { hasKerberos } from "../install/system.ts";
 import { KerberosRealm, REALM } from "../kerberos_realm.ts";
-import { createSite, freePort, HOST, startTakhin, takhinCommand } from "../nodes.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
-import { run } from "../processes.ts";
 import { renewCertificate } from "../renewal.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 
@@ -161,5 +164,7 @@ async function runCommand(security: ClientSecurity, directory: string, args: rea
   const file = joinPath(directory, "client.properties");
   await Deno.writeTextFile(file, javaProperties(security));
   const options = ["-b", `${HOST_NAME}:${PORTS.SASL_PLAINTEXT}`, "--command-config", file];
-  return await run([...await takhinCommand(), ...args, ...options], { env: security.environment });
+  return await run(
+    ...takhinInvocation([...args, ...options], { environment: security.environment }),
+  );
 }

@@ -6,10 +6,12 @@ import { systemClock } from "../../../lib/async/clock.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { altNames, authority, certificate } from "../../../lib/testing/certificates.ts";
 import { unsecuredToken } from "../../../security/sasl/token_source.ts";
+import { createSite, type NodeSite } from "../../support/processes/node_site.ts";
+import { freePort, HOST } from "../../support/processes/ports.ts";
+import { startKafka, startTakhin } from "../../support/processes/running_node.ts";
 import { InstalledProject, RUNTIMES } from "../libraries/installed_project.ts";
 import { checkQueueTypes, runQueueExample } from "../libraries/queue.ts";
 import { checkStreamsTypes, runFirstExample, runLiveExample } from "../libraries/streams.ts";
-import { createSite, freePort, HOST, type NodeSite, startKafka, startTakhin } from "../nodes.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import type { Report } from "../report.ts";
 

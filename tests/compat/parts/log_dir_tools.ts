@@ -2,9 +2,10 @@
  * Runs the tools that move replicas between log directories against both brokers, each with three
  * directories.
  */
+import { eventually } from "../../../lib/testing/wait.ts";
+import type { NodeSite } from "../../support/processes/node_site.ts";
+import { type RunningNode, startKafka } from "../../support/processes/running_node.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { eventually } from "../eventually.ts";
-import { type NodeSite, type RunningNode, startKafka } from "../nodes.ts";
 import { withPair } from "../pair.ts";
 import { type Report, requireTrue } from "../report.ts";
 import { startBrokerUnderTest } from "../broker_under_test.ts";

@@ -3,9 +3,10 @@
  * reads them all.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
+import { createSite } from "../../support/processes/node_site.ts";
+import { type RunningNode, startTakhin } from "../../support/processes/running_node.ts";
 import { type Codec, CODECS, READERS, type Writer, WRITERS } from "../clients/mod.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { createSite, type RunningNode, startTakhin } from "../nodes.ts";
 import { dataDirectory, emptyDirectory, filesBelow, removeDirectory } from "../paths.ts";
 import { generateRecords } from "../records/generator.ts";
 import {

@@ -4,18 +4,13 @@
  * wrote must survive Takhin's snapshots.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { eventually } from "../eventually.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
+import { createSite, type NodeSite } from "../../support/processes/node_site.ts";
+import { mustRun } from "../../support/processes/run.ts";
+import { type RunningNode, startKafka, startTakhin } from "../../support/processes/running_node.ts";
+import { takhinCommand } from "../../support/processes/takhin.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import {
-  createSite,
-  type NodeSite,
-  type RunningNode,
-  startKafka,
-  startTakhin,
-  takhinCommand,
-} from "../nodes.ts";
 import { dataDirectory, emptyDirectory, filesBelow } from "../paths.ts";
-import { mustRun } from "../processes.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 
 /** A few changes trigger a snapshot, and a second snapshot lets the first be deleted. */
@@ -210,7 +205,7 @@ class Cluster {
       ...await this.metadataFiles(".log"),
       ...await this.metadataFiles(".checkpoint"),
     ];
-    const command = [...await takhinCommand(), "dump-log", "--records", ...files];
+    const command = takhinCommand("dump-log", "--records", ...files);
     const output = new TextDecoder().decode(await mustRun(command));
     requireTrue(output.includes("control: SNAPSHOT_HEADER"), "the output has no snapshot header");
     return `${files.length} files`;

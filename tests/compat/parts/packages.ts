@@ -3,8 +3,9 @@
  * home directory. Runs the documentation's examples, and the system tests on each distribution.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { dataDirectory, emptyDirectory, PROJECT } from "../paths.ts";
-import { mustDownload, mustRun } from "../processes.ts";
+import { mustDownload, mustRun } from "../../support/processes/run.ts";
+import { PROJECT } from "../../support/processes/spawn.ts";
+import { dataDirectory, emptyDirectory } from "../paths.ts";
 import type { Report } from "../report.ts";
 
 /** These tests restart nodes and use the workers, which are separate modules in a bundle. */

@@ -1,11 +1,11 @@
 /** `proxy`: Kafka clients consume the records produced through the REST proxy, and vice versa. */
+import { eventually } from "../../../lib/testing/wait.ts";
+import { mustRun } from "../../support/processes/run.ts";
 import { TestBroker } from "../../support/test_broker.ts";
 import { PROXY } from "../../../services/proxy/mount.ts";
 import { REGISTRY } from "../../../services/registry/mount.ts";
-import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { compatFile, PYTHON } from "../paths.ts";
-import { mustRun } from "../processes.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 
 const RECORDS = 200;

@@ -2,6 +2,7 @@
  * `registry`: several clients' serializers share schemas through a node's registry and read each
  * other's data.
  */
+import { mustRun } from "../../support/processes/run.ts";
 import { produceBatch, RECORD_TIME_MS } from "../../support/wire_records.ts";
 import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { errorName } from "../../../protocol/errors.ts";
@@ -9,7 +10,6 @@ import { buildBatch } from "../../../protocol/records/builder.ts";
 import { openSchemaValidator, REGISTRY } from "../../../services/registry/mount.ts";
 import { sharedSerdes } from "../../../services/registry/serdes.ts";
 import { compatFile, PYTHON } from "../paths.ts";
-import { mustRun } from "../processes.ts";
 import { type Report, requireSame } from "../report.ts";
 
 const ORDER = { id: 7 };

@@ -1,10 +1,10 @@
 /** `serializers`: records round-trip between Confluent's serializers and the REST proxy, the CLI and the console. */
+import { mustRun } from "../../support/processes/run.ts";
 import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { CONSOLE } from "../../../services/console/mount.ts";
 import { PROXY } from "../../../services/proxy/mount.ts";
 import { openSchemaValidator, REGISTRY } from "../../../services/registry/mount.ts";
 import { compatFile, dataDirectory, emptyDirectory, PYTHON } from "../paths.ts";
-import { mustRun } from "../processes.ts";
 import { type Report, requireSame } from "../report.ts";
 import { CASES, ID_LOCATIONS } from "../serializers/cases.ts";
 import { INTERFACES } from "../serializers/interfaces.ts";

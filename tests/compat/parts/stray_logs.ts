@@ -3,16 +3,15 @@
  * duplicate a partition's directory. Apache Kafka and Takhin start on copies and must handle them
  * the same way.
  */
-import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
-import { Producer } from "../../../client/producer/producer.ts";
+import { ClusterClient } from "../../../client/cluster.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
+import { messageOf } from "../../../sdk/streams/model/errors.ts";
+import { startKafka, startTakhin } from "../../support/processes/running_node.ts";
+import { addTopics, produceRecords } from "../../support/topics.ts";
 import { describeState } from "../directories/describe_state.ts";
-import { eventually } from "../eventually.ts";
 import { type Copy, openModifiedCopy, siteOf } from "../directories/modified_copy.ts";
-import { startKafka, startTakhin } from "../nodes.ts";
 import { copyDirectory, dataDirectory, emptyDirectory } from "../paths.ts";
-import { messageOf } from "../processes.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 
 /** How long `-delete` directories remain after startup. */
@@ -101,7 +100,7 @@ export async function strayLogs(report: Report): Promise<void> {
       messageOf,
     );
     requireTrue(
-      failure?.includes("exited with") === true,
+      failure?.includes("exited without printing") === true,
       `expected Kafka to exit, got: ${failure}`,
     );
     const ours = await openModifiedCopy({ start: startTakhin, ...from });
@@ -113,17 +112,14 @@ export async function strayLogs(report: Report): Promise<void> {
 async function createTestData(directory: string): Promise<void> {
   await using node = await startTakhin(await siteOf(directory, CONFIG));
   const client = new ClusterClient({ bootstrapServers: node.bootstrap, clientId: "strays" });
-  const { topics } = await client.request(CreateTopics, {
-    topics: TOPICS.map((name) => ({ name, numPartitions: 2, replicationFactor: 1 })),
-    timeoutMs: 30_000,
-  });
-  for (const { errorCode, errorMessage } of topics) requireNoError(errorCode, errorMessage);
+  await addTopics(client, TOPICS.map((name) => ({ name, partitions: 2 })));
   for (const topic of TOPICS) {
-    const producer = new Producer(client, { topic });
-    await producer.start();
     const value = new TextEncoder().encode(topic);
-    for (const partition of [0, 1]) await producer.send({ value, timestamp: 1 }, partition);
-    await producer.flush();
+    await produceRecords(
+      client,
+      topic,
+      [0, 1].map((partition) => ({ value, timestamp: 1, partition })),
+    );
   }
   client.close();
   await node.stop();

@@ -5,9 +5,9 @@
  * increase, so no update is duplicated or lost.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
+import { mustRun } from "../../support/processes/run.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
-import { mustRun } from "../processes.ts";
 import { type Report, requireTrue } from "../report.ts";
 import { BrokerUnderTest } from "../broker_under_test.ts";
 import { streamsExactlyOnce } from "./streams_exactly_once.ts";

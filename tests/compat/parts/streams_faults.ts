@@ -8,13 +8,14 @@
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
+import { createSite } from "../../support/processes/node_site.ts";
+import { startKafka, startTakhin } from "../../support/processes/running_node.ts";
 import {
   COORDINATION_CONFIGS,
   CoordinationFixture,
 } from "../../support/streams/coordination_fixture.ts";
 import { MEMBERSHIP_CASES } from "../../support/streams/membership_cases.ts";
 import { STARTUP_CASES } from "../../support/streams/startup_cases.ts";
-import { createSite, startKafka, startTakhin } from "../nodes.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Check, CheckError, type Report, requireTrue } from "../report.ts";
 import {

@@ -1,5 +1,5 @@
 /** The tool commands of `tiered`. They start on a topic whose closed segments are all evicted. */
-import type { NodeSite } from "../nodes.ts";
+import type { NodeSite } from "../../support/processes/node_site.ts";
 import { brokerCommandFile, type ToolCommand } from "./tool_pair.ts";
 
 export const TOPIC = "orders";

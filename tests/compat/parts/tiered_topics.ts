@@ -1,15 +1,15 @@
 /** Writes the topics of `tiered`. The batches are fixed, so both brokers roll at the same offsets. */
 import { joinPath } from "../../../lib/fs/files.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
 import { errorName } from "../../../protocol/errors.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { Compression } from "../../../protocol/records/compression/compression.ts";
 import { kafkaJs } from "../../support/kafkajs.ts";
+import type { RunningNode } from "../../support/processes/running_node.ts";
 import { createTopic } from "../../support/test_broker.ts";
 import { WireClient } from "../../support/wire_client.ts";
 import { produceBatch } from "../../support/wire_records.ts";
 import { type Codec, CODECS } from "../clients/mod.ts";
-import { eventually } from "../eventually.ts";
-import type { RunningNode } from "../nodes.ts";
 import { filesBelow } from "../paths.ts";
 import { generateRecords } from "../records/generator.ts";
 import { lineOf } from "../records/lines.ts";

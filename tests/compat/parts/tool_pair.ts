@@ -1,8 +1,10 @@
 /** Runs each Kafka tool command against both brokers and compares the output. */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { eventually } from "../eventually.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
+import type { NodeSite } from "../../support/processes/node_site.ts";
+import { HOST } from "../../support/processes/ports.ts";
+import type { RunningNode } from "../../support/processes/running_node.ts";
 import type { KafkaTool, KafkaTools, ToolResult } from "../kafka_tools.ts";
-import { HOST, type NodeSite, type RunningNode } from "../nodes.ts";
 import type { Pair } from "../pair.ts";
 import { dataDirectory, filesBelow } from "../paths.ts";
 import { CheckError, type Report, requireSame, requireTrue } from "../report.ts";

@@ -2,10 +2,12 @@
  * `topic_snapshots`: takes a snapshot of either running broker and restores it. Both brokers must
  * start on the restored directory with exactly the data from the time of the snapshot.
  */
+import { createSite, type NodeSite } from "../../support/processes/node_site.ts";
+import { mustRun } from "../../support/processes/run.ts";
+import type { RunningNode } from "../../support/processes/running_node.ts";
+import { takhinInvocation } from "../../support/processes/takhin.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { createSite, type NodeSite, type RunningNode, takhinCommand } from "../nodes.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
-import { mustRun } from "../processes.ts";
 import { type Report, requireSame } from "../report.ts";
 import {
   kafka,
@@ -65,7 +67,7 @@ async function restoreOn(
   const site = await createSite(directory);
   const snapshot = `${directory}/snapshot`;
   const command = async (...args: string[]) =>
-    void await mustRun([...await takhinCommand(), "snapshot", ...args]);
+    void await mustRun(...takhinInvocation(["snapshot", ...args]));
   let description = "";
   const taken = await report.check(
     `a snapshot is taken while ${owner.name} is running`,

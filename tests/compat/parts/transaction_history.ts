@@ -13,6 +13,7 @@
  * hanging transactions are written with old request versions while
  * `transaction.partition.verification.enable` is false.
  */
+import { eventually } from "../../../lib/testing/wait.ts";
 import { ClientConnection } from "../../../peers/connection.ts";
 import { requireNoError } from "../../../client/cluster.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
@@ -23,8 +24,7 @@ import { AddPartitionsToTxn } from "../../../protocol/messages/24_add_partitions
 import { AddOffsetsToTxn } from "../../../protocol/messages/25_add_offsets_to_txn.ts";
 import { EndTxn } from "../../../protocol/messages/26_end_txn.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
-import { eventually } from "../eventually.ts";
-import type { RunningNode } from "../nodes.ts";
+import type { RunningNode } from "../../support/processes/running_node.ts";
 
 export const LEDGER = "ledger";
 

@@ -1,6 +1,7 @@
 /** `transactional-producer`: runs the cases of Takhin's own transactional producer against Apache Kafka. */
 import { transactionalProducerCases } from "../../support/client/transactional_producer_cases.ts";
-import { createSite, startKafka } from "../nodes.ts";
+import { createSite } from "../../support/processes/node_site.ts";
+import { startKafka } from "../../support/processes/running_node.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import type { Report } from "../report.ts";
 

@@ -12,8 +12,8 @@
  * - `COMPAT_AGAINST=kafka` runs the checks against Apache Kafka.
  */
 import { ClusterClient } from "../../../client/cluster.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
 import { ListTransactions } from "../../../protocol/messages/66_list_transactions.ts";
-import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireTrue } from "../report.ts";

@@ -3,13 +3,13 @@
  */
 import { joinPath } from "../../../lib/fs/files.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
+import { javaCommand } from "../../support/processes/kafka.ts";
+import { mustRun } from "../../support/processes/run.ts";
+import { RunningProgram } from "../../support/processes/running_program.ts";
 import { sleep } from "../../support/sleep.ts";
-import { eventually } from "../eventually.ts";
-import { javaCommand } from "../nodes.ts";
 import { removeDirectory } from "../paths.ts";
-import { mustRun } from "../processes.ts";
 import { CheckError, requireTrue } from "../report.ts";
-import { RunningProgram } from "../running_program.ts";
 
 interface Cluster {
   readonly bootstrap: string;
@@ -58,10 +58,14 @@ export class Instance implements AsyncDisposable {
       "state.dir": this.stateDirectory,
     };
     const args = Object.entries(config).map(([key, value]) => `${key}=${value}`);
-    this.program = await RunningProgram.start(
-      `the ${this.name} instance`,
-      joinPath(this.directory, `${this.name}.log`),
-      [...javaCommand(HEAP_MIB, "warn"), "WordCount", "lines", "counts", membership, ...args],
+    this.program = await new RunningProgram(`the ${this.name} instance`, [
+      ...javaCommand(HEAP_MIB, "warn"),
+      "WordCount",
+      "lines",
+      "counts",
+      membership,
+      ...args,
+    ], { logPath: joinPath(this.directory, `${this.name}.log`) }).ready(
       /^CREATED|^REBALANCING|^RUNNING/,
     );
   }

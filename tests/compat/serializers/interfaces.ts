@@ -1,8 +1,8 @@
 /** Reads and writes the cases through the REST proxy, the CLI and the console's API. */
+import { eventually } from "../../../lib/testing/wait.ts";
 import { parseExactJson } from "../../../lib/text/exact_json.ts";
-import { eventually } from "../eventually.ts";
+import { mustRun } from "../../support/processes/run.ts";
 import { compatFile } from "../paths.ts";
-import { mustRun } from "../processes.ts";
 import { requireTrue } from "../report.ts";
 import { type Case, CASES, ID_LOCATIONS } from "./cases.ts";
 

@@ -1,8 +1,8 @@
 /** The share consumers of the Java client, librdkafka and franz-go against one broker. */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { javaCommand } from "../nodes.ts";
+import { javaCommand } from "../../support/processes/kafka.ts";
+import { mustDownload, mustRun, run, succeeds } from "../../support/processes/run.ts";
 import { compatFile, PYTHON } from "../paths.ts";
-import { mustDownload, mustRun, run, succeeds } from "../processes.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 
 /** A new member gets its partitions with a later heartbeat, so the interval is short. */

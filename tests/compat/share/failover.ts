@@ -1,11 +1,11 @@
 /** Java share consumers on three nodes, each of which is killed with its leaders and coordinators. */
 import { joinPath } from "../../../lib/fs/files.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
+import { javaCommand } from "../../support/processes/kafka.ts";
+import { RunningProgram } from "../../support/processes/running_program.ts";
 import { BrokerUnderTest } from "../broker_under_test.ts";
-import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { javaCommand } from "../nodes.ts";
 import { type Report, requireTrue } from "../report.ts";
-import { RunningProgram } from "../running_program.ts";
 import { CLIENT_CONFIGS } from "./clients.ts";
 
 const NODES = 3;
@@ -80,7 +80,9 @@ export async function shareFailover(
   const [log, stopFile] = ["workers.log", "stop"].map((name) => joinPath(directory, name));
   const args = [bootstrap, NAME, NAME, String(PARTITIONS), stopFile];
   const command = [...javaCommand(HEAP_MIB, "error"), "ShareWorkers", ...args];
-  await using workers = await RunningProgram.start("ShareWorkers", log, command, /^started$/);
+  await using workers = await new RunningProgram("ShareWorkers", command, { logPath: log }).ready(
+    /^started$/,
+  );
   await report.checkInOrder({
     "failover: delivery continues after kill -9 of each node": async () => {
       for (let kill = 0; kill < NODES; kill++) {

@@ -1,8 +1,8 @@
 /** Runs `kafka-share-groups` and `kafka-console-share-consumer` against both brokers. */
+import { eventually } from "../../../lib/testing/wait.ts";
 import { ClientConnection } from "../../../peers/connection.ts";
 import { ShareGroupHeartbeat } from "../../../protocol/messages/76_share_group_heartbeat.ts";
-import { eventually } from "../eventually.ts";
-import type { RunningNode } from "../nodes.ts";
+import type { RunningNode } from "../../support/processes/running_node.ts";
 import type { Pair } from "../pair.ts";
 import { sorted, type ToolCommand, type ToolPair } from "../parts/tool_pair.ts";
 import type { Report } from "../report.ts";

@@ -1,8 +1,8 @@
 /** The word count as a streams group with exactly-once processing, and its view from the broker. */
 import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { StreamsGroupDescribe } from "../../../protocol/messages/89_streams_group_describe.ts";
-import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 
 export const APPLICATION = "streams-word-count";

@@ -3,11 +3,12 @@
  * keeps running. Each broker must describe the group as the other one left it, without a rebalance.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
+import { createSite } from "../../support/processes/node_site.ts";
+import { startKafka, startTakhin } from "../../support/processes/running_node.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
-import { createSite, startKafka, startTakhin } from "../nodes.ts";
 import { Input, Instance } from "../parts/word_count.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
-import { eventually } from "../eventually.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
 import {
   APPLICATION,

@@ -6,9 +6,9 @@ import {
   topicInfo,
   topologyOf,
 } from "../../../coordinator/group/streams/testing/topologies.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
 import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
 import { StreamsGroupHeartbeat } from "../../../protocol/messages/88_streams_group_heartbeat.ts";
-import { eventually } from "../eventually.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { withPair } from "../pair.ts";
 import { HELD_MS } from "../parts/held_groups.ts";

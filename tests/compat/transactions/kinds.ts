@@ -1,6 +1,6 @@
 /** The clients that move records, and their settings. */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { javaCommand } from "../nodes.ts";
+import { javaCommand } from "../../support/processes/kafka.ts";
 import { compatFile, PYTHON } from "../paths.ts";
 
 export interface ProcessorKind {

@@ -5,10 +5,10 @@
 import { ClusterClient } from "../../../client/cluster.ts";
 import { committedOffsets, partitionName } from "../../../client/admin/group_offsets.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
-import { eventually } from "../eventually.ts";
-import { mustRun } from "../processes.ts";
+import { eventually } from "../../../lib/testing/wait.ts";
+import { javaCommand } from "../../support/processes/kafka.ts";
+import { mustRun } from "../../support/processes/run.ts";
 import { CheckError, requireTrue } from "../report.ts";
-import { javaCommand } from "../nodes.ts";
 import { checkOutput } from "./output_checker.ts";
 import type { ProcessorKind } from "./kinds.ts";
 import { noCounts, Processor, type ProcessorCounts } from "./processor.ts";
@@ -91,14 +91,12 @@ export class Pipeline implements AsyncDisposable {
     const log = joinPath(this.directory, `${id}.log`);
     const target = [this.bootstrap(), group, input, output, id, instance];
     const command = [...kind.command, ...target, String(TRANSACTION_TIMEOUT_MS), kind.protocol];
-    const processor = Processor.start(
+    const processor = new Processor(
       `${id}, start ${++this.started}`,
       command,
       log,
       this.counts,
-      () => {
-        if (processor.hasExited) this.onExit(slot);
-      },
+      () => this.onExit(slot),
     );
     this.processors[slot].push(processor);
   }

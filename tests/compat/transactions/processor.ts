@@ -17,8 +17,7 @@
  *
  * The input line `stall MS` makes it stall in its next transaction. Any other line makes it leave.
  */
-import { PROJECT } from "../paths.ts";
-import { ProgramError } from "../processes.ts";
+import { RunningProgram } from "../../support/processes/running_program.ts";
 
 const LEAVE_MS_MAX = 60_000;
 
@@ -40,69 +39,35 @@ export const noCounts = (): ProcessorCounts => ({
 });
 
 export class Processor {
-  hasExited = false;
   private isStopping = false;
   private hasLeft = false;
   private hasFailed = false;
-  private readonly input: WritableStreamDefaultWriter<Uint8Array>;
-  private readonly exited: Promise<void>;
-  private problem: ProgramError | null = null;
-
-  private constructor(
-    private readonly name: string,
-    private readonly child: Deno.ChildProcess,
-    private readonly logPath: string,
-    private readonly counts: ProcessorCounts,
-    private readonly onChange: () => void,
-  ) {
-    this.input = child.stdin.getWriter();
-    this.exited = this.monitor();
-  }
+  private readonly program: RunningProgram;
+  private problem: Error | null = null;
 
   /** Starts a processor and appends its output to a log file. */
-  static start(
+  constructor(
     name: string,
-    [program, ...args]: readonly string[],
+    command: readonly string[],
     logPath: string,
-    counts: ProcessorCounts,
-    onChange: () => void,
-  ): Processor {
-    const child = new Deno.Command(program, {
-      args,
-      cwd: PROJECT,
-      stdin: "piped",
-      stdout: "piped",
-      stderr: "piped",
-    }).spawn();
-    return new Processor(name, child, logPath, counts, onChange);
+    private readonly counts: ProcessorCounts,
+    onExit: () => void,
+  ) {
+    const onLines = (lines: readonly string[]) => lines.forEach((line) => this.handleLine(line));
+    this.program = new RunningProgram(name, command, { stdin: "piped", logPath, onLines });
+    this.program.exited.then(() => {
+      if (!this.isStopping && !this.hasFailed) this.problem = this.program.error("exited");
+      onExit();
+    });
   }
 
-  private async monitor(): Promise<void> {
-    const log = await Deno.open(this.logPath, { create: true, append: true });
-    await Promise.all([this.readLines(log), this.child.stderr.pipeTo(log.writable)]);
-    const { code, signal } = await this.child.status;
-    this.hasExited = true;
-    if (!this.isStopping && !this.hasFailed) {
-      this.problem = new ProgramError(
-        `${this.name} exited with ${signal ?? code}; see ${this.logPath}`,
-      );
-    }
-    this.onChange();
+  get hasExited(): boolean {
+    return this.program.hasExited;
   }
 
-  private async readLines(log: Deno.FsFile): Promise<void> {
-    let rest = "";
-    for await (const text of this.child.stdout.pipeThrough(new TextDecoderStream())) {
-      const lines = (rest + text).split("\n");
-      rest = lines.pop()!;
-      for (const line of lines) this.handleLine(line, log);
-      this.onChange();
-    }
-  }
-
-  private handleLine(line: string, log: Deno.FsFile): void {
-    const { counts } = this;
-    log.writeSync(new TextEncoder().encode(`${new Date().toISOString()} ${this.name}: ${line}\n`));
+  private handleLine(line: string): void {
+    const { counts, program } = this;
+    program.appendToLog(`${new Date().toISOString()} ${program.name}: ${line}\n`);
     const [event, detail = ""] = line.split(" ", 2);
     if (event === "moved") counts.moved += Number(detail);
     else if (event === "aborted") counts[detail === "" ? "aborted" : "failedTransactions"]++;
@@ -121,15 +86,7 @@ export class Processor {
 
   /** Makes the processor stall. Has no effect if it has just exited. */
   async stall(ms: number): Promise<void> {
-    await this.write(`stall ${ms}\n`);
-  }
-
-  private async write(line: string): Promise<void> {
-    try {
-      await this.input.write(new TextEncoder().encode(line));
-    } catch (error) {
-      if (!(error instanceof Deno.errors.BrokenPipe || error instanceof TypeError)) throw error;
-    }
+    await this.program.write(`stall ${ms}\n`);
   }
 
   /**
@@ -139,23 +96,14 @@ export class Processor {
   async leave(): Promise<void> {
     if (this.hasExited) return;
     this.isStopping = true;
-    await this.write("leave\n");
-    const timer = setTimeout(() => this.kill(), LEAVE_MS_MAX);
-    await this.exited;
-    clearTimeout(timer);
-    if (!this.hasLeft && !this.hasFailed) {
-      throw new ProgramError(`${this.name} failed to leave; see ${this.logPath}`);
-    }
+    await this.program.write("leave\n");
+    await this.program.waitForExit(LEAVE_MS_MAX);
+    if (!this.hasLeft && !this.hasFailed) throw this.program.error("failed to leave");
   }
 
   /** Sends SIGKILL. */
   async kill(): Promise<void> {
     this.isStopping = true;
-    try {
-      this.child.kill("SIGKILL");
-    } catch {
-      // It has already exited.
-    }
-    await this.exited;
+    await this.program.kill();
   }
 }

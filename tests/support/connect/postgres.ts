@@ -11,8 +11,10 @@ import {
   PostgresConnection,
 } from "../../../connect/connectors/postgres/connection.ts";
 import { systemClock } from "../../../lib/async/clock.ts";
-import { waitFor } from "../../../lib/testing/wait.ts";
 import { CACHE, CondaPackage } from "../conda_package.ts";
+import { freePort } from "../processes/ports.ts";
+import { mustRun } from "../processes/run.ts";
+import { RunningProgram } from "../processes/running_program.ts";
 import { TemporaryDirectory } from "../temporary_directory.ts";
 
 /** PostgreSQL does not run as root, so root runs it as the user `nobody`. */
@@ -34,9 +36,6 @@ const POSTGRES = new CondaPackage("postgresql", VERSION, cache, ["tzdata"]);
 /** A data directory that each server starts from, because `initdb` takes about a second. */
 const TEMPLATE = POSTGRES.program("../data-template");
 const SUPERUSER = { user: "postgres", password: "made-up-password" } as const;
-/** Another process can take the port between its selection and the server's start. */
-const START_ATTEMPTS_MAX = 5;
-const LOG_CHARACTERS_MAX = 64 * 1024;
 
 const DEFAULT_SETTINGS = {
   listen_addresses: "127.0.0.1",
@@ -64,26 +63,14 @@ export function postgresTest(name: string, fn: (context: Deno.TestContext) => Pr
   POSTGRES.test(name, fn);
 }
 
-function command(program: string, args: string[]): Deno.Command {
-  const user = IS_ROOT ? { uid: NOBODY, gid: NOBODY } : {};
-  const stdio = { stdin: "null", stdout: "null", stderr: "piped" } as const;
-  return new Deno.Command(POSTGRES.program(program), {
-    args,
-    cwd: "/",
-    clearEnv: true,
-    ...user,
-    ...stdio,
-  });
-}
-
-async function run(program: string, ...args: string[]): Promise<void> {
-  const { success } = await new Deno.Command(program, { args }).output();
-  if (!success) throw new Error(`failed to run ${program} ${args.join(" ")}`);
+function launch(program: string, args: readonly string[]): RunningProgram {
+  const options = { cwd: "/", clearEnv: true, ...IS_ROOT ? { uid: NOBODY, gid: NOBODY } : {} };
+  return new RunningProgram(program, [POSTGRES.program(program), ...args], options);
 }
 
 async function giveToServer(path: string): Promise<void> {
   await Deno.chmod(path, 0o700);
-  if (IS_ROOT) await run("chown", "-R", `${NOBODY}:${NOBODY}`, path);
+  if (IS_ROOT) await mustRun(["chown", "-R", `${NOBODY}:${NOBODY}`, path]);
 }
 
 export async function installPostgres(): Promise<void> {
@@ -95,23 +82,18 @@ export async function installPostgres(): Promise<void> {
   await using directory = await TemporaryDirectory.create();
   await Deno.writeTextFile(directory.join("password"), SUPERUSER.password);
   await giveToServer(directory.path);
-  const { success, stderr } = await command("initdb", [
+  const initdb = launch("initdb", [
     `--pgdata=${directory.join("data")}`,
     `--username=${SUPERUSER.user}`,
     `--pwfile=${directory.join("password")}`,
     ...["--auth=scram-sha-256", "--encoding=UTF8", "--locale=C", "--no-sync", "--wal-segsize=1"],
     ...POSTGRES_MAJOR_VERSION >= 16 ? ["--set=scram_iterations=1"] : [],
-  ]).output();
-  if (!success) throw new Error(`initdb failed: ${new TextDecoder().decode(stderr)}`);
+  ]);
+  if (!(await initdb.waitForExit()).success) throw initdb.error("failed");
   cpSync(directory.join("data"), `${TEMPLATE}.partial`, { recursive: true });
   // Another user may run the tests with this cache.
-  await run("chmod", "-R", "a+rX", `${TEMPLATE}.partial`);
+  await mustRun(["chmod", "-R", "a+rX", `${TEMPLATE}.partial`]);
   await Deno.rename(`${TEMPLATE}.partial`, TEMPLATE);
-}
-
-function freePort(): number {
-  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  return listener.addr.port;
 }
 
 export interface PostgresOptions {
@@ -125,11 +107,8 @@ export class PostgresServer implements AsyncDisposable {
   readonly host = "127.0.0.1";
   readonly user = SUPERUSER.user;
   readonly password = SUPERUSER.password;
-  port = 0;
-  /** The end of the server's log since its last start. */
-  log = "";
-  private process: { readonly child: Deno.ChildProcess; readonly exited: Promise<void> } | null =
-    null;
+  readonly port: number = freePort();
+  private program: RunningProgram | null = null;
 
   private constructor(
     private readonly directory: TemporaryDirectory,
@@ -146,11 +125,8 @@ export class PostgresServer implements AsyncDisposable {
         await Deno.writeTextFile(directory.join(name), text, { mode: 0o600 });
       }
       await giveToServer(directory.path);
-      for (let attempt = 0; attempt < START_ATTEMPTS_MAX; attempt++) {
-        server.port = freePort();
-        if (await server.launch()) return server;
-      }
-      throw new Error(`PostgreSQL exited at startup: ${server.log}`);
+      await server.restart();
+      return server;
     } catch (error) {
       await server[Symbol.asyncDispose]();
       throw error;
@@ -179,7 +155,15 @@ export class PostgresServer implements AsyncDisposable {
 
   /** Starts again after `stop` or `crash`, on the same port and with the same data. */
   async restart(): Promise<void> {
-    if (!await this.launch()) throw new Error(`PostgreSQL exited at startup: ${this.log}`);
+    const settings = { ...DEFAULT_SETTINGS, port: this.port, ...this.options.settings };
+    const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
+    this.program = launch("postgres", ["-D", this.directory.path, ...flags]);
+    await this.waitUntilReady();
+  }
+
+  /** Waits for the next time that the server becomes ready, such as after crash recovery. */
+  async waitUntilReady(): Promise<void> {
+    await this.program!.waitForLine(/ready to accept connections/);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -188,30 +172,7 @@ export class PostgresServer implements AsyncDisposable {
   }
 
   private async signal(signal: Deno.Signal): Promise<void> {
-    const { process } = this;
-    process?.child.kill(signal);
-    await process?.exited;
-  }
-
-  /** Returns false if the server exits before it is ready. */
-  private async launch(): Promise<boolean> {
-    const settings = { ...DEFAULT_SETTINGS, port: this.port, ...this.options.settings };
-    const flags = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
-    const child = command("postgres", ["-D", this.directory.path, ...flags]).spawn();
-    this.log = "";
-    const collectLog = async () => {
-      for await (const text of child.stderr.pipeThrough(new TextDecoderStream())) {
-        this.log = (this.log + text).slice(-LOG_CHARACTERS_MAX);
-      }
-    };
-    const status = child.status.then(() => this.process = null);
-    const exited = Promise.all([collectLog(), status]).then(() => {});
-    this.process = { child, exited };
-    const poll = () =>
-      this.process === null ? false : this.log.includes("ready to accept connections") || null;
-    const isReady = await waitFor(poll, "PostgreSQL to start");
-    if (!isReady) await exited;
-    return isReady;
+    await this.program?.terminate(signal);
   }
 }
 

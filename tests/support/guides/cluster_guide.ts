@@ -2,8 +2,8 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
-import { NodeProcess } from "../node_process.ts";
-import { runProgram } from "../program.ts";
+import { NodeProcess } from "../processes/node_process.ts";
+import { runProgram } from "../processes/takhin.ts";
 import type { TemporaryDirectory } from "../temporary_directory.ts";
 
 const GUIDE = new URL("../../../docs/operate/cluster.md", import.meta.url);

@@ -5,8 +5,9 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
-import { NodeProcess } from "../node_process.ts";
-import { programCommand } from "../program.ts";
+import { NodeProcess } from "../processes/node_process.ts";
+import { runText } from "../processes/run.ts";
+import { takhinCommand } from "../processes/takhin.ts";
 import { TemporaryDirectory } from "../temporary_directory.ts";
 
 const GUIDE = new URL("../../../docs/security/secure-a-cluster.md", import.meta.url);
@@ -34,7 +35,7 @@ export class GuideReader implements AsyncDisposable {
 
   static async create(): Promise<GuideReader> {
     const directory = await TemporaryDirectory.create();
-    const command = (await programCommand()).map((word) => `'${word}'`).join(" ");
+    const command = takhinCommand().map((word) => `'${word}'`).join(" ");
     await Deno.mkdir(directory.join("bin"));
     const script = `#!/bin/sh\nexec ${command} "$@"\n`;
     await Deno.writeTextFile(directory.join("bin/takhin"), script, { mode: 0o700 });
@@ -60,7 +61,7 @@ export class GuideReader implements AsyncDisposable {
       const start = /^(\w+)=(\S+) takhin start (.*)\n$/m.exec(block);
       output += await this.shell(block.slice(0, start?.index));
       if (start !== null) {
-        await this.start({ [start[1]]: start[2] }, [...start[3].split(" "), ...startFlags]);
+        this.start({ [start[1]]: start[2] }, [...start[3].split(" "), ...startFlags]);
       }
     }
     return output;
@@ -68,21 +69,19 @@ export class GuideReader implements AsyncDisposable {
 
   /** Runs a script, requires that each of its commands succeeds, and returns the standard output. */
   async shell(script: string): Promise<string> {
-    const { code, stdout, stderr } = await new Deno.Command("sh", {
-      args: ["-ec", script],
+    const { code, stdout, stderr } = await runText(["sh", "-ec", script], {
       cwd: this.directory.path,
       env: { PATH: `${this.directory.join("bin")}:${Deno.env.get("PATH")}`, NO_COLOR: "1" },
-    }).output();
-    const decoder = new TextDecoder();
-    assertEquals(code, 0, `${script}\n${decoder.decode(stderr)}`);
-    return decoder.decode(stdout);
+    });
+    assertEquals(code, 0, `${script}\n${stderr}`);
+    return stdout;
   }
 
-  private async start(environment: Record<string, string>, args: readonly string[]): Promise<void> {
+  private start(environment: Record<string, string>, args: readonly string[]): void {
     const { path } = this.directory;
     const settings = { "listeners": null, "log.dirs": null };
     const options = { dataDirectory: path, cwd: path, settings, environment, arguments: args };
-    this.nodes.push(await NodeProcess.launch(options));
+    this.nodes.push(NodeProcess.launch(options));
   }
 
   private localized(text: string, id: number): string {

@@ -11,12 +11,12 @@ import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { OffsetCommit } from "../../../protocol/messages/08_offset_commit.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
+import { NodeProcess } from "../processes/node_process.ts";
+import { addTopic } from "../topics.ts";
 import { AcknowledgedRecords, type Retention } from "./acknowledged_records.ts";
 import { LoadWriter } from "./load_writer.ts";
-import { NodeProcess } from "../node_process.ts";
 import { readPartition } from "../records.ts";
 
 /** Rolls segments many times per second, both by time and by index size. */
@@ -164,7 +164,7 @@ class KillRounds {
   private async setUp(client: ClusterClient): Promise<void> {
     for (const topic of TOPICS) {
       const { name, partitions, writersPerPartition, retention, configs } = topic;
-      await createTopic(client, name, partitions, configs);
+      await addTopic(client, name, { partitions, configs });
       for (let partition = 0; partition < partitions; partition++) {
         const records = new AcknowledgedRecords(`${name}-${partition}`, retention);
         this.partitions.push({ topic: name, partition, records });
@@ -220,7 +220,7 @@ class KillRounds {
   /** Kills the node while it recovers from the previous kill. */
   private async killDuringRecovery(): Promise<void> {
     const { dataDirectory } = this.options;
-    await using node = await NodeProcess.launch({ dataDirectory, settings: SETTINGS });
+    await using node = NodeProcess.launch({ dataDirectory, settings: SETTINGS });
     await node.logged("recovering logs after an unclean shutdown");
     await this.delay();
     this.triggers.push("start");
@@ -274,7 +274,7 @@ class KillRounds {
   /** Creates a topic and deletes an older one. */
   private async changeTopics(client: ClusterClient): Promise<void> {
     const name = `temp-${this.triggers.length}`;
-    await createTopic(client, name, 1, {});
+    await addTopic(client, name);
     this.createdTopics.add(name);
     if (this.createdTopics.size <= 2) return;
     const [oldest] = this.createdTopics;
@@ -329,22 +329,4 @@ class KillRounds {
     assertEquals(await node.stop(), 0);
     this.count(node);
   }
-}
-
-async function createTopic(
-  client: ClusterClient,
-  name: string,
-  numPartitions: number,
-  configs: Readonly<Record<string, string>>,
-): Promise<void> {
-  const { topics } = await client.request(CreateTopics, {
-    topics: [{
-      name,
-      numPartitions,
-      replicationFactor: 1,
-      configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
-    }],
-    timeoutMs: 30_000,
-  });
-  requireNoError(topics[0].errorCode, topics[0].errorMessage);
 }

@@ -1,6 +1,6 @@
 import { assert, assertRejects } from "../../../lib/testing/assert.ts";
+import { NodeProcess } from "../processes/node_process.ts";
 import { LatencyProbe } from "./latency_probe.ts";
-import { NodeProcess } from "../node_process.ts";
 import { TemporaryDirectory } from "../temporary_directory.ts";
 
 Deno.test("LatencyProbe: counts responses and measures how long a node stalled", async () => {

@@ -4,7 +4,7 @@
  */
 import { alterPartition } from "../../../cluster/controller/alter_partition.ts";
 import type { ControllerOperation } from "../../../cluster/controller/operation.ts";
-import { requestOf, TestCluster } from "../../../cluster/testing/test_cluster.ts";
+import { requestOf, TestController } from "../../../cluster/testing/test_controller.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { PeerUnreachableError } from "../../../peers/peer_unreachable_error.ts";
@@ -34,7 +34,7 @@ export interface ReplicaClusterOptions {
 
 export class ReplicaCluster {
   readonly clock = new ManualClock();
-  readonly controller: TestCluster;
+  readonly controller: TestController;
   readonly nodes = new Map<number, ReplicaNode>();
   readonly logger = new LogRecorder();
   /** Returns a promise that delays a response in transit, or null to deliver it immediately. */
@@ -46,7 +46,7 @@ export class ReplicaCluster {
   private readonly disks = new Map<number, MemoryFiles>();
 
   constructor(private readonly options: ReplicaClusterOptions = {}) {
-    this.controller = new TestCluster({ brokers: [] });
+    this.controller = new TestController({ brokers: [] });
   }
 
   async startAll(): Promise<this> {

@@ -49,9 +49,6 @@ export const bytesOf = (text: string | null) =>
 export const strings = (name: string) => topic(name, codec.string, codec.string);
 export const numbers = (name: string) => topic(name, codec.string, codec.number);
 
-export const until = (condition: () => boolean | Promise<boolean>) =>
-  waitUntil(condition, String(condition), POLLING);
-
 /** Runs the cases concurrently, because they mostly wait, against one broker behind a proxy. */
 export async function runCases(t: Deno.TestContext, cases: Cases): Promise<void> {
   await using node = await TestBroker.start(APPLICATION_CONFIGS);

@@ -1,5 +1,6 @@
 /** An instance reads input that is in timestamp order and already in the log, so no record may be late. */
 import { assertEquals } from "../../../lib/testing/assert.ts";
+import { until } from "../../../lib/testing/wait.ts";
 import { codec, type StartOptions, Topology, tumbling } from "../../../sdk/streams/mod.ts";
 import {
   type ApplicationFixture,
@@ -7,7 +8,6 @@ import {
   numbers,
   strings,
   type TextRecord,
-  until,
 } from "./application_fixture.ts";
 
 const COUNT = 300;

@@ -1,5 +1,6 @@
 /** Instances that crash, stall or lose their connection. The output must have each update exactly once. */
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { until } from "../../../lib/testing/wait.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { Heartbeat } from "../../../protocol/messages/12_heartbeat.ts";
@@ -12,18 +13,18 @@ import { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
 import type { Api } from "../../../protocol/schema/schema.ts";
-import { type ApplicationFixture, type Cases, until } from "./application_fixture.ts";
+import { spawn } from "../processes/spawn.ts";
+import type { ApplicationFixture, Cases } from "./application_fixture.ts";
 
 /** Starts `counter_program.ts`. */
 function spawnCounter(f: ApplicationFixture, options: object, ...args: string[]) {
   const program = new URL("./counter_program.ts", import.meta.url).href;
   const all = JSON.stringify({ ...f.connection, sessionTimeout: "10m", ...options });
-  return new Deno.Command(Deno.execPath(), {
-    args: ["run", "--allow-all", "--no-check", program, f.id, all, ...args],
+  const deno = [Deno.execPath(), "run", "--allow-all", "--no-check"];
+  return spawn([...deno, program, f.id, all, ...args], {
     env: { NO_COLOR: "1" },
-    stdin: "null",
-    stdout: "piped",
-  }).spawn();
+    stderr: "inherit",
+  });
 }
 
 /** Commits "ab", lets a process crash while it handles "a", and checks the totals after "abc". */

@@ -1,5 +1,6 @@
 /** Several instances, global tables, and the ways in which an instance ends. */
 import { assertEquals, assertRejects, assertStringIncludes } from "../../../lib/testing/assert.ts";
+import { until } from "../../../lib/testing/wait.ts";
 import { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { OffsetFetch } from "../../../protocol/messages/09_offset_fetch.ts";
@@ -14,13 +15,7 @@ import {
   Topology,
   TopologyError,
 } from "../../../sdk/streams/mod.ts";
-import {
-  type ApplicationFixture,
-  type Cases,
-  numbers,
-  strings,
-  until,
-} from "./application_fixture.ts";
+import { type ApplicationFixture, type Cases, numbers, strings } from "./application_fixture.ts";
 
 const KEYS = "abcdefgh";
 

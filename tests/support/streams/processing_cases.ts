@@ -1,6 +1,7 @@
 /** What an application does with records, time and invalid input. */
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { partitionForKey } from "../../../client/producer/partitioner.ts";
+import { until } from "../../../lib/testing/wait.ts";
 import { EndTxn } from "../../../protocol/messages/26_end_txn.ts";
 import {
   type Codec,
@@ -19,7 +20,6 @@ import {
   numbers,
   strings,
   type TextRecord,
-  until,
 } from "./application_fixture.ts";
 
 const YEAR_MS = 365 * 86_400_000;

@@ -3,6 +3,7 @@ import { commitOffsets, committedOffsets } from "../../../client/admin/group_off
 import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { TransactionalProducer } from "../../../client/producer/transactional_producer.ts";
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
+import { until } from "../../../lib/testing/wait.ts";
 import { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";
 import { IncrementalAlterConfigs } from "../../../protocol/messages/44_incremental_alter_configs.ts";
@@ -20,7 +21,6 @@ import {
   numbers,
   strings,
   type TextRecord,
-  until,
 } from "./application_fixture.ts";
 
 const TOPIC_RESOURCE = 2;

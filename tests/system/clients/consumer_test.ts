@@ -1,6 +1,5 @@
 import { ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { type Assigned, Consumer, SubscriptionError } from "../../../client/consumer/consumer.ts";
-import { Producer } from "../../../client/producer/producer.ts";
 import { createTopic, TestBroker } from "../../support/test_broker.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../../../lib/testing/assert.ts";
 import { compilePattern } from "../../../lib/text/re2.ts";
@@ -9,6 +8,7 @@ import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
 import { EndTxn } from "../../../protocol/messages/26_end_txn.ts";
+import { produceRecords } from "../../support/topics.ts";
 import { batchOf } from "../../support/wire_records.ts";
 import { LoopDeadline } from "../../../lib/testing/wait.ts";
 
@@ -46,14 +46,10 @@ class Fixture implements AsyncDisposable {
   }
 
   async produce(values: Record<number, string[]>, topic = "t"): Promise<void> {
-    const producer = new Producer(this.cluster, { topic });
-    await producer.start();
-    for (const [partition, texts] of Object.entries(values)) {
-      for (const text of texts) {
-        await producer.send({ value: encode(text), timestamp: 0 }, Number(partition));
-      }
-    }
-    await producer.flush();
+    const records = Object.entries(values).flatMap(([partition, texts]) =>
+      texts.map((text) => ({ value: encode(text), timestamp: 0, partition: Number(partition) }))
+    );
+    await produceRecords(this.cluster, topic, records);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -2,6 +2,8 @@
  * Misbehaving clients: the node closes their connections and logs the reason, its memory stays
  * bounded, and it keeps serving other clients.
  */
+import { NodeProcess } from "../../support/processes/node_process.ts";
+import { addTopic, produceRecords } from "../../support/topics.ts";
 import { WireClient } from "../../support/wire_client.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { Producer } from "../../../client/producer/producer.ts";
@@ -11,8 +13,6 @@ import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
 import { Metadata } from "../../../protocol/messages/03_metadata.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
-import { NodeProcess } from "../../support/node_process.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const MIB = 1024 * 1024;
@@ -38,13 +38,6 @@ const TOPIC = "large";
 const LARGE_BYTES = 48 * MIB;
 const RECORD_BYTES = 64 * 1024;
 const FETCH_VERSION = 12;
-
-async function createTopic(client: ClusterClient): Promise<void> {
-  await client.request(CreateTopics, {
-    topics: [{ name: TOPIC, numPartitions: 2, replicationFactor: 1 }],
-    timeoutMs: 30_000,
-  });
-}
 
 /** Fills partition 0, so that fetches return large responses. */
 async function fill(client: ClusterClient, bytes: number): Promise<void> {
@@ -73,10 +66,7 @@ class GoodClient {
 
   async assertServed(): Promise<void> {
     const value = new TextEncoder().encode(`good ${this.count}`);
-    const producer = new Producer(this.client, { topic: TOPIC });
-    await producer.start();
-    await producer.send({ value, timestamp: 1_700_000_000_000 }, 1);
-    await producer.flush();
+    await produceRecords(this.client, TOPIC, [{ value, timestamp: 1_700_000_000_000 }], 1);
     const { records } = await fetchRecords(this.client, TOPIC, 1, this.count);
     assertEquals(records.map((record) => record.value), [value]);
     this.count++;
@@ -169,7 +159,7 @@ async function warmUp(
   client: ClusterClient,
   random: SeededRandom,
 ): Promise<void> {
-  await createTopic(client);
+  await addTopic(client, TOPIC, { partitions: 2 });
   await fill(client, LARGE_BYTES);
   await readAll(client);
   await repeat(WARM_UP_CONNECTIONS, (i) => attack(node.port, randomString(random, i)));
@@ -252,7 +242,7 @@ Deno.test("a connection that is idle for connections.max.idle.ms is closed with 
     settings: { "connections.max.idle.ms": "500" },
   });
   await node.withClient(async (client) => {
-    await createTopic(client);
+    await addTopic(client, TOPIC, { partitions: 2 });
     await fill(client, LARGE_BYTES);
   });
   using idle = await openIdle(node.port);

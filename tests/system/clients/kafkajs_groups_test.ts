@@ -2,7 +2,7 @@
 import { type Consumer, type Kafka, Partitioners } from "kafkajs";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { kafkaJs } from "../../support/kafkajs.ts";
-import { NodeProcess } from "../../support/node_process.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const TOPIC = "work";

@@ -8,7 +8,7 @@ import {
 } from "kafkajs";
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { kafkaJs, kafkaJsRead } from "../../support/kafkajs.ts";
-import { NodeProcess } from "../../support/node_process.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
 import { readPartition, type ReadRecord } from "../../support/records.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 

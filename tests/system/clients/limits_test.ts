@@ -1,6 +1,7 @@
 /** Limits on clients: request size, batch size, connections and pipelined requests. */
+import { NodeProcess } from "../../support/processes/node_process.ts";
+import { addTopic } from "../../support/topics.ts";
 import { WireClient } from "../../support/wire_client.ts";
-import type { ClusterClient } from "../../../client/cluster.ts";
 import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
@@ -15,7 +16,6 @@ import {
   Compression,
   type CompressionId,
 } from "../../../protocol/records/compression/compression.ts";
-import { NodeProcess } from "../../support/node_process.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const TOPIC = "limited";
@@ -30,22 +30,6 @@ async function withNode(
   await using node = await NodeProcess.start({ dataDirectory: directory.path, settings });
   await run(node);
   assertEquals(await node.stop(), 0);
-}
-
-async function createTopic(
-  client: ClusterClient,
-  configs: Readonly<Record<string, string>> = {},
-): Promise<void> {
-  const { topics } = await client.request(CreateTopics, {
-    topics: [{
-      name: TOPIC,
-      numPartitions: 1,
-      replicationFactor: 1,
-      configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
-    }],
-    timeoutMs: 30_000,
-  });
-  assertEquals(topics[0].errorCode, 0);
 }
 
 function produceRequest(value: Uint8Array, compression: CompressionId = Compression.NONE) {
@@ -84,7 +68,7 @@ Deno.test("a request of socket.request.max.bytes is accepted, and one more byte 
 Deno.test("message.max.bytes and max.message.bytes limit the compressed size of a batch", () =>
   withNode({ "message.max.bytes": String(2 * MIB) }, async (node) => {
     await node.withClient(async (cluster) => {
-      await createTopic(cluster);
+      await addTopic(cluster, TOPIC);
       using client = await WireClient.connect(node.port);
       assertEquals(await produceBytes(client, 2 * MIB - 1000), ErrorCode.NONE);
       assertEquals(await produceBytes(client, 2 * MIB), ErrorCode.MESSAGE_TOO_LARGE);
@@ -107,9 +91,11 @@ Deno.test("message.max.bytes and max.message.bytes limit the compressed size of 
 Deno.test("a batch that is larger than a segment is rejected", () =>
   withNode({}, async (node) => {
     await node.withClient((cluster) =>
-      createTopic(cluster, {
-        "segment.bytes": String(MIB),
-        "max.message.bytes": String(4 * MIB),
+      addTopic(cluster, TOPIC, {
+        configs: {
+          "segment.bytes": String(MIB),
+          "max.message.bytes": String(4 * MIB),
+        },
       })
     );
     using client = await WireClient.connect(node.port);
@@ -196,7 +182,7 @@ Deno.test({
 
 Deno.test("1000 pipelined requests get their responses in order", () =>
   withNode({}, async (node) => {
-    await node.withClient((cluster) => createTopic(cluster));
+    await node.withClient((cluster) => addTopic(cluster, TOPIC));
     using client = await WireClient.connect(node.port);
     const kinds = [
       () => client.encode(ApiVersions, 0, {}),

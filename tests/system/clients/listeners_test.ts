@@ -2,6 +2,7 @@
  * A node with several listeners: each client gets the advertised address of the listener that it
  * connected to, and the controller listener serves only controller APIs.
  */
+import { NodeProcess } from "../../support/processes/node_process.ts";
 import { WireClient } from "../../support/wire_client.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
@@ -9,7 +10,6 @@ import { Metadata } from "../../../protocol/messages/03_metadata.ts";
 import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DescribeCluster } from "../../../protocol/messages/60_describe_cluster.ts";
-import { NodeProcess } from "../../support/node_process.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const SETTINGS = {

@@ -1,13 +1,12 @@
 /** A node process keeps responding to clients during long-running work. */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { requireNoError } from "../../../client/cluster.ts";
 import { assert } from "../../../lib/testing/assert.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
 import { LatencyProbe } from "../../support/load/latency_probe.ts";
-import { NodeProcess } from "../../support/node_process.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
+import { addTopics } from "../../support/topics.ts";
 
 const TOPICS = 1000;
 /** The probe's request rate while it is not waiting for a response. */
@@ -16,14 +15,7 @@ const REQUESTS_PER_SECOND = 20;
 const SHARE_MIN = 0.3;
 
 async function createTopics(client: ClusterClient): Promise<void> {
-  const { topics } = await client.request(CreateTopics, {
-    topics: Array.from(
-      { length: TOPICS },
-      (_, i) => ({ name: `topic-${i}`, numPartitions: 1, replicationFactor: 1 }),
-    ),
-    timeoutMs: 60_000,
-  });
-  for (const { errorCode, errorMessage } of topics) requireNoError(errorCode, errorMessage);
+  await addTopics(client, Array.from({ length: TOPICS }, (_, i) => ({ name: `topic-${i}` })));
 }
 
 async function countLogs(client: ClusterClient): Promise<number> {

@@ -1,7 +1,6 @@
 /** Runs the S3 and PostgreSQL sinks in worker processes, against real servers. */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
-import { Producer } from "../../../client/producer/producer.ts";
 import { S3Store } from "../../../lib/object_store/s3/s3_store.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
@@ -10,6 +9,7 @@ import { ConnectNode } from "../../support/connect/connect_node.ts";
 import { PostgresServer, postgresTest } from "../../support/connect/postgres.ts";
 import { SinkDatabase, UPSERT } from "../../support/connect/postgres_sink.ts";
 import { s3Test, startS3Server } from "../../support/s3_server.ts";
+import { produceRecords } from "../../support/topics.ts";
 
 const JSON_VALUES = {
   "topics": "t",
@@ -21,15 +21,13 @@ const JSON_VALUES = {
 /** The key of each record is its `id`. */
 async function produce(node: ConnectNode, values: readonly { id: number; v?: unknown }[]) {
   using client = node.client();
-  await using producer = new Producer(client, { topic: "t", allowAutoTopicCreation: true });
-  await producer.start();
-  for (const json of values) {
-    const [key, value] = [json.id, json].map((part) =>
-      new TextEncoder().encode(JSON.stringify(part))
-    );
-    await producer.send({ key, value, timestamp: 0 });
-  }
-  await producer.flush();
+  const encode = (json: unknown) => new TextEncoder().encode(JSON.stringify(json));
+  const records = values.map((json) => ({
+    key: encode(json.id),
+    value: encode(json),
+    timestamp: 0,
+  }));
+  await produceRecords(client, "t", records);
 }
 
 /** Forwards to a local port, but calls `onStored` instead of returning the first PUT's response. */

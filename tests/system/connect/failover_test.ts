@@ -11,8 +11,8 @@ import {
   waitForLines,
 } from "../../support/connect/connect_node.ts";
 import { basic } from "../../support/credentials.ts";
-import { launchThreeNodes } from "../../support/node_cluster.ts";
-import type { NodeProcess } from "../../support/node_process.ts";
+import { launchThreeNodes } from "../../support/processes/node_cluster.ts";
+import type { NodeProcess } from "../../support/processes/node_process.ts";
 import { SECURED } from "../../support/secured_broker.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 

@@ -4,7 +4,7 @@ import { waitUntil } from "../../../lib/testing/wait.ts";
 import { FAST_START } from "../../support/connect/connect_node.ts";
 import { POSTGRES_PROGRAMS, PostgresServer, postgresTest } from "../../support/connect/postgres.ts";
 import { GuideReader } from "../../support/guides/security_guide.ts";
-import { NodeProcess } from "../../support/node_process.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
 
 const GUIDE = new URL("../../../docs/connect/README.md", import.meta.url);
 

@@ -7,7 +7,6 @@ import {
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
-import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { DeleteAcls } from "../../../protocol/messages/31_delete_acls.ts";
@@ -29,6 +28,7 @@ import { SecuredBroker } from "../../support/secured_broker.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { createTopic } from "../../support/test_broker.ts";
 import type { WireClient } from "../../support/wire_client.ts";
+import { produceBatch } from "../../support/wire_records.ts";
 
 const SECRET = "s3cret-from-a-file";
 const PASSWORD = "s3cret-in-the-config";
@@ -41,13 +41,7 @@ const decoder = new TextDecoder();
 
 async function produce(client: WireClient, name: string, value: string): Promise<number> {
   const record = { key: encoder.encode("k"), value: encoder.encode(value), timestamp: Date.now() };
-  const topicData = [{ name, partitionData: [{ index: 0, records: buildBatch([record]) }] }];
-  const { responses } = await client.request(Produce, 9, {
-    acks: -1,
-    timeoutMs: 10_000,
-    topicData,
-  });
-  return responses[0].partitionResponses[0].errorCode;
+  return (await produceBatch(client, name, buildBatch([record]), { version: 9 })).errorCode;
 }
 
 /** Every file of the node is below `root`, which both `file.dirs` and `secret.dirs` allow. */

@@ -5,7 +5,8 @@ import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.
 import { waitUntil } from "../../../lib/testing/wait.ts";
 import { ConnectApi } from "../../support/connect/connect_api.ts";
 import { FAST_START, waitForLines, waitForValues } from "../../support/connect/connect_node.ts";
-import { NodeProcess } from "../../support/node_process.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
+import { mustRun } from "../../support/processes/run.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
@@ -25,15 +26,11 @@ async function install(directory: TemporaryDirectory, plugins: [string, string][
     entries.push(`${index}/plugin=${directory.join(`${index}.ts`)}`);
   }
   const flags = /npx esbuild plugin.ts (.*) --outfile/.exec(GUIDE)![1].split(" ");
-  const { success, stderr } = await new Deno.Command(Deno.execPath(), {
-    args: [
-      ...["run", "--allow-all", project.imports.esbuild, ...entries, ...flags],
-      `--alias:takhin/connect=${ROOT}sdk/connect/mod.ts`,
-      `--outdir=${directory.join("plugins")}`,
-    ],
-    cwd: ROOT,
-  }).output();
-  assertEquals(success, true, new TextDecoder().decode(stderr));
+  await mustRun([
+    ...[Deno.execPath(), "run", "--allow-all", project.imports.esbuild, ...entries, ...flags],
+    `--alias:takhin/connect=${ROOT}sdk/connect/mod.ts`,
+    `--outdir=${directory.join("plugins")}`,
+  ]);
 }
 
 /** Serves the example's feed, and a webhook that rejects the event 2. */

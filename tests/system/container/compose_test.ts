@@ -5,7 +5,7 @@ import { ClusterClient } from "../../../client/cluster.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { parseYaml } from "../../../lib/text/yaml.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
-import { NodeProcess } from "../../support/node_process.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { DEPLOY, imageEnvironment } from "./image.ts";
 
@@ -84,7 +84,7 @@ for (const [file, count] of [["one-node.yaml", 1], ["three-nodes.yaml", 3]] as c
       assertEquals(volumes.map((each) => each.split(":")[1]), ["/var/lib/takhin/data"]);
       const variables = Object.entries(environment)
         .map(([key, value]) => [key, network.translate(value, name)]);
-      const node = await NodeProcess.launch({
+      const node = NodeProcess.launch({
         dataDirectory: directory.join(volumes[0].split(":")[0]),
         settings: {
           "listeners": null,

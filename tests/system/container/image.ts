@@ -1,5 +1,6 @@
 /** Runs the container image's commands on this machine, through the image's own launcher script. */
-import { programCommand, type ProgramResult } from "../../support/program.ts";
+import { type ProgramResult, runText } from "../../support/processes/run.ts";
+import { takhinCommand } from "../../support/processes/takhin.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 export const DEPLOY = new URL("../../../deploy/", import.meta.url);
@@ -20,7 +21,7 @@ export class LocalImage implements AsyncDisposable {
   /** Installs the launcher under each name, with the program of the tests as its executable. */
   static async create(names: readonly string[]): Promise<LocalImage> {
     const directory = await TemporaryDirectory.create();
-    const quoted = (await programCommand()).map((word) => `'${word.replaceAll("'", "'\\''")}'`);
+    const quoted = takhinCommand().map((word) => `'${word.replaceAll("'", "'\\''")}'`);
     const program = directory.join("program");
     await Deno.writeTextFile(program, `#!/bin/sh\nexec ${quoted.join(" ")} "$@"\n`, {
       mode: 0o755,
@@ -37,16 +38,13 @@ export class LocalImage implements AsyncDisposable {
     [name, ...args]: readonly string[],
     environment: Environment = {},
   ): Promise<ProgramResult> {
-    const { code, stdout, stderr } = await new Deno.Command(this.directory.join(name), {
-      args,
+    return await runText([this.directory.join(name), ...args], {
       env: {
         ...imageEnvironment(),
         PATH: `${this.directory.path}:${Deno.env.get("PATH")}`,
         ...environment,
       },
-    }).output();
-    const decoder = new TextDecoder();
-    return { code, stdout: decoder.decode(stdout), stderr: decoder.decode(stderr) };
+    });
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,6 +1,6 @@
 /** The image's entry point, with the settings and commands of Kafka's images. */
 import { assertEquals, assertMatch, assertStringIncludes } from "../../../lib/testing/assert.ts";
-import { NodeProcess } from "../../support/node_process.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
 import { imageEnvironment, LocalImage } from "./image.ts";
 
 const CLUSTER_ID = "q1Sh-9_ISia_zwGINzRvyQ";

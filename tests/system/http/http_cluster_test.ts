@@ -1,5 +1,6 @@
 /** The HTTP APIs of three nodes: each reports the same cluster state, and their metrics add up. */
 import { LogRecorder } from "../../../lib/testing/log_recorder.ts";
+import { addTopic, produceToLeader } from "../../support/topics.ts";
 import { batchOf } from "../../support/wire_records.ts";
 import { ScrapedMetrics } from "../../support/scraped_metrics.ts";
 import { run } from "../../../cli/testing/run.ts";
@@ -11,8 +12,6 @@ import type { TopicDetails } from "../../../services/console/api/topics.ts";
 import { LiveClient } from "../../../services/console/live/testing/live_client.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { type Cluster, startCluster } from "../../../mod.ts";
-import { Produce } from "../../../protocol/messages/00_produce.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { waitFor, waitUntil } from "../../../lib/testing/wait.ts";
 
 const HTTP = {
@@ -54,35 +53,12 @@ class Fixture implements AsyncDisposable {
    * leader.
    */
   async createTopic(name: string, replicas: readonly (readonly number[])[]): Promise<void> {
-    const assignments = replicas.map((brokerIds, partitionIndex) => ({
-      partitionIndex,
-      brokerIds,
-    }));
-    const topic = { name, numPartitions: -1, replicationFactor: -1, assignments };
-    const { topics } = await this.client.request(CreateTopics, {
-      topics: [topic],
-      timeoutMs: 30_000,
-    });
-    requireNoError(topics[0].errorCode, topics[0].errorMessage);
+    await addTopic(this.client, name, { replicas });
   }
 
   /** Produces a batch in one request. */
   async produce(topic: string, index: number, records: Uint8Array): Promise<void> {
-    await this.client.withRetries(async () => {
-      const partitionData = [{ index, records }];
-      const { responses } = await this.client.sendToLeader(topic, index, Produce, {
-        ...{
-          acks: -1,
-          timeoutMs: 10_000,
-          topicData: [{ name: topic, topicId: await this.idOf(topic), partitionData }],
-        },
-      });
-      requireNoError(responses[0].partitionResponses[0].errorCode);
-    });
-  }
-
-  private async idOf(topic: string): Promise<string> {
-    return (await this.client.topic(topic)).topicId;
+    await produceToLeader(this.client, topic, index, records);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

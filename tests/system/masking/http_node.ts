@@ -2,7 +2,6 @@
 import type { Role } from "../../../services/host.ts";
 import { startAtEarliest } from "../../support/share_groups.ts";
 import { type Configs, createTopic, TestBroker } from "../../support/test_broker.ts";
-import { Producer } from "../../../client/producer/producer.ts";
 import { apiKeyConfig, ROLES } from "../../../config/api_keys.ts";
 import { CONSOLE } from "../../../services/console/mount.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
@@ -12,6 +11,7 @@ import type { RecordInput } from "../../../protocol/records/builder.ts";
 import { PROXY } from "../../../services/proxy/mount.ts";
 import { REGISTRY } from "../../../services/registry/mount.ts";
 import { createApiKey } from "../../../security/api_keys.ts";
+import { produceRecords } from "../../support/topics.ts";
 
 export const PROXY_V2 = "application/vnd.kafka.v2+json";
 
@@ -70,10 +70,7 @@ export class HttpNode implements AsyncDisposable {
 
   async produce(topic: string, ...records: RecordInput[]): Promise<void> {
     using client = this.node.broker.serviceHost.internalClient("test");
-    const producer = new Producer(client, { topic });
-    await producer.start();
-    for (const record of records) await producer.send(record);
-    await producer.flush();
+    await produceRecords(client, topic, records);
   }
 
   /** `path` may also be a URL of one of the node's other listeners. */

@@ -1,9 +1,9 @@
 /** A read that cannot succeed fails with an HTTP status and its real cause, before any body is sent. */
 import { SECURED } from "../../support/secured_broker.ts";
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
 import { AclOperation, ResourceType } from "../../../security/acl.ts";
+import { addTopic } from "../../support/topics.ts";
 import { HttpNode, type Reply } from "./http_node.ts";
 import { encode } from "./secret.ts";
 
@@ -35,9 +35,7 @@ async function assertReadsFail(
 Deno.test("reads without the READ ACL get 403, even for an empty topic", async () => {
   await using fixture = await HttpNode.start(SECURED);
   using client = fixture.node.broker.serviceHost.internalClient("test");
-  await client.request(CreateTopics, {
-    topics: [{ name: "t", numPartitions: 1, replicationFactor: 1 }],
-  });
+  await addTopic(client, "t");
   const [literal, allow] = [3, 3];
   await client.request(CreateAcls, {
     creations: [{

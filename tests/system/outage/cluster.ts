@@ -1,15 +1,14 @@
 /** Three node processes with unreplicated data, so that the loss of a node makes partitions unavailable. */
+import { launchThreeNodes } from "../../support/processes/node_cluster.ts";
+import type { NodeProcess } from "../../support/processes/node_process.ts";
+import { addTopics, produceToLeader } from "../../support/topics.ts";
 import { batchOf } from "../../support/wire_records.ts";
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { commitOffsets } from "../../../client/admin/group_offsets.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../../config/internal_topics.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
-import { launchThreeNodes } from "../../support/node_cluster.ts";
-import type { NodeProcess } from "../../support/node_process.ts";
-import { waitUntil } from "../../../lib/testing/wait.ts";
+import { until } from "../../../lib/testing/wait.ts";
 
 export const RECORDS_PER_PARTITION = 10;
 export const COMMITTED = 4;
@@ -70,12 +69,9 @@ export class OutageCluster implements AsyncDisposable {
     this.clusterId = (await client.metadata([])).clusterId!;
     const topics = Object.entries(TOPICS).map(([name, leaders]) => ({
       name,
-      numPartitions: -1,
-      replicationFactor: -1,
-      assignments: leaders.map((id, partitionIndex) => ({ partitionIndex, brokerIds: [id] })),
+      replicas: leaders.map((id) => [id]),
     }));
-    const created = await client.request(CreateTopics, { topics, timeoutMs: 30_000 });
-    for (const { errorCode } of created.topics) requireNoError(errorCode);
+    await addTopics(client, topics);
     for (const [name, leaders] of Object.entries(TOPICS)) {
       for (const index of leaders.keys()) await produce(client, name, index, RECORDS_PER_PARTITION);
     }
@@ -102,13 +98,6 @@ export class OutageCluster implements AsyncDisposable {
   }
 }
 
-const POLL_MS = 50;
-
-/** Polls slowly, because each poll is a request to a real process. */
-export function until(condition: () => Promise<boolean>): Promise<void> {
-  return waitUntil(condition, String(condition), { intervalMs: POLL_MS });
-}
-
 export function produce(
   client: ClusterClient,
   name: string,
@@ -116,15 +105,7 @@ export function produce(
   count: number,
 ): Promise<void> {
   const records = batchOf(Array.from({ length: count }, (_, i) => `record ${i}`));
-  return client.withRetries(async () => {
-    const { topicId } = await client.topic(name);
-    const { responses } = await client.sendToLeader(name, index, Produce, {
-      acks: -1,
-      timeoutMs: 10_000,
-      topicData: [{ name, topicId, partitionData: [{ index, records }] }],
-    });
-    requireNoError(responses[0].partitionResponses[0].errorCode);
-  });
+  return produceToLeader(client, name, index, records);
 }
 
 /** Consecutive suffixes hash to consecutive partitions, so one of three is on the wanted node. */

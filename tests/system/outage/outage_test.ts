@@ -5,7 +5,7 @@ import type { Records } from "../../../services/console/api/records.ts";
 import type { Topics } from "../../../services/console/api/topics.ts";
 import { LiveClient } from "../../../services/console/live/testing/live_client.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { COMMITTED, OutageCluster, produce, RECORDS_PER_PARTITION, until } from "./cluster.ts";
+import { COMMITTED, OutageCluster, produce, RECORDS_PER_PARTITION } from "./cluster.ts";
 import {
   commandProbes,
   consoleProbes,
@@ -14,7 +14,7 @@ import {
   request,
 } from "./probes.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
-import { waitUntil } from "../../../lib/testing/wait.ts";
+import { until, waitUntil } from "../../../lib/testing/wait.ts";
 
 const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === "object" && value !== null;

@@ -5,8 +5,9 @@ import {
   assertMatch,
   assertStringIncludes,
 } from "../../../lib/testing/assert.ts";
-import { NodeProcess } from "../../support/node_process.ts";
-import { type ProgramResult, runProgram } from "../../support/program.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
+import type { ProgramResult } from "../../support/processes/run.ts";
+import { runProgram } from "../../support/processes/takhin.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 /** Runs commands against a node. */

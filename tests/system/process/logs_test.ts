@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
-import { NodeProcess } from "../../support/node_process.ts";
-import { startProgram } from "../../support/program.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
+import { startProgram } from "../../support/processes/takhin.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 Deno.test("logs: the log file has the same lines as standard output", async () => {
@@ -29,7 +29,7 @@ Deno.test({
     const closed = ["http", "registry", "proxy"].map((name) => `takhin.${name}.address=`);
     const args = [...configs, ...closed].flatMap((each) => ["--set", each]);
     const wrapper = JOURNAL_WRAPPER;
-    const process = await startProgram(["start", ...args], { wrapper }, "null");
+    const process = startProgram(["start", ...args], { wrapper });
     let text = "";
     for await (const part of process.stdout.pipeThrough(new TextDecoderStream())) {
       if (!text.includes("takhin is ready") && part.includes("takhin is ready")) process.kill();

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { NodeProcess } from "../../support/node_process.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 /** A shell that waits for its command instead of calling exec, as Debian's `sh` does under npm. */

@@ -1,5 +1,6 @@
 /** A runtime that is too old is reported before any module fails to load on it. */
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
+import { runText } from "../../support/processes/run.ts";
 
 /** Fakes an old Deno version, imports the module, and then runs `then`. */
 async function runOnOldRuntime(module: "main.ts" | "mod.ts", then = "") {
@@ -9,12 +10,7 @@ async function runOnOldRuntime(module: "main.ts" | "mod.ts", then = "") {
     const module = await import("${new URL(`../../../${module}`, import.meta.url)}");
     ${then}
   `;
-  const { code, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
-    args: ["eval", "--quiet", program],
-    env: { NO_COLOR: "1" },
-  }).output();
-  const decoder = new TextDecoder();
-  return { code, stdout: decoder.decode(stdout), stderr: decoder.decode(stderr) };
+  return await runText([Deno.execPath(), "eval", "--quiet", program], { env: { NO_COLOR: "1" } });
 }
 
 const TOO_OLD_ERROR = /Deno 2\.7\.11 is too old: .* use `npx -y deno@[\d.]+` instead of `deno`/;

@@ -2,16 +2,15 @@
  * Graceful shutdown: pending requests get a response, acknowledged records are stored, the exit
  * code is 0, and the next start needs no recovery.
  */
+import { NodeProcess } from "../../support/processes/node_process.ts";
+import { addTopic } from "../../support/topics.ts";
 import { WireClient } from "../../support/wire_client.ts";
-import type { ClusterClient } from "../../../client/cluster.ts";
 import { listOffset } from "../../../client/consumer/reader.ts";
 import { assertEquals, assertGreater } from "../../../lib/testing/assert.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
-import { NodeProcess } from "../../support/node_process.ts";
 import { readPartition } from "../../support/records.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
@@ -23,13 +22,6 @@ const FETCH_VERSION = 12;
 const LONG_MS = 600_000;
 
 const encoder = new TextEncoder();
-
-async function createTopic(client: ClusterClient): Promise<void> {
-  await client.request(CreateTopics, {
-    topics: [{ name: TOPIC, numPartitions: 1, replicationFactor: 1 }],
-    timeoutMs: 30_000,
-  });
-}
 
 function produceRequest(value: string) {
   return {
@@ -61,7 +53,7 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) {
   Deno.test(`${signal} completes a pending fetch, and the exit code is 0`, async () => {
     await using root = await TemporaryDirectory.create();
     await using node = await NodeProcess.start({ dataDirectory: root.path });
-    await node.withClient(createTopic);
+    await node.withClient((client) => addTopic(client, TOPIC));
     using client = await WireClient.connect(node.port);
     const fetch = client.encode(Fetch, FETCH_VERSION, {
       maxWaitMs: LONG_MS,
@@ -92,7 +84,7 @@ Deno.test("records that are acknowledged during shutdown survive the restart", a
   const correlationIds: number[] = [];
   {
     await using node = await NodeProcess.start({ dataDirectory: root.path });
-    await node.withClient(createTopic);
+    await node.withClient((client) => addTopic(client, TOPIC));
     using client = await WireClient.connect(node.port);
     const requests = Array.from(
       { length: 2000 },
@@ -141,7 +133,7 @@ Deno.test("logs are recovered after a crash, but not after a clean shutdown", as
     node.withClient((client) => listOffset(client, TOPIC, 0, -1));
 
   await using first = await NodeProcess.start({ dataDirectory: root.path });
-  await first.withClient(createTopic);
+  await first.withClient((client) => addTopic(client, TOPIC));
   using client = await WireClient.connect(first.port);
   await client.request(Produce, PRODUCE_VERSION, produceRequest("one"));
   assertEquals(await first.stop(), 0);

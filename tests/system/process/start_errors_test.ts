@@ -8,8 +8,8 @@ import {
   assertMatch,
   assertStringIncludes,
 } from "../../../lib/testing/assert.ts";
-import { NodeProcess } from "../../support/node_process.ts";
-import { type ProgramOptions, runProgram } from "../../support/program.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
+import { type ProgramOptions, runProgram } from "../../support/processes/takhin.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 /** An ephemeral port, so that no test conflicts with a running broker. */

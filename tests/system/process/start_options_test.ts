@@ -1,12 +1,12 @@
 /** The options of `start` that set config keys or control the node's lifetime. */
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
-import { runProgram, startProgram } from "../../support/program.ts";
+import { runProgram, startProgram } from "../../support/processes/takhin.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 Deno.test("start: --until-input-ends shuts down gracefully when standard input is closed", async () => {
   await using directory = await TemporaryDirectory.create();
   const args = ["start", "--port", "0", "--data", directory.join("its data"), "--until-input-ends"];
-  const node = await startProgram(args, {}, "piped");
+  const node = startProgram(args, { stdin: "piped" });
   let text = "";
   let isInputClosed = false;
   for await (const chunk of node.stdout.pipeThrough(new TextDecoderStream())) {

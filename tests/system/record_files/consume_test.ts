@@ -4,8 +4,9 @@ import { committedOffsets } from "../../../client/admin/group_offsets.ts";
 import { describeGroup } from "../../../client/admin/groups.ts";
 import { Consumer } from "../../../client/consumer/consumer.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
-import { startProgram } from "../../support/program.ts";
-import { RecordFilesFixture, until } from "./fixture.ts";
+import { until } from "../../../lib/testing/wait.ts";
+import { startProgram } from "../../support/processes/takhin.ts";
+import { RecordFilesFixture } from "./fixture.ts";
 
 const CONFIGS = {
   "offsets.topic.num.partitions": "1",
@@ -113,7 +114,7 @@ Deno.test("consume --group: commits exactly the written records, and leaves the 
     const value = new Uint8Array(20_000).fill(0x61);
     await fixture.produce("large", Array(40).fill({ value, timestamp: TIME_MS }));
     const args = ["consume", "large", "-g", "signal", "--follow", ...server];
-    const child = await startProgram(args, {}, "null");
+    const child = startProgram(args);
     const output = child.stdout.getReader();
     let written = (await output.read()).value!.length;
     child.kill("SIGTERM");
@@ -129,15 +130,15 @@ Deno.test("consume --group: commits exactly the written records, and leaves the 
     const first = fixture.cli("consume", "t", "-g", "two", "--follow", "-n", "7");
     using cluster = fixture.api.client();
     await until(
-      "the command has joined",
       async () => (await committedOffsets(cluster, "two")).size > 0,
+      "the command has joined",
     );
     await using other = new Consumer({ cluster, groupId: "two", initial: () => "beginning" });
     other.subscribe(["t"]);
-    await until("the second member has a position", async () => {
+    await until(async () => {
       assertEquals(await other.poll(10), []);
       return other.positions.length === 1;
-    });
+    }, "the second member has a position");
     await fixture.produce("t", records(6), 1 - other.positions[0].partition);
     assertEquals(lines((await first).out).sort().join(" "), "0 1 2 3 4 5 6");
   });

@@ -10,13 +10,6 @@ import { buildBatch, type RecordInput } from "../../../protocol/records/builder.
 import type { Record } from "../../../protocol/records/read.ts";
 import { type RegisteredSchema, sharedSerdes } from "../../../services/registry/serdes.ts";
 import type { SampleSchema } from "./samples.ts";
-import { waitUntil } from "../../../lib/testing/wait.ts";
-
-const POLL_MS = 10;
-
-export function until(what: string, condition: () => Promise<boolean>): Promise<void> {
-  return waitUntil(condition, what, { intervalMs: POLL_MS });
-}
 
 export class RecordFilesFixture implements AsyncDisposable {
   private count = 0;

@@ -1,9 +1,10 @@
 /** Each way to export, followed by each way to import, on a running node. */
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
+import { until } from "../../../lib/testing/wait.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import { encode, fingerprint, records, SCHEMAS } from "./samples.ts";
-import { RecordFilesFixture, until } from "./fixture.ts";
+import { RecordFilesFixture } from "./fixture.ts";
 
 const PARTITIONS = 2;
 const ENCRYPTED = { "takhin.encryption": "true" };
@@ -118,6 +119,6 @@ Deno.test("a compacted topic with transactions round-trips through the API and t
   await fixture.transact("source", [record("a", "aborted", 10)], "abort");
   await fixture.produce("source", [replaced, deleted]);
   await fixture.produce("source", [last]);
-  await until("the log is compacted", async () => (await fixture.read("source")).length === 4);
+  await until(async () => (await fixture.read("source")).length === 4, "the log is compacted");
   await assertRoundTrips(fixture, [[retained, replaced, deleted, last], []]);
 });

@@ -1,4 +1,5 @@
 /** Runs the steps of "From one node to three" in docs/operate/cluster.md. */
+import type { NodeProcess } from "../../support/processes/node_process.ts";
 import { batchOf } from "../../support/wire_records.ts";
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
@@ -8,7 +9,6 @@ import { FindCoordinator } from "../../../protocol/messages/10_find_coordinator.
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
 import { guideLines, GuideMachines } from "../../support/guides/cluster_guide.ts";
 import { unpackArchive } from "../../support/data_directory.ts";
-import type { NodeProcess } from "../../support/node_process.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const SECTION = "From one node to three";

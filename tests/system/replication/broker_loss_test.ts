@@ -1,31 +1,11 @@
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
-import { ErrorCode } from "../../../protocol/errors.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
-import { describeTopics } from "../../support/test_broker.ts";
+import { createTopic, describeTopics } from "../../support/test_broker.ts";
 import { TestCluster, type TestNode } from "../../support/test_cluster.ts";
 import type { WireClient } from "../../support/wire_client.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 /** The session never expires during a test, so only immediate failure detection lets it pass. */
 const LONG_SESSION = { "broker.session.timeout.ms": "3600000" };
-
-/**
- * Creates topic `t` with one partition that has a replica on each node. The first node is the
- * leader.
- */
-async function createTopic(client: WireClient, ...nodes: readonly TestNode[]): Promise<void> {
-  const brokerIds = nodes.map(({ id }) => id);
-  const { topics } = await client.request(CreateTopics, 7, {
-    topics: [{
-      name: "t",
-      numPartitions: -1,
-      replicationFactor: -1,
-      assignments: [{ partitionIndex: 0, brokerIds }],
-    }],
-    timeoutMs: 10_000,
-  });
-  assertEquals(topics[0].errorCode, ErrorCode.NONE);
-}
 
 /** Resolves once the client's node reports `leader` as the leader. */
 async function awaitLeader(client: WireClient, leader: TestNode): Promise<void> {
@@ -39,7 +19,7 @@ Deno.test("a killed broker is fenced immediately, and its partitions fail over",
   await using cluster = await TestCluster.start(3, () => LONG_SESSION);
   const { active, other } = await cluster.controllers();
   const client = cluster.connect(active);
-  await createTopic(client, other, active);
+  await createTopic(client, "t", { replicas: [[other.id, active.id]] });
   await awaitLeader(client, other);
   other.broker!.abandon();
   await awaitLeader(client, active);
@@ -49,7 +29,7 @@ Deno.test("if the active controller is killed, its successor fences that broker 
   await using cluster = await TestCluster.start(3, () => LONG_SESSION);
   const { active, other } = await cluster.controllers();
   const client = cluster.connect(other);
-  await createTopic(client, active, other);
+  await createTopic(client, "t", { replicas: [[active.id, other.id]] });
   await awaitLeader(client, active);
   active.broker!.abandon();
   await awaitLeader(client, other);
@@ -59,7 +39,7 @@ Deno.test("a killed broker that restarts registers again without waiting for its
   await using cluster = await TestCluster.start(3, () => LONG_SESSION);
   const { active, other } = await cluster.controllers();
   const client = cluster.connect(active);
-  await createTopic(client, other);
+  await createTopic(client, "t", { replicas: [[other.id]] });
   other.broker!.abandon();
   await cluster.startNode(other, LONG_SESSION);
   await awaitLeader(client, other);
@@ -69,7 +49,7 @@ Deno.test("a controlled shutdown moves leadership before the broker stops", asyn
   await using cluster = await TestCluster.start(3, () => LONG_SESSION);
   const { active, other } = await cluster.controllers();
   const client = cluster.connect(active);
-  await createTopic(client, other, active);
+  await createTopic(client, "t", { replicas: [[other.id, active.id]] });
   await awaitLeader(client, other);
   await other.broker!.close();
   const [{ partitions: [{ leaderId, isrNodes }] }] = await describeTopics(client, "t");

@@ -3,14 +3,18 @@ import { ClusterClient } from "../../../client/cluster.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { ReservedPorts } from "../../../server/local_cluster/free_ports.ts";
-import { type LogLine, type NodeOptions, NodeProcess } from "../../support/node_process.ts";
+import {
+  type LogLine,
+  type NodeOptions,
+  NodeProcess,
+} from "../../support/processes/node_process.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 
 /** Starts a cluster, and returns its supervisor process and bootstrap servers. */
 async function startNodes(dataDirectory: string, settings: NodeOptions["settings"] = {}) {
   const options: NodeOptions = { dataDirectory, settings, arguments: ["--nodes", "3"] };
-  const cluster = await NodeProcess.launch(options);
+  const cluster = NodeProcess.launch(options);
   const { bootstrapServers } = await cluster.logged("the cluster is ready");
   return { cluster, bootstrapServers: bootstrapServers as string };
 }

@@ -2,16 +2,15 @@
  * A majority of the controllers lose their disks: the survivor is recovered as the only voter, and
  * the others rejoin empty.
  */
-import { requireNoError } from "../../../client/cluster.ts";
 import { readStoredImage } from "../../../cluster/metadata/stored_image.ts";
 import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { systemFiles } from "../../../lib/fs/files.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DescribeQuorum } from "../../../protocol/messages/55_describe_quorum.ts";
 import { ClusterProcesses } from "../../cluster/processes.ts";
-import { runProgram } from "../../support/program.ts";
+import { runProgram } from "../../support/processes/takhin.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { LoopDeadline, waitUntil } from "../../../lib/testing/wait.ts";
+import { addTopic } from "../../support/topics.ts";
 
 const TOPIC = "kept";
 
@@ -25,11 +24,7 @@ Deno.test("cluster recover: one of three controllers continues after the other t
     settings,
   });
   using client = cluster.client();
-  await client.withRetries(async () => {
-    const topics = [{ name: TOPIC, numPartitions: 1, replicationFactor: 3 }];
-    const response = await client.request(CreateTopics, { topics, timeoutMs: 30_000 });
-    requireNoError(response.topics[0].errorCode);
-  });
+  await client.withRetries(() => addTopic(client, TOPIC, { replicationFactor: 3 }));
   const servers = ["-b", cluster.bootstrapServers];
   assertEquals((await runProgram(["produce", TOPIC, ...servers], { input: "a\nb\n" })).code, 0);
   // Freeze node 1 first, so that it makes no metadata changes even if it is the quorum leader.
@@ -69,9 +64,5 @@ Deno.test("cluster recover: one of three controllers continues after the other t
   }
   assertEquals(read.stdout, "a\nb\n", read.stderr);
   await cluster.kill(1); // The other two voters form a majority.
-  await client.withRetries(async () => {
-    const topics = [{ name: "later", numPartitions: 1, replicationFactor: 2 }];
-    const response = await client.request(CreateTopics, { topics, timeoutMs: 30_000 });
-    requireNoError(response.topics[0].errorCode);
-  });
+  await client.withRetries(() => addTopic(client, "later", { replicationFactor: 2 }));
 });

@@ -10,8 +10,8 @@ import {
 } from "../../../lib/testing/assert.ts";
 import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
-import { NodeProcess } from "../../support/node_process.ts";
-import { runProgram } from "../../support/program.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
+import { runProgram } from "../../support/processes/takhin.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 /** Takes a snapshot every few topics, rolls small segments, and retains as little as possible. */

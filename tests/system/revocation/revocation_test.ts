@@ -1,12 +1,6 @@
 import { ConnectError, createClient } from "@connectrpc/connect";
 import { apiKeyConfig } from "../../../config/api_keys.ts";
-import {
-  type AuthHeaders,
-  basic,
-  bearer,
-  eventually,
-  plainJaas,
-} from "../../support/credentials.ts";
+import { type AuthHeaders, basic, bearer, plainJaas } from "../../support/credentials.ts";
 import { WireClient } from "../../support/wire_client.ts";
 import {
   file_takhin_console_v1_console,
@@ -22,7 +16,7 @@ import { createAcl } from "../../../security/testing/acls.ts";
 import { jwksOf, SigningKey } from "../../../security/testing/identity_provider.ts";
 import * as streams from "./streams.ts";
 import { ABORTED, type Open, StreamsFixture } from "./streams.ts";
-import { waitUntil } from "../../../lib/testing/wait.ts";
+import { waitUntil, withTimeout } from "../../../lib/testing/wait.ts";
 
 const JAAS = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
 const live = streams.webSocket("/api/v1/live");
@@ -76,7 +70,7 @@ Deno.test("revocation: revoking an API key ends every kind of stream, and no oth
   }
   await fixture.credentials.revokeKey("ci");
   for (const { name, expected, ended } of open) {
-    const how = await eventually(name, ended);
+    const how = await withTimeout(name, ended);
     if (expected !== null) assertEquals(how, expected, name);
   }
   assertEquals(hasOtherEnded, false);
@@ -102,7 +96,7 @@ Deno.test("revocation: a new key of the same name gets neither the searches nor 
   await streamed.next();
   const { ended } = await live(fixture, headers);
   const recreated = bearer(await fixture.credentials.createKey("ci"));
-  await eventually("the WebSocket", ended);
+  await withTimeout("the WebSocket", ended);
   await assertRejects(() => unread.text());
   await assertRejects(async () => {
     while (!(await streamed.next()).done);
@@ -172,7 +166,7 @@ Deno.test("revocation: every kind of credential ends its streams and sessions", 
   );
 
   for (const { name, headers, ended } of open) {
-    assertEquals(await eventually(name, ended), "closed 1008", name);
+    assertEquals(await withTimeout(name, ended), "closed 1008", name);
     const isValidAgain = /readded$|new role/.test(name) || headers.cookie?.includes("_browser_");
     assertEquals(await fixture.status(headers, "GET", "/session"), isValidAgain ? 200 : 401, name);
   }
@@ -197,7 +191,7 @@ Deno.test("revocation: withdrawing a signing key ends the streams and sessions o
   await fixture.credentials.createKey("unrelated");
   await Deno.writeTextFile(`${path}.new`, jwksOf(kept));
   await Deno.rename(`${path}.new`, path);
-  assertEquals(await eventually("the WebSocket", ended), "closed 1008");
+  assertEquals(await withTimeout("the WebSocket", ended), "closed 1008");
   const statuses = cookies.map((cookie) => fixture.status(cookie, "GET", "/session"));
   assertEquals(await Promise.all(statuses), [401, 200]);
 });
@@ -230,9 +224,9 @@ Deno.test("revocation: a client certificate that expires ends its streams and co
   await kafka.request(Metadata, 12, { topics: [] });
   const stream = await fetch(`${fixture.url}/careless/`, { client: streaming });
   assertEquals((await getSession()).principal, "User:CN=alice");
-  await eventually("the response", assertRejects(() => stream.text()));
+  await withTimeout("the response", assertRejects(() => stream.text()));
   assertEquals((await getSession()).message, "the client certificate has expired.");
-  assertEquals(await eventually("the Kafka connection", kafka.isClosed()), true);
+  assertEquals(await withTimeout("the Kafka connection", kafka.isClosed()), true);
 });
 
 Deno.test("revocation: removing an ACL ends open streams and hides stored results", async () => {
@@ -268,8 +262,8 @@ Deno.test("revocation: removing an ACL ends open streams and hides stored result
     permissionType: 1,
   };
   await client.request(DeleteAcls, { filters: [filter] });
-  assertEquals(await eventually("the WebSocket", socket.ended), "TOPIC_AUTHORIZATION_FAILED");
-  assertEquals(await eventually("Tail", tail.ended), "PermissionDenied");
+  assertEquals(await withTimeout("the WebSocket", socket.ended), "TOPIC_AUTHORIZATION_FAILED");
+  assertEquals(await withTimeout("Tail", tail.ended), "PermissionDenied");
   assertEquals(await fixture.status(alice, "GET", path), 403);
   assertEquals(await fixture.status(alice, "GET", `${streams.CONSUMER}/records`), 403);
 });
@@ -283,6 +277,6 @@ Deno.test("revocation: a consumer instance survives the rotation of its client's
   assertEquals(await use(), 200);
   const { ended } = await live(fixture, old);
   await fixture.credentials.revokeKey("old");
-  await eventually("the WebSocket", ended);
+  await withTimeout("the WebSocket", ended);
   assertEquals(await use(), 200);
 });

@@ -3,14 +3,8 @@ import { alterShareOffsets } from "../../../client/admin/share_groups.ts";
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
 import { type AclDraft, createAcl } from "../../../security/testing/acls.ts";
-import {
-  addTopic,
-  append,
-  deadLetter,
-  job,
-  QUICK_GROUPS,
-  readAll,
-} from "../../support/group_fixtures.ts";
+import { deadLetter, job, QUICK_GROUPS, readAll } from "../../support/group_fixtures.ts";
+import { addTopic, produceRecords } from "../../support/topics.ts";
 import { HttpNode } from "../masking/http_node.ts";
 
 const source = (offset: number) => ({ group: "workers", topic: "jobs", partition: 0, offset });
@@ -24,8 +18,8 @@ Deno.test("group replay: a missing ACL stops it without passing the dead letter"
   using client = fixture.node.broker.serviceHost.internalClient("test");
   await addTopic(client, "jobs");
   await addTopic(client, "dlq.jobs");
-  await append(client, "jobs", [job(0), job(1)]);
-  await append(client, "dlq.jobs", [deadLetter(source(0)), deadLetter(source(1))]);
+  await produceRecords(client, "jobs", [job(0), job(1)], 0);
+  await produceRecords(client, "dlq.jobs", [deadLetter(source(0)), deadLetter(source(1))], 0);
   await alterShareOffsets(client, "workers", [{ topic: "jobs", partition: 0, offset: 2 }]);
   const replayWith = async (draft: AclDraft) => {
     const { id: _, patternType: resourcePatternType, ...acl } = createAcl("", draft);
@@ -52,11 +46,11 @@ Deno.test("dead-letter replay: a source record is never written to another topic
   await using fixture = await HttpNode.start({ "takhin.mask.fields": "secret:card" });
   using client = fixture.node.broker.serviceHost.internalClient("test");
   await fixture.createTopics("jobs", "secret", "dlq.jobs", "scratch");
-  await append(client, "jobs", [job(0)]);
-  await append(client, "dlq.jobs", [
+  await produceRecords(client, "jobs", [job(0)], 0);
+  await produceRecords(client, "dlq.jobs", [
     deadLetter(source(0)),
     deadLetter({ ...source(0), topic: "secret" }, '{"card":"4111"}'),
-  ]);
+  ], 0);
   const path = "/api/v1/topics/dlq.jobs";
   assertMatch((await fixture.call("GET", `${path}/records`)).text, /card\\":\\"\*\*\*/);
   const { problems } = JSON.parse(

@@ -3,8 +3,8 @@ import { assertEquals } from "../../../lib/testing/assert.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { readTestText } from "../../../lib/testing/testdata.ts";
 import { authenticateClient } from "../../../security/sasl/client_authentication.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
 import { WireClient } from "../../support/wire_client.ts";
-import { NodeProcess } from "../../support/node_process.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 
 const PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule";
@@ -19,7 +19,7 @@ Deno.test({
     const [keys, jaas] = [directory.join("server.pem"), directory.join("jaas.conf")];
     await Deno.writeTextFile(keys, await readTestText("tls/server.pem"));
     await Deno.writeTextFile(jaas, jaasFile("alice"));
-    await using node = await NodeProcess.launch({
+    await using node = NodeProcess.launch({
       dataDirectory: directory.join("data"),
       settings: {
         "listeners": "SASL_PLAINTEXT://127.0.0.1:0",

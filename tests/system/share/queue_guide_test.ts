@@ -6,6 +6,7 @@ import {
   EXAMPLE_OUTPUT,
   queueExample,
 } from "../../support/guides/queue_guide.ts";
+import { spawn } from "../../support/processes/spawn.ts";
 import { TestBroker } from "../../support/test_broker.ts";
 
 const LINES_MAX = 20;
@@ -19,13 +20,11 @@ Deno.test("docs/develop/queues.md: the example retries, writes a dead letter and
   const bootstrapServers = `127.0.0.1:${node.port}`;
   const example = await queueExample(bootstrapServers);
   assert(example.trimEnd().split("\n").length <= LINES_MAX);
-  await using program = new Deno.Command(Deno.execPath(), {
-    args: ["eval", example.replace("takhin/queue", LIBRARY.href)],
-    cwd: new URL("../../../", import.meta.url),
-    stdin: "null",
-    stdout: "piped",
-    stderr: "piped",
-  }).spawn();
+  await using program = spawn([
+    Deno.execPath(),
+    "eval",
+    example.replace("takhin/queue", LIBRARY.href),
+  ]);
   const stderr = program.stderr.text();
   let stdout = "";
   const output = program.stdout.pipeThrough(new TextDecoderStream())

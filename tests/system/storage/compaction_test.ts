@@ -3,15 +3,14 @@
  * if the node is killed repeatedly.
  */
 import type { ClusterClient } from "../../../client/cluster.ts";
-import { requireNoError } from "../../../client/cluster.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { assert, assertEquals, assertLess } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { Compression } from "../../../protocol/records/compression/compression.ts";
-import { NodeProcess } from "../../support/node_process.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
 import { readPartition } from "../../support/records.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
+import { addTopic } from "../../support/topics.ts";
 
 const TOPIC = "state";
 const KEYS = 500;
@@ -31,23 +30,11 @@ const SETTINGS = {
   "log.segment.delete.delay.ms": "0",
 };
 
-async function createTopic(client: ClusterClient): Promise<void> {
-  const configs = {
-    "cleanup.policy": "compact",
-    "segment.bytes": String(SEGMENT_BYTES),
-    "min.cleanable.dirty.ratio": "0.01",
-  };
-  const { topics } = await client.request(CreateTopics, {
-    topics: [{
-      name: TOPIC,
-      numPartitions: 1,
-      replicationFactor: 1,
-      configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
-    }],
-    timeoutMs: 30_000,
-  });
-  requireNoError(topics[0].errorCode, topics[0].errorMessage);
-}
+const TOPIC_CONFIGS = {
+  "cleanup.policy": "compact",
+  "segment.bytes": String(SEGMENT_BYTES),
+  "min.cleanable.dirty.ratio": "0.01",
+};
 
 /** The latest value of each key. */
 class State {
@@ -96,7 +83,7 @@ Deno.test("compaction: the latest value of each key is retained", async () => {
       settings: SETTINGS,
     });
     await node.withClient(async (client) => {
-      await createTopic(client);
+      await addTopic(client, TOPIC, { configs: TOPIC_CONFIGS });
       await state.write(client, RECORDS);
     });
     // Wait until the last closed segment has been compacted.
@@ -135,7 +122,7 @@ Deno.test("compaction: no value is lost if the node is killed while it compacts"
     const slow = { ...SETTINGS, "log.cleaner.io.max.bytes.per.second": "1e7" };
     await using node = await NodeProcess.start({ dataDirectory: directory.path, settings: slow });
     await node.withClient(async (client) => {
-      if (round === 0) await createTopic(client);
+      if (round === 0) await addTopic(client, TOPIC, { configs: TOPIC_CONFIGS });
       else await state.check(client);
     });
     // On a busy machine, the cleaner may finish before the last record is acknowledged.

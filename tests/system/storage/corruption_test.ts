@@ -5,21 +5,20 @@
  * - A page that a power failure left unwritten does not count as corruption.
  * - A node that is stopped during recovery exits without truncating anything.
  */
-import type { ClusterClient } from "../../../client/cluster.ts";
 import { listOffset } from "../../../client/consumer/reader.ts";
 import { assert, assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { Produce } from "../../../protocol/messages/00_produce.ts";
 import { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DeleteRecords } from "../../../protocol/messages/21_delete_records.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { ClientConnection } from "../../../peers/connection.ts";
-import { NodeProcess } from "../../support/node_process.ts";
-import { runProgram } from "../../support/program.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
+import { runProgram } from "../../support/processes/takhin.ts";
 import { readPartition } from "../../support/records.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
+import { addTopic } from "../../support/topics.ts";
 
 const TOPIC = "corrupt";
 const BATCHES = 5;
@@ -34,13 +33,6 @@ const valueOf = (partition: number, i: number) => `record ${i} of partition ${pa
 
 const batchOf = (value: string) =>
   buildBatch([{ value: new TextEncoder().encode(value), timestamp: 1_700_000_000_000 }]);
-
-function createTopic(client: ClusterClient, partitions: number) {
-  return client.request(CreateTopics, {
-    topics: [{ name: TOPIC, numPartitions: partitions, replicationFactor: 1 }],
-    timeoutMs: 30_000,
-  });
-}
 
 /** Appends a record to a partition. Returns the error code. */
 async function produce(
@@ -107,7 +99,7 @@ Deno.test("corruption: only the corrupt partition is offline, until it is repair
   const directory = root.join(`${TOPIC}-1`);
   {
     await using node = await NodeProcess.start({ dataDirectory });
-    await node.withClient((client) => createTopic(client, 3));
+    await node.withClient((client) => addTopic(client, TOPIC, { partitions: 3 }));
     await withConnection(node, async (connection) => {
       for (let partition = 0; partition < 3; partition++) {
         for (let i = 0; i < BATCHES; i++) {
@@ -177,7 +169,7 @@ Deno.test("recovery: an unwritten page after a power failure loses only the reco
   const values = Array.from({ length: 12 }, (_, i) => `${i}`.padEnd(1500, "x"));
   {
     await using node = await NodeProcess.start({ dataDirectory });
-    await node.withClient((client) => createTopic(client, 1));
+    await node.withClient((client) => addTopic(client, TOPIC));
     await withConnection(node, async (connection) => {
       for (const value of values) assertEquals(await produce(connection, 0, value), 0);
     });
@@ -211,7 +203,7 @@ Deno.test("recovery: SIGTERM stops the node promptly and leaves the logs unchang
   const log = root.join(`${TOPIC}-0`, LOG);
   {
     await using node = await NodeProcess.start({ dataDirectory });
-    await node.withClient((client) => createTopic(client, 1));
+    await node.withClient((client) => addTopic(client, TOPIC));
     await withConnection(node, (connection) => produce(connection, 0, "kept"));
     await node.kill();
   }
@@ -235,7 +227,7 @@ Deno.test("recovery: SIGTERM stops the node promptly and leaves the logs unchang
 async function stopWhileRecovering(
   dataDirectory: string,
 ): Promise<{ code: number; lines: string[] }> {
-  await using node = await NodeProcess.launch({ dataDirectory });
+  await using node = NodeProcess.launch({ dataDirectory });
   await node.logged("recovering logs after an unclean shutdown");
   const code = await node.stop();
   return { code, lines: node.log.map(({ message }) => message) };

@@ -1,13 +1,11 @@
 /** A node with several disks, one of which fills up. */
-import { requireNoError } from "../../../client/cluster.ts";
 import { assert, assertEquals, assertGreater, assertMatch } from "../../../lib/testing/assert.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
+import { type NodeOptions, NodeProcess } from "../../support/processes/node_process.ts";
 import { batchOf, fetchPartitions, produceBatch } from "../../support/wire_records.ts";
-import { describeTopics } from "../../support/test_broker.ts";
+import { createTopic, describeTopics } from "../../support/test_broker.ts";
 import { WireClient } from "../../support/wire_client.ts";
-import { type NodeOptions, NodeProcess } from "../../support/node_process.ts";
 import { readPartition } from "../../support/records.ts";
 import {
   LIMITED_FILES,
@@ -28,14 +26,6 @@ const OFFLINE = "log directory is offline; repair the disk or free up space, the
 
 /** The record's number, padded to `RECORD_BYTES`. */
 const valueOf = (number: number) => `${number}:`.padEnd(RECORD_BYTES, "x");
-
-async function createTopic(client: WireClient): Promise<void> {
-  const { topics } = await client.request(CreateTopics, 7, {
-    topics: [{ name: TOPIC, numPartitions: PARTITIONS, replicationFactor: 1 }],
-    timeoutMs: 10_000,
-  });
-  requireNoError(topics[0].errorCode);
-}
 
 async function produce(client: WireClient, partition: number, number: number): Promise<string> {
   const response = await produceBatch(client, TOPIC, batchOf([valueOf(number)]), { partition });
@@ -73,7 +63,7 @@ async function testFullDisk(root: TemporaryDirectory, disk: SmallDisk): Promise<
   {
     await using node = await NodeProcess.start({ ...options, wrapper: disk.wrapper });
     using client = await WireClient.connect(node.port);
-    await createTopic(client);
+    await createTopic(client, TOPIC, { partitions: PARTITIONS });
     for (let i = 0; i < PARTITIONS; i++) assertEquals(await produce(client, i, 0), "NONE");
     lost = (await directories(client))[2].partitions;
     assertEquals(lost.length, 2);
@@ -159,7 +149,7 @@ Deno.test({
     const { wrapper } = LIMITED_FILES;
     await using node = await NodeProcess.start({ dataDirectory: root.path, wrapper });
     using client = await WireClient.connect(node.port);
-    await createTopic(client);
+    await createTopic(client, TOPIC, { partitions: PARTITIONS });
     // The node may exit before it responds.
     await fill(client, 0, 0).catch((error) => assertMatch(error.message, /closed the connection/));
     assertEquals(await node.exitCode, 1);

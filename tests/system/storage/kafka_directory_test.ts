@@ -5,7 +5,6 @@
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { commitOffsets, committedOffsets } from "../../../client/admin/group_offsets.ts";
 import { describeGroup } from "../../../client/admin/groups.ts";
-import { Producer } from "../../../client/producer/producer.ts";
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { ApiVersions } from "../../../protocol/messages/18_api_versions.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
@@ -25,9 +24,10 @@ import {
   startOn,
   unpackArchive,
 } from "../../support/data_directory.ts";
-import { NodeProcess } from "../../support/node_process.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
 import { assertSameRecords, readPartition } from "../../support/records.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
+import { produceRecords } from "../../support/topics.ts";
 
 const TESTDATA = "kafka_4_3_1";
 
@@ -140,10 +140,12 @@ Deno.test("Kafka directory: every record is readable, even after new records are
       const count = await compareAll(client, partitions);
       for (const { topic, partition, end, records } of partitions) {
         const value = new TextEncoder().encode("written later");
-        const producer = new Producer(client, { topic });
-        await producer.start();
-        await producer.send({ key: value, value, timestamp: 1_700_000_000_000 }, partition);
-        await producer.flush();
+        await produceRecords(
+          client,
+          topic,
+          [{ key: value, value, timestamp: 1_700_000_000_000 }],
+          partition,
+        );
         records.push(...await readPartition(client, topic, partition, end));
         assertEquals(
           records.at(-1)!.offset,
@@ -223,11 +225,13 @@ Deno.test("Kafka directory: compaction resumes from Kafka's checkpoint", async (
       }],
       validateOnly: false,
     });
-    const producer = new Producer(client, { topic: "compacted" });
-    await producer.start();
     const later = new TextEncoder().encode("later");
-    await producer.send({ key: later, value: later, timestamp: Date.now() }, 0);
-    await producer.flush();
+    await produceRecords(
+      client,
+      "compacted",
+      [{ key: later, value: later, timestamp: Date.now() }],
+      0,
+    );
     const { from } = await node.logged("log compacted", { log: "compacted-0" });
     assertEquals(from, 8873); // The offset in Kafka's cleaner checkpoint.
     const last = new Map(records.map((record) => [record.key, record]));

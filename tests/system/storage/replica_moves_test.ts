@@ -10,7 +10,6 @@ import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { Fetch } from "../../../protocol/messages/01_fetch.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import { InitProducerId } from "../../../protocol/messages/22_init_producer_id.ts";
 import { AlterReplicaLogDirs } from "../../../protocol/messages/34_alter_replica_log_dirs.ts";
 import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
@@ -18,9 +17,10 @@ import { IncrementalAlterConfigs } from "../../../protocol/messages/44_increment
 import { batchesOf } from "../../../protocol/records/read.ts";
 import { AcknowledgedRecords } from "../../support/load/acknowledged_records.ts";
 import { LoadWriter } from "../../support/load/load_writer.ts";
-import { NodeProcess } from "../../support/node_process.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
 import { readPartition } from "../../support/records.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
+import { addTopic } from "../../support/topics.ts";
 
 /** Each round's initial throttle in bytes per second, and whether the node is killed in it. */
 const ROUNDS = [
@@ -94,16 +94,7 @@ class Moves {
 
   async setUp(client: ClusterClient): Promise<void> {
     for (const { name, partitions, retention, configs } of TOPICS) {
-      const { topics } = await client.request(CreateTopics, {
-        topics: [{
-          name,
-          numPartitions: partitions,
-          replicationFactor: 1,
-          configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
-        }],
-        timeoutMs: 30_000,
-      });
-      requireNoError(topics[0].errorCode, topics[0].errorMessage);
+      await addTopic(client, name, { partitions, configs });
       for (let partition = 0; partition < partitions; partition++) {
         const records = new AcknowledgedRecords(`${name}-${partition}`, retention);
         this.written.push({ topic: name, partition, records });

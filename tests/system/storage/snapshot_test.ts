@@ -3,23 +3,23 @@
  * snapshot is valid, and a node restored from it has exactly the records below the snapshot's end
  * offsets.
  */
-import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
+import type { ClusterClient } from "../../../client/cluster.ts";
 import { commitOffsets, committedOffsets } from "../../../client/admin/group_offsets.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { systemFiles } from "../../../lib/fs/files.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
 import {
   readManifest,
   type SnapshotManifest,
   type SnapshotTopic,
 } from "../../../storage/backup/manifest.ts";
-import { NodeProcess } from "../../support/node_process.ts";
-import { runProgram } from "../../support/program.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
+import { runProgram } from "../../support/processes/takhin.ts";
 import { readPartition, type ReadRecord } from "../../support/records.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
+import { addTopics } from "../../support/topics.ts";
 
 const GROUP = "readers";
 const SNAPSHOTS = 3;
@@ -49,17 +49,12 @@ const SETTINGS = {
 };
 
 async function createTopics(client: ClusterClient): Promise<void> {
-  const { topics } = await client.request(CreateTopics, {
-    topics: TOPICS.map(({ name, partitions, configs }) => ({
-      name,
-      numPartitions: partitions,
-      replicationFactor: 1,
-      configs: Object.entries({ "segment.bytes": String(1 << 20), ...configs })
-        .map(([name, value]) => ({ name, value })),
-    })),
-    timeoutMs: 30_000,
-  });
-  for (const { errorCode, errorMessage } of topics) requireNoError(errorCode, errorMessage);
+  const topics = TOPICS.map(({ name, partitions, configs }) => ({
+    name,
+    partitions,
+    configs: { "segment.bytes": String(1 << 20), ...configs },
+  }));
+  await addTopics(client, topics);
 }
 
 /** Derives a record from its position, so that the test does not need to store it. */

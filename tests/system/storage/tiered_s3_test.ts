@@ -1,8 +1,8 @@
 /** Tiered storage in a real process, with its workers, against a real S3 server. */
 import { assertEquals, assertMatch } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
-import { NodeProcess } from "../../support/node_process.ts";
-import { runProgram } from "../../support/program.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
+import { runProgram } from "../../support/processes/takhin.ts";
 import { s3Test, startS3Server } from "../../support/s3_server.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 

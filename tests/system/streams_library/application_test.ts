@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { altNames, authority, certificate } from "../../../lib/testing/certificates.ts";
+import { until } from "../../../lib/testing/wait.ts";
 import { CreateAcls } from "../../../protocol/messages/30_create_acls.ts";
 import { codec, Topology } from "../../../sdk/streams/mod.ts";
 import { type AclDraft, createAcl } from "../../../security/testing/acls.ts";
@@ -10,7 +11,6 @@ import {
   numbers,
   runCases,
   strings,
-  until,
 } from "../../support/streams/application_fixture.ts";
 import { BACKLOG_CASES } from "../../support/streams/backlog_cases.ts";
 import { CRASH_CASES } from "../../support/streams/crash_cases.ts";

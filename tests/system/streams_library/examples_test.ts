@@ -8,6 +8,7 @@ import {
   postgresTest,
 } from "../../support/connect/postgres.ts";
 import { GuideReader } from "../../support/guides/security_guide.ts";
+import { spawn } from "../../support/processes/spawn.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { TestBroker } from "../../support/test_broker.ts";
 
@@ -25,9 +26,7 @@ async function example(heading: string): Promise<{ scripts: string[]; output: st
 /** Exports the variables, and changes to the root of the clone. */
 function prelude(variables: Readonly<Record<string, string>>): string {
   const assignments = Object.entries(variables).map(([name, value]) => `${name}="${value}"`);
-  // Collecting the coverage of each process would take longer than running it.
   return `
-    unset TAKHIN_PROFILE DENO_COVERAGE_DIR
     export XDG_CONFIG_HOME="$PWD" PATH="${dirname(Deno.execPath())}:$PATH"
     export ${assignments.join(" ")}
     cd "${decodeURIComponent(ROOT.pathname)}"
@@ -42,12 +41,9 @@ for (const heading of ["Word count", "Shop"]) {
     const environment = prelude({ TAKHIN_BOOTSTRAP_SERVERS: node.broker.bootstrapServers });
     const [setup, run] = start.split(/^(?=deno run)/m);
     await reader.shell(environment + setup);
-    await using app = new Deno.Command("sh", {
-      args: ["-ec", `${environment} exec ${run}`],
+    await using app = spawn(["sh", "-ec", `${environment} exec ${run}`], {
       cwd: reader.directory.path,
-      stdout: "piped",
-      stderr: "piped",
-    }).spawn();
+    });
     const stderr = app.stderr.text();
     const failed = app.status.then(() => stderr);
     const stdout = app.stdout.pipeThrough(new TextDecoderStream()).getReader();

@@ -1,9 +1,9 @@
 import { SecuredBroker } from "../../../../tests/support/secured_broker.ts";
 import { createTopic } from "../../../../tests/support/test_broker.ts";
 import { fetchBatches } from "../../../../client/consumer/fetch.ts";
-import { Producer } from "../../../../client/producer/producer.ts";
 import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
 import type { RecordInput } from "../../../../protocol/records/builder.ts";
+import { produceRecords } from "../../../../tests/support/topics.ts";
 import { sharedSerdes } from "../../../registry/serdes.ts";
 import { CONSOLE } from "../../mount.ts";
 import { storedBatches } from "../../records/stored_records.ts";
@@ -25,10 +25,7 @@ async function start(configs: Record<string, string> = {}): Promise<ConsoleNode>
 
 async function seed(api: ConsoleNode, ...records: Omit<RecordInput, "timestamp">[]) {
   using client = api.client();
-  const producer = new Producer(client, { topic: "t" });
-  await producer.start();
-  for (const record of records) await producer.send({ ...record, timestamp: Date.now() }, 0);
-  await producer.flush();
+  await produceRecords(client, "t", records.map((each) => ({ ...each, timestamp: Date.now() })), 0);
 }
 
 /** The records as a Kafka consumer receives them, in hex. */

@@ -1,5 +1,5 @@
-import { addTopic } from "../../../../tests/support/group_fixtures.ts";
 import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
+import { addTopic } from "../../../../tests/support/topics.ts";
 import { Registration } from "../../../registry/core/registering.ts";
 import { sharedRegistry } from "../../../registry/registry.ts";
 import type { CheckSchema, Subject } from "../../api/schemas.ts";

@@ -3,13 +3,12 @@ import { alterShareOffsets } from "../../../../client/admin/share_groups.ts";
 import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
 import {
   acquire,
-  addTopic,
-  append,
   job,
   joinStreams,
   QUICK_GROUPS,
 } from "../../../../tests/support/group_fixtures.ts";
 import { ScrapedMetrics } from "../../../../tests/support/scraped_metrics.ts";
+import { addTopic, produceRecords } from "../../../../tests/support/topics.ts";
 import type { Config } from "../../api/configs.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
@@ -21,7 +20,7 @@ async function start(): Promise<ConsoleNode> {
   using client = api.client();
   await addTopic(client, "jobs");
   for (let n = 0; n < 5; n++) {
-    await append(client, "jobs", [job(n, Date.now() - (5 - n) * HOUR_MS)]);
+    await produceRecords(client, "jobs", [job(n, Date.now() - (5 - n) * HOUR_MS)], 0);
   }
   return api;
 }

@@ -1,15 +1,10 @@
-import {
-  addTopic,
-  append,
-  job,
-  joinStreams,
-  QUICK_GROUPS,
-} from "../../../../tests/support/group_fixtures.ts";
+import { job, joinStreams, QUICK_GROUPS } from "../../../../tests/support/group_fixtures.ts";
 import { kafkaJs } from "../../../../tests/support/kafkajs.ts";
 import { waitUntil } from "../../../../lib/testing/wait.ts";
 import { commitOffsets } from "../../../../client/admin/group_offsets.ts";
 import { systemClock } from "../../../../lib/async/clock.ts";
 import { assertEquals } from "../../../../lib/testing/assert.ts";
+import { addTopic, produceRecords } from "../../../../tests/support/topics.ts";
 import type { Stalls } from "../../api/cluster.ts";
 import type { GroupDetails } from "../../api/groups.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
@@ -41,14 +36,19 @@ Deno.test("groups: a group is stalled only if its members leave old records unco
   await using node = await start();
   const { api, client, time, details, causes, commit } = node;
   await addTopic(client, "orders");
-  await append(client, "orders", [0, 1, 2].map((n) => job(n, Date.now() - 120 * MINUTE)));
+  await produceRecords(
+    client,
+    "orders",
+    [0, 1, 2].map((n) => job(n, Date.now() - 120 * MINUTE)),
+    0,
+  );
   for (const id of ["stuck", "catching-up", "abandoned", "quiet"]) {
     await commit(id, "orders", id === "quiet" ? 3 : 1);
   }
   time.skewMs = 3 * MINUTE;
   await commit("stuck", "orders", 1);
   await commit("catching-up", "orders", 2);
-  await append(client, "orders", [job(3, Date.now() + time.skewMs)]);
+  await produceRecords(client, "orders", [job(3, Date.now() + time.skewMs)], 0);
   for (const id of ["stuck", "catching-up", "quiet", "new"]) {
     await joinStreams(client, id, ["orders"]);
   }

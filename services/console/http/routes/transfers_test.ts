@@ -1,11 +1,11 @@
 import { createTopic } from "../../../../tests/support/test_broker.ts";
 import { ClusterClient } from "../../../../client/cluster.ts";
-import { Producer } from "../../../../client/producer/producer.ts";
 import { fetchRecords } from "../../../../client/consumer/reader.ts";
 import { assertEquals, assertMatch } from "../../../../lib/testing/assert.ts";
 import { patchMethod } from "../../../../lib/testing/patches.ts";
 import { KafkaError } from "../../../../protocol/errors.ts";
 import type { RecordInput } from "../../../../protocol/records/builder.ts";
+import { produceRecords } from "../../../../tests/support/topics.ts";
 import { Records } from "../../api/records.ts";
 import { ConsoleNode } from "../testing/console_node.ts";
 
@@ -19,10 +19,7 @@ async function start(topics: readonly string[], configs: Record<string, string> 
 
 async function produce(api: ConsoleNode, topic: string, records: readonly RecordInput[]) {
   using client = api.client();
-  const producer = new Producer(client, { topic });
-  await producer.start();
-  for (const record of records) await producer.send(record);
-  await producer.flush();
+  await produceRecords(client, topic, records);
 }
 
 async function read(api: ConsoleNode, topic: string): Promise<RecordInput[]> {

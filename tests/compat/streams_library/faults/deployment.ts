@@ -5,12 +5,14 @@ import { describeGroup } from "../../../../client/admin/groups.ts";
 import { ClusterClient } from "../../../../client/cluster.ts";
 import { LATEST, listOffsets, resolvePosition } from "../../../../client/consumer/reader.ts";
 import { joinPath } from "../../../../lib/fs/files.ts";
+import { eventually } from "../../../../lib/testing/wait.ts";
 import { ListTransactions } from "../../../../protocol/messages/66_list_transactions.ts";
 import { committedRecords } from "../../../../sdk/streams/cluster/topology_record.ts";
-import { eventually } from "../../eventually.ts";
-import { createSites, HOST, type NodeSite, type RunningNode } from "../../nodes.ts";
+import { createSites, type NodeSite } from "../../../support/processes/node_site.ts";
+import { HOST } from "../../../support/processes/ports.ts";
+import type { RunningNode } from "../../../support/processes/running_node.ts";
+import { RunningProgram } from "../../../support/processes/running_program.ts";
 import { compatFile } from "../../paths.ts";
-import { RunningProgram } from "../../running_program.ts";
 import {
   APPLICATION_ID,
   MATCHES,
@@ -90,7 +92,10 @@ export class Deployment implements AsyncDisposable {
     const script = compatFile("streams_library/faults/instance.ts");
     const args = [this.bootstrapServers, name, ...name === "memory" ? [] : [path]];
     const command = [Deno.execPath(), "run", "-A", script, ...args];
-    this.instances.set(name, await RunningProgram.start(name, `${path}.log`, command, /starting$/));
+    this.instances.set(
+      name,
+      await new RunningProgram(name, command, { logPath: `${path}.log` }).ready(/starting$/),
+    );
     this.starting.add(name);
   }
 

@@ -16,16 +16,16 @@ const allBut = (name: InstanceName) => INSTANCES.filter((each) => each !== name)
 
 /** Leaves the instance stopped, at a moment when the coordinator reports its transaction as open. */
 async function stopInTransaction(deployment: Deployment, name: InstanceName, random: SeededRandom) {
-  const { pid } = deployment.instances.get(name)!;
+  const program = deployment.instances.get(name)!;
   await deployment.until(`${name} is stopped in a transaction`, async () => {
     const member = (await deployment.members()).find((each) => each.name === name);
     if (member === undefined) return "it is not a member";
     await pause(random.below(JITTER_MS_MAX));
-    Deno.kill(pid, "SIGSTOP");
+    program.signal("SIGSTOP");
     // A request that is in flight may still end the transaction.
     await pause(JITTER_MS_MAX);
     if (await deployment.hasOpenTransaction(member.processId)) return null;
-    Deno.kill(pid, "SIGCONT");
+    program.signal("SIGCONT");
     return "no open transaction";
   });
 }
@@ -39,7 +39,7 @@ async function restart(deployment: Deployment, name: InstanceName): Promise<void
 async function resumeAsZombie(deployment: Deployment, name: InstanceName): Promise<string> {
   await deployment.awaitMembers(allBut(name));
   await deployment.awaitProgress();
-  Deno.kill(deployment.instances.get(name)!.pid, "SIGCONT");
+  deployment.instances.get(name)!.signal("SIGCONT");
   return name;
 }
 
@@ -77,11 +77,11 @@ const killBroker = (choose: BrokerChoice): Fault => async (deployment, random) =
 
 const pauseBroker = (choose: BrokerChoice): Fault => async (deployment, random) => {
   const id = await choose(deployment, random);
-  const { pid } = deployment.brokers.get(id)!;
-  Deno.kill(pid, "SIGSTOP");
+  const program = deployment.brokers.get(id)!;
+  program.signal("SIGSTOP");
   await pause(SESSION_TIMEOUT_MS + random.below(SESSION_TIMEOUT_MS / 2));
   await deployment.awaitProgress();
-  Deno.kill(pid, "SIGCONT");
+  program.signal("SIGCONT");
   return `broker ${id}`;
 };
 
@@ -91,15 +91,15 @@ const pauseBroker = (choose: BrokerChoice): Fault => async (deployment, random) 
  */
 const resumeBrokerInRestore = (choose: BrokerChoice): Fault => async (deployment, random) => {
   const [id, name] = [await choose(deployment, random), anyInstance(random)];
-  const { pid } = deployment.brokers.get(id)!;
-  Deno.kill(pid, "SIGSTOP");
+  const program = deployment.brokers.get(id)!;
+  program.signal("SIGSTOP");
   await deployment.awaitFencing(id);
   await deployment.awaitProgress();
   const stopped = deployment.instances.get(name)!.stop();
   await Promise.all([
     stopped,
     deployment.awaitMembers(allBut(name)).then(() => pause(JITTER_MS_MAX))
-      .finally(() => Deno.kill(pid, "SIGCONT")),
+      .finally(() => program.signal("SIGCONT")),
   ]);
   await deployment.awaitProgress();
   await deployment.startInstance(name);
@@ -117,7 +117,7 @@ export const INSTANCE_FAULTS: Readonly<Record<string, Fault>> = {
   "SIGSTOP of an instance at any point": async (deployment, random) => {
     const name = anyInstance(random);
     await pause(random.below(JITTER_MS_MAX));
-    Deno.kill(deployment.instances.get(name)!.pid, "SIGSTOP");
+    deployment.instances.get(name)!.signal("SIGSTOP");
     return await resumeAsZombie(deployment, name);
   },
   "kill -9 of all instances, and of one again while they restore": async (deployment, random) => {

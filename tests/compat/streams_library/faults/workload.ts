@@ -5,8 +5,8 @@ import { decodeRecords, LATEST, listOffset } from "../../../../client/consumer/r
 import { Producer } from "../../../../client/producer/producer.ts";
 import { sleepKeepingAlive } from "../../../../lib/async/clock.ts";
 import { SeededRandom } from "../../../../lib/testing/seeded_random.ts";
+import { eventually } from "../../../../lib/testing/wait.ts";
 import type { Topic } from "../../../../sdk/streams/mod.ts";
-import { eventually } from "../../eventually.ts";
 import type { Row } from "./checker.ts";
 import { PARTITIONS, PAYMENTS, RECEIPTS, REGIONS, TIERS, WINDOW_MS } from "./topology.ts";
 

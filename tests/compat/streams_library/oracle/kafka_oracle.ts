@@ -1,7 +1,7 @@
 /** A JVM that runs cases in Kafka's `TopologyTestDriver`. */
-import { lines } from "../../kafka_tools.ts";
-import { javaCommand } from "../../nodes.ts";
-import { ProgramError } from "../../processes.ts";
+import { javaCommand } from "../../../support/processes/kafka.ts";
+import { RunningProgram } from "../../../support/processes/running_program.ts";
+import { ProgramError } from "../../../support/processes/spawn.ts";
 import type { Case, Outcome } from "./case.ts";
 
 const HEAP_MIB = 512;
@@ -18,41 +18,25 @@ export interface KafkaSettings {
 }
 
 export class KafkaOracle implements AsyncDisposable {
-  private readonly child: Deno.ChildProcess;
-  private readonly input: WritableStreamDefaultWriter<Uint8Array>;
-  private readonly outcomes: AsyncIterator<string>;
+  private readonly jvm: RunningProgram;
 
   /** `directory` is the state directory, which Kafka empties after each case. */
-  constructor(
-    directory: string,
-    [program, ...args]: readonly string[] = javaCommand(HEAP_MIB, "off"),
-  ) {
-    this.child = new Deno.Command(program, {
-      args: [...args, "StreamsOracle", directory],
-      stdin: "piped",
-      stdout: "piped",
-      stderr: "inherit",
-    }).spawn();
-    this.input = this.child.stdin.getWriter();
-    this.outcomes = lines(this.child.stdout);
+  constructor(directory: string, java: readonly string[] = javaCommand(HEAP_MIB, "off")) {
+    const command = [...java, "StreamsOracle", directory];
+    this.jvm = new RunningProgram("StreamsOracle", command, { stdin: "piped", stderr: "inherit" });
   }
 
   /** Only one call may be pending. Throws `ProgramError` if the JVM exits or times out. */
   async run({ steps, inputs }: Case, settings: KafkaSettings = {}): Promise<Outcome> {
     const request = JSON.stringify({ steps, inputs, ...settings });
-    const timer = setTimeout(() => this.child.kill("SIGKILL"), CASE_TIMEOUT_MS);
     try {
-      await this.input.write(new TextEncoder().encode(`${request}\n`));
-      const response = await this.outcomes.next();
-      if (response.done) throw new ProgramError(`StreamsOracle exited or timed out: ${request}`);
-      return JSON.parse(response.value);
-    } finally {
-      clearTimeout(timer);
+      return JSON.parse(await this.jvm.request(request, CASE_TIMEOUT_MS));
+    } catch (cause) {
+      throw new ProgramError(`failed to run ${request}: ${cause}`, { cause });
     }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.input.close().catch(() => {}); // It may have already exited, which `run` reports.
-    await this.child.status;
+    await this.jvm.closeInput();
   }
 }

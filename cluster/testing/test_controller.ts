@@ -63,7 +63,7 @@ export function idOf(number: number): string {
 /** Returns the default log directory ID of a test broker. */
 export const directoryOf = (brokerId: number) => idOf(1000 + brokerId);
 
-export interface TestClusterOptions {
+export interface TestControllerOptions {
   /** Brokers to register and unfence. */
   readonly brokers?: readonly number[];
   readonly metadataVersion?: number;
@@ -72,7 +72,7 @@ export interface TestClusterOptions {
   readonly config?: Readonly<Record<string, string>>;
 }
 
-export class TestCluster {
+export class TestController {
   image: MetadataImage = EMPTY_IMAGE;
   /** All applied records, in log order. */
   readonly records: MetadataRecord[] = [];
@@ -83,7 +83,7 @@ export class TestCluster {
   private incarnations = 0;
 
   constructor(
-    { brokers = [1], metadataVersion = 30, elr = true, config = {} }: TestClusterOptions = {},
+    { brokers = [1], metadataVersion = 30, elr = true, config = {} }: TestControllerOptions = {},
   ) {
     this.config = new BrokerConfig(checkBrokerConfigs(Object.entries(config)));
     this.apply(

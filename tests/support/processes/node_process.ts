@@ -1,6 +1,14 @@
 /** Runs `takhin start` as a separate process on an ephemeral port. */
-import { ClusterClient, parseAddress } from "../../client/cluster.ts";
-import { isPackagedProgram, type ProgramOptions, startProgram } from "./program.ts";
+import { ClusterClient, parseAddress } from "../../../client/cluster.ts";
+import { RunningProgram } from "./running_program.ts";
+import type { SpawnOptions } from "./spawn.ts";
+import {
+  isPackagedProgram,
+  type ProgramOptions,
+  startArguments,
+  TAKHIN_READY,
+  takhinInvocation,
+} from "./takhin.ts";
 
 /** A line of the structured log. */
 export interface LogLine {
@@ -17,15 +25,6 @@ export interface NodeOptions extends ProgramOptions {
   readonly arguments?: readonly string[];
 }
 
-/** The timeout for an expected log line, in milliseconds. */
-const LOG_MS_MAX = 60_000;
-
-interface Waiter {
-  readonly matches: (line: LogLine) => boolean;
-  readonly resolve: (line: LogLine) => void;
-  readonly reject: (error: Error) => void;
-}
-
 /** Returns the PIDs of a process's children. Returns none on systems other than Linux. */
 async function childrenOf(pid: number): Promise<number[]> {
   if (Deno.build.os !== "linux") return [];
@@ -37,17 +36,13 @@ async function childrenOf(pid: number): Promise<number[]> {
 export class NodeProcess implements AsyncDisposable {
   /** The lines that the node has logged so far. */
   readonly log: LogLine[] = [];
-  private readonly waiters = new Set<Waiter>();
-  private readonly output: Promise<void>;
-  private readonly errors: Promise<string>;
-  private isRunning = true;
-  /** Set once standard output is closed. */
-  private failure: Error | null = null;
+  private readonly program: RunningProgram;
 
-  private constructor(private readonly process: Deno.ChildProcess) {
-    this.output = this.readLog();
-    this.errors = new Response(process.stderr).text();
-    process.status.then(() => this.isRunning = false);
+  private constructor(command: readonly string[], options: SpawnOptions) {
+    const onLines = (lines: readonly string[]) => {
+      for (const line of lines) this.log.push(JSON.parse(line));
+    };
+    this.program = new RunningProgram("the node", command, { ...options, onLines });
   }
 
   /**
@@ -55,9 +50,9 @@ export class NodeProcess implements AsyncDisposable {
    * first.
    */
   static async start(options: NodeOptions): Promise<NodeProcess> {
-    const node = await NodeProcess.launch(options);
+    const node = NodeProcess.launch(options);
     try {
-      await node.logged("takhin is ready");
+      await node.logged(TAKHIN_READY);
       await node.withClient((client) => client.metadata(null));
       return node;
     } catch (error) {
@@ -67,7 +62,7 @@ export class NodeProcess implements AsyncDisposable {
   }
 
   /** Starts a node without waiting for it to become ready. */
-  static async launch(options: NodeOptions): Promise<NodeProcess> {
+  static launch(options: NodeOptions): NodeProcess {
     const { dataDirectory, settings = {}, arguments: more = [] } = options;
     const configs = {
       "listeners": "PLAINTEXT://127.0.0.1:0",
@@ -78,27 +73,7 @@ export class NodeProcess implements AsyncDisposable {
       "takhin.connect.address": "",
       ...settings,
     };
-    const args = Object.entries(configs)
-      .flatMap(([key, value]) => value === null ? [] : ["--set", `${key}=${value}`]);
-    return new NodeProcess(await startProgram(["start", ...args, ...more], options, "null"));
-  }
-
-  private async readLog(): Promise<void> {
-    let rest = "";
-    for await (const text of this.process.stdout.pipeThrough(new TextDecoderStream())) {
-      const lines = (rest + text).split("\n");
-      rest = lines.pop()!;
-      for (const line of lines) this.handleLine(JSON.parse(line));
-    }
-    this.failure = new Error(`the node exited: ${await this.errors}`);
-    for (const { reject } of this.waiters) reject(this.failure);
-  }
-
-  private handleLine(line: LogLine): void {
-    this.log.push(line);
-    for (const waiter of this.waiters) {
-      if (waiter.matches(line)) waiter.resolve(line);
-    }
+    return new NodeProcess(...takhinInvocation([...startArguments(configs), ...more], options));
   }
 
   /**
@@ -108,38 +83,32 @@ export class NodeProcess implements AsyncDisposable {
   logged(message: string, fields: Readonly<Record<string, unknown>> = {}): Promise<LogLine> {
     return this.waitForLogMatching((line) =>
       line.message === message &&
-      Object.entries(fields).every(([name, value]) => line[name] === value)
-    );
+      Object.entries(fields).every(([name, value]) => line[name] === value), `"${message}"`);
   }
 
   /** Like `logged`, for any predicate. */
-  waitForLogMatching(matches: (line: LogLine) => boolean): Promise<LogLine> {
-    const found = this.log.find(matches);
-    if (found !== undefined) return Promise.resolve(found);
-    if (this.failure !== null) return Promise.reject(this.failure);
-    return new Promise((resolve, reject) => {
-      const onTimeout = () =>
-        waiter.reject(new Error(`not logged within ${LOG_MS_MAX} ms: ${matches}`));
-      const limit = setTimeout(onTimeout, LOG_MS_MAX);
-      const settle = <T>(callback: (value: T) => void) => (value: T) => {
-        clearTimeout(limit);
-        this.waiters.delete(waiter);
-        callback(value);
-      };
-      const waiter = { matches, resolve: settle(resolve), reject: settle(reject) };
-      this.waiters.add(waiter);
-    });
+  waitForLogMatching(
+    matches: (line: LogLine) => boolean,
+    what = String(matches),
+  ): Promise<LogLine> {
+    let checked = 0;
+    const find = () => {
+      const unchecked = this.log.slice(checked);
+      checked = this.log.length;
+      return unchecked.find(matches);
+    };
+    return this.program.waitForOutput(find, what);
   }
 
   /** The PID of the node itself, even if a wrapper started it. */
   get pid(): number {
-    const ready = this.log.find(({ message }) => message === "takhin is ready");
-    return ready?.pid as number ?? this.process.pid;
+    const ready = this.log.find(({ message }) => message === TAKHIN_READY);
+    return ready?.pid as number ?? this.program.pid;
   }
 
   /** `host:port` of the first listener. */
   get address(): string {
-    const ready = this.log.find(({ message }) => message === "takhin is ready")!;
+    const ready = this.log.find(({ message }) => message === TAKHIN_READY)!;
     return (ready.listeners as string[])[0].split("://")[1];
   }
 
@@ -158,12 +127,8 @@ export class NodeProcess implements AsyncDisposable {
 
   /** Calls `run` with a new client, and closes the client afterward. */
   async withClient<T>(run: (client: ClusterClient) => Promise<T>): Promise<T> {
-    const client = this.client();
-    try {
-      return await run(client);
-    } finally {
-      client.close();
-    }
+    using client = this.client();
+    return await run(client);
   }
 
   /** Returns the process's resident set size, in bytes. */
@@ -179,46 +144,31 @@ export class NodeProcess implements AsyncDisposable {
 
   /** Resolves with the exit code once the node exits on its own. */
   get exitCode(): Promise<number> {
-    return this.awaitExit();
+    return this.program.exited.then(({ code }) => code);
   }
 
   /** Sends the signal, and resolves with the exit code. */
   async stop(signal: "SIGTERM" | "SIGINT" = "SIGTERM"): Promise<number> {
-    if (this.isRunning) this.process.kill(signal);
-    return await this.awaitExit();
+    return (await this.program.terminate(signal)).code;
   }
 
   /** Kills the node with SIGKILL. */
   async kill(): Promise<void> {
-    if (this.isRunning) {
-      // A package's launcher runs the node as a child, which would otherwise shut down gracefully.
-      const children = isPackagedProgram ? await childrenOf(this.process.pid) : [];
-      for (const pid of children) Deno.kill(pid, "SIGKILL");
-      this.killLauncher();
+    // A package's launcher runs the node as a child, which would otherwise shut down gracefully.
+    if (isPackagedProgram && !this.program.hasExited) {
+      for (const pid of await childrenOf(this.program.pid)) Deno.kill(pid, "SIGKILL");
     }
-    await this.awaitExit();
+    await this.program.kill();
   }
 
   /** Kills only the spawned process, which is not the node if it was started through a wrapper. */
   killLauncher(): void {
-    try {
-      this.process.kill("SIGKILL");
-    } catch (error) {
-      // Deno throws a TypeError if the process has already exited.
-      if (!(error instanceof TypeError)) throw error;
-    }
-  }
-
-  private async awaitExit(): Promise<number> {
-    const { code } = await this.process.status;
-    await this.output;
-    await this.errors;
-    return code;
+    this.program.signal("SIGKILL");
   }
 
   /** Resolves with the node's standard error output once it exits. */
   get stderr(): Promise<string> {
-    return this.errors;
+    return this.program.exited.then(() => this.program.stderr);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
