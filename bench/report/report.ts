@@ -5,7 +5,7 @@
  */
 import { joinPath } from "../../lib/fs/files.ts";
 import { parseYaml } from "../../lib/text/yaml.ts";
-import { PROJECT } from "../brokers/takhin.ts";
+import { PROJECT } from "../../tests/support/processes/spawn.ts";
 import { KAFKA } from "../results.ts";
 import { linePlot } from "./line_plot.ts";
 import { methodMarkdown } from "./method.ts";

@@ -4,8 +4,9 @@
 import { ClusterClient } from "../../client/cluster.ts";
 import { joinPath, systemFiles } from "../../lib/fs/files.ts";
 import { BatchBuilder } from "../../protocol/records/builder.ts";
+import { addTopic } from "../../tests/support/topics.ts";
 import { produceBatch } from "../compaction/load.ts";
-import { createTopic, MeasuredNode, startCompaction } from "../compaction/measured_node.ts";
+import { MeasuredNode, startCompaction } from "../compaction/measured_node.ts";
 import { type Measurement, megabytesPerSecond } from "./measure.ts";
 import { rawRead } from "./raw.ts";
 
@@ -48,10 +49,12 @@ async function fill(client: ClusterClient): Promise<void> {
 
 /** Compacts a topic on the node. Returns the bytes read and the elapsed seconds. */
 async function compact(node: MeasuredNode, client: ClusterClient): Promise<[number, number]> {
-  await createTopic(client, "state", {
-    "cleanup.policy": "compact",
-    "segment.ms": String(SEGMENT_MS),
-    "min.cleanable.dirty.ratio": "0.01",
+  await addTopic(client, "state", {
+    configs: {
+      "cleanup.policy": "compact",
+      "segment.ms": String(SEGMENT_MS),
+      "min.cleanable.dirty.ratio": "0.01",
+    },
   });
   await fill(client);
   await startCompaction(client);
@@ -67,7 +70,7 @@ export function compactionMeasurement(directory: string, file: string): Measurem
   return {
     figure: { name: "compaction, vs. reading from the page cache", unit: "MB/s", digits: 0 },
     async run() {
-      const node = MeasuredNode.start(data);
+      const node = new MeasuredNode(data);
       try {
         const { address } = await node.next<{ address: string }>(({ kind }) => kind === "ready");
         const client = new ClusterClient({ bootstrapServers: address, clientId: "bench" });

@@ -106,7 +106,6 @@ Deno.test({
       await Deno.writeTextFile(script, WITHOUT_DESCRIPTORS);
       const module = new URL("./files.ts", import.meta.url).href;
       const config = new URL("../../deno.json", import.meta.url).pathname;
-      // The process would have no descriptor left to write coverage data.
       const limited = `ulimit -n 100 && exec "$0" "$@"`;
       const run = ["run", "--no-check", "--allow-all", `--config=${config}`, script, module];
       const command = ["sh", "-c", limited, Deno.execPath(), ...run, joinPath(directory, "a")];

@@ -1,5 +1,5 @@
 /** Determines from git history which files have changed recently. */
-import { run } from "./processes.ts";
+import { run } from "../support/processes/run.ts";
 
 /**
  * A clone of main has no merge base to compare with, so commits made within this many hours of HEAD

@@ -1,6 +1,6 @@
 /** Reports check results: one line per check, the totals, and a JSON summary. */
+import { messageOf } from "../../sdk/streams/model/errors.ts";
 import { cached } from "./paths.ts";
-import { messageOf } from "./processes.ts";
 import { rotated } from "./rotation.ts";
 
 /** A check failed. */

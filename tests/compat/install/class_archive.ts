@@ -4,7 +4,9 @@
  * start.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { CLASS_ARCHIVE, createSite, startKafka } from "../nodes.ts";
+import { CLASS_ARCHIVE } from "../../support/processes/kafka.ts";
+import { createSite } from "../../support/processes/node_site.ts";
+import { startKafka } from "../../support/processes/running_node.ts";
 import { emptyDirectory, removeDirectory } from "../paths.ts";
 
 /** Starts and stops a Kafka broker, which writes the archive on exit. */

@@ -4,15 +4,9 @@
  * of the project itself. Installations are cached in `.cache/compat` until their version lists change.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
-import {
-  cached,
-  compatFile,
-  emptyDirectory,
-  filesBelow,
-  KAFKA_CLASS_PATH,
-  PYTHON,
-} from "../paths.ts";
-import { mustDownload, mustRun, succeeds } from "../processes.ts";
+import { installJars, KAFKA_CLASS_PATH } from "../../support/processes/kafka.ts";
+import { mustDownload, mustRun, succeeds } from "../../support/processes/run.ts";
+import { cached, compatFile, emptyDirectory, filesBelow, PYTHON } from "../paths.ts";
 import { createClassArchive } from "./class_archive.ts";
 import { installSystemPrograms } from "./system.ts";
 
@@ -77,15 +71,7 @@ async function digestOf(paths: readonly string[]): Promise<string> {
 }
 
 async function installKafka(directory: string): Promise<void> {
-  await mustDownload([
-    "mvn",
-    "--batch-mode",
-    "--quiet",
-    `--file=${compatFile("install/pom.xml")}`,
-    "dependency:copy-dependencies",
-    "-DincludeScope=runtime",
-    `-DoutputDirectory=${directory}`,
-  ]);
+  await installJars("pom.xml", directory);
 }
 
 /** Kafka's test JAR has the only RemoteStorageManager that it publishes. It is not on the class path. */
@@ -130,8 +116,7 @@ async function installConnectPlugins(log: (line: string) => void): Promise<void>
     mustDownload(["mvn", "--batch-mode", "--quiet", `--file=${pom}`, ...args]);
   const debezium = compatFile("install/debezium.xml");
   await buildIfChanged("debezium-plugin", [debezium], log, async (directory) => {
-    const output = `-DoutputDirectory=${joinPath(directory, "debezium")}`;
-    await maven(debezium, "dependency:copy-dependencies", "-DincludeScope=runtime", output);
+    await installJars("debezium.xml", joinPath(directory, "debezium"));
   });
   const avro = ["install/avro_converter.xml", "install/avro_converter.txt"].map(compatFile);
   await buildIfChanged("avro-converter", avro, log, async (directory) => {

@@ -1,5 +1,6 @@
 /** Checks for system programs and installs missing ones with apt. */
-import { mustDownload, ProgramError, run, succeeds } from "../processes.ts";
+import { mustDownload, run, succeeds } from "../../support/processes/run.ts";
+import { ProgramError } from "../../support/processes/spawn.ts";
 
 interface SystemProgram {
   readonly name: string;
