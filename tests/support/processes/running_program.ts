@@ -26,6 +26,7 @@ export class RunningProgram implements AsyncDisposable {
   /** The end of the standard error output so far. */
   stderr = "";
   private readonly child: Deno.ChildProcess;
+  private readonly log: Deno.FsFile | null;
   private input: WritableStreamDefaultWriter<Uint8Array> | null = null;
   private status: Deno.CommandStatus | null = null;
   private lines: readonly string[] = [];
@@ -37,6 +38,10 @@ export class RunningProgram implements AsyncDisposable {
     command: readonly string[],
     private readonly options: LaunchOptions = {},
   ) {
+    const { logPath } = options;
+    this.log = logPath === undefined
+      ? null
+      : Deno.openSync(logPath, { create: true, append: true });
     this.child = spawn(command, options);
     this.exited = this.supervise();
   }
@@ -56,6 +61,7 @@ export class RunningProgram implements AsyncDisposable {
       this.read("stdout", onLines),
       stderr === "piped" ? this.read("stderr") : null,
     ]);
+    this.log?.close();
     this.status = status;
     this.notify();
     return status;
@@ -85,8 +91,7 @@ export class RunningProgram implements AsyncDisposable {
   }
 
   appendToLog(text: string): void {
-    const { logPath } = this.options;
-    if (logPath !== undefined) Deno.writeTextFileSync(logPath, text, { append: true });
+    this.log?.writeSync(new TextEncoder().encode(text));
   }
 
   /** Returns an error with the exit status, and the log file or the end of the error output. */

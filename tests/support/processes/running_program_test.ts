@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
+import { TemporaryDirectory } from "../temporary_directory.ts";
 import { RunningProgram } from "./running_program.ts";
 import { ProgramError } from "./spawn.ts";
 
@@ -22,6 +23,15 @@ Deno.test("RunningProgram: a request that times out kills the program", async ()
   assert(program.hasExited);
   await assertRejects(() => program.request("second"), ProgramError, "SIGKILL");
   assertEquals((await program.closeInput()).signal, "SIGKILL");
+});
+
+Deno.test("RunningProgram: each run appends to the log file", async () => {
+  await using directory = await TemporaryDirectory.create();
+  const logPath = directory.join("log");
+  for (const word of ["a", "b"]) {
+    await new RunningProgram("echo", ["echo", word], { logPath }).exited;
+  }
+  assertEquals(await Deno.readTextFile(logPath), "a\nb\n");
 });
 
 Deno.test("RunningProgram: stop() rejects a shutdown that is not graceful", async () => {
