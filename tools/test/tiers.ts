@@ -24,7 +24,7 @@ export const TIER_BY_PREFIX: readonly (readonly [prefix: string, tier: Tier])[] 
 /** Any other test is a system test if it imports one of these, even indirectly. */
 export const SYSTEM_HARNESSES: readonly string[] = [
   "tests/support/conda_package.ts",
-  "tests/support/program.ts",
+  "tests/support/processes/takhin.ts",
 ];
 
 /** Returns the targets and all files that import one of them, directly or indirectly. */
