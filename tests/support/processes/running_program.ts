@@ -26,7 +26,7 @@ export class RunningProgram implements AsyncDisposable {
   /** The end of the standard error output so far. */
   stderr = "";
   private readonly child: Deno.ChildProcess;
-  private readonly log: Deno.FsFile | null;
+  private readonly logFile: Deno.FsFile | null;
   private input: WritableStreamDefaultWriter<Uint8Array> | null = null;
   private status: Deno.CommandStatus | null = null;
   private lines: readonly string[] = [];
@@ -39,7 +39,7 @@ export class RunningProgram implements AsyncDisposable {
     private readonly options: LaunchOptions = {},
   ) {
     const { logPath } = options;
-    this.log = logPath === undefined
+    this.logFile = logPath === undefined
       ? null
       : Deno.openSync(logPath, { create: true, append: true });
     this.child = spawn(command, options);
@@ -61,7 +61,7 @@ export class RunningProgram implements AsyncDisposable {
       this.read("stdout", onLines),
       stderr === "piped" ? this.read("stderr") : null,
     ]);
-    this.log?.close();
+    this.logFile?.close();
     this.status = status;
     this.notify();
     return status;
@@ -91,7 +91,7 @@ export class RunningProgram implements AsyncDisposable {
   }
 
   appendToLog(text: string): void {
-    this.log?.writeSync(new TextEncoder().encode(text));
+    this.logFile?.writeSync(new TextEncoder().encode(text));
   }
 
   /** Returns an error with the exit status, and the log file or the end of the error output. */
