@@ -11,6 +11,7 @@ import { batchOfSize, fetchPartitions, produceBatch } from "../../tests/support/
 import { ScrapedMetrics } from "../../tests/support/scraped_metrics.ts";
 import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
 import { NoResponseError, WireClient } from "../../tests/support/wire_client.ts";
+import { UNEXPECTED_FAILURE_MESSAGE } from "../network/close_reasons.ts";
 
 const file = (name: string) => testdataPath(`tls/${name}`);
 const authority = await readTestText("tls/ca.crt");
@@ -145,6 +146,6 @@ Deno.test("tls: a TLS record that cannot be decrypted is not logged as an intern
   client.write(Uint8Array.of(0, 0, 0, 10, 0, ApiVersions.key, 0, 0, 0, 0, 0, 1, 255, 255));
   client.once("data", () => tcp.write(Uint8Array.of(23, 3, 3, 0, 20, ...Array(20))));
   await closed;
-  assertEquals(node.logger.of("connection failed unexpectedly"), []);
+  assertEquals(node.logger.of(UNEXPECTED_FAILURE_MESSAGE), []);
   assertEquals(node.logger.of("connection closed").length, 1);
 });

@@ -10,6 +10,8 @@ import {
   systemFiles,
 } from "./files.ts";
 import { MemoryFiles } from "../testing/memory_files.ts";
+import { replace } from "../testing/patches.ts";
+import { fstatSync } from "node:fs";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
@@ -19,6 +21,37 @@ async function withDirectory(run: (directory: string) => void | Promise<void>): 
     await run(directory);
   } finally {
     await Deno.remove(directory, { recursive: true });
+  }
+}
+
+/**
+ * Counts the calls of `method` on handles of `directory` that have completed when `run` does. The
+ * effect of a sync is visible only after a power failure, so the call is observed instead.
+ */
+async function countSyncs(
+  directory: string,
+  method: "sync" | "syncData" | "syncDisk",
+  run: () => void | Promise<void>,
+): Promise<number> {
+  const handle = systemFiles.openRead(directory);
+  handle.close();
+  const prototype = Object.getPrototypeOf(handle);
+  const original: () => Promise<void> | undefined = prototype[method];
+  const { ino } = Deno.statSync(directory);
+  let count = 0;
+  const restore = replace(prototype, method, {
+    value(this: { fd: number }): void | Promise<void> {
+      const record = (): void => {
+        if (fstatSync(this.fd).ino === ino) count++;
+      };
+      return original.call(this)?.then(record) ?? record();
+    },
+  });
+  try {
+    await run();
+    return count;
+  } finally {
+    restore();
   }
 }
 
@@ -64,15 +97,26 @@ Deno.test({
 Deno.test("files: syncing a directory succeeds even if it does not exist", () =>
   withDirectory(async (directory) => {
     for (const path of [directory, joinPath(directory, "gone")]) {
-      systemFiles.syncDirectory(path);
-      await systemFiles.syncDirectoryInBackground(path);
+      const counts = [
+        await countSyncs(directory, "sync", () => systemFiles.syncDirectory(path)),
+        await countSyncs(directory, "syncData", () => systemFiles.syncDirectoryInBackground(path)),
+      ];
+      assertEquals(counts, path === directory ? [1, 1] : [0, 0]);
     }
   }));
 
 Deno.test({
   name: "files: syncDisk() succeeds if the system supports it",
   ignore: !systemFiles.canSyncDisk, // Requires Linux 5.8 or later.
-  fn: () => withDirectory((directory) => systemFiles.syncDisk(directory)),
+  fn: () =>
+    withDirectory(async (directory) => {
+      assertEquals(
+        await countSyncs(directory, "syncDisk", () => systemFiles.syncDisk(directory)),
+        1,
+      );
+      const missing = systemFiles.syncDisk(joinPath(directory, "gone"));
+      assertEquals(await missing.then(() => null, errorCodeOf), "ENOENT");
+    }),
 });
 
 Deno.test("reportsSyncErrors() is true from Linux 5.8", () => {
