@@ -1,14 +1,11 @@
 /**
  * Produces records for a group with kcat's idempotent producer. The rate is limited so that records
- * keep arriving for the whole scenario; `finish` sends the remainder. Record n has the value n.
+ * keep arriving for the whole scenario, however long it takes. Record n has the value n.
  */
 import { every, systemClock, type Timer } from "../../../lib/async/clock.ts";
 import { RunningProgram } from "../../support/processes/running_program.ts";
 
-/** The normal rate, and the lower rate once only `RESERVE_RECORDS` remain. */
-const RECORDS_PER_SECOND = 3000;
-const RESERVE_RECORDS_PER_SECOND = 500;
-const RESERVE_RECORDS = 40_000;
+const RECORDS_PER_SECOND = 1000;
 
 /** Interval between writes to kcat. */
 const PERIOD_MS = 50;
@@ -26,13 +23,11 @@ export class Feed implements AsyncDisposable {
   private produced = 0;
   private pendingWrite: Promise<void> = Promise.resolve();
 
-  private constructor(private readonly kcat: RunningProgram, private readonly records: number) {
+  private constructor(private readonly kcat: RunningProgram) {
     let last = systemClock.monotonic();
     this.timer = every(systemClock, PERIOD_MS, () => {
       const now = systemClock.monotonic();
-      const isReserve = this.records - this.produced <= RESERVE_RECORDS;
-      this.fraction += (now - last) / 1000 *
-        (isReserve ? RESERVE_RECORDS_PER_SECOND : RECORDS_PER_SECOND);
+      this.fraction += (now - last) / 1000 * RECORDS_PER_SECOND;
       last = now;
       if (this.isPaused) return;
       const count = Math.floor(this.fraction);
@@ -41,7 +36,7 @@ export class Feed implements AsyncDisposable {
     });
   }
 
-  static start(bootstrap: string, topic: string, records: number): Feed {
+  static start(bootstrap: string, topic: string): Feed {
     const settings = [
       "enable.idempotence=true",
       "acks=all",
@@ -51,13 +46,13 @@ export class Feed implements AsyncDisposable {
     ];
     const args = ["-P", "-E", "-b", bootstrap, "-t", topic, "-K", "\t"];
     const command = ["kcat", ...args, ...settings.flatMap((each) => ["-X", each])];
-    return new Feed(new RunningProgram("kcat", command, { stdin: "piped" }), records);
+    return new Feed(new RunningProgram("kcat", command, { stdin: "piped" }));
   }
 
   /** Queues the next records behind any pending writes. */
   private enqueue(count: number): void {
     let lines = "";
-    const end = Math.min(this.produced + count, this.records);
+    const end = this.produced + count;
     for (; this.produced < end; this.produced++) lines += `${this.produced}\t${this.produced}\n`;
     this.pendingWrite = this.pendingWrite.then(() => this.kcat.write(lines));
   }
@@ -68,10 +63,10 @@ export class Feed implements AsyncDisposable {
     this.fraction = 0;
   }
 
-  /** Produces the remaining records. Resolves when the broker has acknowledged all of them. */
-  async finish(): Promise<void> {
+  /** Produces up to at least `recordsMin`. Returns the total once the broker has acknowledged it. */
+  async finish(recordsMin: number): Promise<number> {
     this.timer.cancel();
-    while (this.produced < this.records) {
+    while (this.produced < recordsMin) {
       this.enqueue(CHUNK_RECORDS);
       await this.pendingWrite;
     }
@@ -79,6 +74,7 @@ export class Feed implements AsyncDisposable {
     if (this.kcat.hasExited) throw this.kcat.error("exited before the end of its input");
     const { success } = await this.kcat.closeInput(2 * DELIVERY_TIMEOUT_MS);
     if (!success) throw this.kcat.error("failed to deliver the records");
+    return this.produced;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -17,7 +17,6 @@ import { endOffsets, fetchCommitted, requireAllCommitted } from "./offsets.ts";
 
 const TOPIC = "work";
 const PARTITIONS = 12;
-const RECORDS = 200_000;
 
 /**
  * With the consumer protocol (KIP-848), the broker sets the session timeout and heartbeat interval;
@@ -41,6 +40,8 @@ export interface ScenarioOptions {
   readonly kind: ClientKind;
   /** The number of nodes in the cluster. */
   readonly nodes: number;
+  /** If the phases produce fewer records, the last one adds the rest as a backlog. */
+  readonly recordsMin: number;
   /** An empty directory for the broker's data and all log files. */
   readonly directory: string;
   readonly tools: KafkaTools;
@@ -56,7 +57,7 @@ export interface Outcome {
  * Runs the scenario. Throws `CheckError` or `ProgramError` with the name of the phase that failed.
  */
 export async function runScenario(
-  { kind, nodes, directory, tools }: ScenarioOptions,
+  { kind, nodes, recordsMin, directory, tools }: ScenarioOptions,
 ): Promise<Outcome> {
   await using started = new AsyncDisposableStack();
   const broker = started.use(await BrokerUnderTest.start(directory, CONFIG, nodes));
@@ -73,14 +74,15 @@ export async function runScenario(
       directory,
     }),
   );
-  const feed = started.use(Feed.start(bootstrap, TOPIC, RECORDS));
+  const feed = started.use(Feed.start(bootstrap, TOPIC));
 
-  const { phases, ends } = await runPhases({ kind, broker, group, groupId, feed, tools });
+  const participants = { kind, broker, group, groupId, feed, tools };
+  const { phases, ends, records } = await runPhases(participants, recordsMin);
   const committed = await requireAllCommitted(broker, tools, groupId, ends);
   await broker.stop();
   const { events } = group;
   return {
-    history: { partitions: PARTITIONS, records: RECORDS, events, phases, endOffsets: ends },
+    history: { partitions: PARTITIONS, records, events, phases, endOffsets: ends },
     committed,
   };
 }
@@ -94,10 +96,11 @@ interface Participants {
   readonly tools: KafkaTools;
 }
 
-/** Runs all phases in order. Returns them with the final log end offsets. */
+/** Runs all phases in order. Returns them with the log end offsets and the number of records. */
 async function runPhases(
   { kind, broker, group, groupId, feed, tools }: Participants,
-): Promise<{ phases: Phase[]; ends: Offsets }> {
+  recordsMin: number,
+): Promise<{ phases: Phase[]; ends: Offsets; records: number }> {
   const phases: Phase[] = [];
   const fetch = async () => {
     const at = justBefore();
@@ -144,16 +147,17 @@ async function runPhases(
   await restarts("the broker is killed", () => broker.killAndStart());
 
   let ends: Offsets = new Map();
+  let records = 0;
   // A member whose session expired during the outage may find out only now.
   await runPhase(phases, "the remaining records are consumed", "broker", async () => {
-    await feed.finish();
+    records = await feed.finish(recordsMin);
     ends = await endOffsets(broker, tools, TOPIC);
     await (kind.autoCommits
       ? waitForCommittedOffsets(broker, groupId, ends)
       : waitForReportedCommits(group, ends));
     await group.leaveAll();
   });
-  return { phases, ends };
+  return { phases, ends, records };
 }
 
 /** Runs one phase and appends it to `phases`. */

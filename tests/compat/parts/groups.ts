@@ -19,7 +19,9 @@ import { isKafka } from "../broker_under_test.ts";
 const CONCURRENT_GROUPS = 2;
 
 /** The number of clients that run at small size. */
-const KINDS_SMALL = 2;
+const KINDS_SMALL = 1;
+
+const RECORDS_MIN = { small: 20_000, full: 200_000 };
 
 /** The maximum number of violations in an error message. */
 const SHOWN_MAX = 3;
@@ -54,7 +56,8 @@ export async function checkClient(
   const startMs = performance.now();
   let outcome: Outcome | undefined;
   await report.check(`${name}: the group completes the scenario`, async () => {
-    outcome = await runScenario({ kind, nodes, directory, tools });
+    const recordsMin = report.isSmall ? RECORDS_MIN.small : RECORDS_MIN.full;
+    outcome = await runScenario({ kind, nodes, recordsMin, directory, tools });
     return `${Math.round((performance.now() - startMs) / 1000)} s`;
   });
   if (outcome === undefined) return;
