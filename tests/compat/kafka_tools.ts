@@ -5,6 +5,7 @@
 import { javaCommand } from "../support/processes/kafka.ts";
 import { RunningProgram } from "../support/processes/running_program.ts";
 import { ProgramError } from "../support/processes/spawn.ts";
+import { LANES } from "./lanes.ts";
 
 /** The main class of each tool, by script name. */
 const CLASSES = {
@@ -39,11 +40,8 @@ const COMMAND_TIMEOUT_MS = 300_000;
 
 const HEAP_MIB = 1024;
 
-/**
- * The pool size. Two parts run concurrently, and one of them may query two brokers at the same
- * time.
- */
-const JVMS_MAX = 3;
+/** The pool size. One of the concurrent parts may query two brokers at the same time. */
+const JVMS_MAX = LANES + 1;
 
 /** This tool exits without closing its client, which reconnects forever after its broker stops. */
 const LEAKING_TOOL: KafkaTool = "kafka-transactions";

@@ -1,7 +1,7 @@
-/** Schedules the parts. Most of them mostly wait, so two run concurrently. */
+/** Schedules the parts. They often wait, so several run concurrently. */
 import type { Lane } from "./parts.ts";
 
-export const LANES = 2;
+export const LANES = 3;
 
 export interface Job {
   readonly lane: Lane;
@@ -9,7 +9,7 @@ export interface Job {
 }
 
 /**
- * Runs the exclusive jobs, then the parallel jobs in two lanes, then the jobs that must run last.
+ * Runs the exclusive jobs, then the parallel jobs in the lanes, then the jobs that must run last.
  */
 export async function runInLanes(jobs: readonly Job[]): Promise<void> {
   const of = (lane: Lane) => jobs.filter((job) => job.lane === lane).values();

@@ -12,17 +12,14 @@ import { cached } from "./paths.ts";
 import { chooseFull } from "./plan.ts";
 import { Report, Totals } from "./report.ts";
 
-/** The default time budget for all parts. */
-const BUDGET_SECONDS = 900;
-
 const USAGE = `Usage: deno task compat [OPTION]... [PART]...
 
-Run the named parts at full size. Without PART, run every part at small size and as many at full size
-as the time budget allows, starting with those that protect changed files.
+Run the named parts at full size. Without PART, run every part at small size, as CI does.
 
   --all        Run all parts at full size
   --small      Run the named parts at small size
-  --budget=N   Time budget in seconds (default: ${BUDGET_SECONDS})
+  --budget=N   Run as many parts at full size as fit in N seconds, starting with those that
+               protect changed files
   --install    Only install the dependencies
 
 Parts: ${Object.keys(PARTS).join(", ")}`;
@@ -41,7 +38,7 @@ function parse(args: readonly string[]): Arguments | null {
   const options = new Set(others.filter((arg) => arg.startsWith("--")));
   const isKnown = names.every((name) => name in PARTS) &&
     options.isSubsetOf(new Set(["--all", "--small", "--install"]));
-  return isKnown ? { names, options, budgetSeconds: Number(budget?.[1] ?? BUDGET_SECONDS) } : null;
+  return isKnown ? { names, options, budgetSeconds: Number(budget?.[1] ?? 0) } : null;
 }
 
 interface Plan {
@@ -51,10 +48,11 @@ interface Plan {
   readonly endSeconds: number;
 }
 
-/** Creates the plan, and explains it if the command line did not select parts. */
+/** Creates the plan, and explains it if it depends on a time budget. */
 function planOf({ names, options, budgetSeconds }: Arguments, { head, paths }: Changes): Plan {
   if (options.has("--all")) return { full: Object.keys(PARTS), endSeconds: Infinity };
   if (names.length > 0) return { full: options.has("--small") ? [] : names, endSeconds: Infinity };
+  if (budgetSeconds === 0) return { full: [], endSeconds: Infinity };
   const full = chooseFull(PARTS, head, paths, budgetSeconds);
   const changed = paths === null ? "changed files: unknown" : `changed files: ${paths.length}`;
   const commit = head.slice(0, 8);
@@ -67,11 +65,7 @@ async function runPart(name: string, report: Report, kafkaTools: KafkaTools): Pr
   const size = report.isSmall ? "small" : "full";
   console.log(`== ${name} (${size})`);
   const startMs = performance.now();
-  try {
-    await PARTS[name].run(report, kafkaTools);
-  } catch (error) {
-    await report.check("the part completes", () => Promise.reject(error));
-  }
+  await report.runPart(() => PARTS[name].run(report, kafkaTools));
   console.log(`== ${name} (${size}) took ${Math.round((performance.now() - startMs) / 1000)} s`);
 }
 

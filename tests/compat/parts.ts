@@ -51,7 +51,7 @@ export interface Part {
   readonly lane: Lane;
   /** The expected duration on two busy cores. */
   readonly seconds: { readonly small: number; readonly full: number };
-  /** Path prefixes. The part runs at full size if a matching file has changed. */
+  /** Path prefixes. With `--budget`, the part has priority if a matching file has changed. */
   readonly protects: readonly string[];
 }
 
@@ -64,8 +64,14 @@ const HTTP_SERVICES = [
   "services/http/",
 ];
 
-/** The slowest parts come first, so that both lanes finish at about the same time. */
+/** The slowest parts come first, so that the lanes finish at about the same time. */
 export const PARTS: Readonly<Record<string, Part>> = {
+  five_nodes: {
+    run: fiveNodes,
+    lane: "parallel",
+    seconds: { small: 50, full: 370 },
+    protects: ["raft/", "cluster/replication/", "cluster/replicas/", "tests/cluster/"],
+  },
   tools: {
     run: tools,
     lane: "parallel",
@@ -366,12 +372,6 @@ export const PARTS: Readonly<Record<string, Part>> = {
     lane: "exclusive",
     seconds: { small: 20, full: 50 },
     protects: ["storage/", "broker/produce/"],
-  },
-  five_nodes: {
-    run: fiveNodes,
-    lane: "exclusive",
-    seconds: { small: 50, full: 370 },
-    protects: ["raft/", "cluster/replication/", "cluster/replicas/", "tests/cluster/"],
   },
   differential: {
     run: differential,

@@ -20,11 +20,14 @@ export function affectedParts(
 }
 
 /** Estimates the total duration of the parts, in seconds. */
-export function duration(parts: readonly { lane: Part["lane"]; seconds: number }[]): number {
+export function duration(
+  parts: readonly { lane: Part["lane"]; seconds: number }[],
+  lanes = LANES,
+): number {
   const parallel = parts.filter(({ lane }) => lane === "parallel").map(({ seconds }) => seconds);
   const sequential = parts.filter(({ lane }) => lane !== "parallel").map(({ seconds }) => seconds);
   const sum = (all: readonly number[]) => all.reduce((total, each) => total + each, 0);
-  return Math.max(sum(parallel) / LANES, ...parallel, 0) + sum(sequential);
+  return Math.max(sum(parallel) / lanes, ...parallel, 0) + sum(sequential);
 }
 
 /** Returns the parts to run at full size, in priority order. */

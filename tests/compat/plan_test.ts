@@ -30,11 +30,11 @@ Deno.test("plan: every part is affected if the changes are unknown", () => {
 
 Deno.test("plan: parallel parts share two lanes and the other parts run sequentially", () => {
   assertEquals(
-    duration([{ lane: "parallel", seconds: 60 }, { lane: "parallel", seconds: 40 }]),
+    duration([{ lane: "parallel", seconds: 60 }, { lane: "parallel", seconds: 40 }], 2),
     60,
   );
   const three = Array.from({ length: 3 }, () => ({ lane: "parallel" as const, seconds: 60 }));
-  assertEquals(duration([...three, { lane: "exclusive", seconds: 5 }]), 95);
+  assertEquals(duration([...three, { lane: "exclusive", seconds: 5 }], 2), 95);
   assertEquals(duration([]), 0);
 });
 

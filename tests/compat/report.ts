@@ -1,4 +1,5 @@
 /** Reports check results: one line per check, the totals, and a JSON summary. */
+import { hash } from "node:crypto";
 import { messageOf } from "../../sdk/streams/model/errors.ts";
 import { cached } from "./paths.ts";
 import { rotated } from "./rotation.ts";
@@ -42,9 +43,10 @@ export class Totals {
   failed = 0;
   /** The first failures, which are repeated at the end of the output. */
   readonly failures: string[] = [];
-  skipped = 0;
-  /** Whether any part omitted checks because it ran at small size. */
-  hasOmittedChecks = false;
+  /** The names of the checks that could not run. CI fails unless it allows each of them. */
+  readonly skips: string[] = [];
+  /** The parts that omitted checks because they ran at small size. */
+  readonly sampledParts = new Set<string>();
 
   /** Counts a failure and stores its first line. */
   fail(what: string): void {
@@ -55,11 +57,15 @@ export class Totals {
 
   /** Prints the totals, writes summary.json, and returns the exit code. */
   async close(): Promise<number> {
-    const { passed, failed, skipped, failures } = this;
+    const { passed, failed, failures, skips, sampledParts } = this;
+    const skipped = skips.length;
     await Deno.writeTextFile(
       cached("summary.json"),
-      `${JSON.stringify({ passed, failed, skipped, failures })}\n`,
+      `${JSON.stringify({ passed, failed, skipped, failures, skips })}\n`,
     );
+    if (sampledParts.size > 0) {
+      console.log(`these parts have more checks at full size: ${[...sampledParts].join(", ")}`);
+    }
     for (const failure of failures) console.log(`failed: ${failure}`);
     const tail = skipped === 0 ? "" : `, ${skipped} skipped`;
     console.log(`compat: ${passed} passed, ${failed} failed${tail}`);
@@ -70,8 +76,14 @@ export class Totals {
 /** Checks that take at least this long are printed with their duration. */
 const LONG_MS = 3_000;
 
+/** The number of hexadecimal digits of a seed. */
+const SEED_DIGITS = 7;
+
 /** The report of one part. Every line includes the part's name, because parts run concurrently. */
 export class Report {
+  private hasResults = false;
+  private sampleCount = 0;
+
   /** `commit` determines the sample at small size. It is undefined at full size. */
   constructor(
     private readonly part: string,
@@ -84,9 +96,25 @@ export class Report {
     return this.commit !== undefined;
   }
 
+  /** A seed that the commit determines at small size, and that is new in each run at full size. */
+  get seed(): number {
+    if (this.commit === undefined) return Math.floor(Math.random() * 16 ** SEED_DIGITS);
+    return Number.parseInt(this.commit.slice(0, SEED_DIGITS), 16);
+  }
+
+  /** Runs a part. It fails if it throws, or if it checks nothing. */
+  async runPart(run: () => Promise<void>): Promise<void> {
+    try {
+      await run();
+      requireTrue(this.hasResults, "it ran no check");
+    } catch (error) {
+      await this.check("the part completes", () => Promise.reject(error));
+    }
+  }
+
   /** Whether any part has omitted checks so far. */
   get hasOmittedChecks(): boolean {
-    return this.totals.hasOmittedChecks;
+    return this.totals.sampledParts.size > 0;
   }
 
   /**
@@ -95,7 +123,9 @@ export class Report {
    */
   sample<T>(items: readonly T[], count: number, nameOf: (item: T) => string = String): T[] {
     if (this.commit === undefined) return [...items];
-    const chosen = new Set(rotated(items, this.commit).slice(0, count));
+    // With one rotation for all samples, a nested sample would never choose some of its items.
+    const key = hash("sha256", `${this.commit} ${this.part} ${this.sampleCount++}`);
+    const chosen = new Set(rotated(items, key).slice(0, count));
     const omitted = items.filter((item) => !chosen.has(item)).map(nameOf);
     if (omitted.length > 0) this.notRun(omitted.join(", "));
     return items.filter((item) => chosen.has(item));
@@ -103,12 +133,13 @@ export class Report {
 
   /** Reports checks that are omitted at small size. */
   notRun(what: string): void {
-    this.totals.hasOmittedChecks = true;
+    this.totals.sampledParts.add(this.part);
     this.note(`not run: ${what}`);
   }
 
   /** Runs one check and returns whether it passed. */
   async check(name: string, run: Check): Promise<boolean> {
+    this.hasResults = true;
     const startMs = performance.now();
     try {
       const detail = await run();
@@ -133,15 +164,10 @@ export class Report {
     }
   }
 
-  /** Counts checks that the caller has already run and printed. */
-  add(passed: number, failures: readonly string[]): void {
-    this.totals.passed += passed;
-    for (const failure of failures) this.totals.fail(`${this.part}: ${failure}`);
-  }
-
   /** Reports a check that cannot run, with the reason. */
   skip(name: string, reason: string): void {
-    this.totals.skipped++;
+    this.hasResults = true;
+    this.totals.skips.push(`${this.part}: ${name}`);
     console.log(`skip  ${this.part}: ${name}: ${reason}`);
   }
 

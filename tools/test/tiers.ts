@@ -14,8 +14,11 @@ export const TIER_BY_PREFIX: readonly (readonly [prefix: string, tier: Tier])[] 
   ["tests/sim/", "simulation"],
   // A real node, from produce to consume.
   ["tests/system/clients/kafkajs_test.ts", "quick"],
+  ["tests/system/released/types/", "quick"],
   ["tests/system/", "system"],
   ["tests/cluster/", "system"],
+  // These test the checkers and the harness of `compat`.
+  ["tests/compat/", "quick"],
   // These need curl.
   ["services/console/http/docs_test.ts", "system"],
   ["services/proxy/examples_test.ts", "system"],

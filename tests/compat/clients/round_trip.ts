@@ -21,7 +21,7 @@ const INPUT = { seed: 20_261, partitions: PARTITIONS, count: 1_000 };
 /** Returns the installed clients. */
 export function installedWriters(report: Report): readonly Writer[] {
   if (systemFiles.exists(cached("franz-go/client"))) return [...WRITERS, FRANZ_GO];
-  report.note("skipping franz-go: Go is not installed");
+  report.skip("franz-go", "Go is not installed");
   return WRITERS;
 }
 

@@ -12,7 +12,7 @@ interface SystemProgram {
   readonly version: RegExp;
   /** The minimum major version. */
   readonly majorMin: number;
-  /** Only some parts need it, and they are skipped if it is missing. */
+  /** Only some parts or system tests need it. If they skip because it is missing, CI fails. */
   readonly isOptional?: true;
 }
 
@@ -66,6 +66,54 @@ const PROGRAMS: readonly SystemProgram[] = [
     packages: ["iproute2"],
     version: /iproute2-([\d.]+)/,
     majorMin: 5,
+    isOptional: true,
+  },
+  {
+    name: "nftables",
+    probe: ["nft", "--version"],
+    packages: ["nftables"],
+    version: /nftables v([\d.]+)/,
+    majorMin: 0,
+    isOptional: true,
+  },
+  {
+    name: "curl",
+    probe: ["curl", "--version"],
+    packages: ["curl"],
+    version: /curl ([\d.]+)/,
+    majorMin: 7,
+    isOptional: true,
+  },
+  {
+    name: "OpenSSL",
+    probe: ["openssl", "version"],
+    packages: ["openssl"],
+    version: /SSL ([\d.]+)/,
+    majorMin: 1,
+    isOptional: true,
+  },
+  {
+    name: "zsh",
+    probe: ["zsh", "--version"],
+    packages: ["zsh"],
+    version: /zsh ([\d.]+)/,
+    majorMin: 5,
+    isOptional: true,
+  },
+  {
+    name: "fish",
+    probe: ["fish", "--version"],
+    packages: ["fish"],
+    version: /version ([\d.]+)/,
+    majorMin: 3,
+    isOptional: true,
+  },
+  {
+    name: "Go",
+    probe: ["go", "version"],
+    packages: ["golang-go"],
+    version: / go([\d.]+)/,
+    majorMin: 1,
     isOptional: true,
   },
   {

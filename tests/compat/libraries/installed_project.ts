@@ -27,7 +27,7 @@ const inDirectory = (
 ) => ["sh", "-c", `cd "$0" && exec ${command}`, directory];
 
 const npm = (directory: string, args: string) =>
-  mustDownload(inDirectory(directory, `npm ${args} --no-audit --no-fund`));
+  mustDownload(inDirectory(directory, `npm ${args} --no-audit --no-fund --prefer-offline`));
 
 export class InstalledProject {
   constructor(private readonly directory: string) {}

@@ -106,6 +106,7 @@ export async function authentication(report: Report): Promise<void> {
     "a config change reloads the certificate",
     () => renewCertificate(certificate, PORTS.SASL_SSL, alterConfig),
   );
+  if (report.isSmall) report.notRun("the clients after the reload");
   for (const [method, { protocol }] of report.isSmall ? [] : Object.entries(METHODS)) {
     if (protocol !== "SASL_PLAINTEXT") await checkAll(method, " after the reload");
   }

@@ -42,7 +42,6 @@ async function compare(java: Server, takhin: Server, restCase: RestCase): Promis
 }
 
 export async function connectRest(report: Report): Promise<void> {
-  if (report.isSmall) return report.notRun("the comparison with Kafka Connect");
   const directory = await emptyDirectory(dataDirectory("connect_rest"));
   const address = `${HOST}:${freePort()}`;
   const takhin = {
@@ -65,9 +64,15 @@ export async function connectRest(report: Report): Promise<void> {
   const java = { client: worker, files: await createFiles(joinPath(directory, "java-files")) };
 
   for (const [subject, cases] of Object.entries(REST_CASES)) {
-    for (const [i, restCase] of cases.entries()) {
-      const name = `${subject} ${i + 1}: ${restCase.request}`;
-      await report.check(name, () => compare(java, takhin, restCase));
-    }
+    await report.check(subject, async () => {
+      const differences: string[] = [];
+      // Later cases depend on the earlier ones, so a difference does not end the sequence.
+      for (const [i, restCase] of cases.entries()) {
+        await compare(java, takhin, restCase)
+          .catch((error) => differences.push(`case ${i + 1}, ${restCase.request}: ${error}`));
+      }
+      requireTrue(differences.length === 0, differences.join("\n"));
+      return `${cases.length} requests`;
+    });
   }
 }

@@ -12,7 +12,7 @@ import { dataDirectory, emptyDirectory, PYTHON } from "../paths.ts";
 import { CheckError, type Report } from "../report.ts";
 
 /** The duration of the run. */
-const SECONDS = { small: 25, full: 120 };
+const SECONDS = { small: 15, full: 120 };
 
 /** Creates a topic, records and a group for the requests to find. */
 async function populate({ broker: { serviceHost } }: TestBroker): Promise<void> {

@@ -8,7 +8,6 @@
  * minute and 50 take four.
  */
 import { createHash } from "node:crypto";
-import { systemRandom } from "../../../lib/random.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { killUnderLoad } from "../../support/load/kill_rounds.ts";
@@ -24,8 +23,6 @@ const LINE_BYTES = 1024;
 const SEED = 1;
 
 const KILLS = Number(Deno.env.get("COMPAT_CRASH_KILLS") ?? 20);
-/** The number of possible seeds. A failure reports the seed that was used. */
-const SEEDS = 1_000_000;
 
 interface Load {
   readonly lines: number;
@@ -91,7 +88,7 @@ export async function crash(report: Report, tools: KafkaTools): Promise<void> {
   });
   await report.check("the broker shuts down gracefully", () => broker.stop());
   await Deno.remove(input);
-  const seed = Math.floor(systemRandom.fraction() * SEEDS);
+  const { seed } = report;
   await report.check(
     `no record is lost, duplicated or reordered after ${kills} kills`,
     async () => {

@@ -87,7 +87,7 @@ export async function directories(report: Report, tools: KafkaTools): Promise<vo
       return /^features .*$/m.exec(state)?.[0] ?? "none";
     }),
   );
-  if (report.isSmall) return;
+  if (report.isSmall) return report.notRun("the comparison of feature levels");
   await report.check("both brokers format a cluster with the same feature levels", () => {
     const [ours, theirs, old] = features;
     requireSame(ours, theirs, "features");

@@ -6,6 +6,7 @@
  * offset checkpoint files; Kafka reads those when it opens the log directories in `tools` and
  * `directories`.
  */
+import { existsSync } from "node:fs";
 import { ConfigResourceType, configsOf } from "../../../cluster/image/metadata_image.ts";
 import { joinPath } from "../../../lib/fs/files.ts";
 import { run } from "../../support/processes/run.ts";
@@ -40,7 +41,7 @@ const DIRECTORIES = {
 };
 
 /** The number of directories that are checked at small size. */
-const DIRECTORIES_SMALL = 8;
+const DIRECTORIES_SMALL = 3;
 
 const METADATA_LOG = `/${METADATA_LOG_NAME}/`;
 
@@ -61,20 +62,20 @@ const BATCH_FILE = /\.(log|checkpoint)$/;
 const INDEX = /\.(index|timeindex)$/;
 
 export async function dumpLog(report: Report, tools: KafkaTools): Promise<void> {
-  for (
-    const [part, directory] of report.sample(
-      Object.entries(DIRECTORIES),
-      DIRECTORIES_SMALL,
-      ([part]) => part,
-    )
-  ) {
-    // A missing directory is reported below.
-    const files = await filesBelow(dataDirectory(directory)).catch(() => []);
-    const dumped = files.filter((path) => DUMPED.test(path) && !PENDING_DELETION.test(path));
-    if (report.hasOmittedChecks && dumped.length === 0) {
-      report.notRun(part);
-      continue;
-    }
+  const found = await Promise.all(
+    Object.entries(DIRECTORIES).map(async ([part, name]) => {
+      const directory = dataDirectory(name);
+      const files = existsSync(directory) ? await filesBelow(directory) : [];
+      return { part, dumped: files.filter((it) => DUMPED.test(it) && !PENDING_DELETION.test(it)) };
+    }),
+  );
+  // A part leaves some of its directories only at full size.
+  const expected = found.filter(({ part, dumped }) => {
+    const isOmitted = report.hasOmittedChecks && dumped.length === 0;
+    if (isOmitted) report.notRun(part);
+    return !isOmitted;
+  });
+  for (const { part, dumped } of report.sample(expected, DIRECTORIES_SMALL, ({ part }) => part)) {
     const hasFiles = await report.check(`${part} left files`, () => {
       requireTrue(dumped.length > 0, "no files found; run that part first");
       return countsOf(dumped);

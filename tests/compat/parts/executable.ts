@@ -12,7 +12,7 @@ import { extractPayload, permissionFlags } from "../../executable/extract.ts";
 import { mustDownload, mustRun, run, succeeds } from "../../support/processes/run.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
-import { CONNECT_GUIDE_TEST, SYSTEM_TESTS } from "./packages.ts";
+import { CONNECT_GUIDE_TEST, requireNoneSkipped, SYSTEM_TESTS } from "./packages.ts";
 
 /** Runs the command that follows in a network namespace that has only a loopback interface. */
 const WITHOUT_NETWORK = [
@@ -44,6 +44,7 @@ async function downloadDeno({ os, cpu }: Target, directory: string): Promise<str
   await mustDownload([
     "npm",
     "pack",
+    "--prefer-offline",
     `--pack-destination=${directory}`,
     `${name}@${versions[name]}`,
   ]);
@@ -109,7 +110,7 @@ async function checkThisMachine(report: Report): Promise<void> {
   const runTests = async (files: readonly string[], prefix: readonly string[] = []) => {
     const command = [...prefix, Deno.execPath(), "task", "test", "--no-check", ...files];
     const env = { TEST_PROGRAM: program, NO_COLOR: "1" };
-    return /\d+ passed/.exec(decode(await mustRun(command, { env })))?.[0];
+    return requireNoneSkipped(decode(await mustRun(command, { env })));
   };
   const subject = isReal ? "the executable" : "the extracted payload";
   await report.checkInOrder({

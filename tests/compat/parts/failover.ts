@@ -21,7 +21,11 @@ const KINDS = Deno.env.get("COMPAT_FAILOVER_KINDS")?.split(",") ??
   ["kafkajs round-robin", "confluent-kafka consumer", "java cooperative-sticky", "java consumer"];
 
 export async function failover(report: Report, tools: KafkaTools): Promise<void> {
-  await moveRecords("failover/transactions", NODES, report, tools);
+  const scenarios = report.sample(["transactions", "groups"], 1);
+  if (scenarios.includes("transactions")) {
+    await moveRecords("failover/transactions", NODES, report, tools);
+  }
+  if (!scenarios.includes("groups")) return;
   const chosen = CLIENT_KINDS.filter(({ name }) => KINDS.includes(name));
   for (const kind of report.sample(chosen, 1, ({ name }) => name)) {
     const directory = joinPath(dataDirectory("failover"), kind.name.replaceAll(" ", "-"));

@@ -1,7 +1,7 @@
 /**
  * `five_nodes`: the faults of `tests/cluster/` on five real processes, where two voters may fail
  * and not every broker has a replica. The full size injects every fault once; the small size
- * injects two, which rotate with the commit.
+ * injects one, which rotates with the commit.
  */
 import { type FaultName, runFaultHistory } from "../../cluster/history.ts";
 import { whyNetworkUnavailable } from "../../cluster/network.ts";
@@ -13,7 +13,7 @@ import type { Report } from "../report.ts";
 
 const CLUSTER = { nodes: 5, seed: 1 };
 
-const SMALL_FAULT_COUNT = 2;
+const SMALL_FAULT_COUNT = 1;
 
 const NETWORK_CHECK = "no acknowledged record is lost in network partitions or on a full disk";
 

@@ -112,7 +112,7 @@ async function checkWithTakhin(
   });
   await using _node = await startTakhin(site);
   await checkScenarios(report, project, "Takhin", { ...settings, registry: `http://${registry}` });
-  for (const runtime of RUNTIMES) {
+  for (const runtime of report.sample(RUNTIMES, 1, (name) => `the guides' examples on ${name}`)) {
     await report.check(
       `${runtime} with Takhin: the queue guide's example`,
       () => runQueueExample(project, runtime, settings.plain),
@@ -125,14 +125,13 @@ async function checkWithTakhin(
 }
 
 export async function libraries(report: Report): Promise<void> {
-  // Installing takes longer than the checks. The system tests cover the source on Deno.
-  if (report.isSmall) return report.notRun("the installed takhin/queue and takhin/streams");
   const directory = await emptyDirectory(dataDirectory("libraries"));
   const project = new InstalledProject(await emptyDirectory(joinPath(directory, "project")));
   const install = () => project.install(joinPath(directory, "clone"));
   if (!await report.check("the packed package installs", install)) return;
   await checkWithoutBroker(report, project);
   await checkWithTakhin(report, project, joinPath(directory, "Takhin"));
+  if (report.isSmall) return report.notRun("the scenarios with Apache Kafka");
   const { site, settings } = await createSecuredSite(joinPath(directory, "Kafka"));
   await using _node = await startKafkaWithUser(site);
   await checkScenarios(report, project, "Kafka", settings);

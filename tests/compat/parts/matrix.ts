@@ -21,7 +21,7 @@ import { type Report, requireTrue } from "../report.ts";
 
 const INPUT = { seed: 20_260, partitions: 3 };
 const RECORDS = 100_000;
-const RECORDS_SMALL = 10_000;
+const RECORDS_SMALL = 2_000;
 
 const countOf = (report: Report) => report.isSmall ? RECORDS_SMALL : RECORDS;
 

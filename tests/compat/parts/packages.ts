@@ -6,7 +6,7 @@ import { joinPath } from "../../../lib/fs/files.ts";
 import { mustDownload, mustRun } from "../../support/processes/run.ts";
 import { PROJECT } from "../../support/processes/spawn.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
-import type { Report } from "../report.ts";
+import { type Report, requireTrue } from "../report.ts";
 
 /** These tests restart nodes and use the workers, which are separate modules in a bundle. */
 export const SYSTEM_TESTS = [
@@ -23,6 +23,8 @@ export const SYSTEM_TESTS = [
 /** Runs the Connect guide, whose connectors need the bundled PostgreSQL driver and Avro. */
 export const CONNECT_GUIDE_TEST = "tests/system/connect/guide_test.ts";
 
+const decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
+
 /** Returns the JavaScript examples on a page that are test files, with their file names. */
 async function testsOf(page: string): Promise<[file: string, source: string][]> {
   const text = await Deno.readTextFile(joinPath(PROJECT, page));
@@ -31,6 +33,13 @@ async function testsOf(page: string): Promise<[file: string, source: string][]> 
     const file = /^\/\/ (\S+\.test\.js)/.exec(source)?.[1];
     return file === undefined ? [] : [[file, source]];
   });
+}
+
+/** Returns the totals in the output of `deno test`. CI's summary would not see a skip in a nested run. */
+export function requireNoneSkipped(output: string): string {
+  const totals = output.match(/\d+ passed.*/g)?.at(-1);
+  requireTrue(totals !== undefined && !totals.includes("ignored"), `tests did not run: ${totals}`);
+  return totals;
 }
 
 /** Builds a command that runs in a directory with a separate home directory. */
@@ -47,22 +56,24 @@ export async function packages(report: Report): Promise<void> {
   const home = await emptyDirectory(dataDirectory("packages-home"));
   const project = await emptyDirectory(dataDirectory("packages-project"));
   const bundle = joinPath(home, "takhin");
-  const install = (what: string) => {
-    const { command, options } = asUser(home, project, `npm install --no-audit --no-fund ${what}`);
-    return mustDownload(command, options);
+  const install = async (what: string) => {
+    // The developer's cache only saves the downloads.
+    const cache = decode(await mustRun(["npm", "config", "get", "cache"])).trim();
+    const flags = `--no-audit --no-fund --prefer-offline --cache='${cache}'`;
+    const { command, options } = asUser(home, project, `npm install ${flags} ${what}`);
+    await mustDownload(command, options);
   };
   const runIn = async (directory: string, what: string) => {
     const { command, options } = asUser(home, directory, what);
-    return new TextDecoder().decode(await mustRun(command, options));
+    return decode(await mustRun(command, options));
   };
-  const systemTests = (program: string) => () => {
-    const files = [
-      ...report.sample(SYSTEM_TESTS, 2),
-      ...report.isSmall ? [] : [CONNECT_GUIDE_TEST],
-    ];
-    return runIn(PROJECT, `TEST_PROGRAM='${program}' deno task test ${files.join(" ")}`).then((
-      output,
-    ) => /(\d+ passed)/.exec(output)?.[1]);
+  // With an empty cache, the tasks would download and transpile the whole project again.
+  const { denoDir } = JSON.parse(decode(await mustRun([Deno.execPath(), "info", "--json"])));
+  const task = `DENO_DIR='${denoDir}' '${Deno.execPath()}' task`;
+  const files = [...report.sample(SYSTEM_TESTS, 1), ...report.sample([CONNECT_GUIDE_TEST], 0)];
+  const systemTests = (program: string) => async () => {
+    const command = `TEST_PROGRAM='${program}' ${task} test ${files.join(" ")}`;
+    return requireNoneSkipped(await runIn(PROJECT, command));
   };
   await report.checkInOrder({
     "the package installs from a git URL": async () => {
@@ -80,7 +91,7 @@ export async function packages(report: Report): Promise<void> {
       joinPath(project, "node_modules/.bin/takhin"),
     ),
     "the single-file bundle is built": async () => {
-      const output = await runIn(PROJECT, `deno task bundle --output '${bundle}'`);
+      const output = await runIn(PROJECT, `${task} bundle --output '${bundle}'`);
       return output.trim();
     },
     "the system tests pass with the bundle": systemTests(bundle),

@@ -140,12 +140,12 @@ async function checkCoordination(report: Report): Promise<void> {
 }
 
 export async function streamsFaults(report: Report): Promise<void> {
-  const seed = Number(Deno.env.get("COMPAT_STREAMS_SEED") ?? Math.floor(Math.random() * 2 ** 31));
+  const seed = Number(Deno.env.get("COMPAT_STREAMS_SEED") ?? report.seed);
   report.note(`COMPAT_STREAMS_SEED=${seed}`);
   const scenario = { seed, faults: chooseFaults(report) };
   if (SELECTED.includes("takhin")) await runFaults(report, "takhin", scenario);
   if (!SELECTED.includes("kafka")) return;
-  if (report.isSmall) return report.notRun("Apache Kafka");
+  if (report.isSmall) return report.notRun("the check for aborted output, Apache Kafka");
   if (FAULT_FILTER === undefined) await checkCoordination(report);
   await runFaults(report, "kafka", scenario);
 }

@@ -1,6 +1,6 @@
 /**
- * `streams_groups`: Kafka Streams with `group.protocol=streams` (KIP-1071). Each scenario starts
- * several JVMs, so none runs at small size. `COMPAT_STREAMS_SCENARIOS` selects some of them.
+ * `streams_groups`: Kafka Streams with `group.protocol=streams` (KIP-1071). The small size runs
+ * only `tool`, because the others start several JVMs. `COMPAT_STREAMS_SCENARIOS` selects scenarios.
  */
 import type { KafkaTools } from "../kafka_tools.ts";
 import type { Report } from "../report.ts";
@@ -13,5 +13,8 @@ const SCENARIOS = { tool: compareTool, directory: moveDirectory, failover: survi
 export async function streamsGroups(report: Report, tools: KafkaTools): Promise<void> {
   const selected = Deno.env.get("COMPAT_STREAMS_SCENARIOS")?.split(",");
   const scenarios = Object.entries(SCENARIOS).filter(([name]) => selected?.includes(name) ?? true);
-  for (const [, run] of report.sample(scenarios, 0, ([name]) => name)) await run(report, tools);
+  for (const [name, run] of scenarios) {
+    if (report.isSmall && name !== "tool") report.notRun(name);
+    else await run(report, tools);
+  }
 }

@@ -12,7 +12,7 @@ const ROCKSDB_CASES = 100;
 
 export async function streamsOracle(report: Report): Promise<void> {
   await using kafka = new KafkaOracle(await emptyDirectory(dataDirectory("streams-oracle")));
-  const first = Math.floor(Math.random() * 1e12);
+  const first = report.seed;
   const seeds = seedRange(first, report.isSmall ? CASES.small : CASES.full);
 
   await report.check(`random topologies from seed ${first} have Kafka's results`, async () => {

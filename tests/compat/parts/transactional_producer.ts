@@ -6,8 +6,6 @@ import { dataDirectory, emptyDirectory } from "../paths.ts";
 import type { Report } from "../report.ts";
 
 export async function transactionalProducer(report: Report): Promise<void> {
-  // The system tests run the same cases against Takhin.
-  if (report.isSmall) return report.notRun("the transactional producer with Kafka");
   const directory = await emptyDirectory(dataDirectory("transactional-producer"));
   await using kafka = await startKafka(await createSite(directory));
   for (const isLegacy of [false, true]) {

@@ -27,7 +27,7 @@ const VERSIONS = (Deno.env.get("COMPAT_TRANSACTIONS_VERSIONS") ?? "2,1").split("
 const numberFrom = (name: string, fallback: number) => Number(Deno.env.get(name) ?? fallback);
 
 const RECORDS = numberFrom("COMPAT_TRANSACTIONS_RECORDS", 15_000);
-const RECORDS_SMALL = 6_000;
+const RECORDS_SMALL = 2_000;
 const KILLS = numberFrom("COMPAT_TRANSACTIONS_KILLS", 2);
 
 const CONFIG = {
@@ -80,9 +80,10 @@ async function phase(
   report: Report,
   tools: KafkaTools,
 ): Promise<void> {
-  const kinds = PROCESSOR_KINDS[version].filter(({ name }) =>
+  const selected = PROCESSOR_KINDS[version].filter(({ name }) =>
     SELECTED_KINDS?.includes(name) ?? true
   );
+  const kinds = report.sample(selected, 1, ({ name }) => name);
   const records = Math.ceil((report.isSmall ? RECORDS_SMALL : RECORDS) / kinds.length);
   const pipelines = kinds.map((kind) =>
     new Pipeline(kind, version, records, () => broker.bootstrap, directory)

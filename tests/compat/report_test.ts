@@ -1,0 +1,30 @@
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { Report, Totals } from "./report.ts";
+
+class QuietReport extends Report {
+  override note(): void {}
+}
+
+Deno.test("Report: a part that only omits checks fails", async () => {
+  const totals = new Totals();
+  const report = new QuietReport("empty", totals, "0");
+  await report.runPart(() => Promise.resolve(report.notRun("everything")));
+  assertEquals(totals.failures, ["empty: the part completes: it ran no check"]);
+});
+
+Deno.test("Report: a skipped check is recorded by name", async () => {
+  const totals = new Totals();
+  const report = new QuietReport("example", totals);
+  await report.runPart(() => Promise.resolve(report.skip("pages", "no browser")));
+  assertEquals([totals.skips, totals.failed], [["example: pages"], 0]);
+});
+
+Deno.test("Report: a commit determines the samples, and commits reach every combination", () => {
+  const samplesOf = (commit: string) => {
+    const report = new QuietReport("part", new Totals(), commit);
+    return [report.sample([..."ab"], 1), report.sample([..."wxyz"], 1)].join("");
+  };
+  const commits = Array.from({ length: 100 }, (_, i) => i.toString(16));
+  assertEquals(commits.map(samplesOf), commits.map(samplesOf));
+  assertEquals(new Set(commits.map(samplesOf)).size, 8);
+});
