@@ -12,14 +12,11 @@ export interface EntryModule {
 /** Each of these files has its own module. They take longest, so they start first. */
 export const LONG_PREFIXES: readonly string[] = ["tests/cluster/", "tests/sim/"];
 
-/** Each of these files has its own module, because it depends on the state of its isolate. */
-export const ISOLATED_FILES: readonly string[] = [];
-
 const isLong = (path: string) => LONG_PREFIXES.some((prefix) => path.startsWith(prefix));
 
 /** Files in one group import mostly the same modules. */
 function groupOf(path: string): string {
-  if (isLong(path) || ISOLATED_FILES.includes(path)) return path.replace(/_test\.tsx?$/, "");
+  if (isLong(path)) return path.replace(/_test\.tsx?$/, "");
   return path.split("/").slice(0, -1).slice(0, path.startsWith("tests/system/") ? 3 : 1).join("/");
 }
 

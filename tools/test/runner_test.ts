@@ -1,7 +1,7 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { parseSourceFile, readSourceFiles } from "../layers/import_graph.ts";
 import { denoTestArguments, hasPath } from "./arguments.ts";
-import { groupFiles, ISOLATED_FILES, LONG_PREFIXES } from "./entry_modules.ts";
+import { groupFiles, LONG_PREFIXES } from "./entry_modules.ts";
 import { assignTiers, SYSTEM_HARNESSES, TIER_BY_PREFIX } from "./tiers.ts";
 
 const FILES = readSourceFiles(new URL("../../", import.meta.url));
@@ -18,7 +18,7 @@ Deno.test("test tiers: every file that Deno would discover is in exactly one ent
 
 Deno.test("test tiers: every path in the rules matches a file", () => {
   const prefixes = TIER_BY_PREFIX.map(([prefix]) => prefix)
-    .concat(SYSTEM_HARNESSES, LONG_PREFIXES, ISOLATED_FILES);
+    .concat(SYSTEM_HARNESSES, LONG_PREFIXES);
   assertEquals(prefixes.filter((prefix) => !PATHS.some((path) => path.startsWith(prefix))), []);
 });
 
