@@ -1,6 +1,6 @@
 /** Identifies the inputs that determine Apache Kafka's responses, to detect stale recordings. */
 import { parseProperties } from "../../../../lib/text/properties.ts";
-import type { NodeSite } from "../../nodes.ts";
+import type { NodeSite } from "../../../support/processes/node_site.ts";
 import { compatFile } from "../../paths.ts";
 
 export interface Fingerprint {

@@ -4,7 +4,7 @@
  */
 import { zstdCompress, zstdDecompressAsync } from "../../../../lib/compression/zstd.ts";
 import { joinPath } from "../../../../lib/fs/files.ts";
-import { PROJECT } from "../../paths.ts";
+import { PROJECT } from "../../../support/processes/spawn.ts";
 import type { Fingerprint } from "./fingerprint.ts";
 import type { Transcript } from "./transcript.ts";
 
