@@ -27,7 +27,8 @@ Deno.test("VersionedMap: every version matches a copied Map after random changes
       versions.push({ map: edit.finish(), model });
     }
     for (const { map, model } of versions) {
-      assertEquals([...map], [...model], `seed ${seed}`);
+      // A deep comparison of this many arrays takes seconds.
+      assertEquals(JSON.stringify([...map]), JSON.stringify([...model]), `seed ${seed}`);
       assertEquals([map.size, map.has("key-1")], [model.size, model.has("key-1")]);
       assertEquals([[...map.keys()], [...map.values()]], [[...model.keys()], [...model.values()]]);
       for (let i = 0; i < 600; i++) assertEquals(map.get(`key-${i}`), model.get(`key-${i}`));

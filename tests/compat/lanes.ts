@@ -1,5 +1,10 @@
 /** Schedules the parts. They often wait, so several run concurrently. */
-import type { Lane } from "./parts.ts";
+
+/**
+ * `parallel` parts may run concurrently. `exclusive` parts measure time or need all cores. `last`
+ * parts inspect the files that the other parts left.
+ */
+export type Lane = "parallel" | "exclusive" | "last";
 
 export const LANES = 3;
 

@@ -1,5 +1,6 @@
 /** The parts of `compat`, with the data that determines when and at which size each runs. */
 import type { KafkaTools } from "./kafka_tools.ts";
+import type { Lane } from "./lanes.ts";
 import { alerts } from "./parts/alerts.ts";
 import { apiVersions } from "./parts/api_versions.ts";
 import { compaction } from "./parts/compaction.ts";
@@ -38,12 +39,6 @@ import { topicSnapshots } from "./parts/topic_snapshots.ts";
 import { transactionalProducer } from "./parts/transactional_producer.ts";
 import { transactions } from "./parts/transactions.ts";
 import type { Report } from "./report.ts";
-
-/**
- * `parallel` parts may run concurrently. `exclusive` parts measure time or need all cores. `last`
- * parts inspect the files that the other parts left.
- */
-export type Lane = "parallel" | "exclusive" | "last";
 
 export interface Part {
   /** At small size (`Report.isSmall`), a part runs a sample of its checks. */

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
-import type { Lane } from "./parts.ts";
+import type { Lane } from "./lanes.ts";
 import { affectedParts, chooseFull, duration } from "./plan.ts";
 import { rotated } from "./rotation.ts";
 

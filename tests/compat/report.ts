@@ -89,6 +89,7 @@ export class Report {
     private readonly part: string,
     private readonly totals: Totals,
     private readonly commit?: string,
+    private readonly print: (line: string) => void = console.log,
   ) {}
 
   /** Whether the part runs at small size. */
@@ -146,13 +147,13 @@ export class Report {
       this.totals.passed++;
       const ms = performance.now() - startMs;
       const took = ms < LONG_MS ? "" : ` (${Math.round(ms / 1000)} s)`;
-      console.log(`ok    ${this.part}: ${name}${detail ? `: ${detail}` : ""}${took}`);
+      this.print(`ok    ${this.part}: ${name}${detail ? `: ${detail}` : ""}${took}`);
       return true;
     } catch (error) {
       const trace = error instanceof TypeError || error instanceof RangeError;
       const message = `${this.part}: ${name}: ${trace ? error.stack : messageOf(error)}`;
       this.totals.fail(message);
-      console.log(`FAIL  ${message}`);
+      this.print(`FAIL  ${message}`);
       return false;
     }
   }
@@ -168,10 +169,10 @@ export class Report {
   skip(name: string, reason: string): void {
     this.hasResults = true;
     this.totals.skips.push(`${this.part}: ${name}`);
-    console.log(`skip  ${this.part}: ${name}: ${reason}`);
+    this.print(`skip  ${this.part}: ${name}: ${reason}`);
   }
 
   note(text: string): void {
-    console.log(`      ${this.part}: ${text}`);
+    this.print(`      ${this.part}: ${text}`);
   }
 }

@@ -1,27 +1,25 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { Report, Totals } from "./report.ts";
 
-class QuietReport extends Report {
-  override note(): void {}
-}
+const quiet = () => {};
 
 Deno.test("Report: a part that only omits checks fails", async () => {
   const totals = new Totals();
-  const report = new QuietReport("empty", totals, "0");
+  const report = new Report("empty", totals, "0", quiet);
   await report.runPart(() => Promise.resolve(report.notRun("everything")));
   assertEquals(totals.failures, ["empty: the part completes: it ran no check"]);
 });
 
 Deno.test("Report: a skipped check is recorded by name", async () => {
   const totals = new Totals();
-  const report = new QuietReport("example", totals);
+  const report = new Report("example", totals, undefined, quiet);
   await report.runPart(() => Promise.resolve(report.skip("pages", "no browser")));
   assertEquals([totals.skips, totals.failed], [["example: pages"], 0]);
 });
 
 Deno.test("Report: a commit determines the samples, and commits reach every combination", () => {
   const samplesOf = (commit: string) => {
-    const report = new QuietReport("part", new Totals(), commit);
+    const report = new Report("part", new Totals(), commit, quiet);
     return [report.sample([..."ab"], 1), report.sample([..."wxyz"], 1)].join("");
   };
   const commits = Array.from({ length: 100 }, (_, i) => i.toString(16));

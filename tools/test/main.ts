@@ -15,7 +15,12 @@ import { assignTiers, type Tier, TIERS } from "./tiers.ts";
 const ROOT = new URL("../../", import.meta.url);
 
 /** Tests wait for timers, disks and processes, so one worker per core would leave the cores idle. */
-const EXTRA_WORKERS: Readonly<Record<Tier, number>> = { quick: 1, system: 2, simulation: 0 };
+const EXTRA_WORKERS: Readonly<Record<Tier, number>> = {
+  quick: 1,
+  model: 0,
+  system: 2,
+  simulation: 0,
+};
 
 /** Each worker can run a cluster, so this bounds the memory on a machine with many cores. */
 const WORKERS_MAX = 8;

@@ -2,15 +2,18 @@
 import type { SourceFile } from "../layers/import_graph.ts";
 import { isTestFile } from "../layers/violations.ts";
 
-/** `deno task test` runs the first tier, and `deno task test:system` the other two. */
-export const TIERS = ["quick", "system", "simulation"] as const;
+/**
+ * `deno task test` runs the first two tiers, and `deno task test:system` the others. Models and
+ * simulations only compute, and coverage would double their cost, so CI runs them separately.
+ */
+export const TIERS = ["quick", "model", "system", "simulation"] as const;
 
 export type Tier = typeof TIERS[number];
 
 /** Path prefixes that decide a file's tier. The first match applies. */
 export const TIER_BY_PREFIX: readonly (readonly [prefix: string, tier: Tier])[] = [
   ["tests/sim/core/", "quick"],
-  ["tests/sim/one_seed_test.ts", "quick"],
+  ["tests/sim/one_seed_test.ts", "model"],
   ["tests/sim/", "simulation"],
   // A real node, from produce to consume.
   ["tests/system/clients/kafkajs_test.ts", "quick"],
@@ -30,6 +33,8 @@ export const SYSTEM_HARNESSES: readonly string[] = [
   "tests/support/processes/takhin.ts",
 ];
 
+const MODEL_TEST = /[/_](model|simulation)_test\.ts$/;
+
 /** Returns the targets and all files that import one of them, directly or indirectly. */
 function dependentsOf(files: readonly SourceFile[], targets: readonly string[]): Set<string> {
   const edges = files.flatMap(({ path, imports }) =>
@@ -48,6 +53,6 @@ export function assignTiers(files: readonly SourceFile[]): Map<string, Tier> {
   const needsSystem = dependentsOf(files, SYSTEM_HARNESSES);
   const tierOf = (path: string): Tier =>
     TIER_BY_PREFIX.find(([prefix]) => path.startsWith(prefix))?.[1] ??
-      (needsSystem.has(path) ? "system" : "quick");
+      (needsSystem.has(path) ? "system" : MODEL_TEST.test(path) ? "model" : "quick");
   return new Map(files.map(({ path }) => path).filter(isTestFile).map((it) => [it, tierOf(it)]));
 }

@@ -2,7 +2,7 @@
 import { joinPath } from "../../../lib/fs/files.ts";
 import { mustDownload, mustRun } from "../../support/processes/run.ts";
 import { RunningProgram } from "../../support/processes/running_program.ts";
-import { PROJECT } from "../../support/processes/spawn.ts";
+import { packedPackage } from "../packed_package.ts";
 import { compatFile } from "../paths.ts";
 
 const TOOLS = "node@20.20.2 bun@1.5.0 typescript@7.1.2 @types/node@20";
@@ -32,13 +32,9 @@ const npm = (directory: string, args: string) =>
 export class InstalledProject {
   constructor(private readonly directory: string) {}
 
-  /** Packs a clone, so that the build's dependencies and output stay out of the working tree. */
-  async install(clone: string): Promise<void> {
-    await mustRun(["git", "clone", "--quiet", "--depth=1", `file://${PROJECT}`, clone]);
-    await npm(clone, "ci --ignore-scripts");
-    await npm(clone, `pack --pack-destination '${this.directory}'`);
+  async install(): Promise<void> {
     await this.write("package.json", '{"private":true}');
-    await npm(this.directory, `install ./takhin-*.tgz ${TOOLS}`);
+    await npm(this.directory, `install '${await packedPackage()}' ${TOOLS}`);
     for await (const { name } of Deno.readDir(compatFile("libraries/project"))) {
       await Deno.copyFile(compatFile(`libraries/project/${name}`), this.pathOf(name));
     }

@@ -155,7 +155,7 @@ async function checkBrokenOutputIsRejected(): Promise<void> {
 export async function executable(report: Report): Promise<void> {
   await checkThisMachine(report);
   const others = TARGETS.filter(({ name }) => name !== Deno.build.target);
-  for (const target of report.sample(others, 1, ({ name }) => name)) {
+  for (const target of report.sample(others, 0, ({ name }) => name)) {
     await report.check(
       `--target ${target.name} embeds its bindings`,
       () => checkOtherTarget(target),

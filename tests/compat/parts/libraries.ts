@@ -127,7 +127,7 @@ async function checkWithTakhin(
 export async function libraries(report: Report): Promise<void> {
   const directory = await emptyDirectory(dataDirectory("libraries"));
   const project = new InstalledProject(await emptyDirectory(joinPath(directory, "project")));
-  const install = () => project.install(joinPath(directory, "clone"));
+  const install = () => project.install();
   if (!await report.check("the packed package installs", install)) return;
   await checkWithoutBroker(report, project);
   await checkWithTakhin(report, project, joinPath(directory, "Takhin"));

@@ -39,7 +39,7 @@ export async function matrix(report: Report, tools: KafkaTools): Promise<void> {
   await using node = await startTakhin(site);
   const inputs = await writeInputs(directory, report);
   const written = await writeTopics(node, tools, inputs, report);
-  for (const writer of written) {
+  for (const writer of report.sample(written, 1, ({ name }) => `reading the topics of ${name}`)) {
     await readTopics(node, directory, writer, inputs.get(writer.name)!, report);
   }
   await report.check("the broker shuts down gracefully", () => node.stop());

@@ -5,6 +5,7 @@
 import { joinPath } from "../../../lib/fs/files.ts";
 import { mustDownload, mustRun } from "../../support/processes/run.ts";
 import { PROJECT } from "../../support/processes/spawn.ts";
+import { packedPackage } from "../packed_package.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireTrue } from "../report.ts";
 
@@ -75,10 +76,12 @@ export async function packages(report: Report): Promise<void> {
     const command = `TEST_PROGRAM='${program}' ${task} test ${files.join(" ")}`;
     return requireNoneSkipped(await runIn(PROJECT, command));
   };
+  if (report.isSmall) report.notRun("the installation from a git URL");
   await report.checkInOrder({
-    "the package installs from a git URL": async () => {
+    [`the package installs from ${report.isSmall ? "its tarball" : "a git URL"}`]: async () => {
       await Deno.writeTextFile(joinPath(project, "package.json"), '{"type":"module"}');
-      await install(`kafkajs@2 'git+file://${PROJECT}'`);
+      const source = report.isSmall ? await packedPackage() : `git+file://${PROJECT}`;
+      await install(`kafkajs@2 '${source}'`);
     },
     "npx runs the package": async () => (await runIn(project, "npx takhin version")).trim(),
     "the documented Node.js tests start a broker and a cluster": async () => {

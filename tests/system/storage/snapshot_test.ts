@@ -17,6 +17,7 @@ import {
 import { NodeProcess } from "../../support/processes/node_process.ts";
 import { runProgram } from "../../support/processes/takhin.ts";
 import { readPartition, type ReadRecord } from "../../support/records.ts";
+import { sleep } from "../../support/sleep.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 import { addTopics } from "../../support/topics.ts";
@@ -28,6 +29,8 @@ const KEYS = 200;
 const VALUE_LENGTH = 4000;
 /** The number of records per partition between flushes. */
 const RECORDS_PER_FLUSH = 50;
+/** Unthrottled writers starve the cleaner, and each snapshot then has more records to check. */
+const FLUSH_INTERVAL_MS = 50;
 
 /** One topic for each kind of retention. */
 const TOPICS: { name: string; partitions: number; configs: { [key: string]: string } }[] = [
@@ -95,6 +98,7 @@ class Writer {
       const end = { topic: this.topic, partition: 0, offset: offset + RECORDS_PER_FLUSH };
       assertEquals(await commitOffsets(client, GROUP, [end]), []);
       this.committed = end.offset;
+      await sleep(FLUSH_INTERVAL_MS);
     }
   }
 
