@@ -2,7 +2,8 @@
  * Stands in for the container image and runtime: the bundled executable and the host's `/usr`, in a
  * read-only root that bubblewrap builds.
  */
-import { BUBBLEWRAP, ROOT, run } from "./tools.ts";
+import { PROJECT } from "../support/processes/spawn.ts";
+import { BUBBLEWRAP, run } from "./tools.ts";
 
 export interface Sandbox {
   readonly user: number;
@@ -23,12 +24,12 @@ export class Image {
   ) {}
 
   static async build(directory: string, hostsFile: string): Promise<Image> {
-    const recipe = await Deno.readTextFile(`${ROOT}deploy/Containerfile`);
+    const recipe = await Deno.readTextFile(`${PROJECT}deploy/Containerfile`);
     const variables = [...recipe.matchAll(/^ENV (\w+)=(.*)$/gm)].map((match) => match.slice(1));
     const env = { PATH: "/usr/local/bin:/usr/bin:/bin", HOME, ...Object.fromEntries(variables) };
     await run(["install", "-d", "-o", `${IMAGE_USER}`, `${directory}/bin`, `${directory}/program`]);
     const output = `--output=${directory}/bin/takhin`;
-    await run([Deno.execPath(), "task", `--cwd=${ROOT}`, "bundle", output]);
+    await run([Deno.execPath(), "task", `--cwd=${PROJECT}`, "bundle", output]);
     await Deno.writeTextFile(`${directory}/host.conf`, "multi on\n");
     await Deno.writeTextFile(`${directory}/nsswitch.conf`, "hosts: files\n");
     const image = new Image(directory, hostsFile, env);

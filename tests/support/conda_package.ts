@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { mustDownload } from "./processes/run.ts";
 
 export const CACHE = fileURLToPath(new URL("../../.cache/", import.meta.url));
 
@@ -61,10 +62,7 @@ export class CondaPackage {
       ...source,
       ...this.extras,
     ];
-    const { success, stderr } = await new Deno.Command("micromamba", { args }).output();
-    if (!success) {
-      throw new Error(`failed to install ${this.name}: ${new TextDecoder().decode(stderr)}`);
-    }
+    await mustDownload(["micromamba", ...args]);
     await Deno.writeTextFile(this.marker, "");
   }
 }

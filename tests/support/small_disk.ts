@@ -2,6 +2,7 @@
  * Disks that fill up. With permission to mount, a small tmpfs returns a real ENOSPC. Without it, a
  * file size limit causes a similar write error (EFBIG).
  */
+import { mustRun } from "./processes/run.ts";
 
 /** A small disk for one log directory. */
 export interface SmallDisk extends AsyncDisposable {
@@ -26,12 +27,7 @@ export const LIMITED_FILES: SmallDisk = {
 };
 
 async function run(...command: string[]): Promise<void> {
-  const [program, ...args] = command;
-  const { success, stderr } = await new Deno.Command(program, { args }).output()
-    .catch((error: Error) => ({ success: false, stderr: new TextEncoder().encode(error.message) }));
-  if (!success) {
-    throw new Error(`${command.join(" ")}: ${new TextDecoder().decode(stderr).trim()}`);
-  }
+  await mustRun(command);
 }
 
 /** Mounts a small tmpfs on a directory. Throws if mounting is not permitted. */
