@@ -91,7 +91,7 @@ async function main(args: Arguments): Promise<number> {
       const isFull = full.includes(name) && end <= endSeconds;
       const report = new Report(name, totals, isFull ? undefined : changes.head);
       if (full.includes(name) && !isFull) {
-        report.notRun("the full size, which would exceed the time budget");
+        report.notSampled("the full size, which would exceed the time budget");
       }
       return runPart(name, report, kafkaTools);
     },

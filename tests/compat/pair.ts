@@ -3,7 +3,7 @@ import { joinPath } from "../../lib/fs/files.ts";
 import { createSite } from "../support/processes/node_site.ts";
 import { type RunningNode, startKafka } from "../support/processes/running_node.ts";
 import { dataDirectory, emptyDirectory } from "./paths.ts";
-import { startBrokerUnderTest } from "./broker_under_test.ts";
+import { startBrokerUnderTest } from "./tested_broker.ts";
 
 export interface Pair {
   readonly kafka: RunningNode;

@@ -1,6 +1,7 @@
 /** Reports check results: one line per check, the totals, and a JSON summary. */
 import { hash } from "node:crypto";
 import { messageOf } from "../../sdk/streams/model/errors.ts";
+import { FULL_SIZE_ONLY } from "./full_size_only.ts";
 import { cached } from "./paths.ts";
 import { rotated } from "./rotation.ts";
 
@@ -128,12 +129,22 @@ export class Report {
     const key = hash("sha256", `${this.commit} ${this.part} ${this.sampleCount++}`);
     const chosen = new Set(rotated(items, key).slice(0, count));
     const omitted = items.filter((item) => !chosen.has(item)).map(nameOf);
-    if (omitted.length > 0) this.notRun(omitted.join(", "));
+    if (count === 0) omitted.forEach((name) => this.notRun(name));
+    else if (omitted.length > 0) this.notSampled(omitted.join(", "));
     return items.filter((item) => chosen.has(item));
   }
 
-  /** Reports checks that are omitted at small size. */
+  /** Reports checks that the small size never runs. Throws `CheckError` if they are not listed. */
   notRun(what: string): void {
+    requireTrue(
+      FULL_SIZE_ONLY[this.part]?.includes(what) ?? false,
+      `"${what}" is omitted, but not listed in tests/compat/full_size_only.ts`,
+    );
+    this.notSampled(what);
+  }
+
+  /** Reports checks that this run did not choose. */
+  notSampled(what: string): void {
     this.totals.sampledParts.add(this.part);
     this.note(`not run: ${what}`);
   }

@@ -1,13 +1,20 @@
-import { assertEquals } from "../../lib/testing/assert.ts";
-import { Report, Totals } from "./report.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { CheckError, Report, Totals } from "./report.ts";
 
 const quiet = () => {};
 
 Deno.test("Report: a part that only omits checks fails", async () => {
   const totals = new Totals();
   const report = new Report("empty", totals, "0", quiet);
-  await report.runPart(() => Promise.resolve(report.notRun("everything")));
+  await report.runPart(() => Promise.resolve(report.notSampled("everything")));
   assertEquals(totals.failures, ["empty: the part completes: it ran no check"]);
+});
+
+Deno.test("Report: a check that no commit would run must be listed", () => {
+  const report = new Report("share_groups", new Totals(), "0", quiet);
+  assertEquals(report.sample(["failover"], 0), []);
+  assertThrows(() => report.sample(["clients"], 0), CheckError, "not listed");
+  assertThrows(() => report.notRun("clients"), CheckError, "not listed");
 });
 
 Deno.test("Report: a skipped check is recorded by name", async () => {

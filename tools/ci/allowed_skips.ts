@@ -3,7 +3,7 @@
  * needs a program, install the program in `tests/compat/install/` instead of listing the test.
  */
 
-const FIVE_NODES = "it needs CLUSTER_ROUNDS; the five_nodes part of compat runs the same history";
+const FIVE_NODES = "it takes minutes, so test:release runs it; compat injects one of the faults";
 
 export const ALLOWED_SKIPS: ReadonlyMap<string, string> = new Map([
   ["five nodes: no acknowledged record is lost under node faults", FIVE_NODES],

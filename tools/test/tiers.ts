@@ -22,6 +22,8 @@ export const TIER_BY_PREFIX: readonly (readonly [prefix: string, tier: Tier])[] 
   ["tests/cluster/", "system"],
   // These test the checkers and the harness of `compat`.
   ["tests/compat/", "quick"],
+  // It downloads the code generator, which is not in the lock file.
+  ["tools/grpc_test.ts", "system"],
   // These need curl.
   ["services/console/http/docs_test.ts", "system"],
   ["services/proxy/examples_test.ts", "system"],

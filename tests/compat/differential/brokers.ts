@@ -2,7 +2,7 @@
 import { joinPath } from "../../../lib/fs/files.ts";
 import { createSite } from "../../support/processes/node_site.ts";
 import type { RunningNode } from "../../support/processes/running_node.ts";
-import { startBrokerUnderTest } from "../broker_under_test.ts";
+import { startBrokerUnderTest } from "../tested_broker.ts";
 import { withPair } from "../pair.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { NODE_CONFIGS } from "./groups/node_configs.ts";

@@ -1,6 +1,7 @@
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import type { Json } from "../../../protocol/codec/json.ts";
 import { CaseMismatchError, Comparison, REQUEST_PATH } from "./comparison.ts";
+import { compareResponses } from "./report.ts";
 
 function line(label: string, response: Json, request = "{}"): string {
   return JSON.stringify({ label, request, response });
@@ -41,4 +42,12 @@ Deno.test("Comparison: added, removed and renamed test cases and empty suites ar
   for (const [kafka, ours] of [[[a], [a, b]], [[a, b], [a]], [[a], [b]], [[], []]]) {
     assertThrows(() => new Comparison([], true).add(kafka, ours), CaseMismatchError);
   }
+});
+
+Deno.test("compareResponses: a difference has the test case's label and the field path", () => {
+  const testCase = { label: "Heartbeat v1 demo: a", request: "{}" };
+  const [kafka, ours] = [0, 25].map((errorCode) => ({ ...testCase, response: { errorCode } }));
+  assertEquals(compareResponses(kafka, ours), [
+    { ...testCase, path: "errorCode", kafka: 0, ours: 25 },
+  ]);
 });

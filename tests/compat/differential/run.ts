@@ -78,8 +78,11 @@ export class SuiteSetRun {
       comparison.add(...await brokers.run(suite));
     } catch (error) {
       if (error instanceof RecordingError) throw error;
-      const hint = error instanceof CaseMismatchError ? this.staleHint(suite) : "";
-      await this.failAttempt(suite, isLast, hint + describeError(error));
+      const isMismatch = error instanceof CaseMismatchError;
+      // In a replay, any other error comes from Takhin, and a retry would hide an occasional hang.
+      const isFinal = isLast || (this.mode === "replay" && !isMismatch);
+      const hint = isMismatch ? this.staleHint(suite) : "";
+      await this.failAttempt(suite, isFinal, hint + describeError(error));
       return false;
     }
     if (this.mode === "record") await brokers.recordings.write(suite, comparison.kafkaTranscript);

@@ -17,7 +17,7 @@ import { DescribeShareGroupOffsets } from "../../../protocol/messages/90_describ
 import { AlterShareGroupOffsets } from "../../../protocol/messages/91_alter_share_group_offsets.ts";
 import { createSite, type NodeSite } from "../../support/processes/node_site.ts";
 import { startKafka } from "../../support/processes/running_node.ts";
-import { startBrokerUnderTest } from "../broker_under_test.ts";
+import { startBrokerUnderTest } from "../tested_broker.ts";
 import { joinRequest } from "../differential/groups/classic_member.ts";
 import { firstHeartbeat } from "../differential/groups/consumer_member.ts";
 import { commitTopics } from "../differential/groups/requests.ts";

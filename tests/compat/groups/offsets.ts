@@ -3,7 +3,7 @@ import { ClusterClient } from "../../../client/cluster.ts";
 import { committedOffsets } from "../../../client/admin/group_offsets.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { CheckError, requireTrue } from "../report.ts";
-import type { BrokerUnderTest } from "../broker_under_test.ts";
+import type { BrokerUnderTest } from "../tested_broker.ts";
 import type { Offsets } from "./events.ts";
 
 /** Returns the committed offsets, omitting partitions without one. Throws `KafkaError`. */

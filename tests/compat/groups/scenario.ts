@@ -6,7 +6,7 @@
 import { messageOf } from "../../../sdk/streams/model/errors.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { CheckError, requireTrue } from "../report.ts";
-import { BrokerUnderTest } from "../broker_under_test.ts";
+import { BrokerUnderTest } from "../tested_broker.ts";
 import type { Offsets } from "./events.ts";
 import { Feed } from "./feed.ts";
 import { Group } from "./group.ts";

@@ -11,7 +11,7 @@ import { INTERNAL_TOPICS, JavaConnect } from "../connect/java_connect.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Check, type Report, requireSame, requireTrue } from "../report.ts";
-import { BrokerUnderTest } from "../broker_under_test.ts";
+import { BrokerUnderTest } from "../tested_broker.ts";
 
 /** Lines per append to the source file. */
 const CHUNK_LINES = 20_000;

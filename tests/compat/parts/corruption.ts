@@ -19,7 +19,7 @@ import { addTopics } from "../../support/topics.ts";
 import { type Copy, openModifiedCopy, siteOf, type Start } from "../directories/modified_copy.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireSame } from "../report.ts";
-import { brokerName, isKafka, startBrokerUnderTest } from "../broker_under_test.ts";
+import { brokerName, isKafka, startBrokerUnderTest } from "../tested_broker.ts";
 
 const CONFIG = { "log.initial.task.delay.ms": "1000" };
 

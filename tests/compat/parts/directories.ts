@@ -82,7 +82,7 @@ export async function directories(report: Report, tools: KafkaTools): Promise<vo
   const features = await Promise.all(
     report.sample(Object.keys(SEQUENCES), 1).map(async (name) => {
       const rounds = report.isSmall ? SEQUENCES[name].slice(0, ROUNDS_SMALL) : SEQUENCES[name];
-      if (report.isSmall) report.notRun(`${name}, rounds ${ROUNDS_SMALL + 1} and later`);
+      if (report.isSmall) report.notRun(`rounds ${ROUNDS_SMALL + 1} and later`);
       const state = await new Handover(name, directory, report, tools).run(rounds);
       return /^features .*$/m.exec(state)?.[0] ?? "none";
     }),

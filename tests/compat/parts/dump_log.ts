@@ -72,7 +72,7 @@ export async function dumpLog(report: Report, tools: KafkaTools): Promise<void> 
   // A part leaves some of its directories only at full size.
   const expected = found.filter(({ part, dumped }) => {
     const isOmitted = report.hasOmittedChecks && dumped.length === 0;
-    if (isOmitted) report.notRun(part);
+    if (isOmitted) report.notSampled(part);
     return !isOmitted;
   });
   for (const { part, dumped } of report.sample(expected, DIRECTORIES_SMALL, ({ part }) => part)) {

@@ -9,7 +9,7 @@ import { copyDirectory, dataDirectory, emptyDirectory } from "../paths.ts";
 import { generateRecords } from "../records/generator.ts";
 import { byPartition, lineOf, requireRecords } from "../records/lines.ts";
 import { type Report, requireSame } from "../report.ts";
-import { startBrokerUnderTest } from "../broker_under_test.ts";
+import { startBrokerUnderTest } from "../tested_broker.ts";
 
 const INPUT = { seed: 4, count: 5000, partitions: 2 };
 

@@ -154,14 +154,15 @@ async function checkBrokenOutputIsRejected(): Promise<void> {
 
 export async function executable(report: Report): Promise<void> {
   await checkThisMachine(report);
-  const others = TARGETS.filter(({ name }) => name !== Deno.build.target);
-  for (const target of report.sample(others, 0, ({ name }) => name)) {
+  if (report.isSmall) {
+    return report.notRun("the system tests, other targets, an executable that does not start");
+  }
+  for (const target of TARGETS.filter(({ name }) => name !== Deno.build.target)) {
     await report.check(
       `--target ${target.name} embeds its bindings`,
       () => checkOtherTarget(target),
     );
   }
-  if (report.isSmall) return report.notRun("the system tests, an executable that does not start");
   await report.check(
     "compile rejects an executable that does not start",
     checkBrokenOutputIsRejected,

@@ -13,7 +13,7 @@ import { type Outcome, runScenario } from "../groups/scenario.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { CheckError, type Report, requireTrue } from "../report.ts";
-import { isKafka } from "../broker_under_test.ts";
+import { isKafka } from "../tested_broker.ts";
 
 /** Groups spend most of their time waiting, so several run concurrently. */
 const CONCURRENT_GROUPS = 2;

@@ -8,7 +8,7 @@ import { type RunningNode, startKafka } from "../../support/processes/running_no
 import type { KafkaTools } from "../kafka_tools.ts";
 import { withPair } from "../pair.ts";
 import { type Report, requireTrue } from "../report.ts";
-import { startBrokerUnderTest } from "../broker_under_test.ts";
+import { startBrokerUnderTest } from "../tested_broker.ts";
 import { brokerCommandFile, type ToolCommand, ToolPair } from "./tool_pair.ts";
 
 const TOPIC = "moved";

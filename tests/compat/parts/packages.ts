@@ -85,7 +85,9 @@ export async function packages(report: Report): Promise<void> {
     },
     "npx runs the package": async () => (await runIn(project, "npx takhin version")).trim(),
     "the documented Node.js tests start a broker and a cluster": async () => {
-      for (const [file, source] of await testsOf("docs/start/testing.md")) {
+      const tests = await testsOf("docs/start/testing.md");
+      requireTrue(tests.length > 0, "the page has no example that starts with `// NAME.test.js`");
+      for (const [file, source] of tests) {
         await Deno.writeTextFile(joinPath(project, file), source);
       }
       await runIn(project, "node --test");

@@ -3,7 +3,7 @@
  * state that moves between the brokers. `COMPAT_SHARE_SECTIONS=clients,failover` selects sections.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { BrokerUnderTest } from "../broker_under_test.ts";
+import { BrokerUnderTest } from "../tested_broker.ts";
 import { handOverShareState, type ShareRound } from "../directories/share_state.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
@@ -40,6 +40,7 @@ export async function shareGroups(report: Report, tools: KafkaTools): Promise<vo
   }
   if (sections.has("directory")) {
     const rounds = report.isSmall ? ROUNDS.slice(0, ROUNDS_SMALL) : ROUNDS;
+    if (report.isSmall) report.notRun(`rounds ${ROUNDS_SMALL + 1} and later`);
     await handOverShareState(joinPath(directory, "handover"), rounds, report);
   }
   if (sections.has("failover")) await shareFailover(joinPath(directory, "failover"), report, tools);

@@ -9,7 +9,7 @@ import { mustRun } from "../../support/processes/run.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireTrue } from "../report.ts";
-import { BrokerUnderTest } from "../broker_under_test.ts";
+import { BrokerUnderTest } from "../tested_broker.ts";
 import { streamsExactlyOnce } from "./streams_exactly_once.ts";
 import { Input, Instance } from "./word_count.ts";
 

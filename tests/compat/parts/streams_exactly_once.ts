@@ -9,7 +9,7 @@ import { joinPath } from "../../../lib/fs/files.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import type { Report } from "../report.ts";
-import { BrokerUnderTest } from "../broker_under_test.ts";
+import { BrokerUnderTest } from "../tested_broker.ts";
 import { Input, Instance } from "./word_count.ts";
 
 const PARTITIONS = 4;

@@ -6,7 +6,7 @@ import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { createSite } from "../../support/processes/node_site.ts";
 import { type RunningNode, startKafka, startTakhin } from "../../support/processes/running_node.ts";
 import { S3_SKIP_REASON, startS3Server } from "../../support/s3_server.ts";
-import { isKafka } from "../broker_under_test.ts";
+import { isKafka } from "../tested_broker.ts";
 import { COMMITTED_READERS, FRANZ_GO } from "../clients/mod.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { cached, dataDirectory, emptyDirectory } from "../paths.ts";

@@ -17,7 +17,7 @@ import { ListTransactions } from "../../../protocol/messages/66_list_transaction
 import type { KafkaTools } from "../kafka_tools.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireTrue } from "../report.ts";
-import { BrokerUnderTest } from "../broker_under_test.ts";
+import { BrokerUnderTest } from "../tested_broker.ts";
 import { PARTITIONS, Pipeline } from "../transactions/pipeline.ts";
 import { PROCESSOR_KINDS } from "../transactions/kinds.ts";
 

@@ -3,7 +3,7 @@ import { joinPath } from "../../../lib/fs/files.ts";
 import { eventually } from "../../../lib/testing/wait.ts";
 import { javaCommand } from "../../support/processes/kafka.ts";
 import { RunningProgram } from "../../support/processes/running_program.ts";
-import { BrokerUnderTest } from "../broker_under_test.ts";
+import { BrokerUnderTest } from "../tested_broker.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { type Report, requireTrue } from "../report.ts";
 import { CLIENT_CONFIGS } from "./clients.ts";

@@ -3,7 +3,7 @@
  * node is killed, so the group's coordinator is too. The final counts must be exact.
  */
 import { joinPath } from "../../../lib/fs/files.ts";
-import { BrokerUnderTest } from "../broker_under_test.ts";
+import { BrokerUnderTest } from "../tested_broker.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { Input, Instance } from "../parts/word_count.ts";
 import { dataDirectory, emptyDirectory } from "../paths.ts";

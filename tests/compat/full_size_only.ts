@@ -1,0 +1,20 @@
+/**
+ * The checks that CI runs on no commit, by part. They take too long for it, so only the part's full
+ * size and `deno task test:release` run them. A part fails if it omits a check that is not listed.
+ */
+export const FULL_SIZE_ONLY: Readonly<Record<string, readonly string[]>> = {
+  "authentication": ["the clients after the reload"],
+  "compaction": ["reading Kafka's compacted logs; the second pass"],
+  "debezium": ["the other cases, and validation"],
+  "directories": ["rounds 4 and later", "the comparison of feature levels"],
+  "executable": ["the system tests, other targets, an executable that does not start"],
+  "kerberos": ["kafka-python, TLS"],
+  "libraries": ["the scenarios with Apache Kafka"],
+  "metadata_snapshots": ["waiting for Apache Kafka to delete the log before its snapshots"],
+  "packages": ["tests/system/connect/guide_test.ts", "the installation from a git URL"],
+  "share_groups": ["franz-go", "failover", "rounds 4 and later"],
+  "streams-faults": ["the check for aborted output, Apache Kafka"],
+  "streams-oracle": ["the comparison with RocksDB stores"],
+  "streams_groups": ["directory", "failover"],
+  "tiered": ["Kafka on the broker's data directory"],
+};
