@@ -232,6 +232,27 @@ Deno.test("truncation: the journal restores producer state without reading the l
   assertEquals(producerState.entries.get(1)?.batches.length, 2, "rebuilt from the log");
 });
 
+Deno.test("truncation: at any offset, a retry is a duplicate only if its batch remains", async () => {
+  const count = 3;
+  const sequences = [0, 3, 6];
+  for (let offset = 0; offset < count * sequences.length; offset++) {
+    for (let highWatermark = 0; highWatermark <= offset + count; highWatermark++) {
+      const test = new TestLog();
+      test.log.producerState.enableJournal();
+      const append = (sequence: number) =>
+        test.appendBatch(producerBatch(1, 0, sequence, { count }).bytes);
+      sequences.forEach(append);
+      test.log.raiseHighWatermark(highWatermark);
+      await test.log.truncateTo(offset);
+      assertEquals(
+        sequences.map((sequence) => append(sequence).duplicate),
+        sequences.map((sequence) => sequence + count <= offset),
+        `truncated to ${offset} at high watermark ${highWatermark}`,
+      );
+    }
+  }
+});
+
 Deno.test("truncation: many segments are deleted incrementally, and the log stays intact", async () => {
   const test = logOf(200, SMALL);
   let nowMs = 0;

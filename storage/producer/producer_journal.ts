@@ -12,7 +12,8 @@ const OBSOLETE_MAX = 1000;
 
 /** A batch and its producer's previous state, which is undefined for a new producer. */
 interface JournalEntry {
-  readonly offset: number;
+  /** Truncation to any offset up to this one removes the whole batch. */
+  readonly lastOffset: number;
   readonly producerId: number;
   readonly before: ProducerEntry | undefined;
 }
@@ -26,10 +27,10 @@ export class ProducerJournal {
   /** @param since The current log end offset. The journal covers all batches from there on. */
   constructor(private since: number) {}
 
-  /** Saves a producer's state before the batch at `offset` changes it. */
-  record(offset: number, producerId: number, current: ProducerEntry | undefined): void {
+  /** Saves a producer's state before the batch that ends at `lastOffset` changes it. */
+  record(lastOffset: number, producerId: number, current: ProducerEntry | undefined): void {
     const before = current && { ...current, batches: [...current.batches] };
-    this.entries.push({ offset, producerId, before });
+    this.entries.push({ lastOffset, producerId, before });
     if (this.entries.length - this.obsolete > ENTRIES_MAX) this.discard(this.obsolete + 1);
   }
 
@@ -37,12 +38,12 @@ export class ProducerJournal {
   commit(offset: number): void {
     const { entries } = this;
     let { obsolete } = this;
-    while (obsolete < entries.length && entries[obsolete].offset < offset) obsolete++;
+    while (obsolete < entries.length && entries[obsolete].lastOffset < offset) obsolete++;
     if (obsolete > this.obsolete) this.discard(obsolete);
   }
 
   private discard(count: number): void {
-    this.since = this.entries[count - 1].offset + 1;
+    this.since = this.entries[count - 1].lastOffset + 1;
     this.obsolete = count;
     if (count < OBSOLETE_MAX && count < this.entries.length) return;
     this.entries.splice(0, count);
@@ -56,7 +57,7 @@ export class ProducerJournal {
   rewind(offset: number): ReadonlyMap<number, ProducerEntry | undefined> | null {
     if (offset < this.since) return null;
     const producers = new Map<number, ProducerEntry | undefined>();
-    while (this.entries.length > this.obsolete && this.entries.at(-1)!.offset >= offset) {
+    while (this.entries.length > this.obsolete && this.entries.at(-1)!.lastOffset >= offset) {
       const { producerId, before } = this.entries.pop()!;
       producers.set(producerId, before);
     }

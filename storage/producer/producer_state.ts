@@ -146,7 +146,7 @@ export class ProducerState {
     const { producerId, nextOffset } = batch;
     this.endOffset = nextOffset;
     if (producerId < 0) return null;
-    this.journal?.record(batch.baseOffset, producerId, this.producers.get(producerId));
+    this.journal?.record(nextOffset - 1, producerId, this.producers.get(producerId));
     if (batch.isControl) return this.endTransaction(batch);
     this.addBatch(batch);
     return null;
@@ -367,7 +367,7 @@ export class ProducerState {
     while (unreplicated.length > 0 && unreplicated[0].lastOffset < offset) unreplicated.shift();
   }
 
-  /** Undoes the batches at or after `offset`. Returns false if the journal does not cover them. */
+  /** Undoes the batches that end at or after `offset`. Returns false if the journal lacks them. */
   rewindTo(offset: number): boolean {
     const earlier = this.journal?.rewind(offset) ?? null;
     if (earlier === null) return false;
