@@ -33,6 +33,8 @@ export interface ModelBatch {
    * of a later batch that was then truncated.
    */
   mayBeMissing: boolean;
+  /** A crash undid its deletion. Its producer may have been evicted in the meantime. */
+  wasDeleted?: true;
 }
 
 export interface ModelRecord {

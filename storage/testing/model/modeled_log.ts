@@ -166,9 +166,14 @@ export class ModeledLog {
   async truncateFully(ahead: number): Promise<void> {
     const { log, model, environment } = this;
     const offset = Math.max(0, model.endOffset + ahead);
+    // An empty log skips ahead without an fsync, because undoing that loses and restores no record.
+    const mayBeUndone = log.size === 0 && offset > log.logEndOffset;
+    const { checkpointedStart } = model;
     this.expectRestart(offset);
     await environment.settled(environment.manager.truncateFullyAndStartAt(log, offset));
-    if (!environment.isDead) this.endRestart(offset);
+    if (environment.isDead) return;
+    this.endRestart(offset);
+    if (mayBeUndone) model.checkpointedStart = checkpointedStart;
   }
 
   /** Allows records at or after `offset` to be missing from now on. */
@@ -320,6 +325,11 @@ export class ModeledLog {
     assert(start >= model.checkpointedStart, `log start offset ${start} is below the checkpoint`);
     assert(start <= startMax, `log start offset ${start} is above the limit ${startMax}`);
     if (shutdown === "clean") assertEquals(start, model.startOffset, "log start offset");
+    for (const batch of model.batches) {
+      if (batch.baseOffset >= start && batch.baseOffset < model.startOffset) {
+        batch.wasDeleted = true;
+      }
+    }
     model.startOffset = start;
     if (shutdown === "power lost") {
       const present = new Set(this.view.records.map(({ offset }) => offset));

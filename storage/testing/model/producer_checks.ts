@@ -16,7 +16,7 @@ export function checkProducers({ log, model, nowMs }: LogUnderTest): void {
     const entry = entries.get(id);
     if (entry !== undefined) checkEntry(id, entry, written, last);
     else if (last !== undefined) {
-      const mayBeEvicted = last.baseOffset < log.logStartOffset ||
+      const mayBeEvicted = last.baseOffset < log.logStartOffset || last.wasDeleted ||
         nowMs - last.maxTimestamp >= PRODUCER_EXPIRATION_MS;
       assert(mayBeEvicted, `producer ${id} is missing despite its batch at ${last.baseOffset}`);
     }
