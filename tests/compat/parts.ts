@@ -64,13 +64,13 @@ export const PARTS: Readonly<Record<string, Part>> = {
   five_nodes: {
     run: fiveNodes,
     lane: "parallel",
-    seconds: { small: 50, full: 370 },
+    seconds: { small: 15, full: 255 },
     protects: ["raft/", "cluster/replication/", "cluster/replicas/", "tests/cluster/"],
   },
   tools: {
     run: tools,
     lane: "parallel",
-    seconds: { small: 80, full: 280 },
+    seconds: { small: 120, full: 420 },
     protects: [
       "broker/handlers/",
       "broker/configs/",
@@ -82,13 +82,13 @@ export const PARTS: Readonly<Record<string, Part>> = {
   matrix: {
     run: matrix,
     lane: "parallel",
-    seconds: { small: 40, full: 210 },
+    seconds: { small: 60, full: 335 },
     protects: ["broker/produce/", "broker/fetch/", "protocol/records/", "tests/compat/clients/"],
   },
   failover: {
     run: failover,
     lane: "parallel",
-    seconds: { small: 120, full: 400 },
+    seconds: { small: 40, full: 865 },
     protects: [
       "cluster/replication/",
       "coordinator/runtime/",
@@ -99,13 +99,13 @@ export const PARTS: Readonly<Record<string, Part>> = {
   transactions: {
     run: transactions,
     lane: "parallel",
-    seconds: { small: 80, full: 200 },
+    seconds: { small: 40, full: 305 },
     protects: ["coordinator/transaction/", "broker/transactions/", "tests/compat/transactions/"],
   },
   directories: {
     run: directories,
     lane: "parallel",
-    seconds: { small: 50, full: 195 },
+    seconds: { small: 70, full: 745 },
     protects: [
       "storage/",
       "cluster/image/",
@@ -119,13 +119,13 @@ export const PARTS: Readonly<Record<string, Part>> = {
   groups: {
     run: groups,
     lane: "parallel",
-    seconds: { small: 80, full: 150 },
+    seconds: { small: 20, full: 505 },
     protects: ["coordinator/group/", "coordinator/runtime/", "tests/compat/groups/"],
   },
   share_groups: {
     run: shareGroups,
     lane: "parallel",
-    seconds: { small: 30, full: 200 },
+    seconds: { small: 30, full: 160 },
     protects: [
       "broker/share/",
       "coordinator/share/",
@@ -137,7 +137,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   packages: {
     run: packages,
     lane: "parallel",
-    seconds: { small: 90, full: 100 },
+    seconds: { small: 135, full: 345 },
     protects: [
       "npm/",
       "tools/bundle",
@@ -152,13 +152,13 @@ export const PARTS: Readonly<Record<string, Part>> = {
   libraries: {
     run: libraries,
     lane: "parallel",
-    seconds: { small: 0, full: 210 },
+    seconds: { small: 165, full: 275 },
     protects: ["sdk/", "client/share/", "npm/", "package.json", "tests/compat/libraries/"],
   },
   "streams-faults": {
     run: streamsFaults,
     lane: "parallel",
-    seconds: { small: 60, full: 600 },
+    seconds: { small: 50, full: 805 },
     protects: [
       "sdk/streams/cluster/",
       "sdk/streams/runtime/",
@@ -169,13 +169,13 @@ export const PARTS: Readonly<Record<string, Part>> = {
   "transactional-producer": {
     run: transactionalProducer,
     lane: "parallel",
-    seconds: { small: 0, full: 30 },
+    seconds: { small: 20, full: 25 },
     protects: ["client/producer/", "client/consumer/"],
   },
   executable: {
     run: executable,
     lane: "parallel",
-    seconds: { small: 60, full: 150 },
+    seconds: { small: 70, full: 540 },
     protects: [
       "npm/",
       "tools/compile",
@@ -192,25 +192,25 @@ export const PARTS: Readonly<Record<string, Part>> = {
   console: {
     run: console,
     lane: "parallel",
-    seconds: { small: 60, full: 330 },
+    seconds: { small: 50, full: 730 },
     protects: ["services/console/", "tests/web/", ...HTTP_SERVICES],
   },
   registry: {
     run: registry,
     lane: "parallel",
-    seconds: { small: 20, full: 20 },
+    seconds: { small: 5, full: 15 },
     protects: ["services/registry/", ...HTTP_SERVICES],
   },
   proxy: {
     run: proxy,
     lane: "parallel",
-    seconds: { small: 15, full: 15 },
+    seconds: { small: 15, full: 20 },
     protects: ["services/proxy/", "client/producer/", "client/consumer/", ...HTTP_SERVICES],
   },
   serializers: {
     run: serializers,
     lane: "parallel",
-    seconds: { small: 15, full: 15 },
+    seconds: { small: 30, full: 60 },
     protects: [
       "services/registry/schemas/",
       "services/registry/serdes.ts",
@@ -223,7 +223,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   authentication: {
     run: authentication,
     lane: "parallel",
-    seconds: { small: 20, full: 130 },
+    seconds: { small: 10, full: 120 },
     protects: [
       "security/",
       "broker/authentication/",
@@ -236,7 +236,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   kerberos: {
     run: kerberos,
     lane: "parallel",
-    seconds: { small: 10, full: 40 },
+    seconds: { small: 15, full: 245 },
     protects: [
       "lib/crypto/gssapi",
       "security/sasl/gssapi",
@@ -247,13 +247,13 @@ export const PARTS: Readonly<Record<string, Part>> = {
   streams: {
     run: streams,
     lane: "parallel",
-    seconds: { small: 50, full: 90 },
+    seconds: { small: 65, full: 130 },
     protects: ["coordinator/", "broker/transactions/"],
   },
   streams_groups: {
     run: streamsGroups,
     lane: "parallel",
-    seconds: { small: 1, full: 240 },
+    seconds: { small: 15, full: 145 },
     protects: [
       "coordinator/group/streams/",
       "coordinator/group/modern/",
@@ -263,13 +263,13 @@ export const PARTS: Readonly<Record<string, Part>> = {
   "streams-oracle": {
     run: streamsOracle,
     lane: "parallel",
-    seconds: { small: 15, full: 200 },
+    seconds: { small: 10, full: 95 },
     protects: ["sdk/streams/", "tests/compat/streams_library/oracle/"],
   },
   alerts: {
     run: alerts,
     lane: "parallel",
-    seconds: { small: 40, full: 40 },
+    seconds: { small: 10, full: 10 },
     protects: [
       "deploy/prometheus/",
       "deploy/grafana/",
@@ -282,25 +282,25 @@ export const PARTS: Readonly<Record<string, Part>> = {
   tiered: {
     run: tiered,
     lane: "parallel",
-    seconds: { small: 40, full: 50 },
+    seconds: { small: 30, full: 30 },
     protects: ["cluster/tiering/", "storage/remote/", "lib/object_store/"],
   },
   metadata_snapshots: {
     run: metadataSnapshots,
     lane: "parallel",
-    seconds: { small: 20, full: 75 },
+    seconds: { small: 25, full: 75 },
     protects: ["raft/", "cluster/backup/", "cluster/metadata/"],
   },
   topic_snapshots: {
     run: topicSnapshots,
     lane: "parallel",
-    seconds: { small: 30, full: 60 },
+    seconds: { small: 35, full: 40 },
     protects: ["storage/backup/", "cluster/backup/", "cli/commands/snapshot.ts"],
   },
   corruption: {
     run: corruption,
     lane: "parallel",
-    seconds: { small: 20, full: 45 },
+    seconds: { small: 35, full: 75 },
     protects: ["storage/"],
   },
   compaction: {
@@ -312,13 +312,13 @@ export const PARTS: Readonly<Record<string, Part>> = {
   connect: {
     run: connect,
     lane: "parallel",
-    seconds: { small: 30, full: 30 },
+    seconds: { small: 35, full: 35 },
     protects: ["coordinator/group/"],
   },
   connect_rest: {
     run: connectRest,
     lane: "parallel",
-    seconds: { small: 0, full: 90 },
+    seconds: { small: 55, full: 55 },
     protects: [
       "services/connect/",
       "connect/store/",
@@ -329,7 +329,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   debezium: {
     run: debezium,
     lane: "parallel",
-    seconds: { small: 30, full: 180 },
+    seconds: { small: 25, full: 70 },
     protects: [
       "connect/connectors/postgres/source/",
       "connect/converters/",
@@ -342,7 +342,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   console_api: {
     run: consoleApi,
     lane: "parallel",
-    seconds: { small: 40, full: 135 },
+    seconds: { small: 20, full: 125 },
     protects: [
       "services/console/api/",
       "services/console/http/",
@@ -365,13 +365,13 @@ export const PARTS: Readonly<Record<string, Part>> = {
   crash: {
     run: crash,
     lane: "exclusive",
-    seconds: { small: 20, full: 50 },
+    seconds: { small: 20, full: 60 },
     protects: ["storage/", "broker/produce/"],
   },
   differential: {
     run: differential,
     lane: "exclusive",
-    seconds: { small: 60, full: 180 },
+    seconds: { small: 70, full: 240 },
     protects: [
       "broker/",
       "coordinator/",
@@ -383,7 +383,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   dump_log: {
     run: dumpLog,
     lane: "last",
-    seconds: { small: 50, full: 100 },
+    seconds: { small: 5, full: 40 },
     protects: ["cli/commands/dump_log.ts", "storage/"],
   },
 };
