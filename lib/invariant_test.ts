@@ -1,4 +1,4 @@
-import { assertThrows } from "@std/assert";
+import { assertThrows } from "./testing/assert.ts";
 import { invariant, InvariantError } from "./invariant.ts";
 
 Deno.test("invariant() throws only if the condition is false, with the rule and the values", () => {
