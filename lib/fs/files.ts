@@ -526,6 +526,16 @@ export function isOutOfDescriptors(error: unknown): boolean {
   return error instanceof Deno.errors.Busy || ["EMFILE", "ENFILE"].includes(errorCodeOf(error));
 }
 
+/** Whether the file system or a quota has run out of blocks or inodes. */
+export function isOutOfSpace(error: unknown): boolean {
+  return ["ENOSPC", "EDQUOT"].includes(errorCodeOf(error));
+}
+
+/** Whether an operation lacked file descriptors or disk space, so that a retry can succeed. */
+export function isOutOfResources(error: unknown): boolean {
+  return isOutOfDescriptors(error) || isOutOfSpace(error);
+}
+
 /** Whether an error means that the disk has failed, is full, or has lost files. */
 export function isDiskFailure(error: unknown): boolean {
   return errorCodeOf(error) !== "" && !isOutOfDescriptors(error);

@@ -2,7 +2,7 @@
 import type { Random } from "../random.ts";
 
 /** The unit in which the simulated disk writes and allocates. */
-const PAGE_BYTES = 4096;
+export const PAGE_BYTES = 4096;
 
 /** The number of files created on all disks, which provides unique inode numbers. */
 let filesCreated = 0;
@@ -28,6 +28,8 @@ export class MemoryFile {
   private syncs = 0;
   /** The indexes of the pages that are not in the page cache. */
   private readonly evicted = new Set<number>();
+  /** The byte ranges that cannot be read, each with an exclusive end. */
+  private badSectors: readonly (readonly [from: number, to: number])[] = [];
   modifiedMs = 0;
 
   get size(): number {
@@ -48,6 +50,23 @@ export class MemoryFile {
     this.bytes.set(source, position);
     this.cache(position, source.length);
     this.written = Math.max(this.written, position + source.length);
+  }
+
+  addBadSector(position: number, length: number): void {
+    this.badSectors = [...this.badSectors, [position, Math.min(position + length, this.length)]];
+  }
+
+  isReadable(position: number, length: number): boolean {
+    const end = Math.min(position + length, this.length);
+    return this.badSectors.every(([from, to]) => Math.max(from, position) >= Math.min(to, end));
+  }
+
+  /** A disk remaps a bad sector when it is overwritten or freed. */
+  remap(start: number, end: number): void {
+    if (this.badSectors.length === 0) return;
+    this.badSectors = this.badSectors
+      .flatMap(([from, to]) => [[from, Math.min(to, start)], [Math.max(from, end), to]] as const)
+      .filter(([from, to]) => from < to);
   }
 
   /** Drops the whole file from the page cache. */
@@ -107,6 +126,7 @@ export class MemoryFile {
     file.write(this.content, 0);
     file.written = this.written;
     file.synced = this.synced;
+    file.badSectors = this.badSectors;
     file.shortest = this.shortest;
     file.modifiedMs = this.modifiedMs;
     return file;
@@ -140,6 +160,7 @@ export class MemoryFile {
       }
     }
     file.sync();
+    file.badSectors = this.badSectors;
     return file;
   }
 }

@@ -124,8 +124,17 @@ export class MemoryFiles implements FileSystem {
     for (const [path, file] of this.files) if (path.includes(part)) file.evict();
   }
 
+  /**
+   * Makes reads of a byte range fail with EIO until it is overwritten or truncated. The range belongs
+   * to the inode, so it follows renames and survives restarts.
+   */
+  addBadSector(path: string, position = 0, length = Infinity): void {
+    this.find(path).addBadSector(position, length);
+  }
+
   /** Reads on the event loop. The result is a view of the file's content. */
   private readBlocking(path: string, file: MemoryFile, from: number, to: number): Uint8Array {
+    if (!file.isReadable(from, to - from)) throw new FileSystemError("EIO", path);
     const bytes = file.content.subarray(from, to);
     if (!file.isCached(from, bytes.length)) this.onBlockingRead(path);
     file.cache(from, bytes.length);
@@ -207,6 +216,7 @@ export class MemoryFiles implements FileSystem {
       isCached: (position, length) => file.isCached(position, length),
       readInBackground: async (target, position) => {
         enter("read");
+        if (!file.isReadable(position, target.length)) throw new FileSystemError("EIO", path);
         const source = file.content.subarray(position, position + target.length);
         target.set(source);
         await this.readDelay(path);
@@ -216,11 +226,13 @@ export class MemoryFiles implements FileSystem {
       writeAt(bytes, position) {
         enter("write");
         file.write(bytes, position);
+        file.remap(position, position + bytes.length);
         changed();
       },
       truncate(length) {
         enter("write");
         file.resize(length);
+        file.remap(length, Infinity);
         changed();
       },
       size: () => file.size,
