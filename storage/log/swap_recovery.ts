@@ -11,9 +11,16 @@ import { CLEANED_SUFFIX, DELETED_SUFFIX, LOG_SUFFIX, SWAP_SUFFIX } from "../segm
 
 const TEMPORARY_SUFFIXES = [DELETED_SUFFIX, CLEANED_SUFFIX, ".tmp"];
 
+/** Only Kafka and earlier versions delete these files, which they would not keep up to date. */
+const RETAINED_SUFFIX = `.takhin${DELETED_SUFFIX}`;
+
+function isTemporary(name: string): boolean {
+  return TEMPORARY_SUFFIXES.some((each) => name.endsWith(each)) && !name.endsWith(RETAINED_SUFFIX);
+}
+
 /** Whether a file is a temporary or swap file that `completeSwaps` must handle. */
 export function isLeftover(name: string): boolean {
-  return name.endsWith(SWAP_SUFFIX) || TEMPORARY_SUFFIXES.some((suffix) => name.endsWith(suffix));
+  return name.endsWith(SWAP_SUFFIX) || isTemporary(name);
 }
 
 /** Returns the offset in a file name, or NaN if it has none. */
@@ -38,10 +45,7 @@ export function completeSwaps(
   const swaps = names.filter((name) => name.endsWith(SWAP_SUFFIX));
   // Delete incomplete swaps first, because they would look valid without the `.cleaned` files.
   for (const name of swaps.filter(isIncomplete)) files.remove(joinPath(directory, name));
-  for (const name of names) {
-    const isTemporary = TEMPORARY_SUFFIXES.some((suffix) => name.endsWith(suffix));
-    if (isTemporary) files.remove(joinPath(directory, name));
-  }
+  for (const name of names.filter(isTemporary)) files.remove(joinPath(directory, name));
   const valid = swaps.filter((name) => !isIncomplete(name));
   if (valid.length > 0) swapIn(files, directory, valid, nextOffsetOf, report);
 }
