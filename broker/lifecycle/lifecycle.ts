@@ -94,6 +94,7 @@ export class BrokerLifecycle implements RaftListener {
   private isRunning = false;
   /** Periodic heartbeats request fencing until the broker is ready to serve. */
   private wantsFence = true;
+  private isStalled = false;
   /** The endpoints of this incarnation's registration. */
   private listeners: RegisteredEndpoint[] = [];
   private heartbeats: Timer | null = null;
@@ -216,7 +217,7 @@ export class BrokerLifecycle implements RaftListener {
   }
 
   private async heartbeat(
-    { wantFence = false, wantShutDown = false, timeoutMs }: HeartbeatOptions = {},
+    { wantFence = this.isStalled, wantShutDown = false, timeoutMs }: HeartbeatOptions = {},
   ): Promise<HeartbeatResponse> {
     const { offline, cordoned, options: { controller, nodeId, metadataEnd } } = this;
     const response = await controller.request(BrokerHeartbeat, {
@@ -254,14 +255,22 @@ export class BrokerLifecycle implements RaftListener {
     void this.sendPeriodicHeartbeat(this.options.config.number("broker.heartbeat.interval.ms"));
   }
 
+  /** A broker that cannot store metadata requests fencing, because it would miss its elections. */
+  setStalled(isStalled: boolean): void {
+    if (isStalled === this.isStalled) return;
+    this.isStalled = isStalled;
+    this.heartbeatNow();
+  }
+
   /** Sends a periodic heartbeat. This also unfences a broker that was fenced by mistake. */
   private async sendPeriodicHeartbeat(timeoutMs: number): Promise<void> {
     if (this.isHeartbeatInFlight) return;
     this.isHeartbeatInFlight = true;
     const { logger, clock } = this.options;
     try {
-      const { isFenced } = await this.heartbeat({ wantFence: this.wantsFence, timeoutMs });
-      if (isFenced && this.isRunning) clock.schedule(RETRY_BACKOFF_MS, () => this.heartbeatNow());
+      const wantFence = this.wantsFence || this.isStalled;
+const { isFenced } = await this.heartbeat({ wantFence, timeoutMs });
+      if (isFenced && this.isRunning && !this.isStalled) clock.schedule(RETRY_BACKOFF_MS, () => this.heartbeatNow());
       if (this.hasHeartbeatFailed) logger.info("heartbeats to the controller have resumed");
       this.hasHeartbeatFailed = false;
     } catch (error) {

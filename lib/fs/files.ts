@@ -28,6 +28,7 @@ import {
 import { rm } from "node:fs/promises";
 import { constants as systemConstants, release } from "node:os";
 import { dirname, resolve } from "node:path";
+import { tryFallocate } from "./fallocate.ts";
 import { isSystemDescriptor } from "./file_descriptor.ts";
 import { releaseReplaced } from "./release_replaced.ts";
 import { canSyncRange, syncRange } from "./sync_range.ts";
@@ -91,6 +92,9 @@ export interface DiskSpace {
   readonly totalBytes: number;
   /** The space available to this process. */
   readonly usableBytes: number;
+  /** Both are absent if the file system has no limit on inodes. */
+  readonly totalInodes?: number;
+  readonly freeInodes?: number;
 }
 
 export interface FileSystem {
@@ -107,6 +111,11 @@ export interface FileSystem {
   absolutePath(path: string): string;
   /** Returns the capacity of the file system that contains `path`. */
   space(path: string): DiskSpace;
+  /**
+   * Makes a range of a file occupy disk space, with any content. Creates the file if it is missing.
+   * A file system without this method gets no ballast.
+   */
+  allocate?(path: string, position: number, length: number): void;
   /** Returns the kernel's limit on dirty pages for all disks together, in bytes. */
   dirtyLimitBytes(): number;
   readFile(path: string): Uint8Array;
@@ -167,6 +176,11 @@ class SyncError extends Error {
   constructor(call = "fdatasync") {
     super(`EIO: failed to sync data to disk, ${call}`);
   }
+}
+
+/** A sync that ran out of space may have dropped its pages, so a retry would hide lost data. */
+function syncFailure(error: unknown): unknown {
+  return isOutOfSpace(error) ? new SyncError(`fsync: ${errorCodeOf(error)}`) : error;
 }
 
 const POSIX_FADV_RANDOM = 1;
@@ -315,7 +329,11 @@ class SystemFile implements FileHandle {
   }
 
   sync(): void {
-    fsyncSync(this.fd);
+    try {
+fsyncSync(this.fd);
+} catch (error) {
+throw syncFailure(error);
+}
   }
 
   close(): void {
@@ -341,7 +359,7 @@ function readWithRuntime(fd: number, target: Uint8Array, position: number): Prom
 
 function syncWithRuntime(fd: number): Promise<void> {
   return new Promise((resolve, reject) => {
-    fdatasync(fd, (error) => error ? reject(error) : resolve());
+    fdatasync(fd, (error) => error ? reject(syncFailure(error)) : resolve());
   });
 }
 
@@ -392,6 +410,26 @@ function overwriteFile(path: string, content: Uint8Array, sync: boolean): void {
   }
 }
 
+/** The most that `getRandomValues` fills in one call. */
+const RANDOM_BYTES_MAX = 65_536;
+
+function allocate(path: string, position: number, length: number): void {
+  const file = new SystemFile(openSync(path, WRITE_FLAGS));
+  const end = position + length;
+  try {
+    // ZFS accepts fallocate but allocates nothing, and it would compress zeros.
+    const isAllocated = tryFallocate(file.descriptor, position, length) &&
+      (statOrNull(path)?.blocks ?? 0) * STAT_BLOCK_BYTES >= end;
+    if (isAllocated) return;
+    const noise = new Uint8Array(RANDOM_BYTES_MAX);
+    for (let at = position; at < end; at += noise.length) {
+      file.writeAt(crypto.getRandomValues(noise).subarray(0, end - at), at);
+    }
+  } finally {
+    file.close();
+  }
+}
+
 /** The background replacements in progress, by path. The last writer wins. */
 const replacements = new Map<string, SystemFile>();
 
@@ -419,9 +457,11 @@ export const systemFiles: FileSystem = {
   },
   absolutePath: (path) => resolve(path),
   space(path) {
-    const { blocks, bavail, bsize } = statfsSync(path);
-    return { totalBytes: blocks * bsize, usableBytes: bavail * bsize };
+    const { blocks, bavail, bsize, files, ffree } = statfsSync(path);
+    const inodes = files > 0 && ffree >= 0 && { totalInodes: files, freeInodes: ffree };
+    return { totalBytes: blocks * bsize, usableBytes: bavail * bsize, ...inodes };
   },
+  allocate,
   dirtyLimitBytes: () => dirtyLimitBytes(),
   readFile(path) {
     const bytes = readFileSync(path);
@@ -536,7 +576,7 @@ export function isOutOfResources(error: unknown): boolean {
   return isOutOfDescriptors(error) || isOutOfSpace(error);
 }
 
-/** Whether an error means that the disk has failed, is full, or has lost files. */
+/** Whether an error means that the disk has failed or has lost files. */
 export function isDiskFailure(error: unknown): boolean {
   return errorCodeOf(error) !== "" && !isOutOfDescriptors(error);
 }

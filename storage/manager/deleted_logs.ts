@@ -3,16 +3,18 @@
  * `file.delete.delay.ms`, so that reads in progress can finish.
  */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
-import { type FileSystem, isOutOfDescriptors } from "../../lib/fs/files.ts";
+import { type FileSystem, isOutOfResources } from "../../lib/fs/files.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { LogDirectory } from "./log_directory.ts";
 
-/** Minimum delay before a removal is retried after running out of file descriptors. */
+/** Minimum delay before a removal is retried after running out of file descriptors or space. */
 const RETRY_MS = 1000;
 
 export interface DeletedLogsOptions {
   readonly files: FileSystem;
   readonly clock: Clock;
+  /** See `DirectoryIo.scheduleRemoval`. */
+  readonly scheduleRemoval?: (path: string, delayMs: number, remove: () => void) => Timer;
   /** Called if a partition directory cannot be removed. */
   readonly onFailure: (directory: LogDirectory, error: unknown) => void;
 }
@@ -46,16 +48,17 @@ export class DeletedLogs {
     path: string,
     delayMs: number,
   ): void {
-    const { files, clock, onFailure } = this.options;
-    const timer = clock.schedule(delayMs, () => {
+    const { files, clock, scheduleRemoval, onFailure } = this.options;
+    const remove = (): void => {
       this.pending.delete(pending);
       log?.abandon();
       files.removeInBackground(path).catch((error) => {
-        if (isOutOfDescriptors(error)) {
+        if (isOutOfResources(error)) {
           this.schedule(null, directory, path, Math.max(delayMs, RETRY_MS));
         } else onFailure(directory, error);
       });
-    });
+    };
+    const timer = scheduleRemoval?.(path, delayMs, remove) ?? clock.schedule(delayMs, remove);
     const pending = { directory, timer, log };
     this.pending.add(pending);
   }

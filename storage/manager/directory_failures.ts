@@ -2,7 +2,7 @@
  * Handles errors in a node's log directories. A disk failure takes the directory and all its logs
  * offline (KIP-112). Any other error affects only the operation that failed.
  */
-import { diskFailureRemedy, isDiskFailure, joinPath } from "../../lib/fs/files.ts";
+import { diskFailureRemedy, isDiskFailure, isOutOfSpace, joinPath } from "../../lib/fs/files.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { PartitionLog } from "../log/log.ts";
@@ -42,7 +42,8 @@ export class DirectoryFailures {
   readonly handleError = (directory: LogDirectory, error: unknown): void => {
     if (isDiskFailure(error)) return this.takeOffline(directory, error as Error);
     const { path } = directory;
-    this.options.logger.error("log directory operation failed", { path, error: String(error) });
+    const level = isOutOfSpace(error) ? "warn" : "error";
+    this.options.logger[level]("log directory operation failed", { path, error: String(error) });
   };
 
   /** A disk failure takes the log's whole directory offline. Other errors affect only this log. */

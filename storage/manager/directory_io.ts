@@ -1,7 +1,9 @@
 /** The background I/O of a node's log directories: checkpoints, markers, writeback and fsync limits. */
 import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
 import { retryWhileOutOfDescriptors } from "../../lib/fs/descriptor_retry.ts";
-import { joinPath } from "../../lib/fs/files.ts";
+import type { Timer } from "../../lib/async/clock.ts";
+import type { Disks } from "../space/disks.ts";
+import { isOutOfSpace, joinPath } from "../../lib/fs/files.ts";
 import {
   type CheckpointKind,
   DirectoryCheckpoints,
@@ -31,6 +33,8 @@ export interface DirectoryIoOptions extends DirectoryCheckpointsOptions {
   readonly directories: readonly LogDirectory[];
   /** `takhin.log.writeback.backlog.ms`. */
   readonly writebackBacklogMs: number;
+  /** If absent, disk space is not tracked. */
+  readonly disks?: Disks;
 }
 
 export class DirectoryIo {
@@ -68,6 +72,28 @@ export class DirectoryIo {
   /** See `SegmentEnvironment`. */
   readonly writebackAt = (path: string): DirectoryWriteback | undefined =>
     this.writebacks.get(this.parentOf(path));
+
+  get disks(): Disks | undefined {
+    return this.options.disks;
+  }
+
+  /** Whether the log directory that contains `path` can take `bytes` without using its reserve. */
+  hasSpaceFor(path: string, bytes: number): boolean {
+    return this.disks?.at(path)?.space.hasSpaceFor(bytes) ?? true;
+  }
+
+  /** The directories to choose from for a new log: those that are not full, if one is usable. */
+  get directoriesWithSpace(): readonly LogDirectory[] {
+    const { directories } = this.options;
+    const usable = directories.filter(({ path, isOffline, isCordoned }) =>
+      !isOffline && !isCordoned && this.disks?.at(path)?.space.isFull !== true
+    );
+    return usable.length > 0 ? usable : directories;
+  }
+
+  /** Runs `remove` after the delay, or earlier if the disk of `path` runs short of space. */
+  readonly scheduleRemoval = (path: string, delayMs: number, remove: () => void): Timer =>
+    this.disks?.at(path)?.space.scheduleRemoval(delayMs, remove) ?? this.options.clock.schedule(delayMs, remove);
 
   /** Whether the bulk writers of any directory must wait. */
   get isCongested(): boolean {
@@ -155,7 +181,8 @@ export class DirectoryIo {
     try {
       await run(directory);
     } catch (error) {
-      this.options.onFailure(directory, error as Error);
+      const { onRetry, onFailure } = this.options;
+(isOutOfSpace(error) ? onRetry : onFailure)(directory, error as Error);
     }
   }
 }

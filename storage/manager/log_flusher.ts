@@ -26,7 +26,7 @@ export class LogFlusher {
   private isScheduled = false;
   /** Logs with an fsync in flight, and whether another one must follow. */
   private readonly syncing = new Map<PartitionLog, { again: boolean }>();
-  /** Logs whose write ran out of file descriptors and will be retried. */
+  /** Logs whose write ran out of file descriptors or space and will be retried. */
   private readonly postponed = new Set<PartitionLog>();
   private readonly postponedWarning: RateLimitedWarning;
   /** Logs whose last page is being loaded, with the number of bytes that wait for it. */
@@ -126,7 +126,7 @@ export class LogFlusher {
   }
 
   /**
-   * Retries a write that ran out of file descriptors. `onFlushed` is not called until it succeeds.
+   * Retries a write that ran out of file descriptors or space. `onFlushed` is not called until it succeeds.
    */
   private postpone(log: PartitionLog, error: unknown): void {
     this.postponedWarning.log({ log: log.name, error: String(error) });

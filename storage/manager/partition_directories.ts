@@ -2,7 +2,7 @@
  * The partition directories found in a node's log directories at startup, before any log is opened.
  * A log directory whose disk fails during the scan is treated as empty.
  */
-import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import type { Random } from "../../lib/random.ts";
 import {
   isPartitionMetadataTorn,
@@ -99,6 +99,16 @@ export class PartitionDirectories {
       }
     });
     return belongs;
+  }
+
+  /** Returns the topic ID that a directory records, or null if it is missing or unreadable. */
+  topicIdOf(dir: PartitionDirectory): string | null {
+    try {
+      return readPartitionMetadata(this.files, partitionDirectoryPath(dir));
+    } catch (error) {
+      if (error instanceof MalformedFileError || errorCodeOf(error) !== "") return null;
+      throw error;
+    }
   }
 
   /**

@@ -1,0 +1,44 @@
+/** Decides which files get the last free blocks of a disk. */
+import {
+  CLEANER_CHECKPOINT,
+  HIGH_WATERMARK_CHECKPOINT,
+  RECOVERY_POINT_CHECKPOINT,
+} from "../text_formats.ts";
+import { CLUSTER_METADATA_TOPIC } from "../topic_partition.ts";
+
+export type FilePriority =
+  /** Needed to start a node and to delete a topic, so it may use all space. */
+  | "essential"
+  /** Records, which must leave space for essential files. */
+  | "records"
+  /** Startup rebuilds the file if it is missing, so it can stay in memory. */
+  | "rebuildable"
+  /** The writer retries later, so no space is released for it. */
+  | "optional";
+
+/** The most valuable one is last: without recovery points, a crash causes a scan of all logs. */
+export const REBUILDABLE_CHECKPOINTS: readonly string[] = [
+  CLEANER_CHECKPOINT,
+  HIGH_WATERMARK_CHECKPOINT,
+  RECOVERY_POINT_CHECKPOINT,
+];
+
+/** The size of an offset checkpoint without entries, which means the same as a missing file. */
+export const EMPTY_CHECKPOINT_BYTES = 4;
+
+export function nameOf(path: string): string {
+  return path.slice(path.lastIndexOf("/") + 1);
+}
+
+export function isInMetadataLog(path: string): boolean {
+  return path.includes(`/${CLUSTER_METADATA_TOPIC}-0/`);
+}
+
+export function priorityOf(path: string): FilePriority {
+  const name = nameOf(path);
+  if (name.endsWith(".log")) return isInMetadataLog(path) ? "essential" : "records";
+  if (/\.(index|timeindex|snapshot)$/.test(name)) return "rebuildable";
+  if (REBUILDABLE_CHECKPOINTS.includes(name)) return "rebuildable";
+  if (name.endsWith(".checkpoint.part")) return "records";
+  return /\.cleaned$|\.log\./.test(name) ? "optional" : "essential";
+}

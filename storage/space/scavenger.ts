@@ -1,0 +1,116 @@
+/**
+ * Frees blocks and inodes in a log directory that has no ballast left, or never had one, without
+ * losing information. It blocks the event loop, which is acceptable only because the alternative is
+ * a failed write.
+ */
+import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { LOG_START_CHECKPOINT, PARTITION_METADATA } from "../text_formats.ts";
+import {
+  EMPTY_CHECKPOINT_BYTES,
+  isInMetadataLog,
+  priorityOf,
+  REBUILDABLE_CHECKPOINTS,
+} from "./file_priority.ts";
+import type { HeldFiles } from "./held_files.ts";
+import { BLOCK_BYTES } from "./limits.ts";
+
+/** Removes the files that an earlier run had already deleted or abandoned. No log may be open. */
+export function removeLeftovers(files: FileSystem, directory: string): void {
+  for (const { name, isDirectory } of files.list(directory)) {
+    const path = joinPath(directory, name);
+    if (!isDirectory) {
+      if (/(checkpoint|ballast|held)\.tmp$/.test(name)) files.remove(path);
+    } else if (/-\d+\.[^.\s]+-delete$|^remote-log-index-cache$/.test(name)) files.remove(path);
+    else if (/-\d+$|-future$/.test(name)) removeLeftoverFiles(files, path);
+  }
+}
+
+function removeLeftoverFiles(files: FileSystem, directory: string): void {
+  const names = files.list(directory).map(({ name }) => name);
+  // A `.cleaned` file is the evidence that a swap is incomplete, so the loader must see it.
+  const hasSwap = names.some((name) => name.endsWith(".swap"));
+  for (const name of names) {
+    const isLeftover = /(?<!\.takhin)\.deleted$|\.tmp$|\.checkpoint\.part$/.test(name) ||
+      (name.endsWith(".cleaned") && !hasSwap);
+    if (isLeftover) files.remove(joinPath(directory, name));
+  }
+}
+
+export class Scavenger {
+  /** The passes over the partition directories, by whether they look for inodes; null if finished. */
+  private readonly passes = new Map<boolean, Iterator<number, void> | null>();
+
+  constructor(
+    private readonly files: FileSystem,
+    private readonly directory: string,
+    private readonly held: HeldFiles,
+  ) {}
+
+  /** Allows the finished passes to start again. */
+  rewind(): void {
+    for (const [key, pass] of this.passes) if (pass === null) this.passes.delete(key);
+  }
+
+  /** Frees one file of a partition. Returns the bytes freed, or null if there is no such file. */
+  freePartitionFile(needsInode: boolean): number | null {
+    if (!this.passes.has(needsInode)) this.passes.set(needsInode, this.pass(needsInode));
+    const freed = this.passes.get(needsInode)?.next().value ?? null;
+    if (freed === null) this.passes.set(needsInode, null);
+    return freed;
+  }
+
+  /** Like `freePartitionFile`, for the checkpoints, whose absence slows down the next startup. */
+  freeCheckpoint(): number | null {
+    for (const name of [LOG_START_CHECKPOINT, ...REBUILDABLE_CHECKPOINTS]) {
+      const path = joinPath(this.directory, name);
+      const status = this.files.status(path);
+      if (status === null) continue;
+      if (name === LOG_START_CHECKPOINT && status.size > EMPTY_CHECKPOINT_BYTES) continue;
+      if (this.held.hold(path)) return status.allocatedBytes;
+    }
+    return null;
+  }
+
+  private *pass(needsInode: boolean): Generator<number, void> {
+    const { files } = this;
+    const firstOfTopic = new Map<string, string>();
+    for (const { name, isDirectory } of files.list(this.directory)) {
+      const topic = /^(.+)-\d+$/.exec(name)?.[1];
+      const directory = joinPath(this.directory, name);
+      if (!isDirectory || topic === undefined || !files.exists(directory)) continue;
+      for (const file of files.list(directory)) {
+        const path = joinPath(directory, file.name);
+        // An existing producer snapshot may describe batches that the log no longer has.
+        const isNeeded = path.endsWith(".snapshot") && !isInMetadataLog(path);
+        const status = priorityOf(path) === "rebuildable" && !isNeeded ? files.status(path) : null;
+        if (status === null || (status.size === 0 && !needsInode)) continue;
+        if (this.held.hold(path)) yield status.allocatedBytes;
+      }
+      const path = joinPath(directory, PARTITION_METADATA);
+      if (!firstOfTopic.has(topic)) firstOfTopic.set(topic, path);
+      else if (this.linkIfEqual(firstOfTopic.get(topic)!, path)) yield BLOCK_BYTES;
+    }
+  }
+
+  /** The topic ID file is immutable and the same in all partitions of a topic, so they can share it. */
+  private linkIfEqual(original: string, duplicate: string): boolean {
+    const { files } = this;
+    const [a, b] = [files.status(original), files.status(duplicate)];
+    if (a === null || b === null || a.inode === b.inode || a.size === 0) return false;
+    if (files.readFile(original).join() !== files.readFile(duplicate).join()) return false;
+    const file = files.openExisting(original);
+    try {
+      file.sync();
+    } finally {
+      file.close();
+    }
+    try {
+      files.link(original, `${duplicate}.tmp`);
+    } catch (error) {
+      if (errorCodeOf(error) === "") throw error;
+      return false; // The file system has no hard links, or no space for one.
+    }
+    files.rename(`${duplicate}.tmp`, duplicate);
+    return true;
+  }
+}
