@@ -1,0 +1,44 @@
+/** Reports full and stalled disks, including that of a separate metadata directory. */
+import type { Problem } from "../../services/host.ts";
+import type { NodeView } from "./node_view.ts";
+
+export interface DiskFacts {
+  readonly path: string;
+  readonly isFull: boolean;
+  readonly reserveBytes: number;
+  readonly ballastBytes: number;
+  /** How long the oldest I/O call has been pending, or null unless the disk is stalled. */
+  readonly stalledMs: number | null;
+}
+
+export function diskFacts({ services: { logs } }: NodeView): DiskFacts[] {
+  const online = logs.io.disks?.all.filter(({ space }) => space.isWritable()) ?? [];
+  return online.map(({ space: { path, isFull, reserveBytes, spare }, watchdog }) => ({
+    path,
+    isFull,
+    reserveBytes,
+    ballastBytes: spare.ballast.bytes,
+    stalledMs: watchdog.isStalled ? watchdog.pendingMs : null,
+  }));
+}
+
+export function* diskProblems(disks: readonly DiskFacts[]): Iterable<Problem> {
+  for (const { path, isFull, stalledMs } of disks) {
+    if (isFull) {
+      yield {
+        code: "diskFull",
+        values: { rejectsProduce: 1 },
+        problem: `The disk of ${path} is full, or out of inodes or quota. Produce requests for its partitions are rejected.`,
+        remedy: "Delete topics, lower their retention, or add disk space. No restart is needed.",
+      };
+    }
+    if (stalledMs === null) continue;
+    const seconds = Math.round(stalledMs / 1000);
+    yield {
+      code: "diskStalled",
+      values: { seconds },
+      problem: `The disk of ${path} is stalled: an fsync or read has been pending for ${seconds} s.`,
+      remedy: "Check the disk and the kernel log. The node recovers once the disk responds.",
+    };
+  }
+}
