@@ -75,6 +75,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
       },
       image,
       now: () => clock.now(),
+      monotonic: () => clock.monotonic(),
       random,
       logger,
       timers: this.timers,

@@ -11,6 +11,8 @@ import { type CoordinatorResult, NO_PRODUCER_ID, type ShardContext } from "../ru
 import { CoordinatorTimers } from "../runtime/timers.ts";
 
 export class TestRuntime<T> {
+  /** How far the wall clock has been stepped, which does not affect timers. */
+  clockStepMs = 0;
   readonly clock = new ManualClock();
   readonly context: ShardContext<T>;
   /** All records, indexed by offset. */
@@ -33,7 +35,8 @@ export class TestRuntime<T> {
       partition: 0,
       leaderEpoch: 0,
       image: () => this.image,
-      now: () => this.clock.now(),
+      now: () => this.clock.now() + this.clockStepMs,
+      monotonic: () => this.clock.monotonic(),
       random: new SeededRandom(seed),
       logger: silentLog,
       timers: new CoordinatorTimers(this.clock, (_, command) => this.runTimed(command())),
