@@ -15,11 +15,13 @@ import {
   isEligibleForIsr,
   LeaderRecoveryState,
   type MetadataImage,
+  NO_LEADER,
   type PartitionImage,
   recoveryCandidates,
   type TopicImage,
 } from "../image/metadata_image.ts";
 import { changedPartition } from "../image/partition_image.ts";
+import { isIsrRemoval, IsrRemoval } from "../isr_removal.ts";
 import { changePartition } from "../partition_change.ts";
 import { requireBroker } from "./brokers.ts";
 import type { ControllerContext, ControllerResult } from "./operation.ts";
@@ -85,6 +87,9 @@ function alterOnePartition(
   const { partitionIndex, leaderRecoveryState } = proposal;
   const partition = topic.partitions[partitionIndex];
   if (partition === undefined) return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION };
+  if (members.length === 0 && isIsrRemoval(leaderRecoveryState)) {
+    return removeFromIsr(brokerId, topic, proposal, records, context);
+  }
   const problem = validateProposal(brokerId, partition, proposal, members, context.image);
   if (problem !== ErrorCode.NONE) return { errorCode: problem };
   const record = changePartition(partition, {
@@ -97,6 +102,38 @@ function alterOnePartition(
   // The sender nominated another replica or completed a reassignment that removes it. It learns the
   // new state from the metadata log.
   if (updated.leader !== brokerId) return { errorCode: ErrorCode.NEW_LEADER_ELECTED };
+  return resultOf(updated);
+}
+
+/** Handles an `IsrRemoval`. The ISR is not part of the request, so its partition epoch may be stale. */
+function removeFromIsr(
+  sender: number,
+  topic: TopicImage,
+  { partitionIndex, leaderEpoch, leaderRecoveryState: removal }: Proposal,
+  records: MetadataRecord[],
+  context: ControllerContext,
+): Result {
+  const partition = topic.partitions[partitionIndex];
+  if (leaderEpoch !== partition.leaderEpoch) return { errorCode: ErrorCode.FENCED_LEADER_EPOCH };
+  if (!partition.replicas.includes(sender)) return { errorCode: ErrorCode.INVALID_REQUEST };
+  const partitionContext = changeContext(topic, partitionIndex, context);
+  const removesLeader = removal === IsrRemoval.INCOMPLETE_LEADER;
+  const removed = removesLeader ? partition.leader : sender;
+  const isr = partition.isr.filter((replica) => replica !== removed);
+  // An incomplete leader needs no successor in the ISR: the ELR or a log comparison provides one.
+  const hasSuccessor = isr.some(partitionContext.isAcceptableLeader) ||
+    (removesLeader && partitionContext.elrEnabled);
+  if (removed === NO_LEADER || (partition.isr.includes(removed) && !hasSuccessor)) {
+    return { errorCode: ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE };
+  }
+  const uncleanShutdownReplicas = removal === IsrRemoval.UNWRITABLE ? [] : [removed];
+  const record = changePartition(partition, { isr, uncleanShutdownReplicas }, partitionContext);
+  if (record === null) return resultOf(partition);
+  records.push(record);
+  return resultOf(changedPartition(partition, record.data));
+}
+
+function resultOf(updated: PartitionImage): Result {
   return {
     leaderId: updated.leader,
     leaderEpoch: updated.leaderEpoch,

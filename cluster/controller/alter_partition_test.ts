@@ -6,6 +6,7 @@ import {
 } from "../../protocol/messages/45_alter_partition_reassignments.ts";
 import { AlterPartitionRequest } from "../../protocol/messages/56_alter_partition.ts";
 import { LeaderRecoveryState, type PartitionImage } from "../image/metadata_image.ts";
+import { IsrRemoval } from "../isr_removal.ts";
 import {
   requestOf,
   TestController,
@@ -185,4 +186,36 @@ Deno.test("AlterPartition: a reassignment completes once the adding replicas joi
   const { replicas, isr, leader, addingReplicas, removingReplicas } = cluster.partition("t");
   assertEquals([replicas, isr, leader], [[4, 2], [2, 4], 4]);
   assertEquals([addingReplicas, removingReplicas], [[], []]);
+});
+
+Deno.test("AlterPartition: leaders resign until one ISR member is left, and only intact ones join the ELR", () => {
+  for (const recovery of [IsrRemoval.UNWRITABLE, IsrRemoval.DAMAGED]) {
+    const cluster = clusterOf();
+    assertEquals(propose(cluster, [], { recovery }).error, "NONE");
+    assertEquals(stateOf(cluster.partition("t")), { leader: 2, isr: [2, 3], elr: [] });
+    assertEquals(propose(cluster, [], { recovery }).error, "NONE");
+    assertEquals(propose(cluster, [], { recovery }).error, "ELIGIBLE_LEADERS_NOT_AVAILABLE");
+    const elr = recovery === IsrRemoval.UNWRITABLE ? [2] : [];
+    assertEquals(stateOf(cluster.partition("t")), { leader: 3, isr: [3], elr });
+  }
+});
+
+Deno.test("AlterPartition: a damaged follower leaves the ISR and the ELR", () => {
+  const cluster = clusterOf();
+  const recovery = IsrRemoval.DAMAGED;
+  propose(cluster, [], { recovery, sender: 3 });
+  assertEquals(cluster.partition("t").isr, [1, 2]);
+  propose(cluster, [1]);
+  propose(cluster, [], { recovery, sender: 2 });
+  assertEquals(stateOf(cluster.partition("t")), { leader: 1, isr: [1], elr: [] });
+});
+
+Deno.test("AlterPartition: a replica deposes an incomplete leader, once per leader epoch", () => {
+  const cluster = clusterOf();
+  propose(cluster, [1]);
+  const { leaderEpoch } = cluster.partition("t");
+  const depose = (sender: number) =>
+    propose(cluster, [], { recovery: IsrRemoval.INCOMPLETE_LEADER, sender, leaderEpoch }).error;
+  assertEquals([4, 2, 3].map(depose), ["INVALID_REQUEST", "NONE", "FENCED_LEADER_EPOCH"]);
+  assertEquals(stateOf(cluster.partition("t")), { leader: 2, isr: [2], elr: [3] });
 });

@@ -6,6 +6,7 @@
  * committed.
  */
 import type { PartitionImage } from "../image/metadata_image.ts";
+import type { IsrRemoval } from "../isr_removal.ts";
 
 /** An ISR member and its broker epoch (KIP-903), which is -1 if unknown. */
 export interface IsrMember {
@@ -21,6 +22,8 @@ export interface IsrProposal {
   /** The partition epoch on which the proposal is based. */
   readonly partitionEpoch: number;
   readonly isr: readonly IsrMember[];
+  /** If set, `isr` is empty, and the controller computes the new ISR. */
+  readonly removal?: IsrRemoval;
   /** False once newer metadata has superseded the proposal, after which its response is ignored. */
   readonly isOpen: boolean;
   /** Called with the new partition state if the controller commits the change. */

@@ -125,12 +125,12 @@ export class IsrProposals {
       brokerEpoch: this.options.brokerEpoch(),
       topics: Array.from(topics, ([topicId, proposals]) => ({
         topicId,
-        partitions: proposals.map(({ partition, leaderEpoch, partitionEpoch, isr }) => ({
+        partitions: proposals.map(({ partition, leaderEpoch, partitionEpoch, isr, removal }) => ({
           partitionIndex: partition,
           leaderEpoch,
           partitionEpoch,
           newIsrWithEpochs: [...isr],
-          leaderRecoveryState: LeaderRecoveryState.RECOVERED,
+          leaderRecoveryState: removal ?? LeaderRecoveryState.RECOVERED,
         })),
       })),
     };
@@ -174,7 +174,7 @@ export class IsrProposals {
       partition,
       error,
     });
-    if (!DEFINITE_REJECTIONS.has(error)) return false;
+    if (!DEFINITE_REJECTIONS.has(error) && proposal.removal === undefined) return false;
     proposal.rejected();
     return true;
   }
