@@ -1,5 +1,5 @@
 /** Filters fetched batches as a consumer does. */
-import { BatchView } from "../../protocol/records/batch.ts";
+import { BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
 import { endTxnMarkerOf } from "../../protocol/records/end_txn_marker.ts";
 import { batchesOf, readRecords } from "../../protocol/records/read.ts";
 
@@ -48,4 +48,15 @@ export function visibleRecords(
     }
   }
   return { records, next: batches.at(-1)?.nextOffset ?? from };
+}
+
+/** Whether a consumer's checks of the batch format and the CRC would reject the fetched bytes. */
+export function hasCorruptBatch(fetched: Uint8Array | null): boolean {
+  try {
+    return batchesOf(fetched ?? new Uint8Array(0))
+      .some(({ isValid }) => !isValid);
+  } catch (error) {
+    if (error instanceof CorruptBatchError) return true;
+    throw error;
+  }
 }

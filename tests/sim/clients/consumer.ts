@@ -4,7 +4,11 @@ import { Fetch } from "../../../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../../../protocol/messages/02_list_offsets.ts";
 import type { TopicPartition } from "../../../storage/topic_partition.ts";
 import { NAMED_VERSION } from "../../support/wire_records.ts";
-import { type ConsumedRecord, visibleRecords } from "../../support/visible_records.ts";
+import {
+  type ConsumedRecord,
+  hasCorruptBatch,
+  visibleRecords,
+} from "../../support/visible_records.ts";
 import type { SimulatedClient } from "./simulated_client.ts";
 
 const FETCH_BYTES_MAX = 1 << 16;
@@ -22,6 +26,8 @@ export class Consumer {
   fetchBytesMax = FETCH_BYTES_MAX;
   /** Whether retention may have deleted an offset. Any other OFFSET_OUT_OF_RANGE is a violation. */
   mayBeDeleted: (offset: number) => boolean = () => false;
+  /** If set, the consumer retries after a CRC error, which is otherwise a violation. */
+  mayFetchCorruption = false;
   /** Set once the position has fallen below the log start offset. */
   isOutOfRange = false;
   /** The largest end offset that a leader has reported. */
@@ -148,6 +154,11 @@ export class Consumer {
       this.isOutOfRange = result?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE &&
         this.mayBeDeleted(position);
       if (!this.isOutOfRange) this.handleError(`Fetch from ${position}`, result?.errorCode);
+      return false;
+    }
+    if (hasCorruptBatch(result.records)) {
+      if (!this.mayFetchCorruption) this.fail(`Fetch from ${position} returned a corrupt batch`);
+      this.fetched = null;
       return false;
     }
     this.fetched = result;

@@ -31,7 +31,8 @@ export class OffsetCommitter {
     while (!await this.fetch()) await client.backOff();
   }
 
-  private async commit(): Promise<void> {
+  /** Returns whether the request succeeded. */
+  async commit(): Promise<boolean> {
     const { client, client: { sim }, groupId, topicPartition: { topic, partition } } = this;
     const committedOffset = this.next++;
     const node = await client.coordinatorOf(0, groupId);
@@ -40,14 +41,15 @@ export class OffsetCommitter {
       topics: [{ name: topic, partitions: [{ partitionIndex: partition, committedOffset }] }],
     }]);
     if (response === null) this.indeterminate.add(committedOffset);
-    if (this.hasFailed(response?.topics[0].partitions[0].errorCode)) return;
+    if (this.hasFailed(response?.topics[0].partitions[0].errorCode)) return false;
     sim.count("offset committed");
     sim.log(`${groupId} committed offset ${committedOffset} at node ${node}`);
     this.expected = committedOffset;
+    return true;
   }
 
   /** Returns whether the request succeeded. */
-  private async fetch(): Promise<boolean> {
+  async fetch(): Promise<boolean> {
     const { client, client: { sim }, groupId, topicPartition: { topic, partition } } = this;
     const { expected } = this;
     const node = await client.coordinatorOf(0, groupId);

@@ -1,4 +1,5 @@
 /** The machines, network and clients of one operator history. */
+import { forbidFalseAlarms } from "../checks/false_alarms.ts";
 import { InvariantViolationError, type Simulation } from "../core/simulation.ts";
 import { Machine, type MachineOptions } from "../core/machine.ts";
 import { Network } from "../core/network.ts";
@@ -33,7 +34,10 @@ export class Deployment {
   /** Creates a machine with an empty disk, without adding it to the cluster. */
   createMachine(id: number, voters: readonly number[], options: MachineOptions = {}): Machine {
     const config = { ...this.sharedConfig, ...options.config };
-    return new Machine(this.sim, this.network, id, voters, undefined, { ...options, config });
+    const { sim, network } = this;
+    const machine = new Machine(sim, network, id, voters, undefined, { ...options, config });
+    forbidFalseAlarms(sim, machine);
+    return machine;
   }
 
   /** Starts three voters, which are dedicated controllers in some histories, and broker-only nodes. */

@@ -1,6 +1,7 @@
 /** The machines, network and invariants that every scenario runs on. */
 import { internalsOf } from "../core/internals.ts";
 import { InvariantViolationError, type Simulation } from "../core/simulation.ts";
+import { forbidFalseAlarms } from "../checks/false_alarms.ts";
 import { Invariants } from "../checks/invariants.ts";
 import { Machine, MIN_ISR, NODE_IDS } from "../core/machine.ts";
 import { Reassigner } from "../clients/reassigner.ts";
@@ -30,6 +31,7 @@ export class SimulatedCluster {
     this.machines = NODE_IDS.map((id) =>
       new Machine(sim, this.network, id, NODE_IDS, disks.get(id)!.copy())
     );
+    for (const machine of this.machines) forbidFalseAlarms(sim, machine);
     this.invariants = new Invariants(sim, this.machines);
     this.reassigner = new Reassigner(this.createClient(), NODE_IDS, MIN_ISR);
   }

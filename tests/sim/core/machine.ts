@@ -103,6 +103,9 @@ export interface ConnectableStore {
   connect(observer: RequestObserver, nodeId: string, process: SimulatedProcess): ObjectStore;
 }
 
+/** `line` is the message, a colon, and the fields as JSON. */
+export type LogListener = (level: "info" | "warn" | "error", line: string) => void;
+
 interface NodeProcess extends Host {
   readonly starting: Promise<Broker | null>;
   broker: Broker | null;
@@ -136,6 +139,8 @@ export class Machine {
   beforeStart: () => void = () => {};
   /** Selects logged errors that do not fail the simulation. */
   isExpectedError: (line: string) => boolean = () => false;
+  /** Receive the log lines of every process of this machine. */
+  readonly logListeners: LogListener[] = [];
 
   constructor(
     private readonly sim: Simulation,
@@ -215,7 +220,7 @@ export class Machine {
       random,
       logger: new NodeLogger(
         sim,
-        id,
+        this,
         () => process.isAlive,
         (line) => mayFail() || this.isExpectedError(line),
       ),
@@ -334,16 +339,16 @@ export class Machine {
     remove();
   }
 
-  /** Fails all writes with ENOSPC, and waits until the node has exited. */
-  async fillDisk(): Promise<void> {
+  /** Fails all writes with EIO, and waits until the node has exited. */
+  async failDisk(): Promise<void> {
     const { running, sim } = this;
     if (running === null || running.broker === null) return;
-    sim.log(`the disk of node ${this.id} is full`);
-    sim.count("disk full");
+    sim.log(`the disk of node ${this.id} fails`);
+    sim.count("disk failed");
     running.isFailing = true;
     const remove = this.intercept(
       running,
-      (operation, path) => operation === "write" ? new FileSystemError("ENOSPC", path) : null,
+      (operation, path) => operation === "write" ? new FileSystemError("EIO", path) : null,
     );
     await running.ended.promise;
     remove();
@@ -415,21 +420,22 @@ export class Machine {
 class NodeLogger extends LogRecorder {
   constructor(
     sim: Simulation,
-    id: number,
+    { id, logListeners }: Machine,
     isAlive: () => boolean,
     isExpected: (line: string) => boolean,
   ) {
     super();
-    const log = (message: string, fields?: object) => {
-      if (isAlive()) sim.log(`  node ${id}: ${message} ${JSON.stringify(fields ?? {})}`);
+    const log = (level: Parameters<LogListener>[0], message: string, fields: object = {}) => {
+      if (!isAlive()) return;
+      const json = JSON.stringify(fields);
+      const line = `${message}: ${json}`;
+      for (const listener of logListeners) listener(level, line);
+      if (level === "error" && !isExpected(line)) sim.fail(`node ${id}: ${line}`);
+      else sim.log(`  node ${id}: ${message} ${json}`);
     };
     // The audit lines repeat what the admin clients report.
-    this.info = (message, fields) => message === "change" || log(message, fields);
-    this.warn = log;
-    this.error = (message, fields) => {
-      const line = `${message}: ${JSON.stringify(fields)}`;
-      if (isExpected(line)) log(message, fields);
-      else if (isAlive()) sim.fail(`node ${id}: ${line}`);
-    };
+    this.info = (message, fields) => message === "change" || log("info", message, fields);
+    this.warn = (message, fields) => log("warn", message, fields);
+    this.error = (message, fields) => log("error", message, fields);
   }
 }

@@ -2,6 +2,7 @@
  * A single node that is repeatedly killed at a chosen point of a transaction, or shut down
  * gracefully, and then restarted on the same disk.
  */
+import { forbidFalseAlarms } from "../checks/false_alarms.ts";
 import type { Socket } from "../../../lib/net/sockets.ts";
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { SimulatedClient } from "../clients/simulated_client.ts";
@@ -64,6 +65,7 @@ export class CrashingNode {
     // Transaction version 1 is unsafe if a request is overtaken by later ones (KIP-890).
     this.network.latencyMsMax = 0;
     this.machine = new Machine(sim, this.network, NODE_ID, [], disk, { config: CONFIG });
+    forbidFalseAlarms(sim, this.machine);
     // Applications use their own clock to judge whether a timeout explains an error.
     this.machine.hasClockSkew = false;
     this.points = new KillPoints(sim);

@@ -31,7 +31,7 @@ export const DEFAULT_KINDS = [
   "leaveOneReplica",
   "wipe",
   "reassign",
-  "fillDisk",
+  "failDisk",
   "slowDisk",
   "restart",
   "hang",
@@ -147,10 +147,10 @@ export class FaultInjector {
     return true;
   }
 
-  private async fillDisk(): Promise<boolean> {
+  private async failDisk(): Promise<boolean> {
     const machine = this.pickRunning();
     if (machine === null) return false;
-    await machine.fillDisk();
+    await machine.failDisk();
     const hasExited = machine.exitError !== null;
     await this.hold();
     machine.start();

@@ -2,6 +2,7 @@
  * A random history of three nodes with two log directories each. Replicas move between directories and nodes
  * while a producer and a transactional pipeline write. Each round fails one disk, so no record may be lost.
  */
+import { forbidFalseAlarms } from "../checks/false_alarms.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
 import { FileSystemError } from "../../../lib/testing/memory_files.ts";
 import { AlterReplicaLogDirs } from "../../../protocol/messages/34_alter_replica_log_dirs.ts";
@@ -41,6 +42,7 @@ class DirectoryHistory {
 
   async run(): Promise<void> {
     const { cluster, cluster: { sim } } = this;
+    for (const id of NODE_IDS) forbidFalseAlarms(sim, cluster.node(id));
     for (const topic of TOPICS) await cluster.createTopic(topic, this.shuffledNodes());
     const producer = new Producer(this.createClient(), "producer", INPUT);
     const copier = new Copier(this.createClient(), this.createClient(), INPUT, OUTPUT);
