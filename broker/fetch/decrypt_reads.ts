@@ -4,6 +4,7 @@ import { codeOf, ErrorCode } from "../../protocol/errors.ts";
 import { type BatchCipher, KEYLESS } from "../../storage/encryption/batch_cipher.ts";
 import { DecryptedSlice } from "../../storage/encryption/decrypted_slice.ts";
 import { UncachedError } from "../../storage/segment/nonblocking_read.ts";
+import { DamagedReadError } from "../../storage/segment/segment_integrity.ts";
 import type { PartitionRead } from "./read_partitions.ts";
 
 /** The maximum size of the decrypted records in one response, unless a single batch is larger. */
@@ -36,10 +37,19 @@ function decrypt(reads: readonly PartitionRead[], cipher: BatchCipher): Partitio
       return { ...read, info: { ...info, slice } };
     } catch (error) {
       if (error instanceof UncachedError) throw error;
-      const errorCode = error instanceof CorruptBatchError
-        ? ErrorCode.CORRUPT_MESSAGE
-        : codeOf(error);
+      const errorCode = errorCodeFor(read, error);
       return { ...read, info: null, source: null, errorCode };
     }
   });
+}
+
+/** Has the log verify a batch that failed to decrypt, which starts a repair if it is corrupt. */
+function errorCodeFor({ source, info }: PartitionRead, error: unknown): number {
+  if (error instanceof DamagedReadError) return ErrorCode.KAFKA_STORAGE_ERROR;
+  try {
+    source!.log.verify(info!.slice!);
+  } catch (damage) {
+    return codeOf(damage);
+  }
+  return error instanceof CorruptBatchError ? ErrorCode.CORRUPT_MESSAGE : codeOf(error);
 }

@@ -187,6 +187,9 @@ function readPartition(
     const info = options.bytesMax === 0 && !options.minOneBatch
       ? partition.read(options)
       : params.loads.read(partition, options, loadBytes, pass);
+    if (isFirstRead && info.slice !== null && needsVerifying(partition, fetchOffset, params)) {
+      partition.log.verify(info.slice);
+    }
     // A diverged follower does not have the leader's records up to its fetch offset (KAFKA-13141).
     if (isFirstRead && params.replicaId >= 0 && info.divergingEpoch === null) {
       partition.followerFetched(params.replicaId, {
@@ -216,6 +219,16 @@ function readPartition(
       preferredReplica,
     };
   }
+}
+
+/**
+ * Whether a read gives up zero-copy's savings to find corruption: for a follower that is catching up
+ * or may have rejected these records, and for internal topics, which services replay.
+ */
+function needsVerifying(partition: Partition, offset: number, { replicaId }: FetchParams): boolean {
+  if (replicaId < 0) return partition.topic.startsWith("_");
+  return partition.follower(replicaId)?.endOffset === offset ||
+    !partition.image!.isr.includes(replicaId);
 }
 
 function isThrottled(partition: Partition, { throttle, replicaId }: FetchParams): boolean {

@@ -1,5 +1,6 @@
 /** API 1, Fetch: reads records for consumers and followers (KIP-74, KIP-227, KIP-320, KIP-951). */
 import type { Isolation } from "../../cluster/replicas/partition_reading.ts";
+import { REPAIR_REPLICA_ID } from "../../cluster/repair/replica_copies.ts";
 import { topicNameOf } from "../../cluster/image/metadata_image.ts";
 import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { encodeInSteps } from "../../protocol/codec/codec.ts";
@@ -28,6 +29,7 @@ import {
   readPartitions,
   type ReportError,
 } from "../fetch/read_partitions.ts";
+import { fetchForRepair } from "../fetch/repair_fetch.ts";
 import { preferredReplica, RACK_AWARE_SELECTOR } from "../fetch/replica_selector.ts";
 import type { IdlePartitions } from "../fetch/session_partitions.ts";
 import { inSteps, inStepsIfLarge } from "../dispatch/incremental.ts";
@@ -278,6 +280,7 @@ export const fetch = apiHandler({
     const replicaId = replicaIdOf(request, version);
     const isReplica = replicaId >= 0;
     const isFollower = isReplica && mayReplicate(context);
+    if (isFollower && replicaId === REPAIR_REPLICA_ID) return fetchForRepair(request, context);
     if (isFollower) {
       services.replicas.onFollowerFetch(replicaId);
       client.onDisconnected ??= () => services.replicas.onFollowerDisconnected(replicaId);

@@ -10,9 +10,13 @@
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
-import type {
-  PartitionDirectories,
-  PartitionDirectory,
+import { errorCodeOf, type FileSystem } from "../../lib/fs/files.ts";
+import { readInventory } from "../../storage/integrity/inventory.ts";
+import { hasTopicId } from "../../storage/integrity/startup_check.ts";
+import {
+  type PartitionDirectories,
+  type PartitionDirectory,
+  partitionDirectoryPath,
 } from "../../storage/manager/partition_directories.ts";
 import { parsePartitionDirectoryName } from "../../storage/topic_partition.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
@@ -29,6 +33,7 @@ export interface ClaimedDirectories {
 
 export interface ClaimOptions {
   readonly partitionDirectories: PartitionDirectories;
+  readonly files: FileSystem;
   readonly directories: readonly LogDirectory[];
   readonly image: MetadataImage;
   readonly nodeId: number;
@@ -96,13 +101,26 @@ class Claim {
 
   /** A directory may belong to a deleted topic or to an earlier topic with the same name. */
   private isLocalReplica(partitionDir: PartitionDirectory): boolean {
-    const { partitionDirectories, image } = this.options;
+    const { image } = this.options;
     const parsed = parsePartitionDirectoryName(partitionDir.partition);
     const topic = parsed === null ? undefined : image.topicsByName.get(parsed.topic);
     const isReplica = this.directoryOf(partitionDir.partition) !== undefined;
-    if (isReplica && partitionDirectories.belongsTo(partitionDir, topic!.id)) return true;
+    if (isReplica && this.belongsTo(partitionDir, topic!.id)) return true;
     this.markStray(partitionDir, "directory does not belong to any replica on this broker");
     return false;
+  }
+
+  /** If `partition.metadata` is damaged, the inventory still has the topic ID. */
+  private belongsTo(partitionDir: PartitionDirectory, topicId: string): boolean {
+    const { files, partitionDirectories } = this.options;
+    const path = partitionDirectoryPath(partitionDir);
+    try {
+      if (hasTopicId(files, path, topicId)) return true;
+      if (readInventory(files, path)?.topicId === topicId) return true;
+    } catch (error) {
+      if (errorCodeOf(error) === "") throw error; // The next read handles a failed disk.
+    }
+    return partitionDirectories.belongsTo(partitionDir, topicId);
   }
 
   /**

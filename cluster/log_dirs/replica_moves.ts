@@ -6,7 +6,7 @@
  * iteration.
  */
 import type { Clock, Timer } from "../../lib/async/clock.ts";
-import { isDiskFailure } from "../../lib/fs/files.ts";
+import { isDiskFailure, isOutOfSpace } from "../../lib/fs/files.ts";
 import { LoopShare } from "../../lib/async/loop_share.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { cachedCopyStart, copyChunk, isPrefixOf } from "../../storage/manager/future_log.ts";
@@ -128,7 +128,7 @@ export class ReplicaMoves {
     try {
       return logs.futures.open(log, futureDir);
     } catch (error) {
-      if (isDiskFailure(error)) throw error;
+      if (isDiskFailure(error) || isOutOfSpace(error)) throw error;
       logger.warn("future log is corrupt; restarting the move", {
         log: log.name,
         folder: partitionDirectoryPath(futureDir),
@@ -276,7 +276,8 @@ export class ReplicaMoves {
     }
     for (let bytes = 0; bytes < STEP_BYTES_MAX && !this.share.isStepOver;) {
       const isBehind = copy.logEndOffset < log.logEndOffset;
-      if (isBehind && quota.isExceeded) return this.continueLater(move);
+      const hasSpace = this.options.logs.io.hasSpaceFor(directory.path, STEP_BYTES_MAX);
+      if (isBehind && (quota.isExceeded || !hasSpace)) return this.continueLater(move);
       const copied = copyChunk(log, copy, move.read ??= log.newRead());
       move.read = null;
       quota.record(copied);

@@ -88,6 +88,9 @@ export function readLog(
     options.isolation !== "logEnd" && offset >= logStartOffset &&
     offset < Math.min(log.localStartOffset, upperOffset);
   if (isRemote) return readRemote(log, options, tier);
+  if (log.integrity?.isMixed && offset < log.activeSegmentOffset) {
+    throw new KafkaError("KAFKA_STORAGE_ERROR", `${log.name} is being repaired`);
+  }
   const slice = divergingEpoch === null
     ? log.read(offset, bytesMax, hasRoom ? upperOffset : offset, minOneBatch)
     : null;

@@ -31,6 +31,9 @@ import {
 import { OFFLINE, type Replica, ReplicaOpener } from "./replica_opener.ts";
 import type { ReplicationThrottle } from "../replication/replication_throttle.ts";
 import { Replication, type ReplicationOptions } from "../replication/replication.ts";
+import { IsrRemoval } from "../isr_removal.ts";
+import { IsrRemovals } from "../replication/isr_removals.ts";
+import { ReplicaRepairs } from "../repair/replica_repairs.ts";
 import { StartupLogs } from "./startup_logs.ts";
 import { TopicLogConfigs } from "./topic_log_configs.ts";
 
@@ -63,6 +66,8 @@ export class ReplicaManager {
   private startup: StartupLogs | null = null;
   private readonly directories: ReplicaDirectories;
   private readonly replication: Replication;
+  private readonly resignations: IsrRemovals;
+  readonly repairs: ReplicaRepairs;
   private isStopped = false;
   /** Set before `recover` if the broker has an object store. */
   tiering: ReplicaTiering | null = null;
@@ -78,6 +83,18 @@ export class ReplicaManager {
     this.logConfigs = new TopicLogConfigs(config, () => this.image);
     this.directories = new ReplicaDirectories(options, (old, log) => this.replaceLog(old, log));
     this.replication = new Replication(options, () => this.image, () => this.byLog.values());
+    this.resignations = new IsrRemovals(options);
+    this.repairs = new ReplicaRepairs({
+      ...options,
+      partitionOf: (log) => this.byLog.get(log),
+      // The replica stays eligible to lead, because it can fetch the damaged ranges from any other.
+      resign: (partition) => this.resignations.request(partition, IsrRemoval.UNWRITABLE),
+    });
+    logs.enableRepairs({
+      check: (log) => this.repairs.check(log),
+      leaderEpochOf: ({ topic, partition }) =>
+        partitionOf(this.image, topic, partition)?.leaderEpoch,
+    });
     const configOf = (topic: string) => this.logConfigs.of(topic);
     this.opener = new ReplicaOpener({
       ...options,
@@ -122,6 +139,7 @@ export class ReplicaManager {
     this.applyImage(image, { ...changes, topics: new Set(image.topicsById.keys()) });
     this.directories.resumeMoves(recovered, future, (log) => this.byLog.has(log));
     this.replication.start();
+    this.repairs.start();
   }
 
   /** Resolves once the controller knows the directories of the open replicas, or a request has failed. */
@@ -136,6 +154,7 @@ export class ReplicaManager {
     logs.removeDeletedDirectories(config.number("log.segment.delete.delay.ms"));
     const claimed = yield* claimDirectories({
       ...this.options,
+      files: logs.logEnvironment.files,
       partitionDirectories,
       directories,
       image,
@@ -188,6 +207,19 @@ export class ReplicaManager {
     return this.newReplicas.allCreated;
   }
 
+  /** Retries creating the logs that did not fit on their disks. */
+  retryNewLogs(): void {
+    const { awaitingSpace } = this.opener;
+    if (awaitingSpace.length === 0 || this.isStopped || this.startup !== null) return;
+    for (const { topic, partition } of awaitingSpace.splice(0)) {
+      const slots = this.replicas.get(topic);
+      if (slots?.[partition] !== OFFLINE) continue;
+      slots[partition] = PENDING;
+      this.newReplicas.add(topic, partition);
+    }
+    this.newReplicas.createInSteps(this.options.pacer);
+  }
+
   private applyTopic(topic: TopicImage): void {
     const { nodeId } = this.options;
     const slots = this.replicas.get(topic.name) ?? [];
@@ -210,6 +242,7 @@ export class ReplicaManager {
     this.tiering?.prepare(partition, image);
     this.replication.applyImage(partition, image);
     this.tiering?.update(partition);
+    this.repairs.onPartitionChanged(partition);
     if (before?.directories !== image.directories) this.directories.check(partition, image);
   }
 
@@ -299,6 +332,7 @@ export class ReplicaManager {
     this.byLog.delete(old);
     this.byLog.set(log, partition);
     partition.replaceLog(log);
+    if (log.isUnderRepair) this.repairs.check(log);
   }
 
   /**
@@ -352,6 +386,8 @@ export class ReplicaManager {
   stop(): void {
     this.isStopped = true;
     this.replication.stop();
+    this.repairs.stop();
+    this.resignations.stop();
     this.newReplicas.clear();
     this.directories.stop();
   }

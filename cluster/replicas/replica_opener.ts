@@ -2,6 +2,7 @@
  * Opens a replica's log: the one found at startup, or a new one in its assigned directory. Also
  * detects replicas that lost records while the broker was stopped.
  */
+import { isOutOfSpace } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { TopicTrafficRegistry } from "../../metrics/topic_traffic.ts";
 import { KafkaError } from "../../protocol/errors.ts";
@@ -13,7 +14,7 @@ import {
   removeExpectedEnd,
   writeExpectedEnd,
 } from "../../storage/recovery/expected_end.ts";
-import { partitionDirectoryName } from "../../storage/topic_partition.ts";
+import { partitionDirectoryName, type TopicPartition } from "../../storage/topic_partition.ts";
 import { CorruptReplica, isCorruption } from "./corrupt_replica.ts";
 import type { TopicImage } from "../image/metadata_image.ts";
 import type { ReplicaDirectories } from "../log_dirs/replica_directories.ts";
@@ -42,6 +43,8 @@ export interface ReplicaOpenerOptions {
 export class ReplicaOpener {
   /** Whether a replica that the controller regards as complete may lack committed records. */
   hasLostRecords = false;
+  /** The new replicas whose logs did not fit on their disks. */
+  readonly awaitingSpace: TopicPartition[] = [];
   /** The number of replicas in offline directories that have not been logged yet. */
   private unreachable = 0;
 
@@ -64,7 +67,10 @@ export class ReplicaOpener {
       if (!this.recordLoss(replica, expectedEnd) && !recovered?.isTruncated) return replica;
     } catch (error) {
       const canHeal = isChecked && isCorruption(error);
-      this.logFailure(name, error, canHeal);
+      if (isOutOfSpace(error) && !startup?.partitionDirs.current.has(name)) {
+        this.options.logger.warn("failed to create log; waiting for disk space", { log: name });
+        this.awaitingSpace.push({ topic: topic.name, partition: index });
+      } else this.logFailure(name, error, canHeal);
       if (!canHeal) replica = OFFLINE;
       else {
         replica = new CorruptReplica(topic.name, topic.id, index, state, recovered?.readableEnd);

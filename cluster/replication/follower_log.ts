@@ -34,14 +34,21 @@ export function appendFetched(log: PartitionLog, data: FetchedData, leaderEpoch:
 function validLength(log: PartitionLog, records: Uint8Array, leaderEpoch: number): number {
   const batch = new BatchView(records);
   let nextOffset = log.logEndOffset;
+  let epoch = -1;
+  let length = 0;
   while (sizeAt(batch, log) >= 0) {
     const isValid = batch.magic === MAGIC_V2 && batch.baseOffset >= nextOffset &&
-      batch.lastOffsetDelta >= 0 && batch.leaderEpoch <= leaderEpoch && batch.isValid;
+      batch.lastOffsetDelta >= 0 && batch.leaderEpoch >= epoch &&
+      batch.leaderEpoch <= leaderEpoch && batch.isValid;
     if (!isValid) throw corruptionError(log, `invalid batch at offset ${batch.baseOffset}`);
+    // No CRC covers a base offset. The leader checks the first batch's, and each next one confirms it.
+    const isUnconfirmed = batch.at > 0 && batch.baseOffset > nextOffset && !log.config.compact;
+    length = isUnconfirmed ? batch.at : batch.end;
+    epoch = batch.leaderEpoch;
     nextOffset = batch.nextOffset;
     batch.moveTo(batch.end);
   }
-  return batch.at;
+  return length;
 }
 
 function sizeAt(batch: BatchView, log: PartitionLog): number {

@@ -32,6 +32,8 @@ export interface CoordinatorLog {
   readonly mayBeStale: boolean;
   /** True once the node has been isolated for so long that pending writes should fail. */
   readonly isIsolated: boolean;
+  /** Whether reads may fail until the log is repaired. Watchers are notified afterward. */
+  readonly isUnderRepair?: boolean;
   /**
    * Appends one batch and returns the offset after it. `transaction` is set for a producer's
    * transactional batch. Throws `KafkaError`: NOT_LEADER_OR_FOLLOWER if the leader epoch has ended.
@@ -102,6 +104,10 @@ class LeaderLog implements CoordinatorLog {
     return this.partition.isIsolated;
   }
 
+  get isUnderRepair(): boolean {
+    return this.partition.log.isUnderRepair;
+  }
+
   get isIsolated(): boolean {
     // A coordinator fails its pending writes exactly when a Produce request with acks=all would
     // fail.
@@ -137,6 +143,7 @@ class LeaderLog implements CoordinatorLog {
     if (slice === null) return new Uint8Array(0);
     const bytes = new Uint8Array(slice.byteLength);
     const length = slice.copyTo(bytes, 0);
+    log.verify(slice, bytes.subarray(0, length));
     slice.readAhead();
     return bytes.subarray(0, length);
   }

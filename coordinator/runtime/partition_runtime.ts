@@ -53,7 +53,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     private log: CoordinatorLog,
     private readonly environment: RuntimeEnvironment<T, S>,
     /**
-     * Called after a failed append. The runtime is then closed and the partition must be reloaded.
+     * Called after a failed append or a repair. The runtime is then closed, and must be replaced.
      */
     private readonly onFailed: (runtime: PartitionRuntime<T, S>) => void,
   ) {
@@ -172,11 +172,24 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     } catch (error) {
       if (this.state !== "loading") return; // Read errors after an unload are expected.
       this.state = "failed";
+      if (log.isUnderRepair) return this.reloadAfterRepair(error);
       logger.error("failed to load coordinator; its partition is unavailable", {
         partition: this.partition,
         error: error instanceof Error ? error.stack : String(error),
       });
     }
+  }
+
+  private reloadAfterRepair(error: unknown): void {
+    this.environment.logger.warn("failed to load coordinator; waiting for its log to be repaired", {
+      partition: this.partition,
+      error: String(error),
+    });
+    this.unwatch = this.log.watch(() => {
+      if (this.log.isUnderRepair || this.state !== "failed") return;
+      this.unload(new KafkaError("NOT_COORDINATOR"));
+      this.onFailed(this);
+    });
   }
 
   private requireActive(): void {

@@ -153,6 +153,16 @@ export class LeaderEpochCache {
     return this.hasWritten(this.entries);
   }
 
+  /** The entries that the file must have, or null while it is being written. */
+  get stored(): readonly EpochEntry[] | null {
+    return this.written;
+  }
+
+  /** Makes the next write replace the file, which was found corrupt. */
+  markUnwritten(): void {
+    this.written = null;
+  }
+
   /** Whether the file is fsynced with exactly these entries. */
   hasWritten(entries: readonly EpochEntry[]): boolean {
     const { written } = this;

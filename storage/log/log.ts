@@ -11,6 +11,8 @@ import { appendAssigned, appendOnce, assignBatch, type PreparedBatch } from "./l
 import type { LogConfig } from "./log_config.ts";
 import type { AppendInfo, LogEnvironment, LogState } from "./log_environment.ts";
 import { LogHealth } from "./log_health.ts";
+import { LogIntegrity } from "./log_integrity.ts";
+import { verifyBytes, verifyRange } from "../segment/read_checks.ts";
 import { LogParts } from "./log_parts.ts";
 import type { LogSlice } from "./log_slice.ts";
 import type { LogSync } from "./log_sync.ts";
@@ -36,6 +38,9 @@ import type { VerificationGuard } from "../producer/transaction_verification.ts"
 
 /** The context of an append that the transaction coordinator has not verified. */
 const NO_TRANSACTION: TransactionContext = { guard: null, markerVersion: 0 };
+
+/** While writes fail on a full disk, appends beyond this many buffered bytes fail too. */
+const UNWRITTEN_BYTES_MAX = 8 * 1024 * 1024;
 
 export class PartitionLog {
   /** For inspection only: every change to the segments goes through the log. */
@@ -70,6 +75,38 @@ export class PartitionLog {
     this.producerState = state.producerState;
     this.syncs = this.parts.syncs;
     this.offsets = this.parts.offsets;
+    const { repairs } = environment;
+    if (repairs === undefined) return;
+    const integrity = new LogIntegrity(this.parts, topicId, state, () => repairs.check(this));
+    state.segments.owner = this.parts.integrity = integrity;
+    state.segments.contiguousFrom = Math.min(state.segments.contiguousFrom, state.logEndOffset);
+    integrity.isUnderRepair = integrity.needsRepair;
+  }
+
+  /** Null if corruption is not repaired. */
+  get integrity(): LogIntegrity | null {
+    return this.parts.integrity;
+  }
+
+  /** Whether part of the log is corrupt, or must be verified before it is read. */
+  get isUnderRepair(): boolean {
+    return this.parts.integrity?.isUnderRepair ?? false;
+  }
+
+  /**
+   * Verifies the batches of a slice that was just read: those in `bytes` if it was copied, and
+   * otherwise its cached start. Starts a repair and throws `KafkaError` if one is corrupt.
+   */
+  verify({ segment, position, byteLength }: LogSlice, bytes?: Uint8Array): void {
+    if (!segment.isMonitored) return;
+    const { segments } = this.parts;
+    const { nextBaseOffset = this.logEndOffset } = segments.locate(segment.baseOffset);
+    const expected = segments.expectedBatches(nextBaseOffset);
+    this.health.guard(() =>
+      bytes === undefined
+        ? verifyRange(segment, position, byteLength, expected)
+        : verifyBytes(segment, bytes, position, expected)
+    );
   }
 
   get directory(): string {
@@ -186,6 +223,7 @@ export class PartitionLog {
       if (!segments.replace(replaced)) return false;
       producerState.removeStraySnapshots(new Set(segments.baseOffsets));
       syncs.scheduleDirectorySync();
+      this.integrity?.onCompacted(segments.locate(replaced[0].baseOffset).segment);
       return true;
     });
   }
@@ -206,6 +244,7 @@ export class PartitionLog {
     transaction: TransactionContext = NO_TRANSACTION,
     prepared?: PreparedBatch,
   ): AppendInfo {
+    if (this.unwrittenBytes > UNWRITTEN_BYTES_MAX) this.flush();
     const nowMs = this.environment.clock.now();
     const { parts, name } = this;
     const batch = assignBatch(parts, name, bytes, { leaderEpoch, origin, nowMs }, prepared);
@@ -232,9 +271,10 @@ export class PartitionLog {
 
   /** Returns the aborted transactions that may overlap a slice that was read from `offset`. */
   abortedTransactions(slice: LogSlice, offset: number): AbortedTransaction[] {
-    return this.health.guard(() =>
-      this.parts.segments.collectAbortedTransactions(slice, offset, this.logEndOffset)
-    );
+    return this.health.guard(() => {
+      this.integrity?.requireProducers();
+      return this.parts.segments.collectAbortedTransactions(slice, offset, this.logEndOffset);
+    });
   }
 
   /** The number of bytes that the next `flush` writes. */
@@ -252,6 +292,7 @@ export class PartitionLog {
   flush(keepsTail = true): void {
     const { segments } = this.parts;
     this.health.guard(() => segments.active.flush());
+    this.integrity?.onAppended();
     if (!keepsTail) { for (const segment of segments) segment.releaseTail(); }
   }
 
@@ -441,6 +482,7 @@ export class PartitionLog {
 
   /** Advances the log end offset to `offset`, as if compaction had removed the last records. */
   skipTo(offset: number): void {
+    this.health.guard(() => this.parts.segments.allowGapsBefore(offset));
     this.offsets.setEnd(offset);
     this.health.guard(() => this.parts.roll(offset));
   }
@@ -496,6 +538,7 @@ export class PartitionLog {
     const { parts } = this;
     this.health.guard(() => parts.leaderEpochs.endClosing());
     parts.progress.markClosed(this.logEndOffset);
+    this.health.guard(() => parts.integrity?.save());
     parts.isReleased = true;
     parts.segments.close();
   }

@@ -1,5 +1,5 @@
 /** The append paths of a log: with validation on the leader, and verbatim on a follower. */
-import { isOutOfDescriptors } from "../../lib/fs/files.ts";
+import { isOutOfResources } from "../../lib/fs/files.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { BatchView, NO_TIMESTAMP } from "../../protocol/records/batch.ts";
 import { requireFitsSegment, requireSize, requireValidBatch } from "./batch_checks.ts";
@@ -16,6 +16,7 @@ import {
   validateRecords,
 } from "./record_validator.ts";
 import { RELATIVE_OFFSET_MAX, type Segment } from "../segment/segment.ts";
+import { DamagedReadError } from "../segment/segment_integrity.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 
 /** Work that was done before the append, under the log's current config. */
@@ -65,6 +66,7 @@ export function appendOnce(
   const { logStartOffset } = parts.offsets;
   const { config } = parts.segments;
   if (batch.hasProducerId) {
+    if (origin === "client") parts.integrity?.requireProducers();
     const duplicate = origin === "client" ? findDuplicate(parts, batch) : undefined;
     if (duplicate !== undefined) {
       const { firstOffset, lastOffset, timestamp: logAppendTimeMs } = duplicate;
@@ -119,11 +121,12 @@ function rollOffsetFor(logEndOffset: number, batch: BatchView): number {
 
 function appendBatch(parts: LogParts, batch: BatchView): void {
   const { segments, offsets, producerState, progress, environment } = parts;
+  if (batch.baseOffset > offsets.logEndOffset) segments.allowGapsBefore(batch.baseOffset);
   parts.leaderEpochs.assign(batch.leaderEpoch, batch.baseOffset);
   if (segments.shouldRollFor(batch)) parts.roll(rollOffsetFor(offsets.logEndOffset, batch));
   const segment = segments.active;
   const aborted = producerState.transactionAbortedBy(batch);
-  if (aborted !== null) indexAbortedTransaction(segment, aborted);
+  if (aborted !== null) indexAbortedTransaction(parts, aborted);
   const position = segment.size;
   segment.append(batch.bytes.subarray(batch.at, batch.end));
   indexBatch(segment, batch, position);
@@ -132,12 +135,12 @@ function appendBatch(parts: LogParts, batch: BatchView): void {
   progress.recordAppend(environment.clock);
 }
 
-/** The batch is already appended, so running out of file descriptors only skips an index entry. */
+/** The batch is already appended, so exhausted resources or damage only skip an index entry. */
 function indexBatch(segment: Segment, batch: BatchView, position: number): void {
   try {
     segment.indexBatch(batch, position);
   } catch (error) {
-    if (!isOutOfDescriptors(error)) throw error;
+    if (!isOutOfResources(error) && !(error instanceof DamagedReadError)) throw error;
   }
 }
 
@@ -145,7 +148,12 @@ function indexBatch(segment: Segment, batch: BatchView, position: number): void 
  * Indexes an aborted transaction before its marker is appended, because indexing can fail. An entry
  * without a marker is harmless, but a marker without an entry is not.
  */
-function indexAbortedTransaction({ transactionIndex }: Segment, aborted: AbortedTransaction): void {
-  transactionIndex.truncateTo(aborted.lastOffset); // A failed attempt may have left an entry.
-  transactionIndex.append(aborted);
+function indexAbortedTransaction({ segments }: LogParts, aborted: AbortedTransaction): void {
+  const { transactionIndex } = segments.active;
+  try {
+    transactionIndex.truncateTo(aborted.lastOffset); // A failed attempt may have left an entry.
+    transactionIndex.append(aborted);
+  } catch (error) {
+    throw segments.transactionIndexError(segments.active, error);
+  }
 }

@@ -4,8 +4,19 @@ import type { LeaderEpochCache } from "./leader_epoch_cache.ts";
 import type { PartitionLog } from "./log.ts";
 import type { LogSegments, SegmentEnvironment } from "../segment/log_segments.ts";
 import type { ProducerState } from "../producer/producer_state.ts";
+import type { TopicPartition } from "../topic_partition.ts";
+
+/** Verifies and repairs the logs of a broker (ADR 37). */
+export interface RepairService {
+  /** Verifies the segments that are suspect or new, and repairs any damage, in the background. */
+  check(log: PartitionLog): void;
+  /** The partition's current leader epoch, which no batch can exceed. */
+  leaderEpochOf(partition: TopicPartition): number | undefined;
+}
 
 export interface LogEnvironment extends SegmentEnvironment {
+  /** Without it, as in offline tools and the metadata log, a log has no inventory. */
+  readonly repairs?: RepairService;
   /** Called when a log has unflushed bytes. */
   readonly onDirty: (log: PartitionLog) => void;
   /** Called once if a log goes offline because one of its disk operations failed. */
@@ -33,6 +44,9 @@ export interface LogState {
   readonly isTopicIdDurable: boolean;
   /** The names of the marker files in the log's directory (`remote_markers.ts`), if it has any. */
   readonly markers?: readonly string[];
+  /** See `LogIntegrity`. */
+  readonly inventoryName?: string;
+  readonly staleProducersFrom?: number | null;
 }
 
 /** The result of an append. */

@@ -1,12 +1,13 @@
 /**
  * Tracks whether a log is online. A disk error takes it offline. Corrupt records do not, and
- * neither does running out of file descriptors, which is transient and unrelated to the disk.
+ * neither does running out of file descriptors or disk space, which is transient.
  */
-import { isOutOfDescriptors } from "../../lib/fs/files.ts";
+import { isOutOfResources, isOutOfSpace } from "../../lib/fs/files.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { DecompressError } from "../../protocol/records/compression/compression.ts";
 import { InvalidRecordError } from "../../protocol/records/record_cursor.ts";
+import { DamagedReadError } from "../segment/segment_integrity.ts";
 
 /** The errors that reading corrupt records can throw. */
 const CORRUPTION_ERRORS = [CorruptBatchError, DecompressError, InvalidRecordError];
@@ -58,10 +59,22 @@ export class LogHealth<Log extends GuardedLog> {
   /** Rethrows an error as a `KafkaError`, and takes the log offline if it is a disk error. */
   private rethrow(error: unknown): never {
     if (error instanceof KafkaError) throw error;
+    // Clients refresh their metadata and retry, whereas CORRUPT_MESSAGE stops a consumer.
+    if (error instanceof DamagedReadError && !error.isLost) {
+      const message = `${this.log.name} is being repaired: ${error.message}`;
+      throw new KafkaError("KAFKA_STORAGE_ERROR", message);
+    }
     if (CORRUPTION_ERRORS.some((errorClass) => error instanceof errorClass)) {
       throw new KafkaError("CORRUPT_MESSAGE", `${this.log.name}: ${(error as Error).message}`);
     }
-    if (isOutOfDescriptors(error)) {
+    if (isOutOfSpace(error)) {
+      throw new KafkaError(
+        "KAFKA_STORAGE_ERROR",
+        `${this.log.name} is temporarily unavailable: its disk is full. Delete topics, lower ` +
+          "their retention or add disk space.",
+      );
+    }
+    if (isOutOfResources(error)) {
       throw new KafkaError(
         "KAFKA_STORAGE_ERROR",
         `${this.log.name} is temporarily unavailable: too many open files. Raise the file ` +
@@ -75,10 +88,11 @@ export class LogHealth<Log extends GuardedLog> {
 
   /**
    * Takes the log offline after a disk error. Ignores a `KafkaError`, which the log threw on
-   * purpose, and file descriptor exhaustion, which the caller retries.
+   * purpose, exhausted resources, which the caller retries, and damage, which is being repaired.
    */
   fail(error: unknown): void {
-    if (this.failure !== null || isOutOfDescriptors(error) || error instanceof KafkaError) return;
+    if (this.failure !== null || isOutOfResources(error) || error instanceof KafkaError) return;
+    if (error instanceof DamagedReadError) return;
     const failure = error instanceof Error ? error : new Error(String(error));
     this.takeOffline(failure);
     this.onFailure(this.log, failure);

@@ -9,6 +9,13 @@ import type { FileSystem } from "../../lib/fs/files.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { CorruptIndexError } from "../segment/index_entries.ts";
+import {
+  inventoriesAmong,
+  type Inventory,
+  readInventory,
+  removeInventory,
+} from "../integrity/inventory.ts";
+import { applyInventory, applyRecovery, restoreFiles } from "../integrity/startup_check.ts";
 import { LeaderEpochCache } from "./leader_epoch_cache.ts";
 import { PartitionLog } from "./log.ts";
 import type { LogEnvironment, LogState } from "./log_environment.ts";
@@ -84,10 +91,13 @@ export function tryLoadLog(
   const { files } = environment;
   files.createDirectory(options.directory);
   // One listing is much cheaper than probing for each file that may be missing.
-  const names = fileNames(files, options.directory);
+  let names = fileNames(files, options.directory);
   if (names.size === 0) return createLog(environment, options);
-  if (options.isReplicated) requireSegments(files, names, options);
-  const opened = openDirectory(environment, options, names);
+  const stored = usableInventory(environment, options, names);
+  const inventory = stored && restoreFiles(files, stored, options);
+  if (inventory !== stored) names = fileNames(files, options.directory);
+  if (options.isReplicated && inventory === null) requireSegments(files, names, options);
+  const opened = openDirectory(environment, options, names, inventory);
   const { toRecover, end } = checkDirectory(opened, options);
   if (toRecover.length > 0) return recoveryJob(environment, opened, options, toRecover);
   const state = completeState(environment, opened, options, end);
@@ -98,17 +108,31 @@ export function tryLoadLog(
   return openLog(environment, options, state);
 }
 
+/** Returns the log's inventory. Removes one that is invalid or would not be kept up to date. */
+function usableInventory(
+  { files, repairs }: LogEnvironment,
+  { directory, topicId }: LoadOptions,
+  names: ReadonlySet<string>,
+): Inventory | null {
+  const inventory = repairs === undefined ? null : readInventory(files, directory, names);
+  if (inventory?.topicId === topicId) return inventory;
+  removeInventory(files, directory, names);
+  return null;
+}
+
 /** Loads a log after its recovery job has run. Throws `CorruptLogError` if recovery failed. */
 export function loadRecovered(
   environment: LogEnvironment,
   options: LoadOptions,
-  { corruption, reports, recentBatches, rewritten }: RecoveryResult,
+  { corruption, reports, recentBatches, rewritten, repair }: RecoveryResult,
 ): PartitionLog {
   if (corruption !== null) throw new CorruptLogError(corruption);
   for (const report of reports) options.report(report);
   const names = fileNames(environment.files, options.directory);
-  const opened = openDirectory(environment, options, names, rewritten);
+  const opened = openDirectory(environment, options, names, repair?.inventory ?? null, rewritten);
+  if (repair !== undefined) applyRecovery(repair, opened.segments);
   const state = completeState(environment, opened, options);
+  state.staleProducersFrom = repair?.staleProducersFrom ?? null;
   state.producerState.restoreRecentBatches(recentBatches);
   return openLog(environment, options, state);
 }
@@ -132,6 +156,10 @@ interface OpenedDirectory {
   /** Whether `partition.metadata` already existed. */
   readonly hadTopicId: boolean;
   readonly markers: readonly string[];
+  readonly inventory: Inventory | null;
+  readonly inventoryName: string | undefined;
+  /** See `RepairInput`. */
+  readonly intactTransactions: readonly number[];
 }
 
 /** @param rewritten The base offsets of segments whose indexes recovery has just rebuilt. */
@@ -139,6 +167,7 @@ function openDirectory(
   environment: LogEnvironment,
   options: LoadOptions,
   names: ReadonlySet<string>,
+  inventory: Inventory | null,
   rewritten: readonly number[] = [],
 ): OpenedDirectory {
   const { directory, config, report } = options;
@@ -156,8 +185,21 @@ function openDirectory(
     names = fileNames(files, directory);
   }
   removeOrphanedIndexes(files, directory, names);
-  const unindexed = openSegments(names, segments, options, rewritten);
-  return { segments, leaderEpochs, unindexed, hadTopicId, markers: markersAmong(names) };
+  segments.open(segmentBaseOffsets(names));
+  const reindexed = new Set(rewritten);
+  if (inventory !== null) {
+    segments.contiguousFrom = inventory.contiguousFrom;
+    applyInventory(inventory, segments, reindexed);
+  }
+  return {
+    ...checkIndexes(names, segments, options, reindexed),
+    segments,
+    leaderEpochs,
+    hadTopicId,
+    markers: markersAmong(names),
+    inventory,
+    inventoryName: inventory === null ? undefined : inventoriesAmong(names).at(0),
+  };
 }
 
 function fileNames(files: FileSystem, directory: string): Set<string> {
@@ -197,22 +239,26 @@ function claimDirectory(
   return true;
 }
 
-/** Opens the segments and returns the base offsets of those whose indexes must be rebuilt. */
-function openSegments(
+/** Finds the segments whose indexes must be rebuilt. */
+function checkIndexes(
   names: ReadonlySet<string>,
   segments: LogSegments,
   { clean, report }: LoadOptions,
-  rewritten: readonly number[],
-): number[] {
+  isRewritten: ReadonlySet<number>,
+): Pick<OpenedDirectory, "unindexed" | "intactTransactions"> {
   const unindexed: number[] = [];
-  const isRewritten = new Set(rewritten);
-  const baseOffsets = segmentBaseOffsets(names);
-  segments.open(baseOffsets);
+  const intactTransactions: number[] = [];
+  const { baseOffsets } = segments;
   let at = 0;
   for (const segment of segments) {
     const { baseOffset, indexes, transactionIndex } = segment;
     const nextBase = baseOffsets[++at] ?? Infinity;
     try {
+      const { summary } = transactionIndex;
+      if (names.has(offsetFileName(baseOffset, TXN_INDEX_SUFFIX)) || summary?.[0]) {
+        transactionIndex.check(baseOffset);
+      } else transactionIndex.reset();
+      if (summary !== null) intactTransactions.push(baseOffset);
       if (isRewritten.has(baseOffset)) segment.markIndexesUnsynced();
       else {
         indexes.checkFiles();
@@ -220,14 +266,11 @@ function openSegments(
         // The log end offset is needed right away. After a crash, these indexes are rebuilt anyway.
         if (clean && segment === segments.active) indexes.check();
       }
-      if (names.has(offsetFileName(baseOffset, TXN_INDEX_SUFFIX))) {
-        transactionIndex.check(baseOffset);
-      }
     } catch (error) {
       unindexed.push(reportRebuild(error, baseOffset, report));
     }
   }
-  return unindexed;
+  return { unindexed, intactTransactions };
 }
 
 /** Reports that a segment's indexes will be rebuilt and returns its base offset. */
@@ -246,14 +289,17 @@ function reportRebuild(
  * the log if it could be determined.
  */
 function checkDirectory(
-  { segments, unindexed, leaderEpochs }: OpenedDirectory,
+  { segments, unindexed, leaderEpochs, inventory }: OpenedDirectory,
   { clean, recoveryPoint, logStartOffset, isReplicated, report }: LoadOptions,
 ): { toRecover: number[]; end?: SegmentEnd } {
   if (segments.count === 0) return { toRecover: [] };
   const { active, baseOffsets } = segments;
   const isIndexed = !unindexed.includes(active.baseOffset);
   const end = isIndexed ? findEnd(segments, isReplicated) : undefined;
-  const isComplete = end?.position === active.size;
+  // No CRC covers the last batch's base offset, from which the log end offset follows.
+  const isEndKnown = inventory !== null && active.size > 0 && active.integrity.knownDigest !== null;
+  const isComplete = end?.position === active.size &&
+    (!isEndKnown || end.nextOffset === inventory.fsyncedOffset);
   // Without its epochs a follower cannot detect divergence, so they are rebuilt from the batches.
   const hasRecords = (end?.nextOffset ?? Infinity) > Math.max(logStartOffset, baseOffsets[0]);
   const isFsynced = hasRecords && (clean || recoveryPoint > baseOffsets[0]);
@@ -321,13 +367,18 @@ function tryRead<T>(read: () => T): T | undefined {
 }
 
 function recoveryJob(
-  { clock }: LogEnvironment,
-  { segments, markers }: OpenedDirectory,
+  { clock, repairs }: LogEnvironment,
+  { segments, markers, inventory, intactTransactions, leaderEpochs }: OpenedDirectory,
   options: LoadOptions,
   scanned: readonly number[],
 ): RecoveryJob {
   const { partition, directory, config, clean, recoveryPoint, logStartOffset } = options;
   const { hasOtherReplicas = false } = options;
+  const leaderEpoch = hasOtherReplicas ? repairs?.leaderEpochOf(partition) : undefined;
+  const leaderEpochMax = leaderEpoch === undefined
+    ? undefined
+    : Math.max(leaderEpoch, leaderEpochs.latestEpoch);
+  const repair = { inventory, intactTransactions, leaderEpochMax, isCompacted: config.compact };
   const isScanned = new Set(scanned);
   segments.close(); // Recovery reopens them.
   return {
@@ -343,6 +394,7 @@ function recoveryJob(
     logStartOffset,
     isTiered: isTiered(config, markers),
     hasOtherReplicas,
+    ...repairs && { repair },
     indexIntervalBytes: config.indexIntervalBytes,
     segmentIndexBytes: config.segmentIndexBytes,
     producerIdExpirationMs: config.producerIdExpirationMs,
@@ -353,7 +405,7 @@ function recoveryJob(
 /** Builds the state of a log whose files are known to be valid. */
 function completeState(
   { files, clock }: LogEnvironment,
-  { segments, leaderEpochs, hadTopicId, markers }: OpenedDirectory,
+  { segments, leaderEpochs, hadTopicId, markers, inventory, inventoryName }: OpenedDirectory,
   options: LoadOptions,
   end?: SegmentEnd,
 ) {
@@ -367,6 +419,7 @@ function completeState(
           `${options.logStartOffset}; deleting all segments`,
       );
     }
+    removeInventory(files, directory);
     segments.deleteAfter(0);
     segments.add(segments.newSegment(options.logStartOffset).create());
     logEndOffset = options.logStartOffset;
@@ -391,6 +444,8 @@ function completeState(
     leaderEpochs,
     producerState,
     hasLostEpochs,
+    inventoryName,
+    staleProducersFrom: inventory?.staleProducersFrom ?? null,
     isTopicIdDurable: hadTopicId &&
       (options.clean || options.recoveryPoint > segments.first.baseOffset),
   };

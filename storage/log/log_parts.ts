@@ -5,6 +5,7 @@
 import { SyncProgress, type SyncScope } from "./sync_progress.ts";
 import type { LeaderEpochCache } from "./leader_epoch_cache.ts";
 import type { LogEnvironment, LogState } from "./log_environment.ts";
+import type { LogIntegrity } from "./log_integrity.ts";
 import { LogOffsets } from "./log_offsets.ts";
 import type { LogSegments } from "../segment/log_segments.ts";
 import { LogSync } from "./log_sync.ts";
@@ -19,6 +20,8 @@ export class LogParts {
   readonly progress: SyncProgress;
   readonly syncs: LogSync;
   readonly offsets: LogOffsets;
+  /** Null if corruption is not repaired. */
+  integrity: LogIntegrity | null = null;
   /** See `remote_markers.ts`. */
   markers: readonly string[];
   /** Whether the producer state must be rebuilt after a truncation. */
@@ -42,6 +45,7 @@ export class LogParts {
     this.producerState = state.producerState;
     const nowMs = environment.clock.monotonic();
     this.progress = new SyncProgress(state.recoveryPoint, state.logEndOffset, nowMs);
+    this.progress.onRecoveryPoint = () => this.integrity?.saveSoon();
     if (!state.isTopicIdDurable) this.progress.markTouched();
     this.syncs = new LogSync(this, state.isTopicIdDurable, onFailure);
     this.offsets = new LogOffsets(state, state.producerState);
@@ -73,6 +77,7 @@ export class LogParts {
   roll(baseOffset: number): void {
     const { segments, producerState } = this;
     segments.roll(Math.max(baseOffset, this.offsets.logEndOffset));
+    this.integrity?.saveSoon();
     this.syncs.scheduleClosedSegmentsSync();
     producerState.endOffset = segments.active.baseOffset;
     producerState.takeSnapshot();

@@ -11,13 +11,14 @@
  */
 import { sleep } from "../../lib/async/clock.ts";
 import { DESCRIPTOR_BACKOFF_MS } from "../../lib/fs/descriptor_retry.ts";
-import { isOutOfDescriptors } from "../../lib/fs/files.ts";
+import { isOutOfResources } from "../../lib/fs/files.ts";
 import { runToCompletion, type Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { LogHealth } from "./log_health.ts";
 import type { LogParts } from "./log_parts.ts";
 import { onRemoteRecordsDeleted } from "./remote_markers.ts";
 import { attempt, type NonblockingRead, UncachedError } from "../segment/nonblocking_read.ts";
+import { DamagedReadError } from "../segment/segment_integrity.ts";
 import { replayInSteps } from "../recovery/recover_producers.ts";
 
 /** How long a truncation may block the event loop before it yields. */
@@ -94,17 +95,17 @@ export class LogTruncation {
         steps = task(read);
       } else {
         // The old read may retain the error of a load.
-        if (outcome === "outOfDescriptors") steps = task(read = this.parts.segments.newRead());
+        if (outcome === "outOfResources") steps = task(read = this.parts.segments.newRead());
         await sleep(
           this.parts.environment.clock,
-          outcome === "outOfDescriptors" ? DESCRIPTOR_BACKOFF_MS : 0,
+          outcome === "outOfResources" ? DESCRIPTOR_BACKOFF_MS : 0,
         );
       }
     }
   }
 
   /** Runs steps for one time slice. */
-  private runSlice(steps: Steps<void>): "done" | "more" | "outOfDescriptors" | UncachedError {
+  private runSlice(steps: Steps<void>): "done" | "more" | "outOfResources" | UncachedError {
     const { clock } = this.parts.environment;
     const endMs = clock.monotonic() + SLICE_MS_MAX;
     try {
@@ -116,8 +117,8 @@ export class LogTruncation {
       return "more";
     } catch (error) {
       if (error instanceof UncachedError) return error;
-      if (!isOutOfDescriptors(error)) throw error;
-      return "outOfDescriptors";
+      if (!isOutOfResources(error)) throw error;
+      return "outOfResources";
     }
   }
 
@@ -181,7 +182,14 @@ function* reloadProducers(parts: LogParts, read: NonblockingRead | null): Steps<
       environment.clock.now(),
       producerIdExpirationMs,
     );
-    yield* replayInSteps([...segments], producerState, logEndOffset);
+    const from = producerState.endOffset;
+    try {
+      yield* replayInSteps([...segments], producerState, logEndOffset);
+    } catch (error) {
+      if (!(error instanceof DamagedReadError)) throw error;
+      producerState.endOffset = logEndOffset; // The repair rebuilds the state.
+    }
+    parts.integrity?.onReplay(from);
     producerState.takeSnapshot();
   }
   parts.hasStaleProducers = false;

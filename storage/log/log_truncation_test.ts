@@ -7,7 +7,7 @@ import { keyedBatch } from "../testing/cleaning.ts";
 import { settle } from "../testing/settle.ts";
 import { TestLog } from "../testing/test_log.ts";
 import { TestManager } from "../testing/test_manager.ts";
-import { readTransactionIndex, transactionIndexBytes } from "../segment/transaction_index.ts";
+import { readTransactionIndex } from "../segment/transaction_index.ts";
 
 /** Each two-record batch starts a new segment. */
 const SMALL = { segmentBytes: 100, indexIntervalBytes: 0 };
@@ -133,7 +133,7 @@ Deno.test("truncation: aborted transactions with a truncated marker are removed 
     lastOffset,
     lastStableOffset: 0,
   }));
-  test.files.put(path, transactionIndexBytes(aborted));
+  test.log.segments.active.transactionIndex.rewrite(aborted);
   await test.log.truncateTo(4);
   assertEquals(readTransactionIndex(test.files, path), aborted.slice(0, 1));
 });

@@ -20,6 +20,8 @@ export class SyncProgress {
   private waitingSinceMs: number | null = null;
   private untouched: boolean;
   private truncations = 0;
+  /** Called when an fsync advances the recovery point. */
+  onRecoveryPoint: (() => void) | null = null;
 
   /** @param nowMs Monotonic time. Recovered records count as unsynced from this time. */
   constructor(recoveryPoint: number, logEndOffset: number, nowMs: number) {
@@ -78,6 +80,7 @@ export class SyncProgress {
     const { truncations } = this;
     return () => {
       if (truncations !== this.truncations) return;
+      if (activeSegmentOffset > this.indexedOffset) this.onRecoveryPoint?.();
       this.indexedOffset = Math.max(this.indexedOffset, activeSegmentOffset);
       this.dataOffset = Math.max(this.dataOffset, endOffset);
     };

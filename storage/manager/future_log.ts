@@ -80,7 +80,7 @@ export function copyChunk(
     // Compaction may have removed the last records.
     if (slice === null) copy.skipTo(log.logEndOffset);
     else {
-      const batches = attempt(read, () => validBatches(slice, log.name));
+      const batches = attempt(read, () => validBatches(slice, log));
       slice.readAhead();
       copy.appendAssigned(batches);
       copied = batches.length;
@@ -102,9 +102,10 @@ export function copyChunk(
  * Returns the complete, valid batches at the start of a slice. Throws CORRUPT_MESSAGE if there are
  * none.
  */
-function validBatches(slice: LogSlice, name: string): Uint8Array {
+function validBatches(slice: LogSlice, log: PartitionLog): Uint8Array {
   const bytes = new Uint8Array(slice.byteLength);
   const length = slice.copyTo(bytes, 0);
+  log.verify(slice, bytes.subarray(0, length));
   const batch = new BatchView(bytes);
   let end = 0;
   while (end + BATCH_HEADER_BYTES <= length && batch.moveTo(end).end <= length) {
@@ -112,5 +113,5 @@ function validBatches(slice: LogSlice, name: string): Uint8Array {
     end = batch.end;
   }
   if (end > 0) return bytes.subarray(0, end);
-  throw new KafkaError("CORRUPT_MESSAGE", `Cannot copy ${name}: it contains a corrupt batch`);
+  throw new KafkaError("CORRUPT_MESSAGE", `Cannot copy ${log.name}: it contains a corrupt batch`);
 }

@@ -17,7 +17,7 @@ import { DirectoryIo } from "./directory_io.ts";
 import { FutureLogs, type LogInDirectory } from "./future_logs.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { LogClosing } from "./log_closing.ts";
-import type { LogEnvironment } from "../log/log_environment.ts";
+import type { LogEnvironment, RepairService } from "../log/log_environment.ts";
 import type { LogConfig } from "../log/log_config.ts";
 import { leastUsedDirectory, type LogDirectory, partitionPath } from "./log_directory.ts";
 import { LogFlusher } from "./log_flusher.ts";
@@ -27,6 +27,7 @@ import { DiskLoads } from "../segment/disk_loads.ts";
 import { OpenFiles } from "../segment/open_files.ts";
 import { PeriodicWork, type WorkIntervals } from "./periodic_work.ts";
 import type { RecoveryRunners } from "../recovery/recover_logs.ts";
+import type { Disks } from "../space/disks.ts";
 import { TailCache } from "../segment/tail_cache.ts";
 import {
   partitionDirectoryName,
@@ -55,6 +56,7 @@ export interface LogManagerOptions extends WorkIntervals, Pick<LogEnvironment, "
   /** Null if compaction is disabled (`log.cleaner.enable`). */
   readonly cleaner: CleanerOptions | null;
   readonly recovery: RecoveryRunners;
+  readonly disks?: Disks;
 }
 
 export class LogManager {
@@ -101,8 +103,14 @@ export class LogManager {
       onFailure: takeOffline,
       onRetry: handleError,
     });
-    const { syncLimitOf, writebackAt, onCreate } = io;
-    const environment = { ...this.environment, syncLimitOf, writebackAt, onCreate };
+    const { syncLimitOf, writebackAt, onCreate, scheduleRemoval } = io;
+    const environment = {
+      ...this.environment,
+      syncLimitOf,
+      writebackAt,
+      onCreate,
+      scheduleRemoval,
+    };
     this.opener = new LogOpener(environment, options.recovery, options.logger);
     this.partitionDirectories = new PartitionDirectories(
       options.files,
@@ -116,7 +124,12 @@ export class LogManager {
       checkpointsOf: io.checkpointsOf,
       stopCleaning: (log) => this.cleaner?.cancel(log),
     });
-    this.deleted = new DeletedLogs({ files: options.files, clock, onFailure: handleError });
+    this.deleted = new DeletedLogs({
+      files: options.files,
+      clock,
+      scheduleRemoval,
+      onFailure: handleError,
+    });
     this.futures = new FutureLogs({
       files: options.files,
       random,
@@ -171,6 +184,11 @@ export class LogManager {
       onDiskFailure: this.failures.takeOffline,
       cipher: options.cipher,
     });
+  }
+
+  /** Call it before any log is recovered or opened. */
+  enableRepairs(repairs: RepairService): void {
+    this.opener.enableRepairs(repairs);
   }
 
   /** Calls `listener` once a log is as durable as its config requires, up to `endOffset`. */
@@ -270,7 +288,7 @@ export class LogManager {
     directory?: LogDirectory,
   ): PartitionLog {
     for (;;) {
-      const chosen = directory ?? leastUsedDirectory(this.directories);
+      const chosen = directory ?? leastUsedDirectory(this.io.directoriesWithSpace);
       if (chosen.isOffline) {
         const name = partitionDirectoryName(partition);
         throw new KafkaError("KAFKA_STORAGE_ERROR", `${name} is in an offline directory`);
@@ -298,6 +316,15 @@ export class LogManager {
     this.directoryOf.set(log, directory);
     this.io.add(log, directory);
     return log;
+  }
+
+  /** Marks a compacted log as entirely dirty, before it gets records that another replica retains. */
+  async restartCleaning(log: PartitionLog): Promise<void> {
+    const directory = this.directoryOf.get(log);
+    this.cleaner?.cancel(log);
+    if (directory?.cleanedOffset(log) === undefined) return;
+    directory.clearCleanedOffset(log.name);
+    await this.io.checkpointsOf(directory).write("cleanedOffsets");
   }
 
   /** See `LogCleaner.isUncleanable`. */

@@ -6,8 +6,9 @@ import { afterIoPoll } from "../../lib/async/clock.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { OffsetsByPartition } from "../text_formats.ts";
+import { removeInventory } from "../integrity/inventory.ts";
 import { PartitionLog } from "../log/log.ts";
-import type { LogEnvironment } from "../log/log_environment.ts";
+import type { LogEnvironment, RepairService } from "../log/log_environment.ts";
 import type { LogConfig } from "../log/log_config.ts";
 import { type LogDirectory, partitionPath } from "./log_directory.ts";
 import { loadLog, type LoadOptions, loadRecovered, tryLoadLog } from "../log/log_loader.ts";
@@ -68,11 +69,16 @@ export class LogOpener {
   private readonly recoveries: LogRecoveries;
 
   constructor(
-    private readonly environment: LogEnvironment,
+    private environment: LogEnvironment,
     runners: RecoveryRunners,
     private readonly logger: LogOutput,
   ) {
     this.recoveries = new LogRecoveries(runners, environment.clock, logger);
+  }
+
+  /** Applies to the logs that are loaded from now on. */
+  enableRepairs(repairs: RepairService): void {
+    this.environment = { ...this.environment, repairs };
   }
 
   /**
@@ -117,6 +123,7 @@ export class LogOpener {
     const { files } = this.environment;
     const marker = joinPath(pathOf(log), REPAIR_MARKER);
     if (!files.exists(marker)) return;
+    removeInventory(files, pathOf(log));
     if (log.hasOtherReplicas) throw new RepairedLogError(pathOf(log));
     files.remove(marker);
     if (!log.isReplicated) return;

@@ -16,9 +16,10 @@ import { type BatchBytes, scanBatches } from "../segment/segment_scan.ts";
  * - `header`: the header is invalid.
  * - `checksum`: the CRC does not match.
  * - `offset`: its offsets are out of order or outside the segment's range.
+ * - `epoch`: its leader epoch is out of order.
  * - `format`: it uses a message format from before Kafka 0.11.
  */
-export type FaultKind = "partial" | "header" | "checksum" | "offset" | "format";
+export type FaultKind = "partial" | "header" | "checksum" | "offset" | "epoch" | "format";
 
 /** An incomplete or invalid batch. */
 export interface BatchFault {
@@ -37,12 +38,20 @@ export interface CheckedBatches {
   readonly fault: BatchFault | null;
 }
 
-/** The position and offset at which validation starts. */
-export interface CheckStart {
-  readonly position: number;
-  readonly nextOffset: number;
+/** The offsets that a segment's batches may have. */
+export interface OffsetRules {
   /** Exclusive upper bound for offsets. */
   readonly offsetLimit: number;
+  /** If set, a gap from this offset on is a fault. */
+  readonly contiguousFrom?: number;
+}
+
+/** The position and offset at which validation starts. */
+export interface CheckStart extends OffsetRules {
+  readonly position: number;
+  readonly nextOffset: number;
+  /** If set, leader epochs must ascend and must not exceed it. */
+  readonly leaderEpochMax?: number;
 }
 
 /**
@@ -59,9 +68,12 @@ export function checkBatches(
   let { nextOffset } = start;
   /** The previous batch if it skipped offsets, since its base offset may be the corrupt one. */
   let jump: { position: number; size: number; expectedOffset: number } | null = null;
+  const { leaderEpochMax } = start;
+  /** The first batch of the latest leader epoch. */
+  let latest = { epoch: -1, end, nextOffset };
   try {
     for (const { batch, position } of scanBatches(bytes, start.position)) {
-      const kind = faultOf(batch, nextOffset, start.offsetLimit);
+      const kind = faultOf(batch, nextOffset, start);
       if (kind === "offset" && jump !== null && batch.baseOffset >= jump.expectedOffset) {
         const fault = faultAt("offset", jump.position, jump.position + jump.size);
         return { end: jump.position, nextOffset: jump.expectedOffset, fault };
@@ -69,6 +81,15 @@ export function checkBatches(
       if (kind !== null) {
         const fault = faultAt(kind, position, kind === "header" ? null : position + batch.size);
         return { end, nextOffset, fault };
+      }
+      if (leaderEpochMax !== undefined && batch.leaderEpoch !== latest.epoch) {
+        // If an epoch is lower than the previous one, either may be the corrupt one.
+        const isLower = batch.leaderEpoch < latest.epoch;
+        if (!isLower) latest = { epoch: batch.leaderEpoch, end, nextOffset };
+        if (isLower || latest.epoch > leaderEpochMax) {
+          const fault = faultAt("epoch", latest.end, null);
+          return { end: latest.end, nextOffset: latest.nextOffset, fault };
+        }
       }
       visit(batch, position);
       jump = batch.baseOffset > nextOffset
@@ -88,12 +109,18 @@ function faultAt(kind: FaultKind, position: number, end: number | null): BatchFa
   return { kind, position, end };
 }
 
-function faultOf(batch: BatchView, nextOffset: number, offsetLimit: number): FaultKind | null {
+/** Validates a complete batch that follows `nextOffset`. */
+export function faultOf(
+  batch: BatchView,
+  nextOffset: number,
+  { offsetLimit, contiguousFrom = Infinity }: OffsetRules,
+): FaultKind | null {
   if (batch.magic !== MAGIC_V2) return "format";
   if (batch.size < BATCH_HEADER_BYTES) return "header";
   if (!batch.isValid) return "checksum";
   const { baseOffset, lastOffset } = batch;
-  const follows = baseOffset >= nextOffset && lastOffset >= baseOffset;
+  const follows = baseOffset >= nextOffset && lastOffset >= baseOffset &&
+    baseOffset <= Math.max(nextOffset, contiguousFrom);
   return follows && lastOffset < offsetLimit ? null : "offset";
 }
 
@@ -108,6 +135,8 @@ export function describeFault(kind: FaultKind): string {
       return "has a CRC mismatch";
     case "offset":
       return "has out-of-order offsets";
+    case "epoch":
+      return "has an invalid leader epoch";
     case "format":
       return "uses an unsupported message format from before Kafka 0.11";
   }

@@ -55,6 +55,9 @@ export class CorruptLogError extends Error {
   }
 }
 
+/** The name prefix of the files that hold the corrupt data that a repair has removed. */
+export const SAVED_FILE_PREFIX = "damaged-";
+
 /** `log repair` leaves this file in a partition's directory if it has removed records. */
 export const REPAIR_MARKER = "damaged-records-removed";
 

@@ -8,6 +8,10 @@ import {
   readLeaderEpochs,
   readPartitionMetadata,
 } from "../text_formats.ts";
+import { type Inventory, readInventory } from "../integrity/inventory.ts";
+import { findShortfalls, type Shortfall } from "../integrity/startup_check.ts";
+import { readAround } from "../segment/bad_sectors.ts";
+import { addToDigest, type DamagedRange } from "../segment/segment_integrity.ts";
 import { segmentBaseOffsets, segmentPaths } from "../segment/file_names.ts";
 import type { BatchBytes } from "../segment/segment_scan.ts";
 import { checkBatches, type FaultKind } from "./batch_check.ts";
@@ -29,6 +33,8 @@ export interface InspectedSegment {
   readonly path: string;
   readonly size: number;
   readonly batches: number;
+  /** See `addToDigest`. */
+  readonly digest: number;
   readonly valid: readonly ValidRange[];
   readonly corrupt: readonly CorruptRange[];
 }
@@ -46,6 +52,7 @@ export interface LogInspection {
   readonly files: readonly CorruptFile[];
   /** The leader epochs of the valid batches, with their start offsets. */
   readonly epochs: readonly EpochEntry[];
+  readonly inventory: Inventory | null;
 }
 
 /** Returns the segments that contain corruption. */
@@ -55,29 +62,56 @@ export function corruptSegments({ segments }: LogInspection): InspectedSegment[]
 
 /** Inspects all segments and metadata files in a partition directory. */
 export function inspectLog(files: FileSystem, directory: string): LogInspection {
-  const bases = segmentBaseOffsets(files.list(directory).map(({ name }) => name));
+  const inventory = readInventory(files, directory);
+  const shortfalls = inventory === null ? [] : findShortfalls(files, directory, inventory);
+  const present = segmentBaseOffsets(files.list(directory).map(({ name }) => name));
+  const bases = [...new Set([...present, ...shortfalls.map(({ baseOffset }) => baseOffset)])]
+    .sort((a, b) => a - b);
   const epochs: EpochEntry[] = [];
-  const segments = bases.map((baseOffset, i) =>
-    inspectSegment(files, directory, baseOffset, bases[i + 1], epochs)
-  );
-  return { directory, segments, epochs, files: corruptFiles(files, directory) };
+  const segments = bases.map((baseOffset, i) => {
+    const [path] = segmentPaths(directory, baseOffset);
+    const shortfall = shortfalls.find((each) => each.baseOffset === baseOffset);
+    const segment = withBytes(files, path, shortfall, (bytes) => ({
+      baseOffset,
+      path,
+      size: bytes.size,
+      ...ranges(bytes, baseOffset, bases[i + 1], epochs, inventory?.contiguousFrom),
+    }));
+    const entry = inventory?.segments.find((each) => each.baseOffset === baseOffset);
+    const isHidden = segment.corrupt.length === 0 && segment.digest !== entry?.digest;
+    return entry?.lost !== undefined && isHidden ? withDamage(segment, entry.lost) : segment;
+  });
+  return { directory, segments, epochs, inventory, files: corruptFiles(files, directory) };
 }
 
-function inspectSegment(
+/** Runs `inspect` on a segment file, whose missing end reads as zeros. */
+function withBytes<T>(
   files: FileSystem,
-  directory: string,
-  baseOffset: number,
-  nextBase: number | undefined,
-  epochs: EpochEntry[],
-): InspectedSegment {
-  const [path] = segmentPaths(directory, baseOffset);
-  const file = files.openRead(path);
+  path: string,
+  shortfall: Shortfall | undefined,
+  inspect: (bytes: BatchBytes) => T,
+): T {
+  const file = shortfall?.size === 0 ? null : files.openRead(path);
   try {
-    const bytes = { size: file.size(), readInto: file.readAt.bind(file) };
-    return { baseOffset, path, size: bytes.size, ...ranges(bytes, baseOffset, nextBase, epochs) };
+    const size = shortfall?.expectedSize ?? file!.size();
+    const readInto = (target: Uint8Array, position: number) => {
+      const part = target.subarray(0, Math.max(0, size - position));
+      return part.fill(0, file === null ? 0 : readAround(file, part, position)).length;
+    };
+    return inspect({ size, readInto });
   } finally {
-    file.close();
+    file?.close();
   }
+}
+
+/** Adds the damage that the running node has found in fields that no CRC covers. */
+function withDamage(segment: InspectedSegment, damage: readonly DamagedRange[]): InspectedSegment {
+  const corrupt = damage.map(({ nextOffset, ...range }): CorruptRange => (
+    { ...range, kind: "header", lastOffset: nextOffset - 1 }
+  ));
+  const valid = [0, ...damage.map(({ end }) => end)]
+    .map((from, i) => ({ from, to: damage.at(i)?.position ?? segment.size }));
+  return { ...segment, corrupt, valid: valid.filter(({ from, to }) => from < to) };
 }
 
 /**
@@ -89,17 +123,20 @@ function ranges(
   baseOffset: number,
   nextBase: number | undefined,
   epochs: EpochEntry[],
-): Pick<InspectedSegment, "batches" | "valid" | "corrupt"> {
+  contiguousFrom: number | undefined,
+): Pick<InspectedSegment, "batches" | "digest" | "valid" | "corrupt"> {
   const offsetLimit = Math.min(nextBase ?? Infinity, baseOffset + 2 ** 31);
   const valid: ValidRange[] = [];
   const corrupt: CorruptRange[] = [];
   let batches = 0;
-  for (let at = { position: 0, nextOffset: baseOffset, offsetLimit };;) {
+  let digest = 0;
+  for (let at = { position: 0, nextOffset: baseOffset, offsetLimit, contiguousFrom };;) {
     const newEpochs: (EpochEntry & { readonly position: number })[] = [];
     let lastPosition = -1;
     let latest = epochs.at(-1)?.epoch ?? -1;
     const { end, nextOffset, fault } = checkBatches(bytes, at, (batch, position) => {
       batches++;
+      digest = addToDigest(digest, batch);
       lastPosition = position;
       if (batch.leaderEpoch <= latest) return;
       latest = batch.leaderEpoch;
@@ -109,7 +146,7 @@ function ranges(
     if (lastPosition >= end) batches--;
     for (const { position, ...entry } of newEpochs) if (position < end) epochs.push(entry);
     if (end > at.position) valid.push({ from: at.position, to: end });
-    if (fault === null) return { batches, valid, corrupt };
+    if (fault === null) return { batches, digest, valid, corrupt };
     const next = findBatchAfter(bytes, fault, { nextOffset, offsetLimit, onProgress() {} });
     const nextValidOffset = next?.baseOffset ?? nextBase;
     corrupt.push({
@@ -121,8 +158,8 @@ function ranges(
         ? null
         : nextValidOffset - 1,
     });
-    if (next === null) return { batches, valid, corrupt };
-    at = { position: next.position, nextOffset, offsetLimit };
+    if (next === null) return { batches, digest, valid, corrupt };
+    at = { ...at, position: next.position, nextOffset: next.baseOffset };
   }
 }
 

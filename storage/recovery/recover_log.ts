@@ -3,7 +3,7 @@
  * what a crash left incomplete (`LogLoader` and `LogSegment.recover` in Kafka).
  *
  * Unlike Kafka, it keeps every valid record. Corruption that a crash does not explain is reported
- * and left to the operator (ADR 6), and no batch of the log is modified.
+ * and left to a repair (ADR 6, ADR 37), and no batch of the log is modified.
  *
  * It does a lot of blocking I/O, so it should run in a dedicated thread. It can be aborted or
  * killed at any time, and the next run reaches the same result.
@@ -27,6 +27,7 @@ import { describeLost, examineFaults, type LostRange, segmentCheckStart } from "
 import { readableEnd } from "./readable_end.ts";
 import { replayProducers } from "./recover_producers.ts";
 import { recoverTransactions } from "./recover_transactions.ts";
+import { RecoveryDamage } from "./recovery_damage.ts";
 import type { RecoveryJob, RecoveryResult } from "./recovery.ts";
 
 /** Maximum number of open segment files. */
@@ -69,6 +70,7 @@ class LogRecovery {
   /** Base offsets of scanned segments that contain transaction markers. */
   private readonly withMarkers = new Set<number>();
   private readonly openFiles: OpenFiles;
+  private readonly damage: RecoveryDamage;
   private bytesUnreported = 0;
   private isTruncated = false;
 
@@ -84,6 +86,7 @@ class LogRecovery {
       segment.indexes.markUnchecked(job.baseOffsets[i + 1] ?? Infinity);
       return segment;
     });
+    this.damage = new RecoveryDamage(files, job, this.segments);
   }
 
   private open(baseOffset: number): Segment {
@@ -98,6 +101,7 @@ class LogRecovery {
       indexBytesMax: job.segmentIndexBytes,
       rollJitterMs: 0,
       createdMs: job.nowMs,
+      readsAroundErrors: job.repair !== undefined,
       report: (message) => void this.reports.push(message),
     }).open();
   }
@@ -110,7 +114,7 @@ class LogRecovery {
     const leaderEpochs = new LeaderEpochCache(this.files, this.job.directory);
     let latestEpoch = leaderEpochs.latestEpoch;
     const trackEpoch = ({ leaderEpoch, baseOffset }: BatchView) => {
-      if (leaderEpoch <= latestEpoch) return;
+      if (leaderEpoch <= latestEpoch || this.damage.hasEpochAt(baseOffset)) return;
       latestEpoch = leaderEpoch;
       this.epochs.push({ epoch: leaderEpoch, startOffset: baseOffset });
     };
@@ -131,7 +135,8 @@ class LogRecovery {
         this.truncateLog(at, checked);
         break;
       }
-      const { job, segments } = this;
+      const { segments } = this;
+      const job = { ...this.job, recoveryPoint: this.damage.fsyncedOffset };
       const found = examineFaults({ job, segments, onBatch, onProgress }, at, checked);
       if (!Array.isArray(found)) return this.result(found);
       faulty.push({ at, checked, lost: found });
@@ -158,6 +163,7 @@ class LogRecovery {
    */
   private dropLost(faulty: readonly FaultySegment[], trackEpoch: (batch: BatchView) => void): void {
     if (this.job.isReplicated) return this.truncateLog(faulty[0].at, faulty[0].checked);
+    this.damage.beforeDropping(faulty[0].at, true);
     this.removeSnapshotsAfter(faulty[0].lost[0].firstOffset);
     for (const { at, checked, lost } of faulty) {
       if (lost[0].end < this.segments[at].size) {
@@ -183,6 +189,7 @@ class LogRecovery {
   /** Writes a segment's rebuilt indexes. */
   private finish(at: number, { nextOffset }: CheckedBatches): void {
     const segment = this.segments[at];
+    this.damage.onScanned(at, nextOffset);
     segment.finalize();
     if (nextOffset <= this.job.recoveryPoint) this.sync(...segment.paths.slice(0, 3));
     this.rewritten.push(segment.baseOffset);
@@ -190,16 +197,21 @@ class LogRecovery {
 
   /** Rebuilds the transaction indexes of the scanned segments. */
   private recoverTransactions(): void {
-    const { withMarkers } = this;
-    const scanned = this.segments.filter(({ baseOffset }) => this.scanned.has(baseOffset));
-    const first = scanned.find(({ baseOffset }) => withMarkers.has(baseOffset));
-    for (const segment of scanned) {
-      if (!withMarkers.has(segment.baseOffset)) segment.transactionIndex.replace([]);
+    const { withMarkers, damage } = this;
+    const scanned = this.segments.filter(({ baseOffset }) =>
+      this.scanned.has(baseOffset) && !damage.hasIntactTransactions(baseOffset)
+    );
+    const rebuilt: number[] = [];
+    for (const { baseOffset, transactionIndex, integrity } of scanned) {
+      if (withMarkers.has(baseOffset) || integrity.isDamaged) rebuilt.push(baseOffset);
+      else transactionIndex.replace([]);
     }
-    if (first === undefined) return;
+    if (rebuilt.length === 0) return;
     const producers = this.createProducerState();
-    producers.loadBefore(first.baseOffset, this.logStartOffset);
-    recoverTransactions(this.segments, withMarkers, producers, () => this.throwIfAborted());
+    producers.loadBefore(damage.replayStartFor(rebuilt[0]), this.logStartOffset);
+    damage.rebuildTransactions(producers.endOffset, rebuilt, () => {
+      recoverTransactions(this.segments, new Set(rebuilt), producers, () => this.throwIfAborted());
+    });
   }
 
   private get logStartOffset(): number {
@@ -219,6 +231,7 @@ class LogRecovery {
       reports,
       rewritten,
       recentBatches: producers?.recentBatches ?? [],
+      ...job.repair && { repair: this.damage.output },
     };
     if (!job.isReplicated) return result;
     if (corruption === null) return { ...result, isTruncated };
@@ -231,7 +244,7 @@ class LogRecovery {
     segment.resetIndexes();
     // The transaction index may be torn. It is rebuilt at the end.
     segment.transactionIndex.reset();
-    return checkBatches(segment, segmentCheckStart(this.segments, at), (batch, position) => {
+    return this.damage.checkSegment(at, () => this.throwIfAborted(), (batch, position) => {
       segment.indexBatch(batch, position);
       trackEpoch(batch);
       if (batch.isControl && batch.hasProducerId) this.withMarkers.add(segment.baseOffset);
@@ -286,6 +299,7 @@ class LogRecovery {
   private truncateLog(at: number, { end, nextOffset, fault }: CheckedBatches): void {
     const { files, segments, job } = this;
     this.isTruncated = true;
+    this.damage.beforeDropping(at, false);
     this.removeSnapshotsAfter(nextOffset);
     const hasLater = segments.length > at + 1;
     while (segments.length > at + 1) {
@@ -338,7 +352,10 @@ class LogRecovery {
     const onBatch = () => this.throwIfAborted();
     const from = producers.endOffset;
     try {
-      replayProducers(segments, producers, logEndOffset, onBatch);
+      this.damage.rebuildProducers(from, () => {
+        replayProducers(segments, producers, logEndOffset, onBatch);
+      });
+      producers.endOffset = logEndOffset;
     } catch (error) {
       const corruption = this.findCorruption(from);
       if (corruption === null) throw error;

@@ -2,7 +2,7 @@
 import type { Steps } from "../../lib/async/pacer.ts";
 import type { ProducerState } from "../producer/producer_state.ts";
 import type { Segment } from "../segment/segment.ts";
-import { scanBatches } from "../segment/segment_scan.ts";
+import { intactBatches } from "../segment/segment_scan.ts";
 
 /** Replays batches from the producer snapshot up to the log end offset. */
 export function replayProducers(
@@ -25,7 +25,7 @@ export function* replayInSteps(
     const nextBase = segments[i + 1]?.baseOffset ?? Infinity;
     if (segment.size === 0 || nextBase <= producers.endOffset) continue;
     const from = segment.indexes.lookup(producers.endOffset).position;
-    for (const { batch } of scanBatches(segment, from)) {
+    for (const { batch } of intactBatches(segment, from)) {
       yield;
       if (batch.lastOffset >= producers.endOffset) producers.update(batch);
     }

@@ -1,7 +1,7 @@
 /** Rebuilds the transaction indexes of scanned segments from their batches. */
 import type { ProducerState } from "../producer/producer_state.ts";
 import type { Segment } from "../segment/segment.ts";
-import { scanBatches } from "../segment/segment_scan.ts";
+import { intactBatches } from "../segment/segment_scan.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 
 /**
@@ -19,7 +19,7 @@ export function recoverTransactions(
     if (nextBase <= producers.endOffset) continue;
     const aborted: AbortedTransaction[] = [];
     const from = segment.indexes.lookup(producers.endOffset).position;
-    for (const { batch } of scanBatches(segment, from)) {
+    for (const { batch } of intactBatches(segment, from)) {
       onBatch();
       if (batch.lastOffset < producers.endOffset) continue;
       const ended = producers.update(batch);

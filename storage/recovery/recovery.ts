@@ -5,6 +5,8 @@
 import type { JobRunner, RunningJob } from "../../lib/async/jobs.ts";
 import type { RecentBatches } from "../producer/producer_entry.ts";
 import type { TopicPartition } from "../topic_partition.ts";
+import type { Inventory } from "../integrity/inventory.ts";
+import type { DamagedRange } from "../segment/segment_integrity.ts";
 import type { LogCorruption, ReadableEnd } from "./corruption.ts";
 
 /** A log that cannot be loaded from its metadata files and the ends of its segments alone. */
@@ -26,8 +28,8 @@ export interface RecoveryJob {
   /** Whether the log may start before its first segment. */
   readonly isTiered?: boolean;
   /**
-   * Whether other replicas have the committed records. If so, the log is truncated at its first
-   * fault, and the rest is fetched from the leader.
+   * Whether other replicas have the committed records. If so, the log is truncated at a fault that
+   * is not left for a repair, and the rest is fetched from the leader.
    */
   readonly hasOtherReplicas: boolean;
   /**
@@ -40,15 +42,39 @@ export interface RecoveryJob {
    * the first one. Otherwise compaction may have left it.
    */
   readonly treatsGapAsLoss?: boolean;
+  /** Set if the open log repairs corruption. */
+  readonly repair?: RepairInput;
   readonly indexIntervalBytes: number;
   readonly segmentIndexBytes: number;
   readonly producerIdExpirationMs: number;
   readonly nowMs: number;
 }
 
+/** What is known about a log that repairs corruption once it is open (ADR 37). */
+export interface RepairInput {
+  readonly inventory: Inventory | null;
+  readonly leaderEpochMax?: number;
+  readonly isCompacted: boolean;
+  /** The base offsets of the segments whose transaction indexes match the inventory. */
+  readonly intactTransactions: readonly number[];
+}
+
+/** The corruption that recovery has left for the open log to repair. */
+export interface RepairOutput {
+  /** The part of the inventory that still holds. */
+  readonly inventory: Inventory | null;
+  /** By base offset. */
+  readonly damage: ReadonlyMap<number, readonly DamagedRange[]>;
+  /** The base offsets of the segments whose transaction indexes depend on damaged batches. */
+  readonly staleTransactions: readonly number[];
+  /** See `Inventory`. */
+  readonly staleProducersFrom: number | null;
+}
+
 /** The result of recovering a log. If it is corrupt, none of its batches was modified. */
 export interface RecoveryResult {
   readonly corruption: LogCorruption | null;
+  readonly repair?: RepairOutput;
   /** The end of the last valid batch of a corrupt log that is replicated. */
   readonly readableEnd?: ReadableEnd;
   /**

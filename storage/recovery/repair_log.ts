@@ -6,6 +6,9 @@
 import type { Clock } from "../../lib/async/clock.ts";
 import { type FileHandle, type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { LEADER_EPOCH_CHECKPOINT, writeLeaderEpochs } from "../text_formats.ts";
+import { type Inventory, removeInventory } from "../integrity/inventory.ts";
+import { padFile } from "../integrity/startup_check.ts";
+import { readAround } from "../segment/bad_sectors.ts";
 import { DEFAULT_LOG_CONFIG } from "../log/log_config.ts";
 import { OpenFiles } from "../segment/open_files.ts";
 import { Segment } from "../segment/segment.ts";
@@ -14,7 +17,7 @@ import { readNextOffset } from "../segment/segment_scan.ts";
 import { completeSwaps, isLeftover } from "../log/swap_recovery.ts";
 import { TailCache } from "../segment/tail_cache.ts";
 import { readTransactionIndex } from "../segment/transaction_index.ts";
-import { REPAIR_MARKER } from "./corruption.ts";
+import { REPAIR_MARKER, SAVED_FILE_PREFIX } from "./corruption.ts";
 import {
   type CorruptRange,
   corruptSegments,
@@ -25,9 +28,6 @@ import { COPY_BYTES, rewriteSegment } from "./rewrite_segment.ts";
 
 /** Maximum number of zeros saved after the last nonzero byte. */
 const TRAILING_ZEROS_MAX = 4096;
-
-/** The name prefix of the files that hold the removed data. */
-export const SAVED_FILE_PREFIX = "damaged-";
 
 /** Completes any swap of compacted segments that a crash interrupted. */
 export function finishSwaps(
@@ -68,11 +68,17 @@ export function repairLog(
   clock: Clock,
   inspection: LogInspection,
 ): string[] {
-  const { directory } = inspection;
+  const { directory, inventory } = inspection;
   const saved: string[] = [];
-  if (corruptSegments(inspection).length > 0) {
+  // The marker would have the log replicated again, which cannot succeed if no replica is intact.
+  const mayExistElsewhere = ({ baseOffset }: InspectedSegment) =>
+    inventory?.segments.find((each) => each.baseOffset === baseOffset)?.lost === undefined;
+  if (corruptSegments(inspection).some(mayExistElsewhere)) {
     files.writeFileAtomic(joinPath(directory, REPAIR_MARKER), new Uint8Array(0), true);
   }
+  // If this run is interrupted, the next one must find the same damage without the inventory.
+  for (const { path, size } of corruptSegments(inspection)) padFile(files, path, size);
+  removeInventory(files, directory);
   for (const segment of corruptSegments(inspection)) {
     saved.push(...saveCorruptRanges(files, directory, segment));
     const { baseOffset } = segment;
@@ -85,6 +91,7 @@ export function repairLog(
       onBatch() {},
     });
   }
+  if (inventory !== null) resetTransactions(files, directory, inventory);
   for (const { name } of inspection.files) {
     const savedPath = unusedPath(files, joinPath(directory, SAVED_FILE_PREFIX + name));
     files.writeFileAtomic(savedPath, files.readFile(joinPath(directory, name)), true);
@@ -94,6 +101,14 @@ export function repairLog(
     } else files.remove(joinPath(directory, name)); // The next startup writes the topic ID again.
   }
   return saved;
+}
+
+/** Has the next startup rebuild the transaction indexes that depended on the removed batches. */
+function resetTransactions(files: FileSystem, directory: string, { segments }: Inventory): void {
+  for (const { baseOffset, needsTransactions } of segments) {
+    if (!needsTransactions) continue;
+    for (const path of segmentPaths(directory, baseOffset).slice(1)) files.remove(path);
+  }
 }
 
 /** Returns `path`, with a numeric suffix if it already exists. */
@@ -139,7 +154,7 @@ function endWithoutZeros(source: FileHandle, { position, end }: CorruptRange): n
   const block = new Uint8Array(COPY_BYTES);
   for (let to = end; to > position;) {
     const from = Math.max(position, to - block.length);
-    const part = block.subarray(0, source.readAt(block.subarray(0, to - from), from));
+    const part = block.subarray(0, readAround(source, block.subarray(0, to - from), from));
     const last = part.findLastIndex((byte) => byte !== 0);
     if (last >= 0) return Math.min(end, from + last + 1 + TRAILING_ZEROS_MAX);
     to = from;
@@ -150,7 +165,7 @@ function endWithoutZeros(source: FileHandle, { position, end }: CorruptRange): n
 function copy(source: FileHandle, target: FileHandle, from: number, to: number): void {
   const block = new Uint8Array(COPY_BYTES);
   for (let at = from; at < to;) {
-    const length = source.readAt(block.subarray(0, Math.min(block.length, to - at)), at);
+    const length = readAround(source, block.subarray(0, Math.min(block.length, to - at)), at);
     target.writeAt(block.subarray(0, length), at - from);
     at += length;
   }

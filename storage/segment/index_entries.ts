@@ -5,7 +5,9 @@
  * Writes need no immediate fsync: after a crash, recovery scans the most recent segments anyway and
  * rebuilds their indexes.
  */
-import type { FileSystem } from "../../lib/fs/files.ts";
+import { crc32c, crc32cAppend } from "../../lib/crypto/crc32c.ts";
+import { errorCodeOf, type FileSystem } from "../../lib/fs/files.ts";
+import { isBadSector } from "./bad_sectors.ts";
 import type { IndexPageCache } from "./index_page_cache.ts";
 import { currentRead, type LoadableFile } from "./nonblocking_read.ts";
 
@@ -29,7 +31,12 @@ export interface EntryFormat {
   readonly problem: (entries: DataView) => string | null;
 }
 
+/** The size and CRC-32C of an index file, whose format has no checksum. */
+export type IndexSummary = readonly [bytes: number, checksum: number];
+
 export class IndexEntries {
+  /** The CRC of the entries in the file as an int32, or null if it is unknown. */
+  private checksum: number | null = null;
   /** The number of valid entries in the file, or -1 until it is first needed. */
   private fileCount = -1;
   /** Entries that have not been written to the file yet. */
@@ -46,11 +53,42 @@ export class IndexEntries {
     this.key = pages.newKey();
   }
 
+  /** What the file must contain, or null if that is unknown. */
+  get summary(): IndexSummary | null {
+    return this.checksum === null ? null : [this.fileBytes, this.checksum];
+  }
+
+  /** The size of the entries that have been written to the file. */
+  get fileBytes(): number {
+    return this.persistedCount * this.format.bytes;
+  }
+
+  /** Changes whenever entries in the file are replaced. */
+  get version(): number {
+    return this.key;
+  }
+
+  /** Sets what the file must contain. */
+  expect(summary: IndexSummary | null): void {
+    if (summary === null) return;
+    this.fileCount = summary[0] / this.format.bytes;
+    this.checksum = summary[1];
+  }
+
+  /** Throws `CorruptIndexError` if the file's content differs from the entries that were written. */
+  protected requireChecksum(content: Uint8Array): void {
+    if (this.checksum === null || this.checksum === (crc32c(content) | 0)) return;
+    throw new CorruptIndexError(`${this.path} has a checksum mismatch`);
+  }
+
   /** Checks the file's existence and size without reading it. Throws `CorruptIndexError`. */
   checkFile(): void {
     const { path, format } = this;
     const status = this.files.status(path);
     if (status === null) throw new CorruptIndexError(`${path} does not exist`);
+    if (this.checksum !== null && status.size !== this.fileBytes) {
+      throw new CorruptIndexError(`${path} has ${status.size} bytes, not ${this.fileBytes}`);
+    }
     if (status.size % format.bytes === 0) return;
     throw new CorruptIndexError(
       `${path} has ${status.size} bytes, not a multiple of ${format.bytes}`,
@@ -112,12 +150,23 @@ export class IndexEntries {
     const entries = new DataView(bytes.buffer);
     const problem = format.problem(entries);
     if (problem !== null) throw new CorruptIndexError(`${path} has an invalid entry: ${problem}`);
+    if (persistedCount <= PAGE_ENTRIES) this.requireChecksum(bytes);
     this.pages.add(this.key, page, entries);
     return entries;
   }
 
+  /** Throws `CorruptIndexError` if the file is missing or has a bad sector. */
+  protected readFile(target: Uint8Array, position: number): number {
+    try {
+      return this.readOrLoad(target, position);
+    } catch (error) {
+      if (!isBadSector(error) && errorCodeOf(error) !== "ENOENT") throw error;
+      throw new CorruptIndexError(`${this.path} is unreadable: ${errorCodeOf(error)}`);
+    }
+  }
+
   /** During a `NonblockingRead`, throws `UncachedError` instead of blocking. */
-  private readFile(target: Uint8Array, position: number): number {
+  private readOrLoad(target: Uint8Array, position: number): number {
     const file = this.files.openRead(this.path);
     try {
       const read = currentRead();
@@ -169,6 +218,7 @@ export class IndexEntries {
       return;
     }
     this.fileCount = count;
+    this.checksum = count === 0 ? 0 : null;
     this.addedCount = 0;
     this.key = this.pages.newKey();
   }
@@ -177,11 +227,13 @@ export class IndexEntries {
   protected invalidate(): void {
     this.reset();
     this.fileCount = -1;
+    this.checksum = null;
   }
 
   /** Empties the index, ignoring the contents of the file. */
   reset(): void {
     this.fileCount = 0;
+    this.checksum = 0;
     this.addedCount = 0;
     this.key = this.pages.newKey();
   }
@@ -195,14 +247,18 @@ export class IndexEntries {
       throw new CorruptIndexError(`${path} was truncated or deleted`);
     }
     if (addedCount === 0 && size === persistedBytes) return;
+    const added = new Uint8Array(this.added.buffer, 0, addedCount * format.bytes);
     const file = files.openWrite(path);
     try {
-      file.writeAt(new Uint8Array(this.added.buffer, 0, addedCount * format.bytes), persistedBytes);
+      file.writeAt(added, persistedBytes);
       if (size > persistedBytes) file.truncate(persistedBytes + addedCount * format.bytes);
     } finally {
       file.close();
     }
     this.pages.remove(this.key, Math.floor(persistedCount / PAGE_ENTRIES));
+    if (this.checksum !== null && addedCount > 0) {
+      this.checksum = crc32cAppend(this.checksum >>> 0, added) | 0;
+    }
     this.fileCount = persistedCount + addedCount;
     this.addedCount = 0;
     this.added = NO_ENTRIES;

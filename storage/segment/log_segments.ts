@@ -10,6 +10,14 @@ import { LogSlice } from "../log/log_slice.ts";
 import { type DiskClient, DiskLoads } from "./disk_loads.ts";
 import { NonblockingRead } from "./nonblocking_read.ts";
 import type { OpenFiles } from "./open_files.ts";
+import { CorruptIndexError } from "./index_entries.ts";
+import {
+  type ExpectedBatches,
+  firstBatchFrom,
+  requireIntact,
+  verifyUnchecked,
+} from "./read_checks.ts";
+import { DamagedReadError } from "./segment_integrity.ts";
 import { Segment } from "./segment.ts";
 import { CLEANED_SUFFIX, DELETED_SUFFIX, segmentPaths, SWAP_SUFFIX } from "./file_names.ts";
 import {
@@ -31,12 +39,26 @@ export interface SegmentEnvironment {
   readonly tail: TailCache;
   /** The writeback that covers the log at `path`. The metadata log has none. */
   readonly writebackAt?: (path: string) => DirectoryWriteback | undefined;
+  /** Like `Clock.schedule`, but ends the delay early if the disk at `path` is full. */
+  readonly scheduleRemoval?: (path: string, delayMs: number, remove: () => void) => Timer;
   /** Shared by the logs of a node. A standalone log has its own. */
   readonly loads?: DiskLoads;
   /** Required only for encrypted topics. */
   readonly cipher?: BatchCipher;
   /** Receives a message for each repair made while the log is open. */
   readonly report?: (message: string) => void;
+  /** Set if corruption is repaired. See `LogEnvironment`. */
+  readonly repairs?: object;
+}
+
+/** The open log that verifies and repairs the segments (ADR 37). */
+export interface SegmentOwner {
+  /** Called after a segment was marked for verification or repair. */
+  onSuspect(): void;
+  /** Called before a change that contradicts the inventory. */
+  invalidate(): void;
+  /** Returns the leader epoch of an offset, or -1 if it is unknown. */
+  epochAt(offset: number): number;
 }
 
 interface PendingDeletion {
@@ -45,6 +67,9 @@ interface PendingDeletion {
 }
 
 export class LogSegments {
+  owner: SegmentOwner | null = null;
+  /** The log has no gaps from this offset on, so a gap there means that records are lost. */
+  contiguousFrom = Infinity;
   private segments: Segment[] = [];
   /** Deleted segments whose files still exist, with the timers that will remove them. */
   private pendingDeletions: readonly PendingDeletion[] = [];
@@ -133,6 +158,8 @@ export class LogSegments {
       rollJitterMs: Math.floor(random.fraction() * jitterMs),
       createdMs: clock.now(),
       report,
+      log: suffix === "" ? this : undefined,
+      readsAroundErrors: this.environment.repairs !== undefined,
     });
   }
 
@@ -145,6 +172,19 @@ export class LogSegments {
   add(segment: Segment): Segment {
     this.segments = [...this.segments, segment]; // `push` would reserve 17 slots.
     return segment;
+  }
+
+  /** Records that offsets below `offset` may be absent. Call it before the gap is written. */
+  allowGapsBefore(offset: number): void {
+    if (offset <= this.contiguousFrom) return;
+    this.owner?.invalidate();
+    this.contiguousFrom = offset;
+  }
+
+  /** What the batches of a monitored segment that ends at `offsetLimit` must agree with. */
+  expectedBatches(offsetLimit: number): ExpectedBatches {
+    const { contiguousFrom, owner } = this;
+    return { offsetLimit, contiguousFrom, epochAt: (offset) => owner!.epochAt(offset) };
   }
 
   /** Whether the batch requires a new segment (`LogSegment.shouldRoll`). */
@@ -199,12 +239,17 @@ export class LogSegments {
   ): LogSlice | null {
     for (let i = this.floor(offset); i < this.segments.length; i++) {
       const segment = this.segments[i];
-      const first = translateOffset(segment, offset);
-      if (first === null) continue;
+      const { integrity } = segment;
       const nextBase = this.segments[i + 1]?.baseOffset ?? logEndOffset;
-      const limit = upperOffset >= nextBase
+      const from = Math.max(offset, segment.baseOffset);
+      const first = firstBatchFrom(segment, from, nextBase, this.contiguousFrom);
+      if (first === null) continue;
+      let limit = upperOffset >= nextBase
         ? segment.size
         : translateOffset(segment, upperOffset)?.position ?? segment.size;
+      for (const { position } of integrity.damage) {
+        if (position > first.position) limit = Math.min(limit, position);
+      }
       if (bytesMax < 0) {
         throw new KafkaError("UNKNOWN_SERVER_ERROR", `Invalid max size ${bytesMax} for log read`);
       }
@@ -213,6 +258,9 @@ export class LogSegments {
       const length = Math.min(requestedBytes, limit - first.position);
       const continues = upperOffset > nextBase;
       if (length <= 0) return null;
+      if (first.position < integrity.uncheckedEnd && this.owner !== null) {
+        verifyUnchecked(segment, first.position, length, this.expectedBatches(nextBase));
+      }
       return new LogSlice(segment, first.position, length, continues, this.fail);
     }
     return null;
@@ -241,9 +289,26 @@ export class LogSegments {
   ): AbortedTransaction[] {
     const found: AbortedTransaction[] = [];
     for (; at < this.segments.length; at++) {
-      if (this.segments[at].transactionIndex.collect(offset, upperOffset, found)) break;
+      const segment = this.segments[at];
+      const { transactionIndex, integrity } = segment;
+      if (integrity.needsTransactions) {
+        throw new DamagedReadError(`${transactionIndex.path} is corrupt`, integrity.isLost);
+      }
+      try {
+        if (transactionIndex.collect(offset, upperOffset, found)) break;
+      } catch (error) {
+        throw this.transactionIndexError(segment, error);
+      }
     }
     return found;
+  }
+
+  /** Converts an error of a transaction index, and has the index rebuilt if it is corrupt. */
+  transactionIndexError({ integrity }: Segment, error: unknown): unknown {
+    if (!(error instanceof CorruptIndexError) || this.owner === null) return error;
+    integrity.needsTransactions = true;
+    this.owner.onSuspect();
+    return new DamagedReadError(error.message);
   }
 
   /** Returns the first record at or after both `timestamp` and `startOffset`, or null. */
@@ -253,6 +318,7 @@ export class LogSegments {
     search?: BatchSearch,
   ): TimestampedOffset | null {
     for (const segment of this.segments) {
+      requireIntact(segment);
       if (segment.indexes.largestTime.timestamp < timestamp) continue;
       // Kafka stops at this segment, even if its matches are all below the log start offset.
       const found = findByTimestamp(
@@ -271,6 +337,7 @@ export class LogSegments {
   findMaxTimestamp(search?: BatchSearch): TimestampedOffset | null {
     let best = this.segments[0];
     for (const segment of this.segments) {
+      requireIntact(segment);
       const isLater = segment.indexes.largestTime.timestamp > best.indexes.largestTime.timestamp;
       if (isLater) best = segment;
     }
@@ -291,7 +358,7 @@ export class LogSegments {
    * Replaces adjacent segments with their compacted form: the fsynced `.cleaned` files that have
    * the first segment's base offset. After a crash at any point, `completeSwaps` restores either
    * the old or the new state. Deletes the `.cleaned` files and returns false if one of the segments
-   * was deleted or the log is no longer compacted.
+   * was deleted, or the log is damaged or no longer compacted.
    */
   replace(replaced: readonly Segment[]): boolean {
     const { files } = this.environment;
@@ -299,16 +366,34 @@ export class LogSegments {
     const [{ baseOffset }] = replaced;
     const at = closed.indexOf(replaced[0]);
     const areAllPresent = at >= 0 && replaced.every((segment, i) => segment === closed[at + i]);
-    if (!areAllPresent || !this.config.compact) {
+    const isDamaged = this.segments.some(({ integrity }) => integrity.needsRepair);
+    if (!areAllPresent || !this.config.compact || isDamaged) {
       const paths = segmentPaths(this.directory, baseOffset, CLEANED_SUFFIX);
       for (const path of paths) files.remove(path);
       return false;
     }
+    this.owner?.invalidate();
+    this.allowGapsBefore(this.segments[at + replaced.length].baseOffset);
     this.renameSegment(baseOffset, CLEANED_SUFFIX, SWAP_SUFFIX);
     for (const segment of replaced) this.delete(segment);
     this.renameSegment(baseOffset, SWAP_SUFFIX, "");
     this.segments.splice(at, replaced.length, this.newSegment(baseOffset).open());
     return true;
+  }
+
+  /**
+   * Replaces a closed segment with the fsynced ones that a repair has written with `suffix`. Its log
+   * file is replaced last and atomically, so a crash leaves all records, and at worst no indexes.
+   */
+  replaceRepaired(old: Segment, baseOffsets: readonly number[], suffix: string): Segment[] {
+    const { files } = this.environment;
+    this.owner?.invalidate();
+    old.close();
+    for (const path of old.paths.slice(1)) files.remove(path);
+    for (const baseOffset of baseOffsets.toReversed()) this.renameSegment(baseOffset, suffix, "");
+    const repaired = baseOffsets.map((baseOffset) => this.newSegment(baseOffset).open());
+    this.segments.splice(this.segments.indexOf(old), 1, ...repaired);
+    return repaired;
   }
 
   private renameSegment(baseOffset: number, from: string, to: string): void {
@@ -332,8 +417,14 @@ export class LogSegments {
   /** Performs the reads of `truncateTo`, so that a `NonblockingRead` can load their pages first. */
   prepareTruncation(offset: number): void {
     const segment = this.segments[this.floor(offset)];
+    const { suspicion } = segment.integrity;
+    if (suspicion !== null) throw new DamagedReadError(suspicion);
     const position = translateOffset(segment, offset)?.position ?? segment.size;
-    segment.transactionIndex.countBefore(offset);
+    try {
+      segment.transactionIndex.countBefore(offset);
+    } catch (error) {
+      throw this.transactionIndexError(segment, error);
+    }
     segment.indexes.prepareTruncation(offset, position);
   }
 
@@ -344,7 +435,14 @@ export class LogSegments {
   truncateTo(offset: number): void {
     this.deleteAfter(this.floor(offset) + 1);
     const { active } = this;
-    const position = translateOffset(active, offset)?.position ?? active.size;
+    const first = translateOffset(active, offset);
+    let position = first?.position ?? active.size;
+    this.owner?.invalidate();
+    if (first !== null && first.baseOffset < offset) {
+      // The damaged records below the offset must still be repaired.
+      if (active.integrity.damageAt(offset) !== undefined) position += first.size;
+      else this.allowGapsBefore(offset);
+    }
     active.truncate(position, offset);
     if (position === 0) active.createdMs = this.environment.clock.now();
   }
@@ -358,22 +456,27 @@ export class LogSegments {
     for (const segment of [...this.segments].reverse()) this.delete(segment);
     this.renameSegment(offset, CLEANED_SUFFIX, "");
     this.segments.splice(0, Infinity, this.newSegment(offset).open());
+    if (this.owner !== null) this.contiguousFrom = offset;
   }
 
   /** Renames a segment's files immediately and removes them after `file.delete.delay.ms`. */
   private delete(segment: Segment): void {
-    const { files, clock } = this.environment;
+    const { files, clock, scheduleRemoval } = this.environment;
+    this.owner?.invalidate();
     segment.retire();
     for (const path of segment.paths) {
       if (files.exists(path)) files.rename(path, path + DELETED_SUFFIX);
     }
-    const timer = clock.schedule(this.config.fileDeleteDelayMs, () => {
+    const remove = () => {
       this.pendingDeletions = this.pendingDeletions.filter((each) => each.segment !== segment);
       segment.close();
       for (const path of segment.paths) {
         files.removeInBackground(path + DELETED_SUFFIX).catch(this.fail);
       }
-    });
+    };
+    const delayMs = this.config.fileDeleteDelayMs;
+    const timer = scheduleRemoval?.(this.directory, delayMs, remove) ??
+      clock.schedule(delayMs, remove);
     this.pendingDeletions = [...this.pendingDeletions, { segment, timer }];
   }
 

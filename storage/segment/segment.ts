@@ -4,9 +4,17 @@
  * `size` counts appended bytes and `writtenSize` counts bytes written to the file. The next `flush`
  * writes the difference. Reads see all appended bytes.
  */
-import type { FileHandle, FileSystem } from "../../lib/fs/files.ts";
-import { BATCH_HEADER_BYTES, BatchView, NO_TIMESTAMP } from "../../protocol/records/batch.ts";
+import { errorCodeOf, type FileHandle, type FileSystem, parentPath } from "../../lib/fs/files.ts";
+import {
+  BATCH_HEADER_BYTES,
+  BatchView,
+  CorruptBatchError,
+  NO_TIMESTAMP,
+} from "../../protocol/records/batch.ts";
 import type { SendFile } from "../../protocol/schema/schema.ts";
+import { isBadSector, readAround } from "./bad_sectors.ts";
+import type { IndexEntries } from "./index_entries.ts";
+import { addToDigest, DamagedReadError, SegmentIntegrity } from "./segment_integrity.ts";
 import type { DiskClient, DiskLoads } from "./disk_loads.ts";
 import { segmentPaths } from "./file_names.ts";
 import { currentRead } from "./nonblocking_read.ts";
@@ -61,12 +69,17 @@ export interface SegmentOptions extends SegmentIndexOptions {
   readonly rollJitterMs: number;
   /** The creation time, as Unix time in milliseconds. */
   readonly createdMs: number;
+  /** Has an owner once the segment belongs to an open log that repairs corruption. */
+  readonly log?: { readonly owner: { onSuspect(): void } | null };
+  /** Whether bad sectors read as invalid bytes instead of failing, until the log is open. */
+  readonly readsAroundErrors?: boolean;
 }
 
 export class Segment {
   readonly baseOffset: number;
   readonly indexes: SegmentIndexes;
   readonly transactionIndex: TransactionIndex;
+  readonly integrity = new SegmentIntegrity();
   readonly rollJitterMs: number;
   createdMs: number;
   size = 0;
@@ -97,6 +110,37 @@ export class Segment {
     return this.paths[0];
   }
 
+  get indexFiles(): readonly IndexEntries[] {
+    return [this.indexes.offsets, this.indexes.times, this.transactionIndex];
+  }
+
+  /** Whether corruption in this segment is verified and repaired. */
+  get isMonitored(): boolean {
+    return Boolean(this.options.log?.owner);
+  }
+
+  /** Suspends reads until the segment is verified. Returns the error for the current operation. */
+  suspect(reason: string): CorruptBatchError {
+    if (!this.isMonitored) return new CorruptBatchError(reason);
+    this.integrity.suspicion ??= reason;
+    this.first = null;
+    this.options.log!.owner!.onSuspect();
+    return new DamagedReadError(reason);
+  }
+
+  /** Converts the error of a read. A bad sector affects only this segment, not the whole disk. */
+  private readError(error: unknown): unknown {
+    if (!this.isMonitored || !isBadSector(error)) return error;
+    return this.suspect(`${this.logPath} is unreadable: ${errorCodeOf(error)}`);
+  }
+
+  /** Returns the count of a read, which is short only if the file has lost its end. */
+  private requireComplete(count: number, length: number, position: number): number {
+    const isShort = count < Math.min(length, this.writtenSize - position);
+    if (!isShort || this.closed || !this.isMonitored) return count;
+    throw this.suspect(`${this.logPath} was shortened`);
+  }
+
   /** Creates the files of a new segment, replacing any with the same base offset. */
   create(preallocatedBytes = this.options.preallocatedBytes ?? 0): this {
     this.createFirst(preallocatedBytes);
@@ -113,13 +157,14 @@ export class Segment {
     this.preallocated = preallocatedBytes > 0;
     if (this.preallocated) preallocate(files, this.logPath, preallocatedBytes);
     this.indexes.reset();
+    this.transactionIndex.reset();
     return this;
   }
 
   /** Opens an existing segment. */
   open(): this {
     this.size = this.options.files.status(this.logPath)?.size ?? 0;
-    this.writtenSize = this.size;
+    this.writtenSize = this.integrity.digestFrom = this.integrity.uncheckedEnd = this.size;
     return this;
   }
 
@@ -141,7 +186,17 @@ export class Segment {
 
   private file(): FileHandle {
     if (this.closed) throw new Error(`${this.logPath} is closed`);
-    return this.options.openFiles.use(this, this.logPath);
+    const { files, openFiles } = this.options;
+    try {
+      return openFiles.use(this, this.logPath);
+    } catch (error) {
+      const isDeleted = errorCodeOf(error) === "ENOENT" && files.exists(parentPath(this.logPath));
+      if (!isDeleted || !this.isMonitored) throw error;
+      // Appends continue in an empty file, whose start is then repaired.
+      files.writeFile(this.logPath, NO_BYTES);
+      this.suspect(`${this.logPath} was deleted`);
+      return openFiles.use(this, this.logPath);
+    }
   }
 
   private get loader(): SegmentLoader {
@@ -161,6 +216,8 @@ export class Segment {
   /** The largest record timestamp, or the file's modification time if there is none. */
   get retentionTimeMs(): number {
     const { timestamp } = this.indexes.largestTime;
+    // The index may have been rebuilt without the damaged batches.
+    if (this.integrity.isDamaged) return Math.max(timestamp, this.modifiedMs);
     return timestamp >= 0 ? timestamp : this.modifiedMs;
   }
 
@@ -180,12 +237,14 @@ export class Segment {
   }
 
   private get firstBatch(): FirstBatch {
+    if (this.integrity.isDamaged) return readFirstBatch(this) ?? NO_BATCH;
     return (this.first ??= readFirstBatch(this)) ?? NO_BATCH;
   }
 
   /** Indexes a batch that was appended at `position`. */
   indexBatch(batch: BatchView, position: number): void {
     if (position === 0) this.first = firstBatchOf(batch);
+    this.integrity.digest = addToDigest(this.integrity.digest, batch);
     this.indexes.indexBatch(batch, position);
   }
 
@@ -248,7 +307,9 @@ export class Segment {
     const position = this.writtenSize - 1;
     if (position < 0 || this.writtenSize === this.size) return null;
     if (this.file().isCached(position, 1)) return null;
-    return this.readInBackground(new Uint8Array(1), position);
+    return this.loader.read(new Uint8Array(1), position).catch((error) => {
+      if (!(this.readError(error) instanceof DamagedReadError)) throw error;
+    });
   }
 
   /** See `FileHandle.writeBack`. */
@@ -316,10 +377,19 @@ export class Segment {
   private readFile(target: Uint8Array, position: number): number {
     const file = this.file();
     const read = currentRead();
-    const count = read === null || file.isCached(position, target.length)
-      ? null
-      : read.readUncached(this.loader, target, position);
-    return count ?? file.readAt(target, position);
+    try {
+      const count = read === null || file.isCached(position, target.length)
+        ? null
+        : read.readUncached(this.loader, target, position);
+      return this.requireComplete(count ?? file.readAt(target, position), target.length, position);
+    } catch (error) {
+      // A scan of headers also reads past the batches that it needs, into known damage.
+      const isExpected = this.isMonitored
+        ? this.integrity.damage.length > 0
+        : this.options.readsAroundErrors;
+      if (isExpected && isBadSector(error)) return readAround(file, target, position);
+      throw this.readError(error);
+    }
   }
 
   /** Whether `readInto` can read this range without waiting for the disk. */
@@ -334,12 +404,25 @@ export class Segment {
   requireCached(position: number, length: number): void {
     const read = currentRead();
     if (read === null || this.isCached(position, length)) return;
-    read.requirePreloaded(this.loader, position, length);
+    try {
+      read.requirePreloaded(this.loader, position, length);
+    } catch (error) {
+      // A load covers whole chunks, so it also fails next to a bad sector that is already known.
+      if (this.integrity.damage.length === 0 || !isBadSector(error)) throw this.readError(error);
+    }
   }
 
   /** Reads flushed bytes off the event loop and returns the count. */
-  readInBackground(target: Uint8Array, position: number): Promise<number> {
-    return this.loader.read(target, position);
+  async readInBackground(target: Uint8Array, position: number): Promise<number> {
+    const length = Math.min(target.length, this.writtenSize - position);
+    const { version } = this.integrity;
+    try {
+      const count = await this.loader.read(target, position);
+      if (version !== this.integrity.version) return count;
+      return this.requireComplete(count, length, position);
+    } catch (error) {
+      throw this.readError(error);
+    }
   }
 
   /**
@@ -405,6 +488,7 @@ export class Segment {
     this.indexes.truncateTo(offset, () => {
       this.file().truncate(position);
       this.loaderIfAny?.onTruncated();
+      this.integrity.onTruncated(position, offset);
       this.preallocated = false;
       this.size = position;
       this.writtenSize = position;
@@ -481,6 +565,8 @@ function preallocate(files: FileSystem, path: string, length: number): void {
 
 /** Returns null if the segment is empty. */
 function readFirstBatch(segment: Segment): FirstBatch | null {
-  const header = segment.view(0, BATCH_HEADER_BYTES, new Uint8Array(BATCH_HEADER_BYTES));
+  const range = segment.integrity.damage.at(0);
+  const position = range?.position === 0 ? range.end : 0;
+  const header = segment.view(position, BATCH_HEADER_BYTES, new Uint8Array(BATCH_HEADER_BYTES));
   return header.length < BATCH_HEADER_BYTES ? null : firstBatchOf(new BatchView(header));
 }

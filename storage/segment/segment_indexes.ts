@@ -12,7 +12,7 @@ import { CorruptIndexError } from "./index_entries.ts";
 import { attempt } from "./nonblocking_read.ts";
 import type { OpenFiles } from "./open_files.ts";
 import { OffsetIndex, type OffsetPosition } from "./offset_index.ts";
-import { type BatchBytes, scanBatches } from "./segment_scan.ts";
+import { intactBatches, type MonitoredBatches } from "./segment_scan.ts";
 import { TimeIndex, type TimestampOffset } from "./time_index.ts";
 
 export interface SegmentIndexOptions {
@@ -26,7 +26,7 @@ export interface SegmentIndexOptions {
 }
 
 /** The batches that indexes are validated against and rebuilt from. */
-export interface IndexedBatches extends BatchBytes {
+export interface IndexedBatches extends MonitoredBatches {
   /** The first batch's max timestamp, or -1 if there is none. */
   readonly firstBatchTimestamp: number;
   /** See `Segment.requireCached`. */
@@ -131,7 +131,7 @@ export class SegmentIndexes {
     const { baseOffset, report } = this.options;
     report?.(describeRebuild(problem, baseOffset));
     this.reset();
-    for (const { batch, position } of scanBatches(this.batches, 0)) {
+    for (const { batch, position } of intactBatches(this.batches, 0)) {
       this.indexBatch(batch, position);
     }
     this.persist();
@@ -227,6 +227,10 @@ export class SegmentIndexes {
     if (this.largestTime.offset < offset) return;
     const from = this.lookup(lastRetained.offset).position;
     this.batches.requireCached(from, position - from);
+    // Corruption must fail the truncation before it has changed anything.
+    for (const found of intactBatches(this.batches, from)) {
+      if (found.position + found.batch.size >= position) break;
+    }
   }
 
   /** Removes all entries at or after `offset`, then calls `truncateBatches`. */
@@ -243,7 +247,7 @@ export class SegmentIndexes {
   private findLargestTime(): TimestampOffset {
     let largest = this.times.last;
     const { position } = this.lookup(largest.offset);
-    for (const { batch } of scanBatches(this.batches, position)) {
+    for (const { batch } of intactBatches(this.batches, position)) {
       const { recordsMaxTimestamp: timestamp, lastOffset: offset } = batch;
       if (timestamp > largest.timestamp) largest = { timestamp, offset };
     }

@@ -10,6 +10,7 @@ import { decompressBatch } from "../../protocol/records/read.ts";
 import { RecordCursor } from "../../protocol/records/record_cursor.ts";
 import { type BatchCipher, KEYLESS } from "../encryption/batch_cipher.ts";
 import type { Segment } from "./segment.ts";
+import type { SegmentIntegrity } from "./segment_integrity.ts";
 
 /** The location of a batch in its segment. */
 export interface BatchPosition {
@@ -66,11 +67,12 @@ function walkHeaders(
       batch.moveTo(inBlock);
       const { size } = batch;
       if (size < BATCH_HEADER_BYTES) {
-        throw new CorruptBatchError(
-          `Invalid batch length at position ${at + inBlock} of ${segment.logPath}`,
-        );
+        throw invalidLength(segment, at + inBlock);
       }
-      if (at + inBlock + size > segment.size) return null;
+      if (at + inBlock + size > segment.size) {
+        if (segment.isMonitored) throw invalidLength(segment, at + inBlock);
+        return null;
+      }
       if (matches(batch, at + inBlock)) {
         const { baseOffset, lastOffset } = batch;
         return { baseOffset, lastOffset, position: at + inBlock, size };
@@ -82,9 +84,33 @@ function walkHeaders(
   return null;
 }
 
-/** Returns the batch that contains `offset` or the next batch, or null if there is neither. */
+function invalidLength(segment: Segment, position: number): CorruptBatchError {
+  return segment.suspect(`Invalid batch length at position ${position} of ${segment.logPath}`);
+}
+
+/**
+ * Returns the batch that contains `offset` or the next batch, or null if there is neither. A damaged
+ * range counts as one batch.
+ */
 export function translateOffset(segment: Segment, offset: number): BatchPosition | null {
-  return findBatch(segment, offset, segment.indexes.lookup(offset).position);
+  if (segment.integrity.damage.length > 0) return translateAroundDamage(segment, offset);
+  const { position } = segment.indexes.lookup(offset);
+  const found = findBatch(segment, offset, position);
+  if (position > 0 && found?.position === position && found.baseOffset > offset) {
+    throw segment.suspect(`The index of ${segment.logPath} points past offset ${offset}`);
+  }
+  return found;
+}
+
+function translateAroundDamage(segment: Segment, offset: number): BatchPosition | null {
+  const { integrity, indexes } = segment;
+  const range = integrity.damageAt(offset);
+  if (range !== undefined) {
+    const { firstOffset, nextOffset, position, end } = range;
+    return { baseOffset: firstOffset, lastOffset: nextOffset - 1, position, size: end - position };
+  }
+  const after = integrity.damage.findLast(({ nextOffset }) => nextOffset <= offset)?.end ?? 0;
+  return findBatch(segment, offset, Math.max(after, indexes.lookup(offset).position));
 }
 
 /** The end of a segment's last complete batch. */
@@ -101,7 +127,11 @@ export interface SegmentEnd {
 export function readEnd(segment: Segment): SegmentEnd {
   const { offset, position } = segment.indexes.last;
   let end = { nextOffset: position === 0 ? segment.baseOffset : offset, position };
-  walkHeaders(segment, position, ({ nextOffset, size }, at) => {
+  const range = segment.integrity.damage.at(-1);
+  if (range !== undefined && range.end > position) {
+    end = { nextOffset: range.nextOffset, position: range.end };
+  }
+  walkHeaders(segment, end.position, ({ nextOffset, size }, at) => {
     end = { nextOffset, position: at + size };
     return false;
   });
@@ -157,6 +187,39 @@ export function* scanBatches(
   }
 }
 
+/** The batches of a segment, some of which may be corrupt. */
+export interface MonitoredBatches extends BatchBytes {
+  readonly logPath: string;
+  readonly integrity: Pick<SegmentIntegrity, "damage">;
+  /** See `Segment.suspect`. */
+  suspect(reason: string): CorruptBatchError;
+}
+
+/** Like `scanBatches`, but skips known damage, and throws for an incomplete batch or invalid CRC. */
+export function* intactBatches(
+  segment: MonitoredBatches,
+  position: number,
+  readBytes?: number,
+): Generator<{ batch: BatchView; position: number }> {
+  let at = position;
+  for (const gap of [...segment.integrity.damage, { position: segment.size, end: segment.size }]) {
+    const size = Math.max(at, gap.position);
+    const readInto = (target: Uint8Array, from: number) =>
+      segment.readInto(target.subarray(0, size - from), from);
+    try {
+      for (const found of scanBatches({ size, readInto }, at, readBytes)) {
+        if (found.batch.size < BATCH_HEADER_BYTES || !found.batch.isValid) break;
+        at += found.batch.size;
+        yield found;
+      }
+    } catch (error) {
+      if (!(error instanceof CorruptBatchError)) throw error;
+    }
+    if (at < size) throw segment.suspect(`Invalid batch at position ${at} of ${segment.logPath}`);
+    at = Math.max(at, gap.end);
+  }
+}
+
 /** The result of a timestamp lookup. */
 export interface TimestampedOffset {
   readonly timestamp: number;
@@ -202,7 +265,7 @@ export function findByTimestamp(
 ): TimestampedOffset | null {
   const indexed = segment.indexes.lookupTime(timestamp);
   const from = segment.indexes.lookup(Math.max(indexed.offset, startOffset)).position;
-  for (const { batch } of scanBatches(segment, from, LOOKUP_SCAN_BYTES)) {
+  for (const { batch } of intactBatches(segment, from, LOOKUP_SCAN_BYTES)) {
     if (batch.maxTimestamp < timestamp) continue;
     const found = search(
       cipher.decrypted(batch),
@@ -221,7 +284,7 @@ export function findMaxTimestamp(
 ): TimestampedOffset | null {
   const { timestamp, offset } = segment.indexes.largestTime;
   const from = segment.indexes.lookup(offset).position;
-  for (const { batch } of scanBatches(segment, from, LOOKUP_SCAN_BYTES)) {
+  for (const { batch } of intactBatches(segment, from, LOOKUP_SCAN_BYTES)) {
     if (batch.maxTimestamp !== timestamp) continue;
     const found = search(cipher.decrypted(batch), (time) => time === timestamp);
     if (found !== null) return found;

@@ -2,9 +2,11 @@
  * The aborted transactions of a segment (`.txnindex`, KIP-98), in the order of their markers. The
  * file exists only if the segment has an aborted transaction.
  */
+import { crc32c } from "../../lib/crypto/crc32c.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { getInt64, setInt64 } from "../../protocol/records/batch.ts";
 import { MalformedFileError } from "../text_formats.ts";
+import { isBadSector } from "./bad_sectors.ts";
 import { CorruptIndexError, type EntryFormat, IndexEntries } from "./index_entries.ts";
 import type { IndexPageCache } from "./index_page_cache.ts";
 
@@ -130,7 +132,7 @@ export class TransactionIndex extends IndexEntries {
   /** Replaces all entries. Rewrites and fsyncs the file only if its contents differ. */
   replace(entries: readonly AbortedTransaction[]): void {
     const bytes = transactionIndexBytes(entries);
-    if (this.fileEquals(bytes)) return;
+    if (this.fileEquals(bytes)) return this.invalidate();
     this.reset();
     if (entries.length === 0) return this.files.remove(this.path);
     const file = this.files.openWrite(this.path);
@@ -144,11 +146,33 @@ export class TransactionIndex extends IndexEntries {
     this.invalidate();
   }
 
+  /** Like `replace`, but leaves the fsync to the caller. */
+  rewrite(entries: readonly AbortedTransaction[]): void {
+    const bytes = transactionIndexBytes(entries);
+    if (entries.length === 0) this.files.remove(this.path);
+    else this.files.writeFileAtomic(this.path, bytes, false);
+    this.reset();
+    this.expect([bytes.length, crc32c(bytes) | 0]);
+  }
+
   private fileEquals(expected: Uint8Array): boolean {
     const status = this.files.status(this.path);
     if (status === null) return expected.length === 0;
     if (status.size !== expected.length) return false;
-    return this.files.readFile(this.path).every((byte, i) => byte === expected[i]);
+    try {
+      return this.files.readFile(this.path).every((byte, i) => byte === expected[i]);
+    } catch (error) {
+      if (!isBadSector(error)) throw error;
+      return false;
+    }
+  }
+
+  /** Reads the file if its checksum is known. Throws `CorruptIndexError`. */
+  private checkContent(): void {
+    if (this.summary === null) return;
+    const content = new Uint8Array(this.fileBytes);
+    this.readFile(content, 0);
+    this.requireChecksum(content);
   }
 
   /**
@@ -156,6 +180,7 @@ export class TransactionIndex extends IndexEntries {
    */
   check(baseOffset: number): void {
     this.checkFile();
+    this.checkContent();
     if (this.countBefore(baseOffset) === 0) return;
     throw new CorruptIndexError(
       `${this.path} contains a marker below the base offset ${baseOffset}`,

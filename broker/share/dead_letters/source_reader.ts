@@ -126,7 +126,9 @@ export class SourceReader {
       const { slice, isRemotePending } = partition.read(options);
       if (slice === null) return isRemotePending ? "pending" : null;
       const bytes = new Uint8Array(slice.byteLength);
-      return bytes.subarray(0, slice.copyTo(bytes, 0));
+      const batches = bytes.subarray(0, slice.copyTo(bytes, 0));
+      partition.log.verify(slice, batches);
+      return batches;
     } catch (error) {
       if (error instanceof KafkaError && error.errorName === "OFFSET_OUT_OF_RANGE") {
         return "deleted";

@@ -1,0 +1,232 @@
+/** Scrubs this broker's logs, and repairs damaged ones while they stay open (ADR 37). */
+import type { BrokerConfig } from "../../config/broker_config.ts";
+import type { Clock, Timer } from "../../lib/async/clock.ts";
+import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
+import { JobAbortedError } from "../../lib/async/jobs.ts";
+import type { Pacer } from "../../lib/async/pacer.ts";
+import { isDiskFailure } from "../../lib/fs/files.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import type { PeerConnections } from "../../peers/peer_connections.ts";
+import { copySegment, repairSegment } from "../../storage/integrity/repair_segment.ts";
+import { repairTransactions } from "../../storage/integrity/repair_transactions.ts";
+import { Scrubber } from "../../storage/integrity/scrubber.ts";
+import { SegmentReader } from "../../storage/integrity/segment_reader.ts";
+import { verifySegment } from "../../storage/integrity/verify_log.ts";
+import type { PartitionLog } from "../../storage/log/log.ts";
+import type { LogManager } from "../../storage/manager/log_manager.ts";
+import { DamagedReadError } from "../../storage/segment/segment_integrity.ts";
+import type { Partition } from "../replicas/partition.ts";
+import { type DamagedReplica, describeDamage, type RepairStatus } from "./repair_status.ts";
+import { ReplicaCopies } from "./replica_copies.ts";
+
+/** Each holds a few MiB of buffers, and a copy of one segment on disk. */
+const CONCURRENT_REPAIRS_MAX = 4;
+
+const BACKOFF_MS_MIN = 100;
+const BACKOFF_MS_MAX = 5000;
+
+export interface ReplicaRepairsOptions {
+  readonly nodeId: number;
+  readonly config: BrokerConfig;
+  readonly clock: Clock;
+  readonly logger: LogOutput;
+  readonly pacer: Pacer;
+  readonly logs: LogManager;
+  readonly brokers: Pick<PeerConnections, "request">;
+  readonly partitionOf: (log: PartitionLog) => Partition | undefined;
+  /** Moves leadership to another ISR member. Resolves to false if nothing has changed. */
+  readonly resign: (partition: Partition) => Promise<boolean>;
+}
+
+/** The work on one log, from the first suspicion until nothing is left to repair. */
+interface Repair {
+  readonly log: PartitionLog;
+  /** Set between attempts. */
+  timer: Timer | null;
+  backoffMs: number;
+  /** The damage as last logged, or null if none is confirmed. */
+  reported: DamagedReplica | null;
+  hasResigned: boolean;
+}
+
+export class ReplicaRepairs {
+  private readonly repairs = new Map<PartitionLog, Repair>();
+  private readonly limit: ConcurrencyLimit;
+  private scrubbers: readonly Scrubber[] = [];
+  private readonly counts = { detected: 0, repaired: 0, fetchedBytes: 0 };
+  private isRunning = false;
+
+  constructor(private readonly options: ReplicaRepairsOptions) {
+    this.limit = new ConcurrencyLimit(CONCURRENT_REPAIRS_MAX, options.clock);
+  }
+
+  start(): void {
+    const { logs, config, clock, logger } = this.options;
+    this.isRunning = true;
+    for (const log of logs.all) {
+      if (log.isUnderRepair) this.check(log);
+      log.integrity?.onOpened();
+    }
+    this.scrubbers = logs.directories.map((directory) =>
+      new Scrubber({
+        files: logs.logEnvironment.files,
+        clock,
+        logger,
+        directory,
+        bytesPerSecond: () => config.number("takhin.log.scrub.bytes.per.second"),
+        intervalMs: () => config.number("takhin.log.scrub.interval.ms"),
+        isCongested: () => logs.io.writebackOf(directory).isCongested,
+      })
+    );
+    const schedule = () => this.scrubbers.forEach((scrubber) => scrubber.schedule());
+    config.onChange(schedule);
+    schedule();
+  }
+
+  stop(): void {
+    this.isRunning = false;
+    for (const scrubber of this.scrubbers) scrubber.stop();
+    for (const { timer } of this.repairs.values()) timer?.cancel();
+  }
+
+  get status(): RepairStatus {
+    const { scrubbers, options: { logs, config } } = this;
+    const times = scrubbers.filter((_, at) => !logs.directories[at].isOffline)
+      .map(({ completedMs }) => completedMs ?? -Infinity);
+    const oldestMs = Math.min(...times);
+    const open = [...this.repairs.values()].filter(({ log }) => log.isInUse);
+    return {
+      ...this.counts,
+      damaged: open.flatMap(({ reported }) => reported ?? []),
+      isScrubbingEnabled: config.number("takhin.log.scrub.bytes.per.second") > 0,
+      scrubbedBytes: scrubbers.reduce((sum, { bytes }) => sum + bytes, 0),
+      lastScrubMs: Number.isFinite(oldestMs) ? oldestMs : null,
+    };
+  }
+
+  /** See `RepairService.check`. */
+  check(log: PartitionLog): void {
+    if (!this.isRunning || this.repairs.has(log)) return;
+    const repair: Repair = { log, timer: null, backoffMs: 0, reported: null, hasResigned: false };
+    this.repairs.set(log, repair);
+    this.schedule(repair);
+  }
+
+  /** Gives up a leadership that a damaged replica has just received. */
+  onPartitionChanged(partition: Partition): void {
+    const repair = this.repairs.get(partition.log);
+    if (repair?.reported) this.resign(repair, partition);
+  }
+
+  private schedule(repair: Repair): void {
+    const run = () => void this.limit.run(() => this.run(repair));
+    repair.timer = this.options.clock.schedule(repair.backoffMs, run);
+    repair.backoffMs = Math.min(BACKOFF_MS_MAX, Math.max(BACKOFF_MS_MIN, 2 * repair.backoffMs));
+  }
+
+  /** Makes one attempt, and schedules another unless the log is intact or closed. */
+  private async run(repair: Repair): Promise<void> {
+    const { log } = repair;
+    const integrity = log.integrity!;
+    // The copy of a replica that is moving to another directory waits until it has replaced it.
+    const partition = this.options.partitionOf(log);
+    try {
+      if (this.isRunning && log.isInUse && partition?.image) await this.attempt(repair, partition);
+    } catch (error) {
+      this.onFailure(repair, error);
+    }
+    if (!this.isRunning || !log.isInUse) return void this.repairs.delete(log);
+    integrity.saveSoon();
+    integrity.isUnderRepair = integrity.needsRepair;
+    if (integrity.isUnderRepair || log.segments.closed.some((each) => each.integrity.isNew)) {
+      return this.schedule(repair);
+    }
+    this.repairs.delete(log);
+    partition?.notify();
+    if (repair.reported === null) return;
+    this.counts.repaired++;
+    this.options.logger.info("log repaired", { log: log.name });
+  }
+
+  private onFailure(repair: Repair, error: unknown): void {
+    const { log } = repair;
+    // The next attempt sees the log as it is by then.
+    if (error instanceof JobAbortedError || error instanceof DamagedReadError) return;
+    if (!this.isRunning || !log.isInUse) return;
+    if (isDiskFailure(error)) log.integrity!.parts.onFailure(error);
+    else if (log.isUnderRepair) this.report(repair, String(error));
+    else this.options.logger.warn("failed to verify log", { log: log.name, error: String(error) });
+  }
+
+  private async attempt(repair: Repair, partition: Partition): Promise<void> {
+    const { log } = repair;
+    const integrity = log.integrity!;
+    for (const segment of [...integrity.parts.segments]) {
+      const { suspicion, isNew } = segment.integrity;
+      if (suspicion === null && !isNew) continue;
+      await verifySegment(new SegmentReader(integrity.parts, segment, this.pause));
+    }
+    if (!integrity.needsRepair) return;
+    if (repair.reported === null) this.report(repair, null);
+    this.resign(repair, partition);
+    const active = log.segments.active.integrity;
+    if ((active.isDamaged || active.needsRewrite) && partition.truncation === null) {
+      integrity.closeActiveSegment();
+    }
+    await integrity.saveDurably();
+    const obstacle = await this.replaceSegments(partition);
+    await repairTransactions(log, this.pause);
+    if (integrity.needsRepair) this.report(repair, obstacle);
+  }
+
+  /** Returns what prevents the repair, if anything is known to. */
+  private async replaceSegments(partition: Partition): Promise<string | null> {
+    const { nodeId, brokers, logs, logger } = this.options;
+    const { log } = partition;
+    const { parts } = log.integrity!;
+    const copies = new ReplicaCopies(partition, nodeId, brokers);
+    await logs.restartCleaning(log);
+    for (const segment of log.segments.closed) {
+      const { suspicion, isDamaged, needsRewrite, needsCopy } = segment.integrity;
+      if (suspicion !== null || !(isDamaged || needsRewrite || needsCopy)) continue;
+      const replace = isDamaged || needsRewrite ? repairSegment : copySegment;
+      await replace(new SegmentReader(parts, segment, this.pause), copies.fetch);
+    }
+    this.counts.fetchedBytes += copies.bytes;
+    if (copies.acceptedLossAt !== null) {
+      logger.warn("dropped corrupt records that another replica has already removed", {
+        log: log.name,
+        offset: copies.acceptedLossAt,
+      });
+    }
+    const failures = Array.from(copies.failures, ([id, error]) => `broker ${id} (${error})`);
+    return failures.length === 0 ? null : `cannot fetch from ${failures.join(" or ")}`;
+  }
+
+  /** Once a repair has failed, the other replicas are no better leaders, so leadership stays. */
+  private resign(repair: Repair, partition: Partition): void {
+    const { log, reported, hasResigned } = repair;
+    if (!partition.isLeader || partition.isrSize < 2 || !log.integrity!.rejectsReads) return;
+    if (hasResigned && reported?.state !== "repairing") return;
+    void this.options.resign(partition).then((hasMoved) => repair.hasResigned ||= hasMoved);
+  }
+
+  /** Updates the status, and logs it if it has changed. */
+  private report(repair: Repair, obstacle: string | null): void {
+    const { log, reported: before } = repair;
+    const { state, file, offsets, remedy } = repair.reported = describeDamage(log, obstacle);
+    if (before === null) this.counts.detected++;
+    else if (state === "repairing" || (state === before.state && offsets === before.offsets)) {
+      return;
+    }
+    const message = state === "lost"
+      ? "log is corrupt, and no replica has an intact copy"
+      : "log is corrupt";
+    this.options.logger.error(message, { log: log.name, file, offsets, remedy });
+  }
+
+  private readonly pause = async (): Promise<void> => {
+    await this.options.pacer.rest();
+    if (!this.isRunning) throw new JobAbortedError("the broker is shutting down");
+  };
+}

@@ -1,0 +1,162 @@
+/** Reads all batches of a segment, and finds the ranges that are corrupt or missing. */
+import { BATCH_HEADER_BYTES, BatchView, MAGIC_V2 } from "../../protocol/records/batch.ts";
+import { endTxnMarkerOf } from "../../protocol/records/end_txn_marker.ts";
+import { type BatchFault, faultOf } from "../recovery/batch_check.ts";
+import { findBatchAfter, findBatchFrom, type FoundBatch } from "../recovery/find_batch.ts";
+import { type ExpectedBatches, hasOtherEpoch } from "../segment/read_checks.ts";
+import { addToDigest, type DamagedRange } from "../segment/segment_integrity.ts";
+import type { SegmentReader } from "./segment_reader.ts";
+
+/** The search for the next valid batch finds those of up to half this size. */
+const SEARCH_BYTES = 4 * 1024 * 1024;
+
+/** Further ranges of a segment are merged into the last one. */
+const RANGES_MAX = 1024;
+
+export interface Findings {
+  readonly damage: readonly DamagedRange[];
+  /** The digest of the batches that the segment's digest does not cover yet. */
+  readonly earlierDigest: number;
+  readonly matchesEpochs: boolean;
+  /** The number of aborted transactions that have both records and their marker in the segment. */
+  readonly aborts: number;
+}
+
+/** Returns null if the segment has a message format from before Kafka 0.11, which is not verified. */
+export function findDamage(reader: SegmentReader): Promise<Findings | null> {
+  return new DamageScan(reader).run();
+}
+
+/** Appends a range, or extends the last one if they are adjacent. */
+export function addRange(ranges: DamagedRange[], range: DamagedRange): void {
+  const last = ranges.at(-1);
+  if (last === undefined || (last.end < range.position && ranges.length < RANGES_MAX)) {
+    ranges.push(range);
+  } else if (range.end >= last.end) {
+    ranges[ranges.length - 1] = { ...last, end: range.end, nextOffset: range.nextOffset };
+  }
+}
+
+class DamageScan {
+  /** Batches that are appended during the scan are left to the next one. */
+  private readonly size: number;
+  private readonly expectedDigest: number;
+  private readonly digestFrom: number;
+  private readonly expected: ExpectedBatches;
+  private readonly damage: DamagedRange[] = [];
+  /** Batches that contradict the leader epoch cache. They are corrupt only if the digest differs. */
+  private readonly doubtful: DamagedRange[] = [];
+  private nextOffset: number;
+  /** The previous batch if it skipped offsets, since its base offset may be the corrupt one. */
+  private jump: Pick<DamagedRange, "position" | "firstOffset"> | null = null;
+  private fault: BatchFault | null = null;
+  private digest = 0;
+  private earlierDigest = 0;
+  private readonly inTransaction = new Set<number>();
+  private aborts = 0;
+
+  constructor(private readonly reader: SegmentReader) {
+    const { segment: { size, baseOffset, integrity }, parts, endOffset } = reader;
+    this.size = size;
+    this.expectedDigest = integrity.digest;
+    this.digestFrom = integrity.digestFrom;
+    this.expected = parts.segments.expectedBatches(endOffset);
+    this.nextOffset = baseOffset;
+  }
+
+  async run(): Promise<Findings | null> {
+    const { reader, size, expected: { offsetLimit, contiguousFrom = Infinity } } = this;
+    for (let position = 0; position < size;) {
+      position = await reader.scan(position, size, (batch, at) => this.visit(batch, at));
+      if (position === 0 && await this.hasOldFormat()) return null;
+      if (position < size) position = await this.skipFault(position);
+    }
+    const { nextOffset: firstOffset, earlierDigest, aborts, doubtful } = this;
+    if (offsetLimit > Math.max(firstOffset, contiguousFrom)) {
+      addRange(this.damage, { position: size, end: size, firstOffset, nextOffset: offsetLimit });
+    }
+    const isUnchanged = this.digest === this.expectedDigest;
+    const damage = isUnchanged ? this.damage : this.explainDigest();
+    return { damage, earlierDigest, aborts, matchesEpochs: !isUnchanged || doubtful.length === 0 };
+  }
+
+  private visit(batch: BatchView, position: number): boolean {
+    const { nextOffset: firstOffset, expected } = this;
+    const end = position + batch.size;
+    const kind = faultOf(batch, firstOffset, expected);
+    if (kind !== null) {
+      this.fault = { kind, position, end };
+      return false;
+    }
+    const nextOffset = this.nextOffset = batch.nextOffset;
+    this.jump = batch.baseOffset > firstOffset ? { position, firstOffset } : null;
+    if (hasOtherEpoch(batch, expected)) {
+      addRange(this.doubtful, { position, end, firstOffset, nextOffset });
+    }
+    if (position < this.digestFrom) this.earlierDigest = addToDigest(this.earlierDigest, batch);
+    else this.digest = addToDigest(this.digest, batch);
+    if (batch.isTransactional) this.trackTransaction(batch);
+    return true;
+  }
+
+  private trackTransaction(batch: BatchView): void {
+    if (batch.isControl) {
+      const hasRecords = this.inTransaction.delete(batch.producerId);
+      if (hasRecords && endTxnMarkerOf(batch)?.committed === false) this.aborts++;
+    } else if (batch.recordCount > 0) this.inTransaction.add(batch.producerId);
+  }
+
+  /** Only a segment that another broker wrote can have an old format. */
+  private async hasOldFormat(): Promise<boolean> {
+    const { reader, size, expected: { contiguousFrom = Infinity } } = this;
+    const isForeign = this.digestFrom > 0 && reader.segment.baseOffset < contiguousFrom;
+    if (!isForeign || size < BATCH_HEADER_BYTES) return false;
+    const first = new BatchView(await reader.read(0, BATCH_HEADER_BYTES));
+    return first.magic >= 0 && first.magic < MAGIC_V2 && first.crc !== 0 && first.size <= size;
+  }
+
+  /** Records the damage that starts at `position`, and returns its end. */
+  private async skipFault(position: number): Promise<number> {
+    const fault: BatchFault = this.fault?.position === position
+      ? this.fault
+      : { kind: "header", position, end: null };
+    const start = (fault.kind === "offset" ? this.jump : null) ??
+      { position, firstOffset: this.nextOffset };
+    const next = await this.findNext(fault, start.firstOffset);
+    const end = next?.position ?? this.size;
+    this.nextOffset = next?.baseOffset ?? this.expected.offsetLimit;
+    this.jump = null;
+    addRange(this.damage, { ...start, end, nextOffset: this.nextOffset });
+    return end;
+  }
+
+  private async findNext(fault: BatchFault, nextOffset: number): Promise<FoundBatch | null> {
+    const limits = { nextOffset, offsetLimit: this.expected.offsetLimit, onProgress() {} };
+    for (let from = fault.position; from < this.size; from += SEARCH_BYTES / 2) {
+      const bytes = await this.reader.read(from, Math.min(SEARCH_BYTES, this.size - from));
+      const window = {
+        size: from + bytes.length,
+        readInto(target: Uint8Array, position: number): number {
+          const part = bytes.subarray(position - from, position - from + target.length);
+          target.set(part);
+          return part.length;
+        },
+      };
+      const found = from === fault.position
+        ? findBatchAfter(window, fault, limits)
+        : findBatchFrom(window, from, limits);
+      if (found !== null) return found;
+    }
+    return null;
+  }
+
+  /** If no batch explains why the digest differs, any of them may be wrong. */
+  private explainDigest(): DamagedRange[] {
+    const ranges: DamagedRange[] = [];
+    const found = [...this.damage, ...this.doubtful].sort((a, b) => a.position - b.position);
+    for (const range of found) addRange(ranges, range);
+    if (ranges.length > 0) return ranges;
+    const { segment: { baseOffset: firstOffset }, endOffset: nextOffset } = this.reader;
+    return [{ position: 0, end: this.size, firstOffset, nextOffset }];
+  }
+}

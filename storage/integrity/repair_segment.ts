@@ -1,0 +1,154 @@
+/** Rebuilds a closed segment from its intact batches and those of other replicas (ADR 37). */
+import { joinPath } from "../../lib/fs/files.ts";
+import { batchesOf } from "../../protocol/records/read.ts";
+import { SAVED_FILE_PREFIX } from "../recovery/corruption.ts";
+import { offsetFileName } from "../segment/file_names.ts";
+import { CorruptIndexError } from "../segment/index_entries.ts";
+import type { DamagedRange } from "../segment/segment_integrity.ts";
+import type { AbortedTransaction } from "../segment/transaction_index.ts";
+import { CHUNK_BYTES, type SegmentReader } from "./segment_reader.ts";
+import { SegmentWriter } from "./segment_writer.ts";
+
+/** What the other replicas have, from a requested offset up to `nextOffset`. */
+export interface Copy {
+  readonly nextOffset: number;
+  /** Verified batches, which are empty for a gap. Null if no replica has provided the records. */
+  readonly batches: Uint8Array | null;
+  /** Whether every replica has responded, and none has the records. */
+  readonly isLost: boolean;
+}
+
+/** Fetches the start of a range of offsets. It always makes progress. */
+export type FetchCopy = (offset: number, endOffset: number) => Promise<Copy>;
+
+/** Replaces the damaged ranges that other replicas have. The remaining ones stay damaged. */
+export async function repairSegment(reader: SegmentReader, fetch: FetchCopy): Promise<void> {
+  const { parts, segment, segment: { integrity }, endOffset } = reader;
+  const { damage, knownDigest } = integrity;
+  if (!integrity.needsRewrite && !await isAnyAvailable(reader, fetch)) return;
+  const writer = new SegmentWriter(parts, segment);
+  const copyLocal = (from: number, to: number) =>
+    reader.scanIntact(from, to, (batch) => writer.append(batch), () => writer.flush());
+  try {
+    let isUncompacted = damage.length === 0 || segment.baseOffset >= parts.segments.contiguousFrom;
+    let position = 0;
+    for (const range of damage) {
+      await copyLocal(position, range.position);
+      const { hasGaps } = await copyRange(reader, writer, range.nextOffset, fetch);
+      isUncompacted &&= !hasGaps;
+      await saveRange(reader, range);
+      position = range.end;
+    }
+    await copyLocal(position, segment.size);
+    await writer.finish(endOffset, await abortedIn(reader));
+    reader.requireCurrent();
+    const isOriginal = isUncompacted || writer.digest === knownDigest;
+    writer.swap();
+    if (isOriginal || !parts.segments.config.compact) return;
+    // One replica may have removed a tombstone or marker that the other one's records still need.
+    const compactedEnd = Math.max(endOffset, parts.segments.contiguousFrom);
+    for (const each of parts.segments.closed) {
+      each.integrity.needsCopy ||= each.baseOffset < compactedEnd;
+    }
+  } finally {
+    await writer.discard();
+  }
+}
+
+/** Replaces an intact segment with another replica's version, or keeps it if none is complete. */
+export async function copySegment(reader: SegmentReader, fetch: FetchCopy): Promise<void> {
+  const { parts, segment, endOffset } = reader;
+  const writer = new SegmentWriter(parts, segment);
+  try {
+    const { missing } = await copyRange(reader, writer, endOffset, fetch);
+    if (missing !== null) {
+      segment.integrity.needsCopy = !missing.isLost;
+      return;
+    }
+    await writer.finish(endOffset, await abortedIn(reader));
+    reader.requireCurrent();
+    for (const { integrity } of writer.swap()) {
+      integrity.needsCopy = false;
+      integrity.needsTransactions = true;
+    }
+  } finally {
+    await writer.discard();
+  }
+}
+
+/** Whether a rewrite would reduce the damage. If not, records whether the damage is final. */
+async function isAnyAvailable({ segment }: SegmentReader, fetch: FetchCopy): Promise<boolean> {
+  let isLost = true;
+  for (const { firstOffset, nextOffset } of segment.integrity.damage) {
+    if (firstOffset >= nextOffset) return true;
+    for (let offset = firstOffset; offset < nextOffset;) {
+      const copy = await fetch(offset, nextOffset);
+      if (copy.batches !== null) return true;
+      isLost &&= copy.isLost;
+      offset = copy.nextOffset;
+    }
+  }
+  segment.integrity.isLost = isLost;
+  return false;
+}
+
+/** Appends the other replicas' batches up to `endOffset`. */
+async function copyRange(
+  reader: SegmentReader,
+  writer: SegmentWriter,
+  endOffset: number,
+  fetch: FetchCopy,
+): Promise<{ hasGaps: boolean; missing: Copy | null }> {
+  let hasGaps = false;
+  let missing: Copy | null = null;
+  for (let offset = writer.nextOffset; offset < endOffset;) {
+    const copy = await fetch(offset, endOffset);
+    reader.requireCurrent();
+    if (copy.batches === null) {
+      missing ??= copy;
+      writer.appendMissing(copy.nextOffset);
+    } else {
+      let records = 0;
+      for (const batch of batchesOf(copy.batches)) {
+        writer.append(batch);
+        records += batch.recordCount;
+      }
+      hasGaps ||= records < copy.nextOffset - offset;
+    }
+    await writer.flush();
+    offset = copy.nextOffset;
+  }
+  return { hasGaps, missing };
+}
+
+/** Returns the entries of the transaction index, or marks it to be rebuilt. */
+async function abortedIn({ parts, segment }: SegmentReader): Promise<AbortedTransaction[]> {
+  try {
+    return await parts.segments.newRead().run(() => {
+      const found: AbortedTransaction[] = [];
+      segment.transactionIndex.collect(0, Infinity, found);
+      return found;
+    });
+  } catch (error) {
+    if (!(error instanceof CorruptIndexError)) throw error;
+    segment.integrity.needsTransactions = true;
+    return [];
+  }
+}
+
+/** Keeps the corrupt bytes next to the log, as `log repair` does. Chunks of zeros are omitted. */
+async function saveRange(reader: SegmentReader, { position, end }: DamagedRange): Promise<void> {
+  const { parts: { segments, environment: { files } }, segment } = reader;
+  const name = SAVED_FILE_PREFIX + offsetFileName(segment.baseOffset, `-${position}`);
+  for (let at = position; at < end; at += CHUNK_BYTES) {
+    const bytes = await reader.read(at, Math.min(CHUNK_BYTES, end - at));
+    if (bytes.every((byte) => byte === 0)) continue;
+    const file = files.openWrite(joinPath(segments.directory, name));
+    try {
+      file.writeAt(bytes, at - position);
+      await file.syncData();
+    } finally {
+      file.close();
+    }
+  }
+}

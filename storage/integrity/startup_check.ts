@@ -1,0 +1,205 @@
+/** Compares a partition directory with its inventory when the log is opened. No batch is read. */
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { BATCH_HEADER_BYTES } from "../../protocol/records/batch.ts";
+import { CorruptLogError } from "../recovery/corruption.ts";
+import type { RepairOutput } from "../recovery/recovery.ts";
+import { isBadSector } from "../segment/bad_sectors.ts";
+import { LOG_SUFFIX, offsetFileName } from "../segment/file_names.ts";
+import type { Segment } from "../segment/segment.ts";
+import {
+  type EpochEntry,
+  LEADER_EPOCH_CHECKPOINT,
+  MalformedFileError,
+  PARTITION_METADATA,
+  readLeaderEpochs,
+  readPartitionMetadata,
+  writeLeaderEpochs,
+  writePartitionMetadata,
+} from "../text_formats.ts";
+import type { InventoriedSegment, Inventory } from "./inventory.ts";
+
+export interface CheckedDirectory {
+  readonly directory: string;
+  readonly logStartOffset: number;
+  readonly isReplicated?: boolean;
+  readonly report: (message: string) => void;
+}
+
+/** A segment that is missing, or shorter than it was when it was fsynced. */
+export interface Shortfall {
+  readonly baseOffset: number;
+  readonly path: string;
+  readonly size: number;
+  readonly expectedSize: number;
+  /** Null if it is unknown. */
+  readonly endOffset: number | null;
+  readonly isActive: boolean;
+}
+
+export function findShortfalls(
+  files: FileSystem,
+  directory: string,
+  { segments, fsyncedOffset }: Inventory,
+): Shortfall[] {
+  return segments.flatMap(({ baseOffset, size: recorded }, at) => {
+    const path = joinPath(directory, offsetFileName(baseOffset, LOG_SUFFIX));
+    const size = files.status(path)?.size;
+    if (size !== undefined && size >= (recorded ?? 0)) return [];
+    const next = segments.at(at + 1);
+    return [{
+      baseOffset,
+      path,
+      size: size ?? 0,
+      expectedSize: recorded ?? BATCH_HEADER_BYTES,
+      endOffset: next?.baseOffset ?? (recorded === undefined ? null : fsyncedOffset),
+      isActive: next === undefined,
+    }];
+  });
+}
+
+/** Extends a file with a hole. The loss then shows in the file itself, with or without an inventory. */
+export function padFile(files: FileSystem, path: string, size: number): void {
+  const file = files.openWrite(path);
+  try {
+    if (file.size() < size) file.truncate(size);
+  } finally {
+    file.close();
+  }
+}
+
+/**
+ * Restores the topic ID and leader epochs, and pads short segments. Returns `inventory` if no file
+ * was changed, and otherwise a copy in which those segments are marked as damaged. Throws
+ * `CorruptLogError` if the only replica has lost its end.
+ */
+export function restoreFiles(
+  files: FileSystem,
+  inventory: Inventory,
+  log: CheckedDirectory,
+): Inventory {
+  const restored = [restoreTopicId(files, inventory, log), restoreEpochs(files, inventory, log)];
+  const shortfalls = findShortfalls(files, log.directory, inventory)
+    .filter(({ endOffset }) => (endOffset ?? Infinity) > log.logStartOffset);
+  if (shortfalls.length === 0 && !restored.includes(true)) return inventory;
+  const damaged = new Set<number>();
+  for (const shortfall of shortfalls) {
+    const { baseOffset, path, size, expectedSize, isActive } = shortfall;
+    if (isActive && expectedSize > 0 && !log.isReplicated) throw lostEndError(shortfall, log);
+    log.report(`${path} is missing or was shortened to ${size} bytes`);
+    // A replica fetches a lost end from its leader (ADR 11).
+    padFile(files, path, isActive ? 0 : expectedSize);
+    if (!isActive) damaged.add(baseOffset);
+  }
+  const segments = inventory.segments.map((each): InventoriedSegment =>
+    damaged.has(each.baseOffset) ? { ...each, isDamaged: true } : each
+  );
+  return { ...inventory, segments };
+}
+
+function lostEndError(shortfall: Shortfall, { directory }: CheckedDirectory): CorruptLogError {
+  const { baseOffset, path, size, expectedSize, endOffset } = shortfall;
+  return new CorruptLogError({
+    directory,
+    path,
+    kind: "partial",
+    position: size,
+    end: expectedSize,
+    firstOffset: baseOffset,
+    lastOffset: endOffset === null ? null : endOffset - 1,
+    reason: "the file was deleted or shortened",
+  });
+}
+
+/** Returns the result of `read`, or null if the file is malformed or unreadable. */
+export function readIfIntact<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof MalformedFileError) && !isBadSector(error)) throw error;
+    return null;
+  }
+}
+
+/** Whether `partition.metadata` is readable and has this topic ID. */
+export function hasTopicId(files: FileSystem, directory: string, topicId: string): boolean {
+  return readIfIntact(() => readPartitionMetadata(files, directory)) === topicId;
+}
+
+function restoreTopicId(files: FileSystem, { topicId }: Inventory, log: CheckedDirectory): boolean {
+  if (hasTopicId(files, log.directory, topicId)) return false;
+  log.report(`${PARTITION_METADATA} is missing or corrupt; restored it`);
+  writePartitionMetadata(files, log.directory, topicId);
+  return true;
+}
+
+/** Formats the epochs of the offsets from `from` to `to`, for comparison. */
+function epochsBetween(epochs: readonly EpochEntry[], from: number, to: number): string {
+  return epochs
+    .filter(({ startOffset }, at) =>
+      Math.max(from, startOffset) < Math.min(to, epochs.at(at + 1)?.startOffset ?? to)
+    )
+    .map(({ epoch, startOffset }) => `${epoch}@${Math.max(from, startOffset)}`).join();
+}
+
+/** Whether `leader-epoch-checkpoint` is readable, and agrees with `epochs` between two offsets. */
+export function hasEpochs(
+  files: FileSystem,
+  directory: string,
+  epochs: readonly EpochEntry[],
+  logStartOffset: number,
+  endOffset: number,
+): boolean {
+  const path = joinPath(directory, LEADER_EPOCH_CHECKPOINT);
+  const stored = readIfIntact(() => readLeaderEpochs(files, path));
+  const from = Math.max(logStartOffset, epochs.at(0)?.startOffset ?? endOffset);
+  return stored !== null &&
+    epochsBetween(stored, from, endOffset) === epochsBetween(epochs, from, endOffset);
+}
+
+/** Recovery adds the epochs of the batches that were not fsynced. */
+function restoreEpochs(files: FileSystem, inventory: Inventory, log: CheckedDirectory): boolean {
+  const { epochs, fsyncedOffset } = inventory;
+  if (hasEpochs(files, log.directory, epochs, log.logStartOffset, fsyncedOffset)) return false;
+  log.report(`${LEADER_EPOCH_CHECKPOINT} is missing or corrupt; restored it`);
+  writeLeaderEpochs(files, joinPath(log.directory, LEADER_EPOCH_CHECKPOINT), epochs);
+  return true;
+}
+
+/**
+ * Tells the opened segments what they must contain.
+ * @param reindexed The base offsets of the segments whose indexes recovery has rebuilt.
+ */
+export function applyInventory(
+  inventory: Inventory,
+  segments: Iterable<Segment>,
+  reindexed: ReadonlySet<number>,
+): void {
+  const entries = new Map(inventory.segments.map((each) => [each.baseOffset, each]));
+  for (const segment of segments) {
+    const { integrity, logPath, baseOffset, size } = segment;
+    const entry = entries.get(baseOffset);
+    if (entry === undefined) continue;
+    integrity.needsTransactions = entry.needsTransactions ?? false;
+    integrity.needsCopy = entry.needsCopy ?? false;
+    if (entry.isDamaged) integrity.suspicion = `${logPath} is corrupt`;
+    const mayHaveGrown = entry === inventory.segments.at(-1);
+    if (entry.size === undefined || (size !== entry.size && mayHaveGrown)) continue;
+    if (size !== entry.size) {
+      integrity.suspicion = `${logPath} has ${size} bytes, not ${entry.size}`;
+    }
+    if (typeof entry.digest === "number") integrity.setDigest(entry.digest);
+    if (reindexed.has(baseOffset)) continue;
+    segment.indexFiles.forEach((index, at) => index.expect(entry.indexes?.[at] ?? null));
+  }
+}
+
+/** Marks the damage that recovery has left in the segments. */
+export function applyRecovery(found: RepairOutput, segments: Iterable<Segment>): void {
+  for (const { baseOffset, integrity, logPath } of segments) {
+    if (found.staleTransactions.includes(baseOffset)) integrity.needsTransactions = true;
+    const damage = found.damage.get(baseOffset);
+    if (damage === undefined) continue;
+    integrity.damage = damage;
+    integrity.suspicion ??= `${logPath} is corrupt`;
+  }
+}

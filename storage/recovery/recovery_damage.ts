@@ -1,0 +1,134 @@
+/** Decides which corruption recovery leaves for the open log to repair, and records it (ADR 37). */
+import type { FileSystem } from "../../lib/fs/files.ts";
+import { type BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
+import { type Inventory, removeInventory } from "../integrity/inventory.ts";
+import type { Segment } from "../segment/segment.ts";
+import { checkBatches, type CheckedBatches } from "./batch_check.ts";
+import { segmentCheckStart } from "./lost_ranges.ts";
+import type { RecoveryJob, RepairOutput } from "./recovery.ts";
+import { checkAroundDamage } from "./skip_damage.ts";
+
+export class RecoveryDamage {
+  /** No crash explains a fault below this offset. */
+  readonly fsyncedOffset: number;
+  private inventory: Inventory | null;
+  private readonly intactTransactions: Set<number>;
+  /** The base offsets of the segments that were known to be damaged before the scan. */
+  private readonly known: ReadonlySet<number>;
+  private staleTransactions: readonly number[] = [];
+  private staleProducersFrom: number | null;
+
+  constructor(
+    private readonly files: FileSystem,
+    private readonly job: RecoveryJob,
+    private readonly segments: readonly Segment[],
+  ) {
+    const inventory = this.inventory = job.repair?.inventory ?? null;
+    this.fsyncedOffset = Math.max(job.recoveryPoint, inventory?.fsyncedOffset ?? 0);
+    this.intactTransactions = new Set(job.repair?.intactTransactions);
+    const damaged = inventory?.segments.filter(({ isDamaged }) => isDamaged);
+    this.known = new Set(damaged?.map(({ baseOffset }) => baseOffset));
+    this.staleProducersFrom = inventory?.staleProducersFrom ?? null;
+  }
+
+  /** Whether other replicas can repair the log. */
+  private get isRepairable(): boolean {
+    return this.job.repair !== undefined && this.job.isReplicated === true;
+  }
+
+  /** Whether the inventory has an offset's leader epoch, which no CRC covers in the batch. */
+  hasEpochAt(offset: number): boolean {
+    const { inventory } = this;
+    return inventory !== null && inventory.epochs.length > 0 && offset < inventory.fsyncedOffset;
+  }
+
+  hasIntactTransactions(baseOffset: number): boolean {
+    return this.intactTransactions.has(baseOffset);
+  }
+
+  /** Validates a segment's batches, up to the first fault that is not left for a repair. */
+  checkSegment(
+    at: number,
+    onProgress: () => void,
+    visit: (batch: BatchView, position: number) => void,
+  ): CheckedBatches {
+    const { segments, inventory, job } = this;
+    const segment = segments[at];
+    const limits = segmentCheckStart(segments, at);
+    const checksEpochs = inventory !== null && job.recoveryPoint < Infinity &&
+      !this.hasEpochAt(limits.offsetLimit - 1);
+    const start = {
+      ...limits,
+      contiguousFrom: inventory?.contiguousFrom,
+      leaderEpochMax: checksEpochs ? job.repair?.leaderEpochMax : undefined,
+    };
+    const isActive = at === segments.length - 1;
+    const isKnown = this.known.has(segment.baseOffset) && !isActive;
+    if (!this.isRepairable && !isKnown) return checkBatches(segment, start, visit);
+    const fsyncedOffset = isKnown ? Infinity : this.fsyncedOffset;
+    return checkAroundDamage({ segment, start, isActive, fsyncedOffset, visit, onProgress });
+  }
+
+  /** A power failure can leave a gap between two segments of a log that is not replicated. */
+  onScanned(at: number, nextOffset: number): void {
+    const { inventory } = this;
+    const nextBase = this.segments.at(at + 1)?.baseOffset ?? nextOffset;
+    if (inventory === null || nextOffset < this.fsyncedOffset) return;
+    if (nextBase <= Math.max(nextOffset, inventory.contiguousFrom)) return;
+    removeInventory(this.files, this.job.directory);
+    this.inventory = { ...inventory, contiguousFrom: nextBase };
+  }
+
+  /** Call it before batches are removed from segment `at` or later ones. */
+  beforeDropping(at: number, leavesGaps: boolean): void {
+    const { inventory } = this;
+    if (inventory === null) return;
+    removeInventory(this.files, this.job.directory);
+    const { baseOffset } = this.segments[at];
+    this.intactTransactions.delete(baseOffset);
+    const unchanged = inventory.segments.filter((each) => each.baseOffset < baseOffset);
+    this.inventory = {
+      ...inventory,
+      contiguousFrom: leavesGaps ? Infinity : inventory.contiguousFrom,
+      segments: [...unchanged, { baseOffset }],
+    };
+  }
+
+  /** A producer snapshot may list a transaction as open whose marker compaction has removed. */
+  replayStartFor(baseOffset: number): number {
+    const isCompacted = this.job.repair?.isCompacted && !this.job.isTiered &&
+      baseOffset < Math.min(this.fsyncedOffset, this.inventory?.contiguousFrom ?? Infinity);
+    return isCompacted ? 0 : baseOffset;
+  }
+
+  /** Runs `rebuild`, which replays the log from `offset` for these segments' transaction indexes. */
+  rebuildTransactions(offset: number, baseOffsets: readonly number[], rebuild: () => void): void {
+    if (!this.isReplayComplete(offset, rebuild)) this.staleTransactions = baseOffsets;
+  }
+
+  /** Runs `rebuild`, which replays the log from `offset` for the producer state. */
+  rebuildProducers(offset: number, rebuild: () => void): void {
+    if (this.isReplayComplete(offset, rebuild)) return;
+    this.staleProducersFrom = Math.min(offset, this.staleProducersFrom ?? offset);
+  }
+
+  private isReplayComplete(offset: number, replay: () => void): boolean {
+    try {
+      replay();
+    } catch (error) {
+      const isExpected = this.isRepairable || this.known.size > 0;
+      if (!(error instanceof CorruptBatchError) || !isExpected) throw error;
+      return false; // The repair finds the same batch when it replays the log.
+    }
+    return this.segments.every(({ integrity }) =>
+      integrity.damage.every(({ nextOffset }) => nextOffset <= offset)
+    );
+  }
+
+  get output(): RepairOutput {
+    const { inventory, staleTransactions, staleProducersFrom } = this;
+    const damaged = this.segments.filter(({ integrity }) => integrity.isDamaged);
+    const damage = new Map(damaged.map((each) => [each.baseOffset, each.integrity.damage]));
+    return { inventory, damage, staleTransactions, staleProducersFrom };
+  }
+}
