@@ -10,6 +10,9 @@ export class MalformedFileError extends Error {
   override name = "MalformedFileError";
 }
 
+/** An error quotes this much of the first line, which is the whole file if that was zeroed. */
+const VERSION_CHARS_MAX = 8;
+
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -19,12 +22,13 @@ function readLines(files: FileSystem, path: string): string[] | null {
 }
 
 /** Parses the common checkpoint format: a version line, a count line, then `count` entries. */
-function readEntries(files: FileSystem, path: string): string[][] | null {
-  const lines = readLines(files, path);
+function parseEntries(lines: readonly string[] | null, path: string): string[][] | null {
   if (lines === null || lines.join("").trim() === "") return null;
   const [version, count = "0"] = lines;
   if (parseSafeInteger(version) !== 0) {
-    throw new MalformedFileError(`Cannot read ${path}: unknown version "${version}"`);
+    throw new MalformedFileError(
+      `Cannot read ${path}: unknown version ${JSON.stringify(version.slice(0, VERSION_CHARS_MAX))}`,
+    );
   }
   const entries = lines.slice(2).filter((line) => line !== "");
   if (parseSafeInteger(count || "0") !== entries.length) {
@@ -36,7 +40,7 @@ function readEntries(files: FileSystem, path: string): string[][] | null {
 }
 
 /** Encodes entries in the common checkpoint format. */
-export const entryBytes = (entries: readonly string[]): Uint8Array =>
+const entryBytes = (entries: readonly string[]): Uint8Array =>
   encoder.encode(["0", String(entries.length), ...entries, ""].join("\n"));
 
 /** Parses a decimal string. Returns NaN if it is not a safe integer. */
@@ -59,10 +63,21 @@ export const CLEANER_CHECKPOINT = "cleaner-offset-checkpoint";
 /** Offsets by topic and partition; keys are `TOPIC-N`. */
 export type OffsetsByPartition = Map<string, { partition: TopicPartition; offset: number }>;
 
-/** Reads an offset checkpoint. A missing or empty file has no entries. */
+/** Starts the names of the entries in a checkpoint's trailer (`manager/checkpoint_format.ts`). */
+export const TRAILER_PREFIX = "takhin+";
+
+/** Reads an offset checkpoint without verifying it. A missing or empty file has no entries. */
 export function readOffsetCheckpoint(files: FileSystem, path: string): OffsetsByPartition {
+  return parseOffsetCheckpoint(
+    files.exists(path) ? decoder.decode(files.readFile(path)) : "",
+    path,
+  );
+}
+
+export function parseOffsetCheckpoint(text: string, path: string): OffsetsByPartition {
   const offsets: OffsetsByPartition = new Map();
-  for (const [topic, number, offset] of readEntries(files, path) ?? []) {
+  for (const [topic, number, offset] of parseEntries(text.split("\n"), path) ?? []) {
+    if (topic.startsWith(TRAILER_PREFIX)) continue;
     const partition = { topic, partition: requireInteger(number, path) };
     offsets.set(`${topic}-${partition.partition}`, {
       partition,
@@ -100,7 +115,7 @@ export interface EpochEntry {
 export const LEADER_EPOCH_CHECKPOINT = "leader-epoch-checkpoint";
 
 export function readLeaderEpochs(files: FileSystem, path: string): EpochEntry[] {
-  return (readEntries(files, path) ?? []).map(([epoch, offset]) => ({
+  return (parseEntries(readLines(files, path), path) ?? []).map(([epoch, offset]) => ({
     epoch: requireInteger(epoch, path),
     startOffset: requireInteger(offset, path),
   }));

@@ -1,14 +1,23 @@
 /**
  * One offset checkpoint file of a log directory. Writes run off the event loop, one at a time. All
  * requests that arrive during a write share the next one, and unchanged content is not rewritten.
+ *
+ * A second file has a copy from no earlier than the last time that an offset moved backward. So
+ * if the checkpoint is replaced by an older version, the newer of the two is never ahead of a log.
  */
 import { type Clock, sleep } from "../../lib/async/clock.ts";
 import { DESCRIPTOR_BACKOFF_MS } from "../../lib/fs/descriptor_retry.ts";
-import { type FileSystem, isOutOfDescriptors } from "../../lib/fs/files.ts";
+import { type FileSystem, isOutOfResources } from "../../lib/fs/files.ts";
 import { replaceFile } from "../../lib/fs/replace_file.ts";
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
-import { entryBytes } from "../text_formats.ts";
+import { crc32c } from "../../lib/crypto/crc32c.ts";
+import {
+  checkpointBytes,
+  COPY_SUFFIX,
+  hasChecksum,
+  type StoredCheckpoint,
+} from "./checkpoint_format.ts";
 
 /** Offsets by partition name (`TOPIC-N`). */
 export type Offsets = Map<string, number>;
@@ -20,6 +29,13 @@ export interface CheckpointFileOptions {
   readonly path: string;
   /** The file's offsets at startup. */
   readonly loaded: Offsets;
+  readonly stored?: StoredCheckpoint;
+  /** Whether every change is copied, because the offsets cannot be recomputed. */
+  readonly copiesAll: boolean;
+  /** See `Trailer`. */
+  readonly hasOpenLogs: () => boolean;
+  /** Called if a file no longer has the content that was written. */
+  readonly onCorrupt: (path: string) => void;
   /** Adds the current offsets to the map. */
   readonly collect: (offsets: Offsets) => Steps<void>;
   /** Whether `collect` is certain to yield these offsets. It allocates nothing per partition. */
@@ -28,7 +44,7 @@ export interface CheckpointFileOptions {
   readonly isWritable: () => boolean;
   /** Called when a write fails, before its promise rejects. */
   readonly onFailure: (error: Error) => void;
-  /** Called once when a write has to wait for file descriptors. */
+  /** Called once when a write has to wait for file descriptors or disk space. */
   readonly onRetry: (error: Error) => void;
 }
 
@@ -42,8 +58,16 @@ export class CheckpointFile {
   private isUncertain = false;
   private current: Promise<void> | null = null;
   private next: Promise<void> | null = null;
+  private sequence: number;
+  private hadOpenLogs = false;
+  private needsCopy: boolean;
+  private isVerifying = false;
+  /** The CRC-32C of the content that was last written, by path. */
+  private readonly checksums = new Map<string, number>();
 
   constructor(private readonly options: CheckpointFileOptions) {
+    this.sequence = options.stored?.sequence ?? 0;
+    this.needsCopy = options.stored?.hasCopy ?? false;
     this.onDisk = options.loaded;
   }
 
@@ -72,6 +96,37 @@ export class CheckpointFile {
     return this.next = markHandled(this.current.then(startNext, startNext));
   }
 
+  /** Reads the files back, and rewrites them if one is corrupt or missing. Never rejects. */
+  async verify(): Promise<void> {
+    if (this.current !== null || this.isVerifying) return;
+    const { sequence, options: { files, isWritable, onCorrupt, onRetry } } = this;
+    this.isVerifying = true;
+    try {
+      for (const [path, checksum] of this.checksums) {
+        if (!isWritable() || await hasChecksum(files, path, checksum)) continue;
+        if (sequence !== this.sequence || !isWritable()) return;
+        onCorrupt(path);
+        this.hasBeenWritten = false;
+        this.needsCopy ||= path.endsWith(COPY_SUFFIX);
+        return void this.write();
+      }
+    } catch (error) {
+      onRetry(error as Error);
+    } finally {
+      this.isVerifying = false;
+    }
+  }
+
+  private async replace(content: Uint8Array): Promise<void> {
+    const { files, path } = this.options;
+    for (const each of this.needsCopy ? [path, path + COPY_SUFFIX] : [path]) {
+      this.requireWritable();
+      await replaceFile(files, each, content);
+      this.checksums.set(each, crc32c(content));
+    }
+    this.needsCopy = false;
+  }
+
   private start(): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.current = markHandled(promise);
@@ -80,7 +135,7 @@ export class CheckpointFile {
   }
 
   private async writeWithRetries(): Promise<void> {
-    const { clock, files, pacer, path, onFailure } = this.options;
+    const { clock, pacer, onFailure } = this.options;
     try {
       for (;;) {
         this.requireWritable();
@@ -88,9 +143,9 @@ export class CheckpointFile {
         const content = prepared instanceof Promise ? await prepared : prepared;
         this.requireWritable();
         try {
-          if (content !== null) await replaceFile(files, path, content);
+          if (content !== null) await this.replace(content);
         } catch (error) {
-          if (!isOutOfDescriptors(error)) throw error;
+          if (!isOutOfResources(error)) throw error;
           if (!this.isUncertain) this.options.onRetry(error as Error);
           this.isUncertain = true;
           await sleep(clock, DESCRIPTOR_BACKOFF_MS);
@@ -120,7 +175,8 @@ export class CheckpointFile {
 
   /** Returns the new content, or null if the file is up to date. */
   private *prepare(): Steps<Uint8Array | null> {
-    const isKnown = this.hasBeenWritten && !this.isUncertain;
+    const hasOpenLogs = this.options.hasOpenLogs();
+    const isKnown = this.hasBeenWritten && !this.isUncertain && hasOpenLogs === this.hadOpenLogs;
     // On an idle node, a new map every few seconds would cause most of the garbage collection.
     if (isKnown && this.inFlight === null && (yield* this.options.isUnchanged(this.onDisk))) {
       return null;
@@ -128,7 +184,11 @@ export class CheckpointFile {
     const offsets: Offsets = this.inFlight = new Map();
     yield* this.options.collect(offsets);
     const isCurrent = isKnown && (yield* areEqual(offsets, this.onDisk));
-    return isCurrent ? null : yield* serialize(offsets);
+    if (isCurrent) return null;
+    this.needsCopy ||= (this.options.copiesAll && offsets.size > 0) ||
+      (yield* isAnyLower(offsets, this.onDisk));
+    this.hadOpenLogs = hasOpenLogs;
+    return checkpointBytes(yield* serialize(offsets), { sequence: ++this.sequence, hasOpenLogs });
   }
 }
 
@@ -147,12 +207,20 @@ function* areEqual(a: Offsets, b: Offsets): Steps<boolean> {
   return true;
 }
 
-function* serialize(offsets: Offsets): Steps<Uint8Array> {
+function* isAnyLower(offsets: Offsets, before: Offsets): Steps<boolean> {
+  for (const [name, offset] of before) {
+    if ((offsets.get(name) ?? 0) < offset) return true;
+    yield;
+  }
+  return false;
+}
+
+function* serialize(offsets: Offsets): Steps<string[]> {
   const lines: string[] = [];
   for (const [name, offset] of offsets) {
     const dash = name.lastIndexOf("-");
     lines.push(`${name.slice(0, dash)} ${name.slice(dash + 1)} ${offset}`);
     yield;
   }
-  return entryBytes(lines);
+  return lines;
 }

@@ -8,6 +8,7 @@
  */
 import type { Clock } from "../../lib/async/clock.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
 import { CheckpointFile, type Offsets } from "./checkpoint_file.ts";
 import {
@@ -37,6 +38,7 @@ export interface DirectoryCheckpointsOptions {
   readonly files: FileSystem;
   readonly clock: Clock;
   readonly pacer: Pacer;
+  readonly logger: LogOutput;
   /** Takes the directory offline. */
   readonly onFailure: (directory: LogDirectory, error: Error) => void;
   /** Logs that a write has to wait for file descriptors. */
@@ -62,6 +64,13 @@ export class DirectoryCheckpoints {
       ...options,
       path: joinPath(directory.path, FILE_NAMES[kind]),
       loaded,
+      stored: directory.state.stored.get(FILE_NAMES[kind]),
+      copiesAll: kind === "logStartOffsets",
+      // One file suffices, and this one is written most often.
+      hasOpenLogs: () =>
+        kind === "highWatermarks" && directory.logs.values().some((log) => log.isInUse),
+      onCorrupt: (path) =>
+        options.logger.warn("checkpoint is corrupt or missing; rewriting it", { path }),
       collect: (offsets) => this.collect(kind, offsets),
       isUnchanged: (offsets) => this.isUnchanged(kind, offsets),
       isWritable: () => directory.isWritable,
@@ -73,6 +82,11 @@ export class DirectoryCheckpoints {
   /** Resolves once the current offsets are on disk. A failure takes the directory offline. */
   write(kind: CheckpointKind): Promise<void> {
     return this.checkpoints[kind].write();
+  }
+
+  /** Rewrites the files that were corrupted or removed since they were written. Never rejects. */
+  async verify(): Promise<void> {
+    for (const kind of KINDS) await this.checkpoints[kind].verify();
   }
 
   /** Writes all four files. Resolves with false if that failed, which has been reported. */

@@ -1,3 +1,4 @@
+import { offsetsText } from "../testing/checkpoint_text.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../../lib/testing/assert.ts";
 import { inNextIteration } from "../../lib/async/clock.ts";
 import type { MemoryFiles } from "../../lib/testing/memory_files.ts";
@@ -158,7 +159,7 @@ Deno.test("checkpoints: a truncation outlasts a write in flight with the old off
   assertEquals(isDone, false);
   await resume();
   assertEquals(isDone, true);
-  assertEquals(node.files.readText("/data/replication-offset-checkpoint"), "0\n1\nt 0 4\n");
+  assertEquals(offsetsText(node.files, "/data/replication-offset-checkpoint"), "0\n1\nt 0 4\n");
 });
 
 Deno.test("checkpoints: a failed write fails the truncation and the directory", async () => {
@@ -280,7 +281,10 @@ Deno.test("leader epochs: a higher log start offset rewrites no file until shutd
   const written = recordWrites(node.files);
   node.clock.advance(START_CHECKPOINT_MS);
   await settle();
-  assertEquals(written, ["/data/log-start-offset-checkpoint"]);
+  assertEquals(written, [
+    "/data/log-start-offset-checkpoint",
+    "/data/log-start-offset-checkpoint.copy",
+  ]);
   assertEquals(node.crashed().open("t").leaderEpochs.all, [{ epoch: 0, startOffset: 3 }]);
   await node.manager.close(1);
   assertEquals(node.files.readText("/data/t-0/leader-epoch-checkpoint"), "0\n1\n0 3\n");

@@ -9,14 +9,13 @@ import {
   cleanShutdownBytes,
   HIGH_WATERMARK_CHECKPOINT,
   LOG_START_CHECKPOINT,
-  MalformedFileError,
   type OffsetsByPartition,
   readCleanShutdown,
-  readOffsetCheckpoint,
   RECOVERY_POINT_CHECKPOINT,
   removeCleanShutdown,
 } from "../text_formats.ts";
 import type { PartitionLog } from "../log/log.ts";
+import { readCheckpoint, type StoredCheckpoint } from "./checkpoint_format.ts";
 import type { MetaProperties } from "./meta_properties.ts";
 import { CLUSTER_METADATA_TOPIC, partitionDirectoryName } from "../topic_partition.ts";
 
@@ -108,31 +107,31 @@ export interface DirectoryState {
   readonly highWatermarks: OffsetsByPartition;
   /** The offset up to which each log is compacted. Also covers open logs. */
   readonly cleanedOffsets: OffsetsByPartition;
-  /** Error messages for malformed checkpoints, which are treated as empty. */
+  /** The checkpoints by file name. */
+  readonly stored: ReadonlyMap<string, StoredCheckpoint>;
+  /** Describes each corrupt file, and what is used instead. */
   readonly problems: readonly string[];
 }
 
 function readState(files: FileSystem, path: string): DirectoryState {
-  const { clean, brokerEpoch } = readCleanShutdown(files, path);
-  const problems: string[] = [];
-  const readOffsets = (checkpoint: string): OffsetsByPartition => {
-    try {
-      return readOffsetCheckpoint(files, joinPath(path, checkpoint));
-    } catch (error) {
-      if (!(error instanceof MalformedFileError)) throw error;
-      problems.push(error.message);
-      return new Map();
-    }
+  const stored = new Map<string, StoredCheckpoint>();
+  const readOffsets = (name: string): OffsetsByPartition => {
+    const checkpoint = readCheckpoint(files, joinPath(path, name));
+    stored.set(name, checkpoint);
+    return checkpoint.offsets;
   };
-  return {
-    clean,
-    brokerEpoch,
+  const offsets = {
     logStartOffsets: readOffsets(LOG_START_CHECKPOINT),
     recoveryPoints: readOffsets(RECOVERY_POINT_CHECKPOINT),
     highWatermarks: readOffsets(HIGH_WATERMARK_CHECKPOINT),
     cleanedOffsets: readOffsets(CLEANER_CHECKPOINT),
-    problems,
   };
+  const problems = [...stored.values()].flatMap(({ problem }) => problem ?? []);
+  // A marker from an earlier run would skip the recovery of torn logs.
+  const shutdown = stored.get(HIGH_WATERMARK_CHECKPOINT)!.hasOpenLogs
+    ? { clean: false, brokerEpoch: -1 }
+    : readCleanShutdown(files, path);
+  return { ...shutdown, ...offsets, stored, problems };
 }
 
 const UNKNOWN_STATE: DirectoryState = {
@@ -142,6 +141,7 @@ const UNKNOWN_STATE: DirectoryState = {
   recoveryPoints: new Map(),
   highWatermarks: new Map(),
   cleanedOffsets: new Map(),
+  stored: new Map(),
   problems: [],
 };
 

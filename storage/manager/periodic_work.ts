@@ -12,6 +12,9 @@ import { RetentionWork } from "./retention_work.ts";
 /** Logs visited between two yields, because yielding usually costs more than one visit. */
 const LOGS_PER_STEP = 16;
 
+/** A checkpoint that is being written is not verified, so this is no multiple of their default intervals. */
+export const VERIFY_INTERVAL_MS = 7_000;
+
 /** The intervals of the periodic tasks. */
 export interface WorkIntervals {
   readonly checkpointIntervalMs: number;
@@ -33,6 +36,8 @@ export interface PeriodicWorkContext {
   readonly logsAndFutures: () => Iterable<PartitionLog>;
   /** Starts writing a checkpoint in every directory that is online. */
   readonly checkpoint: (kind: CheckpointKind) => void;
+  /** Starts reading back the checkpoints of every directory. */
+  readonly verifyCheckpoints?: () => void;
   /** Fsyncs the log if it has waited for `flush.ms`. */
   readonly syncIfDue: (log: PartitionLog) => void;
 }
@@ -56,6 +61,7 @@ export class PeriodicWork {
       this.checkpoint(intervals.checkpointIntervalMs, "recoveryPoints"),
       this.checkpoint(intervals.startCheckpointIntervalMs, "logStartOffsets"),
       this.checkpoint(intervals.highWatermarkIntervalMs, "highWatermarks"),
+      every(clock, VERIFY_INTERVAL_MS, () => this.context.verifyCheckpoints?.()),
       this.scan(intervals.producerExpiryIntervalMs, logs, (log) => log.expireProducers()),
       this.scan(intervals.flushCheckIntervalMs, logsAndFutures, syncIfDue),
       clock.schedule(intervals.initialTaskDelayMs, () => {
