@@ -3,6 +3,8 @@
  * KIP-584).
  */
 import { KRAFT_VERSION, SUPPORTED_FEATURES } from "../../cluster/features.ts";
+import { CorroboratedClock } from "../../cluster/time/corroborated_clock.ts";
+import { TIME_QUERY, timeResponse } from "../../cluster/time/time_query.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { ApiVersions } from "../../protocol/messages/18_api_versions.ts";
 import {
@@ -30,6 +32,10 @@ export const apiVersions = apiHandler({
   api: ApiVersions,
   handle(request, { services, client, version }) {
     const { clientSoftwareName, clientSoftwareVersion } = request;
+    if (clientSoftwareName === TIME_QUERY.clientSoftwareName) {
+      const { clock } = services.logs.logEnvironment;
+      if (clock instanceof CorroboratedClock) return timeResponse(clock.steady());
+    }
     const hasValidSoftware = SOFTWARE.test(clientSoftwareName) &&
       SOFTWARE.test(clientSoftwareVersion);
     if (version >= CLIENT_SOFTWARE_VERSION && !hasValidSoftware) {

@@ -2,7 +2,7 @@
  * The tiered storage of one replica. Retention runs on each tick, independently of the store
  * operations, which may hang or fail for hours.
  */
-import { sleep } from "../../lib/async/clock.ts";
+import { expiryTime, sleep } from "../../lib/async/clock.ts";
 import { isStoreError, StoreError } from "../../lib/object_store/object_store.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
@@ -145,7 +145,7 @@ export class TieredPartition implements PartitionTier {
   /** Returns the log start offset that total retention requires. Followers get it from the leader. */
   private readRetention(): number {
     const { log, leader } = this;
-    const nowMs = this.context.clock.now();
+    const nowMs = expiryTime(this.context.logs.logEnvironment.clock);
     this.expiredEnd = locallyExpiredEnd(log, nowMs);
     if (leader === null) return 0;
     const { verified } = leader;

@@ -9,10 +9,17 @@ export interface Timer {
 export interface Clock {
   /** Unix time in milliseconds. */
   now(): number;
+  /** See `expiryTime`. */
+  earliest?(): number;
   /** Monotonic time in milliseconds, from an arbitrary origin. */
   monotonic(): number;
   /** Calls `run` once, `delayMs` milliseconds from now. */
   schedule(delayMs: number, run: () => void): Timer;
+}
+
+/** The Unix time by which data expires. It is earlier than `now` while the clock is in doubt. */
+export function expiryTime(clock: Pick<Clock, "now" | "earliest">): number {
+  return clock.earliest?.() ?? clock.now();
 }
 
 /** The maximum delay that the runtime's timers accept. */

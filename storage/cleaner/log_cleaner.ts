@@ -5,8 +5,8 @@
  * Progress is stored in each log directory's `cleaner-offset-checkpoint`. A log with corrupt
  * records is marked uncleanable until the node restarts or the partition is re-created.
  */
-import type { Clock, Timer } from "../../lib/async/clock.ts";
-import { isDiskFailure, isOutOfDescriptors } from "../../lib/fs/files.ts";
+import { type Clock, expiryTime, type Timer } from "../../lib/async/clock.ts";
+import { isDiskFailure, isOutOfResources } from "../../lib/fs/files.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Pacer, Steps } from "../../lib/async/pacer.ts";
@@ -209,7 +209,11 @@ export class LogCleaner {
   private inspect(log: PartitionLog, directory: LogDirectory): CleanableRange | null {
     if (this.loading.has(log)) return null;
     const findRange = () => {
-      const range = cleanableRange(log, directory.cleanedOffset(log), this.context.clock.now());
+      const range = cleanableRange(
+        log,
+        directory.cleanedOffset(log),
+        expiryTime(this.context.clock),
+      );
       if (needsCleaning(range, log.config)) readSegments(log, range);
       return range;
     };
@@ -238,15 +242,18 @@ export class LogCleaner {
   /** A disk failure takes the directory offline. An unreadable log is marked uncleanable. */
   private handleFailure(log: PartitionLog, directory: LogDirectory, error: unknown): void {
     const { logger, onDiskFailure, cipher } = this.context;
-    if (isDiskFailure(error)) return onDiskFailure(directory, error as Error);
-    const isRetriable = isOutOfDescriptors(error);
+    const isRetriable = isOutOfResources(error);
+    if (!isRetriable && isDiskFailure(error)) return onDiskFailure(directory, error as Error);
     if (!isRetriable) this.uncleanable.set(log, cipher?.keysInUse);
     const until = isRetriable ? "the next cleaner pass" : "the node restarts";
-    logger.error(`failed to compact log; it is uncleanable until ${until}`, {
-      log: log.name,
-      directory: log.directory,
-      error: error instanceof Error ? error.message : String(error),
-    });
+    logger[isRetriable ? "warn" : "error"](
+      `failed to compact log; it is uncleanable until ${until}`,
+      {
+        log: log.name,
+        directory: log.directory,
+        error: error instanceof Error ? error.message : String(error),
+      },
+    );
   }
 
   /**
@@ -290,6 +297,7 @@ export class LogCleaner {
     const isSource = ({ baseOffset }: Segment) => baseOffset < firstUncleanableOffset;
     const remainingSegments = closedSegments.filter((segment) => !isSource(segment));
     const { firstDirtyPosition, needsKeys } = readSegments(log, range);
+    const nowMs = expiryTime(this.context.clock);
     return {
       directory: log.directory,
       segments: closedSegments.filter(isSource)
@@ -308,8 +316,9 @@ export class LogCleaner {
         lastOffsets: entry.batches.map(({ lastOffset }) => lastOffset),
         isIncomplete: isIncomplete(entry),
       })),
-      nowMs: this.context.clock.now(),
-      deleteRetentionMs: config.deleteRetentionMs,
+      nowMs,
+      // If the clock is in doubt, new delete horizons count from the later time.
+      deleteRetentionMs: config.deleteRetentionMs + Math.max(0, this.context.clock.now() - nowMs),
       segmentBytes: config.segmentBytes,
       segmentIndexBytes: config.segmentIndexBytes,
       indexIntervalBytes: config.indexIntervalBytes,

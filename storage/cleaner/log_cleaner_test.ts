@@ -1,3 +1,4 @@
+import { offsetsText } from "../testing/checkpoint_text.ts";
 import { assert, assertEquals } from "../../lib/testing/assert.ts";
 import { FileSystemError } from "../../lib/testing/memory_files.ts";
 import { keyedBatch } from "../testing/cleaning.ts";
@@ -26,7 +27,7 @@ Deno.test("LogCleaner: compacts and checkpoints a dirty log after log.cleaner.ba
   fill(node, log, "a=1 b=1", "a=2", "-=1");
   await pass(node);
   assertEquals(texts(log), ["1 b=1", "2 a=2", "3 -=1"]);
-  assertEquals(node.files.readText(CHECKPOINT), "0\n1\nt 0 3\n");
+  assertEquals(offsetsText(node.files, CHECKPOINT), "0\n1\nt 0 3\n");
   const [line] = node.lines.filter(({ message }) => message === "log compacted");
   assertEquals([line.level, line.fields?.log, line.fields?.from, line.fields?.to], [
     "info",
@@ -75,7 +76,7 @@ Deno.test("LogCleaner: runs repeatedly if the offset map is too small for all ke
   fill(node, log, "a=1 b=1 c=1", "a=2 b=2 c=2", "-=1");
   await pass(node);
   assertEquals(texts(log), ["3 a=2", "4 b=2", "5 c=2", "6 -=1"]);
-  assertEquals(node.files.readText(CHECKPOINT), "0\n1\nt 0 6\n");
+  assertEquals(offsetsText(node.files, CHECKPOINT), "0\n1\nt 0 6\n");
 });
 
 Deno.test("LogCleaner: resumes from its checkpoint after a clean shutdown or a crash", async () => {
@@ -154,7 +155,7 @@ Deno.test("LogCleaner: a re-created partition does not inherit the cleaner offse
   const log = node.open("t", 0, COMPACTED);
   assertEquals(node.manager.directories[0].cleanedOffset(log), undefined);
   node.endIteration();
-  assertEquals(node.files.readText(CHECKPOINT), "0\n0\n");
+  assertEquals(offsetsText(node.files, CHECKPOINT), "0\n0\n");
 });
 
 Deno.test("LogCleaner: cancels compaction if the partition is deleted", async () => {
@@ -226,7 +227,7 @@ Deno.test("LogCleaner: a write failure takes the directory offline", async () =>
   const log = node.open("t", 0, COMPACTED);
   fill(node, log, "a=1", "a=2", "-=1");
   node.files.failure = (operation, path) =>
-    operation === "write" && path.includes(".cleaned") ? new FileSystemError("ENOSPC", path) : null;
+    operation === "write" && path.includes(".cleaned") ? new FileSystemError("EIO", path) : null;
   await pass(node);
   assertEquals(errors(node), [[OFFLINE, "/data"]]);
   assertEquals(fileNames(node).filter((name) => name.includes("cleaned")), []);
@@ -261,7 +262,7 @@ Deno.test("LogCleaner: retries later after running out of file descriptors", asy
   node.files.failure = (operation, path) =>
     operation === "open" && path.includes(".cleaned") ? new FileSystemError("EMFILE", path) : null;
   await pass(node);
-  assertEquals(errors(node).map(([message]) => message), [
+  assertEquals(node.lines.filter(({ level }) => level === "warn").map(({ message }) => message), [
     "failed to compact log; it is uncleanable until the next cleaner pass",
   ]);
   node.files.failure = () => null;

@@ -2,6 +2,7 @@
  * Deletes segments from the start of a log, for DeleteRecords and retention. There may be
  * thousands, so they are deleted a few at a time.
  */
+import { expiryTime } from "../../lib/async/clock.ts";
 import type { LogHealth } from "./log_health.ts";
 import type { LogParts } from "./log_parts.ts";
 import { attempt, type NonblockingRead } from "../segment/nonblocking_read.ts";
@@ -58,6 +59,7 @@ export function deleteBefore(
 export function deleteExpired(
   parts: LogParts,
   read: NonblockingRead | null,
+  isFollower = false,
 ): ExpiredSegments[] {
   const { segments, offsets, environment } = parts;
   const bounds = {
@@ -66,18 +68,28 @@ export function deleteExpired(
     delete: segments.config.delete && !parts.isTiered,
     logStartOffset: offsets.logStartOffset,
     logEndOffset: offsets.logEndOffset,
-    highWatermark: offsets.highWatermark,
-    nowMs: environment.clock.now(),
+    // Only the leader expires records. A follower deletes the files below the start that it adopts.
+    highWatermark: isFollower ? offsets.logStartOffset : offsets.highWatermark,
+    nowMs: expiryTime(environment.clock),
   };
   const expired = attempt(
     read,
     () => expiredSegments([...segments], bounds, SEGMENTS_PER_ITERATION),
   );
   const count = expired.reduce((sum, each) => sum + each.count, 0);
-  if (count === 0) return expired;
-  if (count === segments.count) parts.roll(offsets.logEndOffset);
-  const baseOffset = segments.baseOffsets[count];
-  if (baseOffset > offsets.logStartOffset) advanceLogStart(parts, baseOffset);
-  deleteBeforeStart(parts, count);
+  const expiresActive = count === segments.count;
+  // The closed segments go first, because rolling needs disk space.
+  deleteOldest(parts, expiresActive ? count - 1 : count);
+  if (expiresActive) {
+    parts.roll(offsets.logEndOffset);
+    deleteOldest(parts, 1);
+  }
   return expired;
+}
+
+function deleteOldest(parts: LogParts, count: number): void {
+  if (count === 0) return;
+  const baseOffset = parts.segments.baseOffsets[count];
+  if (baseOffset > parts.offsets.logStartOffset) advanceLogStart(parts, baseOffset);
+  deleteBeforeStart(parts, count);
 }

@@ -1,0 +1,29 @@
+/** Reports a system clock that time-based deletion does not trust. */
+import { type ClockProblem, CorroboratedClock } from "../../cluster/time/corroborated_clock.ts";
+import type { Problem } from "../../services/host.ts";
+import type { NodeView } from "./node_view.ts";
+
+export function clockFacts({ services }: NodeView): ClockProblem | null {
+  const { clock } = services.logs.logEnvironment;
+  return clock instanceof CorroboratedClock ? clock.problem : null;
+}
+
+export function* clockProblems(facts: ClockProblem | null): Iterable<Problem> {
+  if (facts === null) return;
+  const seconds = Math.round(Math.abs(facts.aheadMs) / 1000);
+  const isAhead = facts.aheadMs > 0;
+  yield facts.kind === "stepped"
+    ? {
+      code: "clockStepped",
+      problem: `The system clock has stepped ${isAhead ? "forward" : "backward"} by ${seconds} s.`,
+      remedy: "If the time is wrong, correct it. Time-based deletion ignores the step for an hour.",
+    }
+    : {
+      code: "clockSkewed",
+      problem: `The system clock is ${seconds} s ${
+        isAhead ? "ahead of" : "behind"
+      } the other brokers.`,
+      remedy:
+        "Synchronize the clocks of all brokers. Until then, time-based deletion uses the earlier time.",
+    };
+}
