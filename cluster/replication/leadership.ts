@@ -2,6 +2,7 @@
  * The leader's state for a replicated partition: follower progress, the ISR, and the committed
  * offset that follows from them.
  */
+import { invariant } from "../../lib/invariant.ts";
 import type { PartitionImage } from "../image/metadata_image.ts";
 import { Follower, type FollowerFetch } from "./follower.ts";
 import { type CommittedIsr, Isr, type IsrMember, type IsrProposal } from "./isr.ts";
@@ -61,6 +62,7 @@ export class Leadership {
   apply(image: PartitionImage, epochStartOffset: number | null): void {
     const { replicas, directories, isr, elr } = image;
     const { host } = this;
+    invariant(isr.includes(host.nodeId), "the leader is in the ISR");
     this.followers = replicas.filter((id) => id !== host.nodeId)
       .map((id) => this.find(id) ?? new Follower(id));
     for (const follower of this.followers) {
@@ -201,6 +203,8 @@ export class Leadership {
         onSettled(null);
       },
     };
+    invariant(!this.isrState.isPending, "a leader has at most one ISR proposal in flight");
+    invariant(isr.includes(this.host.nodeId), "a proposed ISR contains the leader");
     this.isrState.propose(isr);
     this.proposal = proposal;
     this.host.propose(proposal);

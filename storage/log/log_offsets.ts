@@ -3,9 +3,10 @@
  *
  *     log start offset <= last stable offset <= high watermark <= log end offset
  *
- * Every transition keeps the order by clamping rather than by throwing, because offsets also come
- * from checkpoints that a crash may have left behind or ahead of the segments.
+ * A high watermark from a checkpoint or from another log is clamped, because it may be ahead of
+ * the segments. Offsets that this node has computed are asserted.
  */
+import { invariant } from "../../lib/invariant.ts";
 import type { ProducerState } from "../producer/producer_state.ts";
 
 export interface LoadedOffsets {
@@ -24,6 +25,12 @@ export class LogOffsets {
   constructor(loaded: LoadedOffsets, private readonly transactions: Transactions) {
     this.start = loaded.logStartOffset;
     this.end = loaded.logEndOffset;
+    invariant(
+      this.start <= this.end,
+      "a loaded log starts at or before its end",
+      this.start,
+      this.end,
+    );
     this.committed = this.clamp(loaded.highWatermark);
   }
 
@@ -48,9 +55,15 @@ export class LogOffsets {
     return this.end;
   }
 
-  /** Advances the log start offset, at most to the high watermark. */
+  /** Advances the log start offset, which must not pass the high watermark. */
   raiseStart(offset: number): void {
-    this.start = Math.max(this.start, Math.min(offset, this.committed));
+    invariant(
+      offset <= this.committed,
+      "only committed records are deleted",
+      offset,
+      this.committed,
+    );
+    this.start = Math.max(this.start, offset);
   }
 
   /** Moves the log start offset back, to include records that only the object store has. */
@@ -73,6 +86,7 @@ export class LogOffsets {
 
   /** Moves the log end offset after an append or a truncation. No other offset stays above it. */
   setEnd(offset: number): void {
+    invariant(offset >= 0, "the log end offset is not negative", offset);
     this.end = offset;
     if (this.committed > offset) this.committed = offset;
     if (this.start > offset) this.start = offset;

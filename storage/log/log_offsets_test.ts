@@ -1,4 +1,5 @@
-import { assertEquals } from "../../lib/testing/assert.ts";
+import { assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { InvariantError } from "../../lib/invariant.ts";
 import { LogOffsets } from "./log_offsets.ts";
 
 function load(start: number, highWatermark: number, end: number, undecided?: number) {
@@ -27,11 +28,12 @@ Deno.test("log offsets: the high watermark only rises, and stops at the log end"
   assertEquals(all(offsets), [10, 30, 30, 30]);
 });
 
-Deno.test("log offsets: the log start only rises, and stops at the high watermark", () => {
+Deno.test("log offsets: the log start only rises, and must not pass the high watermark", () => {
   const offsets = load(10, 20, 30);
   offsets.raiseStart(5);
   assertEquals(all(offsets), [10, 20, 20, 30]);
-  offsets.raiseStart(25);
+  assertThrows(() => offsets.raiseStart(21), InvariantError);
+  offsets.raiseStart(20);
   assertEquals(all(offsets), [20, 20, 20, 30]);
 });
 
