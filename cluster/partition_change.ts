@@ -4,12 +4,27 @@
  * elects a leader. Pure.
  */
 import { type MetadataRecord, metadataRecord } from "../protocol/metadata_records/mod.ts";
-import { LeaderRecoveryState, NO_LEADER, type PartitionImage } from "./image/metadata_image.ts";
+import {
+  LeaderRecoveryState,
+  NO_LEADER,
+  type PartitionImage,
+  recoveryCandidates,
+} from "./image/metadata_image.ts";
 
 /**
- * The election type: the preferred replica, any ISR member, or any live replica as a last resort.
+ * The election type: the preferred replica, any ISR member, or the most complete live
+ * replica as a last resort.
  */
 export type Election = "preferred" | "online" | "unclean";
+
+/**
+ * Whether the candidates are comparing their logs for an unclean election (ADR 11). A recovering
+ * leader is alone in the ISR, so its failure cannot leave several candidates.
+ */
+export function isUncleanElectionPending(partition: PartitionImage): boolean {
+  return partition.leaderRecoveryState === LeaderRecoveryState.RECOVERING &&
+    recoveryCandidates(partition).length > 1;
+}
 
 export interface PartitionChangeContext {
   readonly topicId: string;
@@ -32,6 +47,8 @@ export interface PartitionTarget {
   readonly removing?: readonly number[];
   readonly adding?: readonly number[];
   readonly election?: Election;
+  /** Whether an unclean election also considers fenced replicas, because they may be starting. */
+  readonly awaitsFenced?: boolean;
   readonly uncleanShutdownReplicas?: readonly number[];
   /** One of `uncleanShutdownReplicas` that has no data because its disk was replaced. */
   readonly emptiedReplica?: number;
@@ -98,7 +115,7 @@ class PartitionChange {
     const { change, partition } = this;
     this.completeReassignment();
     this.populateElr();
-    this.elect();
+    if (!this.startComparison()) this.elect();
     this.bumpEpochForRemovedReplicas();
     const clean = change.isr === undefined;
     // A leader elected from the ELR commits alone if the minimum is 1, so the other members fall behind.
@@ -110,7 +127,7 @@ class PartitionChange {
     this.updateLastKnownElr();
     this.updateAssignment();
     const recovery = this.target.leaderRecoveryState;
-    if (recovery !== undefined && recovery !== partition.leaderRecoveryState) {
+    if (clean && recovery !== undefined && recovery !== partition.leaderRecoveryState) {
       change.leaderRecoveryState = recovery;
     }
     return change;
@@ -170,14 +187,15 @@ class PartitionChange {
     }
     if (this.isValidLeader(partition.leader)) return { leader: partition.leader, unclean: false };
     const online = replicas.find((replica) => this.isValidLeader(replica));
-    if (online !== undefined) return { leader: online, unclean: false };
+    if (online !== undefined) {
+      return { leader: online, unclean: isUncleanElectionPending(partition) };
+    }
     if (this.canElectLastKnownLeader()) {
       return { leader: this.lastKnownElr[0], unclean: true };
     }
     if (election === "unclean") {
-      // Replicas that had all committed records most recently are the best guess.
-      const alive = [...this.lastKnownElr, ...replicas]
-        .find((replica) => replicas.includes(replica) && this.context.isAcceptableLeader(replica));
+      // There is only one live replica, or the metadata cannot list candidates because ELR is disabled.
+      const alive = replicas.find(this.context.isAcceptableLeader);
       if (alive !== undefined) return { leader: alive, unclean: true };
     }
     return { leader: NO_LEADER, unclean: false };
@@ -192,6 +210,28 @@ class PartitionChange {
     const { isr, elr, lastKnownElr, replicas } = this;
     return elr.length === 0 && isr.length === 0 && lastKnownElr.length === 1 &&
       replicas.length === 1 && this.context.isAcceptableLeader(lastKnownElr[0]);
+  }
+
+  /**
+   * If an unclean election has a choice, makes the replicas candidates, which then nominate the
+   * most complete one. Returns whether it did.
+   */
+  private startComparison(): boolean {
+    const { partition, replicas, target, change, context } = this;
+    if (target.election !== "unclean" || !context.elrEnabled) return false;
+    if (replicas.some((replica) => this.isValidLeader(replica))) return false;
+    const earlier = isUncleanElectionPending(partition) ? partition.lastKnownElr : [];
+    const candidates = replicas.filter((replica) =>
+      target.awaitsFenced || context.isAcceptableLeader(replica) || earlier.includes(replica)
+    );
+    if (candidates.length < 2 || !candidates.some(context.isAcceptableLeader)) return false;
+    this.isr = this.elr = [];
+    this.lastKnownElr = candidates;
+    if (partition.leader !== NO_LEADER) change.leader = NO_LEADER;
+    if (partition.leaderRecoveryState !== LeaderRecoveryState.RECOVERING) {
+      change.leaderRecoveryState = LeaderRecoveryState.RECOVERING;
+    }
+    return true;
   }
 
   private elect(): void {

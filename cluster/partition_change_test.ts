@@ -190,9 +190,17 @@ Deno.test("ELR: only a partition's single replica is elected after an unclean sh
   }
 });
 
-Deno.test("ELR: an unclean election prefers a last known eligible replica", () => {
+Deno.test("ELR: an unclean election makes several running replicas compare their logs", () => {
   const lost = partitionOf({ isr: [], leader: -1, lastKnownElr: [2, 3] });
-  assertEquals(changeOf(lost, { election: "unclean" }, { alive: [1, 3] })?.leader, 3);
+  const pending = after(lost, { election: "unclean" }, { alive: [1, 3] });
+  assertEquals([pending.leader, pending.lastKnownElr, pending.leaderRecoveryState], [
+    -1,
+    [1, 3],
+    1,
+  ]);
+  assertEquals(changeOf(pending, { election: "unclean" }, { alive: [1] }), null);
+  const elected = after(pending, { isr: [3], leaderRecoveryState: 0 }, { alive: [1, 3] });
+  assertEquals([elected.leader, elected.lastKnownElr, elected.leaderRecoveryState], [3, [], 1]);
   assertEquals(changeOf(lost, { election: "unclean" }, { alive: [1] })?.leader, 1);
 });
 

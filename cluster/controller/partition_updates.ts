@@ -107,6 +107,7 @@ export function* partitionUpdates(
       const target: PartitionTarget = {
         isr: partition.isr.filter((replica) => replica !== removed && replica !== unclean),
         election,
+        awaitsFenced: added !== NO_LEADER,
         uncleanShutdownReplicas: unclean === NO_LEADER ? [] : [unclean],
         emptiedReplica: transition.hasLost?.(partition) ? unclean : undefined,
       };

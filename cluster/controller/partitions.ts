@@ -25,7 +25,13 @@ import {
   type PartitionImage,
   type TopicImage,
 } from "../image/metadata_image.ts";
-import { changePartition, type PartitionTarget } from "../partition_change.ts";
+import { changedPartition } from "../image/partition_image.ts";
+import { isElrEnabled } from "../features.ts";
+import {
+  changePartition,
+  isUncleanElectionPending,
+  type PartitionTarget,
+} from "../partition_change.ts";
 import {
   type ApiError,
   apiError,
@@ -97,7 +103,9 @@ function electLeader(
   if (isNotNeeded) return { record: null, error: apiError("ELECTION_NOT_NEEDED") };
   const target: PartitionTarget = { election: unclean ? "unclean" : "preferred" };
   const record = changePartition(partition, target, changeContext(topic, partitionId, context));
-  if (record !== null) return { record, error: NO_ERROR };
+  if (record !== null || (unclean && isUncleanElectionPending(partition))) {
+    return { record, error: NO_ERROR };
+  }
   const name = unclean ? "ELIGIBLE_LEADERS_NOT_AVAILABLE" : "PREFERRED_LEADER_NOT_AVAILABLE";
   return { record: null, error: apiError(name) };
 }
@@ -136,7 +144,10 @@ export function* alterPartitionReassignments(
       const partitionContext = changeContext(topic, requested.partitionIndex, context);
       const record = changePartition(partition, target, partitionContext);
       // The adding replicas may be the only live ones.
-      if (record?.data.leader === NO_LEADER && partition.leader !== NO_LEADER) {
+      if (
+        record?.data.leader === NO_LEADER && partition.leader !== NO_LEADER &&
+        !isUncleanElectionPending(changedPartition(partition, record.data))
+      ) {
         throw new KafkaError(
           "INVALID_REPLICA_ASSIGNMENT",
           "The partition would be left without a leader: start one of its other replicas first.",
@@ -205,7 +216,8 @@ function canceledReassignment(
       );
     }
     const alive = replicas.filter((replica) => isActive(context.image, replica));
-    isr = (alive.length > 0 ? alive : replicas).slice(0, 1);
+    // Several live replicas compare their logs instead.
+    if (alive.length < 2 || !isElrEnabled(context.image)) isr = [alive[0] ?? replicas[0]];
   }
   const election = uncleanAllowed ? "unclean" : "online";
   return { isr, replicas, removing: [], adding: [], election };

@@ -26,7 +26,7 @@ export function electPreferredLeaders(context: ControllerContext): Elections {
 }
 
 /**
- * Elects any live replica for leaderless partitions that enable unclean election. Records may be
+ * Starts elections for leaderless partitions that enable unclean election. Records may be
  * lost.
  */
 export function electUncleanLeaders(context: ControllerContext): Elections {

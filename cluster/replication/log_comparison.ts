@@ -2,7 +2,7 @@
  * Finds a leader for a partition whose ISR and ELR are empty (the unclean recovery of KIP-966, ADR 11).
  * The candidates had all committed records before they stopped, but may have lost some. Each requests
  * the log ends of all other replicas. The candidate with the longest log nominates itself, or a replica
- * that has all of its records and more.
+ * that has all of its records and more. In an unclean election, the longest log that responds wins.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock } from "../../lib/async/clock.ts";
@@ -19,6 +19,9 @@ import {
   recoveryCandidates,
 } from "../image/metadata_image.ts";
 import type { EpochEnd } from "../replicas/partition_reading.ts";
+import type { PartitionLog } from "../../storage/log/log.ts";
+import { baseFailureTimeoutMs } from "../failure_detector.ts";
+import { isUncleanElectionPending } from "../partition_change.ts";
 import { Backoff } from "./backoff.ts";
 import type { IsrMember, IsrProposal } from "./isr.ts";
 import { compareByRecency, contains, isLongest } from "./log_ends.ts";
@@ -53,7 +56,7 @@ export interface ComparedReplica {
   readonly image: PartitionImage | null;
   readonly logEnd: EpochEnd;
   /** Null if the log is corrupt. Such a replica can only nominate another one. */
-  readonly log: { readonly isOffline: boolean } | null;
+  readonly log: Pick<PartitionLog, "isOffline" | "leaderEpochs"> | null;
 }
 
 /** Another replica's reported log end. It is valid while that broker keeps its epoch. */
@@ -68,6 +71,8 @@ interface Comparison {
   readonly replica: ComparedReplica;
   readonly image: PartitionImage;
   readonly local: EpochEnd;
+  /** Like `local`, but with the epoch of the last record: a leader may have written none. */
+  readonly lastRecord: EpochEnd;
   readonly startMs: number;
   readonly peers: Map<number, PeerLog>;
 }
@@ -116,7 +121,18 @@ export class LogComparison {
       return this.remove(replica);
     }
     const startMs = this.options.clock.monotonic();
-    this.waiting.set(replica, { replica, image, local: replica.logEnd, startMs, peers: new Map() });
+    const { logEnd: local, logEnd: { endOffset }, log } = replica;
+    const epoch = log === null
+      ? local.epoch
+      : log.leaderEpochs.all.findLast(({ startOffset }) => startOffset < endOffset)?.epoch ?? -1;
+    this.waiting.set(replica, {
+      replica,
+      image,
+      local,
+      lastRecord: { epoch, endOffset },
+      startMs,
+      peers: new Map(),
+    });
     this.resetBackoff();
   }
 
@@ -169,14 +185,18 @@ export class LogComparison {
     const ends = await this.request(brokerId, comparisons, ({ image }) => image.leaderEpoch);
     // A log with a later epoch may have diverged before this one's end.
     const withLaterEpoch = comparisons.filter((each) =>
-      each.local.epoch >= 0 && (ends.get(each)?.epoch ?? -1) > each.local.epoch
+      each.lastRecord.epoch >= 0 && (ends.get(each)?.epoch ?? -1) > each.lastRecord.epoch
     );
-    const epochEnds = await this.request(brokerId, withLaterEpoch, ({ local }) => local.epoch);
+    const epochEnds = await this.request(
+      brokerId,
+      withLaterEpoch,
+      ({ lastRecord }) => lastRecord.epoch,
+    );
     const laterEpochSet = new Set(withLaterEpoch);
     for (const [each, end] of ends) {
       const epochEnd = laterEpochSet.has(each) ? epochEnds.get(each) : end;
       if (epochEnd === undefined) continue;
-      const containsLocal = contains(epochEnd, each.local);
+      const containsLocal = contains(epochEnd, each.lastRecord);
       each.peers.set(brokerId, { brokerId, brokerEpoch, end, containsLocal });
     }
   }
@@ -253,6 +273,7 @@ export class LogComparison {
     const { replica, image, local } = comparison;
     const peers = [...comparison.peers.values()]
       .filter((peer) => peer.brokerEpoch === this.brokerEpochOf(peer.brokerId));
+    if (isUncleanElectionPending(image)) return this.uncleanNominee(comparison, peers);
     const candidates = recoveryCandidates(image);
     const otherCandidates = peers.filter(({ brokerId }) => candidates.includes(brokerId));
     if (otherCandidates.length < candidates.length - 1) return null;
@@ -270,6 +291,27 @@ export class LogComparison {
     if (!isCorrupt) return { brokerId: nodeId, brokerEpoch: brokerEpoch() };
     this.uncovered.log({ log: nameOf(replica) });
     return null;
+  }
+
+  /** Waits a session timeout for running candidates, and briefly for fenced ones, which may be starting. */
+  private uncleanNominee(
+    { replica, image, local, startMs }: Comparison,
+    peers: readonly PeerLog[],
+  ): IsrMember | null {
+    if (replica.log === null) return null;
+    const { nodeId, brokerEpoch, clock, config } = this.options;
+    const isRunning = (brokerId: number) => isActive(this.options.image(), brokerId);
+    const self = { brokerId: nodeId, brokerEpoch: brokerEpoch(), end: local, containsLocal: true };
+    const logs = [self, ...peers].filter(({ brokerId }) => isRunning(brokerId));
+    const sessionMs = config.number("broker.session.timeout.ms");
+    const isAwaited = (id: number) =>
+      !logs.some(({ brokerId }) => brokerId === id) &&
+      clock.monotonic() - startMs < (isRunning(id) ? sessionMs : baseFailureTimeoutMs(sessionMs));
+    if (!isRunning(nodeId) || recoveryCandidates(image).some(isAwaited)) return null;
+    const candidates = logs.filter(({ brokerId }) => recoveryCandidates(image).includes(brokerId));
+    if (!isLongest(local, candidates.map(({ end }) => end))) return null;
+    return logs.filter(({ containsLocal, end }) => containsLocal && end.endOffset > local.endOffset)
+      .sort((a, b) => compareByRecency(a.end, b.end))[0] ?? self;
   }
 
   /** Whether to wait for replicas that are not candidates and have not responded. */

@@ -38,6 +38,7 @@ import { nodeId } from "./node_id.ts";
 import { durationText, pollDelay, rateText, waitForReassignments } from "./progress.ts";
 import { CHANGE_OPTIONS, printResult, printWarnings } from "./result.ts";
 import { throttleRate } from "./throttle.ts";
+import { electUncleanLeaders } from "./unclean_election.ts";
 
 /** A broker's metadata can trail the controller's, so the result is checked up to this many times. */
 const VERIFY_ATTEMPTS_MAX = 10;
@@ -242,13 +243,26 @@ export const clusterDrain: Command = {
 
 export const clusterElectLeaders: Command = {
   name: "cluster elect-leaders",
-  summary: "Move leadership back to the preferred replicas",
-  usage: "cluster elect-leaders [--dry-run] [OPTION]...",
-  options: CHANGE_OPTIONS,
+  summary: "Elect the preferred leaders, or run an unclean election",
+  usage: "cluster elect-leaders [--unclean [--topic TOPIC]] [--dry-run] [OPTION]...",
+  options: {
+    ...CHANGE_OPTIONS,
+    unclean: { summary: "Elect leaders for offline partitions; records may be lost" },
+    topic: { value: "TOPIC", summary: "Topic for --unclean (default: all)" },
+    partition: { value: "N", summary: "Partition of that topic (default: all)" },
+  },
   notes:
-    "The preferred leader is a partition's first replica. It is elected only if it is in the ISR.",
+    "The preferred leader is a partition's first replica. It is elected only if it is in the ISR.\n" +
+    "An unclean election picks the most complete running replica. Acknowledged records that\n" +
+    "only stopped brokers have may be lost, so start those brokers instead if you can.",
   run(args) {
     noArguments(args);
+    if (args.has("unclean")) {
+      return withCluster(args, (cluster) => electUncleanLeaders(cluster, args));
+    }
+    if (args.has("topic") || args.has("partition")) {
+      throw new InputError("--topic and --partition require --unclean");
+    }
     const dryRun = args.has("dry-run");
     return withCluster(args, async (cluster) => {
       const plan = await requirePlan(cluster, { kind: "election" });
