@@ -4,7 +4,7 @@
  * these codes in place of the leader recovery state.
  */
 export const IsrRemoval = {
-  /** The sender has all committed records but cannot append, so it may join the ELR. */
+  /** The sender is intact but cannot append. It stays if the ISR would fall below its minimum. */
   UNWRITABLE: 64,
   /** The sender may lack committed records, so it also leaves the ELR. */
   DAMAGED: 65,

@@ -126,6 +126,12 @@ function removeFromIsr(
   if (removed === NO_LEADER || (partition.isr.includes(removed) && !hasSuccessor)) {
     return { errorCode: ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE };
   }
+  // Several full or stalled replicas may leave concurrently, which would only stop all commits.
+  const isNeeded = partition.isr.includes(removed) &&
+    isr.length < Math.min(partitionContext.minIsr, partition.replicas.length);
+  if (removal === IsrRemoval.UNWRITABLE && isNeeded) {
+    return { errorCode: ErrorCode.NOT_ENOUGH_REPLICAS };
+  }
   const uncleanShutdownReplicas = removal === IsrRemoval.UNWRITABLE ? [] : [removed];
   const record = changePartition(partition, { isr, uncleanShutdownReplicas }, partitionContext);
   if (record === null) return resultOf(partition);

@@ -188,16 +188,14 @@ Deno.test("AlterPartition: a reassignment completes once the adding replicas joi
   assertEquals([addingReplicas, removingReplicas], [[], []]);
 });
 
-Deno.test("AlterPartition: leaders resign until one ISR member is left, and only intact ones join the ELR", () => {
-  for (const recovery of [IsrRemoval.UNWRITABLE, IsrRemoval.DAMAGED]) {
-    const cluster = clusterOf();
-    assertEquals(propose(cluster, [], { recovery }).error, "NONE");
-    assertEquals(stateOf(cluster.partition("t")), { leader: 2, isr: [2, 3], elr: [] });
-    assertEquals(propose(cluster, [], { recovery }).error, "NONE");
-    assertEquals(propose(cluster, [], { recovery }).error, "ELIGIBLE_LEADERS_NOT_AVAILABLE");
-    const elr = recovery === IsrRemoval.UNWRITABLE ? [2] : [];
-    assertEquals(stateOf(cluster.partition("t")), { leader: 3, isr: [3], elr });
-  }
+Deno.test("AlterPartition: unwritable leaders resign down to min ISR, and damaged ones down to one replica", () => {
+  const cluster = clusterOf();
+  const resignTwice = (recovery: number) =>
+    [1, 2].map(() => propose(cluster, [], { recovery }).error);
+  assertEquals(resignTwice(IsrRemoval.UNWRITABLE), ["NONE", "NOT_ENOUGH_REPLICAS"]);
+  assertEquals(stateOf(cluster.partition("t")), { leader: 2, isr: [2, 3], elr: [] });
+  assertEquals(resignTwice(IsrRemoval.DAMAGED), ["NONE", "ELIGIBLE_LEADERS_NOT_AVAILABLE"]);
+  assertEquals(stateOf(cluster.partition("t")), { leader: 3, isr: [3], elr: [] });
 });
 
 Deno.test("AlterPartition: a damaged follower leaves the ISR and the ELR", () => {

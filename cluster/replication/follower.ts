@@ -119,6 +119,7 @@ export class Follower {
   onRemovedFromIsr(): void {
     this.detachSession();
     this.lastCaughtUpMs = -Infinity;
+    this.lastFetchMs = -Infinity;
   }
 
   /**

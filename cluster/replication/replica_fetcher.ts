@@ -10,7 +10,7 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
-import type { Pacer, Steps } from "../../lib/async/pacer.ts";
+import { forEachInSteps, type Pacer, type Steps } from "../../lib/async/pacer.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
@@ -22,6 +22,8 @@ import type { Partition, PartitionWatcher } from "../replicas/partition.ts";
 import { Backoff } from "./backoff.ts";
 import { FollowedPartition } from "./followed_partition.ts";
 import { earlierStartOffset, hasUnverifiableRecords, truncationOffset } from "./follower_log.ts";
+import type { FollowerChecks } from "./follower_checks.ts";
+import type { FollowerDisks } from "./follower_disks.ts";
 import { FollowerSession } from "./follower_session.ts";
 import type { ReplicationThrottle } from "./replication_throttle.ts";
 import { findLocalStarts, findRanges, type LeaderRange } from "./leader_range.ts";
@@ -55,6 +57,8 @@ export interface ReplicaFetcherOptions {
   readonly logs: LogManager;
   /** The follower-side replication throttle. */
   readonly throttle: ReplicationThrottle;
+  readonly followerDisks?: FollowerDisks;
+  readonly checks: FollowerChecks;
   readonly send: SendToLeader;
 }
 
@@ -79,6 +83,8 @@ export class ReplicaFetcher implements PartitionWatcher {
   private readonly partitionBackoff: Backoff;
   /** Partitions that wait because the disk of their log directory cannot keep up. */
   private readonly paused = new Map<FollowedPartition, Timer>();
+  /** Partitions that wait for the next request for the leader's log start offsets. */
+  private readonly unverifiedStarts: FollowedPartition[] = [];
   private readonly warning: RateLimitedWarning;
 
   constructor(private readonly options: ReplicaFetcherOptions) {
@@ -132,6 +138,10 @@ export class ReplicaFetcher implements PartitionWatcher {
   /** Adds the partition to the next request, at its current log end offset. */
   private fetch(followed: FollowedPartition): void {
     if (!this.isFollowing(followed)) return;
+    if (this.options.checks.hasUnverifiedStart(followed.partition)) {
+      if (this.unverifiedStarts.push(followed) === 1) queueMicrotask(() => this.verifyStarts());
+      return;
+    }
     if (!followed.partition.isFlushed) this.unflushed.add(followed.partition);
     this.session.put(followed);
     this.schedule();
@@ -158,7 +168,8 @@ export class ReplicaFetcher implements PartitionWatcher {
       if (partition.isFlushed || partition.log.isOffline) this.unflushed.delete(partition);
       else {
         partition.watch(this);
-        if (partition.log.unwrittenBytes > 0) this.leaveUntilFlushed(partition);
+        const isStalled = this.options.followerDisks?.isStalled(partition);
+        if (partition.log.unwrittenBytes > 0 || isStalled) this.leaveUntilFlushed(partition);
         else isAwaiting = true;
       }
     }
@@ -266,7 +277,7 @@ export class ReplicaFetcher implements PartitionWatcher {
   }
 
   private processPartition(followed: FollowedPartition, data: PartitionData): void {
-    const { logs } = this.options;
+    const { logs, checks } = this.options;
     const { partition } = followed;
     const { log } = partition;
     const { errorCode, divergingEpoch, records } = data;
@@ -275,12 +286,16 @@ export class ReplicaFetcher implements PartitionWatcher {
       // Ignore the rest of the response until the log has been truncated (KAFKA-14704).
       if (divergingEpoch.epoch >= 0) {
         const offset = truncationOffset(log, divergingEpoch);
+        if (!checks.allowsTruncation(partition, offset, data.highWatermark)) {
+          return this.delay(followed);
+        }
         return this.truncate(followed, offset, () => logs.truncation.truncateReplica(log, offset));
       }
       if (!followed.isVerified && hasUnverifiableRecords(log, data, followed.leaderEpoch)) {
         const offset = data.logStartOffset;
         return this.truncate(followed, offset, () => logs.truncateFullyAndStartAt(log, offset));
       }
+      if (!followed.isVerified) checks.onVerified(partition);
       followed.isVerified = true;
       const start = earlierStartOffset(log, records);
       if (start !== null) {
@@ -296,6 +311,13 @@ export class ReplicaFetcher implements PartitionWatcher {
       const bytes = records?.length ?? 0;
       const { throttle, nodeId } = this.options;
       throttle.record(partition, nodeId, bytes);
+      const admitted = records &&
+        (this.options.followerDisks?.admitFetched(partition, records) ?? records);
+      if (admitted !== records) {
+        // The disk is full. The log start offset still applies, and frees space.
+        partition.appendFetched({ ...data, records: admitted });
+        return this.delay(followed);
+      }
       const congested = bytes > 0 ? this.congestedWriteback(partition) : null;
       if (congested?.isOverloaded) return this.pause(followed, congested, bytes);
       if (partition.appendFetched(data)) this.unflushed.add(partition);
@@ -343,7 +365,11 @@ export class ReplicaFetcher implements PartitionWatcher {
         : "truncating log",
       { log: log.name, offset, endOffset: log.logEndOffset, highWatermark: log.highWatermark },
     );
-    partition.runTruncation(work).then(
+    this.fetchAfter(followed, work);
+  }
+
+  private fetchAfter(followed: FollowedPartition, truncate: () => Promise<unknown>): void {
+    followed.partition.runTruncation(truncate).then(
       () => this.fetch(followed),
       (error) => this.fail(followed, error),
     );
@@ -368,10 +394,49 @@ export class ReplicaFetcher implements PartitionWatcher {
     }));
   }
 
+  /** Compares the log start offsets before the first fetch, which may add this broker to the ISR. */
+  private verifyStarts(): void {
+    void this.withRanges(this.unverifiedStarts.splice(0), (followed, range) => {
+      if (range === undefined) this.delay(followed);
+      else this.verifyStart(followed, range);
+    });
+  }
+
+  private verifyStart(followed: FollowedPartition, { startOffset, endOffset }: LeaderRange): void {
+    const { checks, logs, logger } = this.options;
+    const { partition, partition: { log } } = followed;
+    if (log.logStartOffset <= startOffset) {
+      checks.trustStart(partition);
+      return this.fetch(followed);
+    }
+    const mayRefetch = checks.allowsTruncation(partition, endOffset, endOffset) &&
+      checks.tryBecomeIneligible(partition);
+    if (!mayRefetch) return this.delay(followed);
+    logger.warn("the log starts later than the leader's; replicating it again", {
+      log: log.name,
+      logStartOffset: log.logStartOffset,
+      leaderStartOffset: startOffset,
+    });
+    this.fetchAfter(followed, () => logs.truncateFullyAndStartAt(log, startOffset));
+  }
+
   /** Handles OFFSET_OUT_OF_RANGE by resetting the logs to the leader's offset range. */
-  private async handleOutOfRange(all: readonly FollowedPartition[]): Promise<void> {
+  private handleOutOfRange(all: readonly FollowedPartition[]): void {
+    void this.withRanges(all, (followed, range) => {
+      // If a log is out of range again right after a reset, back off before the next reset.
+      if (range === undefined || followed.wasReset) this.fail(followed, "OFFSET_OUT_OF_RANGE");
+      else this.resetToRange(range, followed);
+      followed.wasReset = !followed.wasReset;
+    });
+  }
+
+  /** Suspends fetching the partitions, and requests the leader's offset range of each. */
+  private async withRanges(
+    all: readonly FollowedPartition[],
+    handle: (followed: FollowedPartition, range: LeaderRange | undefined) => void,
+  ): Promise<void> {
     const { send, nodeId } = this.options;
-    for (const followed of all) this.session.remove(followed);
+    for (const followed of all) if (this.isFollowing(followed)) this.session.remove(followed);
     let ranges: ReadonlyMap<FollowedPartition, LeaderRange>;
     try {
       ranges = await findRanges(send, nodeId, all);
@@ -379,29 +444,16 @@ export class ReplicaFetcher implements PartitionWatcher {
       for (const followed of all) this.fail(followed, error);
       return;
     }
-    await this.options.pacer.run(this.resetAllToRange(ranges, all));
-  }
-
-  private *resetAllToRange(
-    ranges: ReadonlyMap<FollowedPartition, LeaderRange>,
-    all: readonly FollowedPartition[],
-  ): Steps<void> {
-    for (const followed of all) {
-      if (this.isStopped) return;
-      const range = ranges.get(followed);
-      if (!this.isFollowing(followed)) continue;
-      // If a log is out of range again right after a reset, back off before the next reset.
-      if (range === undefined || followed.wasReset) this.fail(followed, "OFFSET_OUT_OF_RANGE");
-      else this.resetToRange(range, followed);
-      followed.wasReset = !followed.wasReset;
-      yield;
-    }
+    await this.options.pacer.run(forEachInSteps(all, (followed) => {
+      if (!this.isStopped && this.isFollowing(followed)) handle(followed, ranges.get(followed));
+    }));
   }
 
   private resetToRange({ startOffset, endOffset }: LeaderRange, followed: FollowedPartition): void {
-    const { logs } = this.options;
+    const { logs, checks } = this.options;
     const { log } = followed.partition;
-    if (endOffset < log.logEndOffset) {
+    if (!checks.allowsTruncation(followed.partition, endOffset, endOffset)) this.delay(followed);
+    else if (endOffset < log.logEndOffset) {
       this.truncate(followed, endOffset, () => logs.truncateTo(log, endOffset));
     } else if (startOffset > log.logEndOffset) {
       this.truncate(followed, startOffset, () => logs.truncateFullyAndStartAt(log, startOffset));

@@ -4,9 +4,11 @@
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { NO_LEADER } from "../image/metadata_image.ts";
 import type { Partition } from "../replicas/partition.ts";
+import { FollowerChecks, type FollowerChecksOptions } from "./follower_checks.ts";
 import { ReplicaFetcher, type ReplicaFetcherOptions } from "./replica_fetcher.ts";
 
-export interface ReplicaFetchersOptions extends Omit<ReplicaFetcherOptions, "leaderId" | "send"> {
+export interface ReplicaFetchersOptions
+  extends Omit<ReplicaFetcherOptions, "leaderId" | "send" | "checks">, FollowerChecksOptions {
   /** Connections to the other brokers. */
   readonly brokers: Pick<PeerConnections, "request">;
 }
@@ -15,8 +17,12 @@ export class ReplicaFetchers {
   private readonly fetchers = new Map<number, ReplicaFetcher>();
   /** The fetcher of each followed partition. */
   private readonly sources = new Map<Partition, ReplicaFetcher>();
+  private readonly checks: FollowerChecks;
 
-  constructor(private readonly options: ReplicaFetchersOptions) {}
+  constructor(private readonly options: ReplicaFetchersOptions) {
+    this.checks = new FollowerChecks(options);
+    options.followerDisks?.onSuspensionChanged((partition) => this.update(partition));
+  }
 
   /**
    * Assigns a partition to its current leader's fetcher, or to none if this broker is not a
@@ -24,7 +30,9 @@ export class ReplicaFetchers {
    */
   update(partition: Partition): void {
     const { leaderId, isLeader } = partition;
-    const follows = !isLeader && leaderId !== NO_LEADER && !partition.log.isOffline;
+    if (isLeader) this.checks.onVerified(partition);
+    const follows = !isLeader && leaderId !== NO_LEADER && !partition.log.isOffline &&
+      !this.options.followerDisks?.isSuspended(partition);
     const source = follows ? this.fetcherOf(leaderId) : undefined;
     const current = this.sources.get(partition);
     if (current !== source) current?.remove(partition);
@@ -48,6 +56,7 @@ export class ReplicaFetchers {
       fetcher = new ReplicaFetcher({
         ...this.options,
         leaderId,
+        checks: this.checks,
         send: (api, body) => brokers.request(leaderId, api, body),
       });
       this.fetchers.set(leaderId, fetcher);
@@ -56,6 +65,7 @@ export class ReplicaFetchers {
   }
 
   stop(): void {
+    this.checks.stop();
     for (const fetcher of this.fetchers.values()) fetcher.stop();
   }
 }
