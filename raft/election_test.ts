@@ -8,7 +8,6 @@ import { VotersRecord } from "../protocol/control_records/voters.ts";
 import { KafkaError } from "../protocol/errors.ts";
 import { buildBatch } from "../protocol/records/builder.ts";
 import { readRecords } from "../protocol/records/read.ts";
-import { MalformedFileError } from "../storage/text_formats.ts";
 import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
 import { readElectionState, writeElectionState } from "./quorum_state.ts";
 import { snapshotBytes, snapshotPath } from "./log/snapshot.ts";
@@ -158,11 +157,12 @@ Deno.test("records that a snapshot covers are not redelivered from the log", asy
   again.node.abandon();
 });
 
-Deno.test("a corrupt quorum-state fails startup with an error that includes its path", async () => {
+Deno.test("an only voter quarantines a corrupt quorum-state that has no copy", async () => {
   const files = new MemoryFiles();
   files.putText(`${DIRECTORY}/quorum-state`, "\0\0\0");
   const voter = new TestVoter(files);
-  await assertRejects(() => voter.node.start(), MalformedFileError, `${DIRECTORY}/quorum-state`);
+  await voter.node.start();
+  assertEquals(files.readText(`${DIRECTORY}/damaged-1-quorum-state.kept`), "\0\0\0");
   voter.node.abandon();
 });
 

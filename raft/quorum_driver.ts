@@ -6,7 +6,7 @@
  * is not yet on disk.
  */
 import type { Clock, Timer } from "../lib/async/clock.ts";
-import { type FileSystem, isOutOfDescriptors } from "../lib/fs/files.ts";
+import { type FileSystem, isOutOfResources } from "../lib/fs/files.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import { SerialQueue } from "../lib/async/serial_queue.ts";
 import type { Random } from "../lib/random.ts";
@@ -25,6 +25,7 @@ import type { Endpoint, MemberAddresses } from "./transport/member_addresses.ts"
 import type { PeerReply } from "./transport/peer_messages.ts";
 import { PendingRequests, type QuorumPeers, sendToPeer } from "./transport/peers.ts";
 import { MetadataQuorumLog } from "./log/quorum_log.ts";
+import { DamagedLogError } from "./log/raft_log.ts";
 import type { ReplicatedLog } from "./log/replicated_log.ts";
 import { copySnapshot, SnapshotTransferError } from "./transport/snapshot_exchange.ts";
 
@@ -141,6 +142,14 @@ export class QuorumDriver {
     });
   }
 
+  /** Runs `work` while no other write or fsync is in progress. Its failure fails this member. */
+  async exclusively(work: () => Promise<void>): Promise<void> {
+    while (this.writing !== null) await this.writing;
+    if (this.state === "failed") return;
+    this.holdUntil(Promise.resolve(this.syncing).then(work), () => this.syncSoon());
+    await this.writing;
+  }
+
   /** Runs `work` now, or after the disk write in progress. An exception fails this member. */
   private whenWritten(work: () => void): void {
     if (this.state === "failed") return;
@@ -192,11 +201,14 @@ export class QuorumDriver {
       case "appendLeaderChange":
         return this.appendLeaderChange(effect.epoch, effect.grantingVoters);
       case "appendFetched":
-        return this.appendFetched(records ?? new Uint8Array());
+        if (!records?.length) log.raftLog.onLeaderEndReached();
+        return this.onFetched(log.appendFetched(records ?? new Uint8Array()));
+      case "appendRepaired":
+        return this.onFetched(log.appendRepaired(records ?? new Uint8Array()));
       case "truncate":
         return this.truncate(effect.endOffset);
       case "fetchSnapshot":
-        return void this.installs.run(() => this.install(effect.end));
+        return void this.installs.run(() => this.install(effect.from, effect.end));
       case "commit":
         log.raftLog.raiseHighWatermark(effect.highWatermark);
         return log.delivery.deliverCommitted(effect.highWatermark);
@@ -234,7 +246,7 @@ export class QuorumDriver {
    */
   handleRequest(request: PeerRequest): Promise<PeerReply> {
     const { peers, log } = this.options;
-    const loading = request.kind === "fetch" && this.quorum.isLeader
+    const loading = request.kind === "fetch" && (this.quorum.isLeader || request.isRepair)
       ? log.raftLog.preload(request.fetchOffset, peers?.fetchBytesMax ?? FETCH_BYTES_MAX)
       : null;
     return loading?.then(() => this.enqueue(request)) ?? this.enqueue(request);
@@ -249,15 +261,20 @@ export class QuorumDriver {
 
   private withRecords(response: PeerResponse): PeerReply {
     const { peers, log, addresses } = this.options;
-    const outcome = response.kind === "fetch" ? response.outcome : null;
+    const reply = { response, records: null, leaderAddress: addresses.of(response.leaderId) };
+    if (response.kind !== "fetch" || response.outcome?.kind !== "records") return reply;
     const bytesMax = peers?.fetchBytesMax ?? FETCH_BYTES_MAX;
-    const records = outcome?.kind === "records" ? log.raftLog.read(outcome.offset, bytesMax) : null;
-    return { response, records, leaderAddress: addresses.of(response.leaderId) };
+    try {
+      return { ...reply, records: log.raftLog.read(response.outcome.offset, bytesMax) };
+    } catch (error) {
+      if (!(error instanceof DamagedLogError || isOutOfResources(error))) throw error;
+      // The replica retries after a backoff, while the log is being repaired.
+      return { ...reply, response: { ...response, outcome: null } };
+    }
   }
 
-  private appendFetched(records: Uint8Array): void {
-    const { log, logger, clock } = this.options;
-    const problem = log.appendFetched(records);
+  private onFetched(problem: string | null): void {
+    const { logger, clock } = this.options;
     if (problem === null) {
       this.isFlushAwaited = true;
       return;
@@ -285,7 +302,7 @@ export class QuorumDriver {
   }
 
   /** Fetches the leader's snapshot and installs it, unless the leader changes first. */
-  private async install(id: LogEnd): Promise<void> {
+  private async install(from: number, id: LogEnd): Promise<void> {
     const { peers, self, files, directory, log, logger } = this.options;
     const { leader } = this.quorum;
     const requireSameLeader = () => {
@@ -300,16 +317,22 @@ export class QuorumDriver {
       this.step({ kind: "installing" });
     };
     try {
-      const source = { peers: peers!, leader, self, id };
+      log.raftLog.keepWritable();
+      const source = { peers: peers!, from, leader, self, id };
       const copied = await copySnapshot(source, files, directory, onChunk);
       // The log must not change during another write, and postponed events may change the leader.
       while (this.writing !== null) await this.writing;
       requireSameLeader();
       logger.info("installing metadata snapshot from the leader", { ...id });
-      this.changeLog(log.restartFrom(copied), { kind: "installed", succeeded: true });
+      const restarted = log.restartFrom(copied).then(async () => {
+        if (log.raftLog.lostEnd === null) return;
+        log.appendKept();
+        await log.raftLog.sync();
+      });
+      this.changeLog(restarted, { kind: "installed", succeeded: true });
       await this.writing;
     } catch (error) {
-      const isRetriable = error instanceof SnapshotTransferError || isOutOfDescriptors(error);
+      const isRetriable = error instanceof SnapshotTransferError || isOutOfResources(error);
       if (!isRetriable) return this.fail(error);
       logger.warn("failed to fetch metadata snapshot from the leader", {
         ...id,

@@ -2,13 +2,14 @@
  * The `quorum-state` file: a voter's epoch, leader and vote. As in Kafka, it is QuorumStateData in
  * JSON, and every write is fsynced.
  */
-import { type FileSystem, joinPath } from "../lib/fs/files.ts";
+import { errorCodeOf, type FileSystem, joinPath } from "../lib/fs/files.ts";
 import { replaceFile } from "../lib/fs/replace_file.ts";
 import { fromJson, type Json, toJson } from "../protocol/codec/json.ts";
 import { QuorumStateData } from "../protocol/data/quorum_state.ts";
+import { isUnreadable } from "../storage/checked_file.ts";
 import { MalformedFileError } from "../storage/text_formats.ts";
 
-const FILE = "quorum-state";
+export const QUORUM_STATE_FILE = "quorum-state";
 
 export interface ElectionState {
   readonly leaderId: number;
@@ -29,7 +30,7 @@ export function readElectionState(
   files: FileSystem,
   directory: string,
 ): StoredElectionState | null {
-  const path = joinPath(directory, FILE);
+  const path = joinPath(directory, QUORUM_STATE_FILE);
   if (!files.exists(path)) return null;
   try {
     const { data_version: dataVersion, ...json } = JSON.parse(
@@ -45,10 +46,8 @@ export function readElectionState(
       voterIds: dataVersion > 0 ? null : (state.currentVoters ?? []).map(({ voterId }) => voterId),
     };
   } catch (error) {
-    throw new MalformedFileError(
-      `Cannot read ${path}: ${(error as Error).message}; restore the file, or remove it if ` +
-        "this node is the only voter (the epoch is then recovered from the log)",
-    );
+    if (errorCodeOf(error) !== "" && !isUnreadable(error)) throw error;
+    throw new MalformedFileError(`Cannot read ${path}: ${(error as Error).message}`);
   }
 }
 
@@ -58,12 +57,16 @@ export async function writeElectionState(
   directory: string,
   state: StoredElectionState,
 ): Promise<void> {
+  const bytes = new TextEncoder().encode(electionStateText(state));
+  await replaceFile(files, joinPath(directory, QUORUM_STATE_FILE), bytes);
+}
+
+export function electionStateText(state: StoredElectionState): string {
   const { leaderId, leaderEpoch, votedId, votedDirectoryId, dataVersion, voterIds } = state;
   const fields = dataVersion > 0
     ? { leaderId, leaderEpoch, votedId, votedDirectoryId }
     : { leaderId, leaderEpoch, votedId, currentVoters: voterIds?.map((voterId) => ({ voterId })) };
   const json = toJson(QuorumStateData, dataVersion, fields) as { [key: string]: Json };
   if (dataVersion === 0) json.appliedOffset = 0; // Kafka writes this int64 as a number.
-  const text = JSON.stringify({ ...json, data_version: dataVersion });
-  await replaceFile(files, joinPath(directory, FILE), new TextEncoder().encode(text));
+  return JSON.stringify({ ...json, data_version: dataVersion });
 }

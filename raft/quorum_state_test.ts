@@ -60,7 +60,7 @@ Deno.test("a written quorum-state survives a crash, and a failed write keeps the
   assertEquals(readElectionState(files, DIRECTORY)!.leaderEpoch, 1);
 });
 
-Deno.test("a corrupt quorum-state is rejected with its path and repair instructions", () => {
+Deno.test("a corrupt quorum-state is rejected with its path", () => {
   const corrupt: Record<string, string> = {
     "": "JSON",
     "\0\0\0\0": "JSON",
@@ -82,6 +82,5 @@ Deno.test("a corrupt quorum-state is rejected with its path and repair instructi
     const read = () => readElectionState(files, DIRECTORY);
     const { message } = assertThrows(read, MalformedFileError, problem);
     assertEquals(message.startsWith(`Cannot read ${PATH}: `), true, message);
-    assertEquals(message.includes("restore the file, or remove it"), true, message);
   }
 });

@@ -6,7 +6,6 @@
  * (`consensus/`), which `quorum_driver.ts` runs.
  */
 import { type Clock, every, type Timer } from "../lib/async/clock.ts";
-import type { FileSystem } from "../lib/fs/files.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
 import type { BatchView } from "../protocol/records/batch.ts";
 import { ErrorCode, KafkaError } from "../protocol/errors.ts";
@@ -28,9 +27,11 @@ import type { PeerReply } from "./transport/peer_messages.ts";
 import type { QuorumPeers } from "./transport/peers.ts";
 import { QuorumDriver } from "./quorum_driver.ts";
 import { VoterHistory } from "./log/voter_history.ts";
-import { readElectionState } from "./quorum_state.ts";
+import { LogInspection, recoverCommand } from "./log/log_start.ts";
+import { MetadataScrubber, type RepairSource } from "./repair/scrubber.ts";
 import type { LeaderAndEpoch, LeaderContact, RaftListener } from "./raft_listener.ts";
 import { RaftLog } from "./log/raft_log.ts";
+import type { ReplicaLocation } from "./log/replica_checkpoint.ts";
 import { ReplicatedLog } from "./log/replicated_log.ts";
 import type { SnapshotId } from "./log/snapshot.ts";
 import { readSnapshotRequest, snapshotResponse } from "./transport/snapshot_exchange.ts";
@@ -40,18 +41,18 @@ import type { VoterChanges } from "./membership/voter_changes.ts";
 /** How often retention is applied to snapshots and segments, in milliseconds. */
 const CLEAN_INTERVAL_MS = 60_000;
 
-export interface RaftNodeOptions {
+export interface RaftNodeOptions extends ReplicaLocation {
   readonly nodeId: number;
-  readonly directoryId: string;
-  /** The metadata log directory. */
-  readonly directory: string;
-  readonly files: FileSystem;
   readonly clock: Clock;
   readonly logEnvironment: LogEnvironment;
   readonly config: MetadataLogConfig;
   readonly logger: LogOutput;
   /** Absent if this node is the only voter and has no controller listener. */
   readonly peers?: QuorumPeers;
+  /** Whether the configuration names other controllers (default: whether `peers` has other voters). */
+  readonly hasOtherControllers?: boolean;
+  /** Without it, files are verified only at startup. */
+  readonly repairSource?: RepairSource;
   /** Called once if the member fails after `start` has resolved. */
   readonly onFatal?: (error: unknown) => void;
 }
@@ -65,9 +66,24 @@ export interface ReplicaProgress {
   readonly lastCaughtUpMs: number;
 }
 
+/** The state of this node's metadata files. */
+export interface MetadataIntegrity {
+  /** Describes damage that is not repaired yet, or null. */
+  readonly damage: string | null;
+  /** If the repair needs another node, the command that accepts the loss instead. Otherwise null. */
+  readonly recoverCommand: string | null;
+  /** The number of repairs since startup. */
+  readonly repairs: number;
+  /** When all files were last verified, as Unix time in milliseconds. */
+  readonly lastScrubMs: number | null;
+}
+
 export class RaftNode {
   private readonly history = new VoterHistory();
-  private readonly delivery = new ListenerDelivery((error) => this.driver?.fail(error));
+  private readonly delivery = new ListenerDelivery(
+    (error) => this.driver?.fail(error),
+    (endOffset) => this.raftLog.onDelivered(endOffset),
+  );
   private readonly raftLog: RaftLog;
   private readonly log: ReplicatedLog;
   private readonly elections: ElectionStore;
@@ -81,12 +97,35 @@ export class RaftNode {
   private isClosed = false;
   private failure: { readonly error: unknown } | null = null;
   private cleaning: Timer | null = null;
+  private readonly scrubber: MetadataScrubber | null;
 
-  /** Opens the log. Throws `MalformedFileError` if the log or a required snapshot is corrupt. */
+  /** Opens the log. Throws `MalformedFileError` if it has lost records and there is no other voter. */
   constructor(private readonly options: RaftNodeOptions) {
-    this.raftLog = new RaftLog(options);
+    const { nodeId, peers, repairSource: source } = options;
+    const found = new LogInspection(options);
+    const hasOthers = options.hasOtherControllers ?? peers?.voters.some(({ id }) => id !== nodeId);
+    if (peers === undefined || (found.recorded?.isOnlyVoter ?? !hasOthers)) found.requireComplete();
+    else found.distrustLostVote();
+    this.raftLog = new RaftLog({ ...options, onDamage: () => this.scrubber?.runSoon() }, found);
     this.log = new ReplicatedLog(this.raftLog, this.history, this.delivery);
-    this.elections = new ElectionStore(options, this.history);
+    this.elections = new ElectionStore(options, this.history, this.raftLog);
+    this.scrubber = source === undefined ? null : new MetadataScrubber({
+      ...options,
+      log: this.log,
+      source,
+      repairElection: () => this.elections.repair(),
+      exclusively: (work) => this.driver!.exclusively(work),
+    });
+  }
+
+  get integrity(): MetadataIntegrity {
+    const { loss, damage, repairs } = this.raftLog;
+    return {
+      damage: loss ?? (damage && `${damage.path}: ${damage.reason}`),
+      recoverCommand: loss === null ? null : recoverCommand(this.options.directory),
+      repairs,
+      lastScrubMs: this.scrubber?.lastScrubMs ?? null,
+    };
   }
 
   /**
@@ -192,18 +231,18 @@ export class RaftNode {
   async start(endpoints: readonly Endpoint[] = []): Promise<void> {
     const { options } = this;
     const { nodeId, files, directory, clock, logger, peers, logEnvironment: { random } } = options;
-    const stored = readElectionState(files, directory);
+    const stored = this.raftLog.checkpoint.state.election;
     const restored = this.raftLog.takeRestored();
     this.log.replay(restored);
     this.staticVoterIds = this.findStaticVoters(stored?.voterIds ?? []);
     // A killed process may have left unsynced records, which must be durable before they count
     // toward a majority.
-    if (peers !== undefined) await this.raftLog.sync();
+    if (peers !== undefined || this.raftLog.loss !== null) await this.raftLog.sync();
     const configured = peers?.voters.find(({ id, host }) => id === nodeId && host !== "");
     const joinMarker = new JoinMarker(files, directory);
     // The only configured voter has no quorum to join.
     const mustJoin = configured !== undefined && peers!.voters.length > 1;
-    if (mustJoin && this.log.endOffset === 0) await joinMarker.set();
+    if (mustJoin && this.log.endOffset === 0 && this.raftLog.loss === null) await joinMarker.set();
     const localEndpoints = endpoints.map((each) =>
       each.name === peers?.listenerName ? { ...each, ...configured } : each
     );
@@ -231,7 +270,7 @@ export class RaftNode {
       stored: stored && electionStateOf(stored),
       persist: (state) => this.elections.save(state, staticVoterIds),
       onLeader: (leader) => this.membership?.onLeaderChange(leader) ?? true,
-      onStep: () => this.membership?.advance(),
+      onStep: () => this.onStep(),
       onFailure: (error) => this.handleFailure(error),
     });
     if (peers !== undefined) {
@@ -249,11 +288,25 @@ export class RaftNode {
       });
     }
     if (restored !== null) this.delivery.deliverSnapshot(restored);
-    this.driver.step({ kind: "tick" });
+    await this.run(driver);
+  }
+
+  private async run(driver: QuorumDriver): Promise<void> {
+    driver.step({ kind: "tick" });
     await this.settled();
+    if (this.failure === null) await this.scrubber?.start();
     if (this.failure !== null) throw this.failure.error;
+    if (this.isClosed) return;
     this.isStarted = true;
-    this.cleaning = every(clock, CLEAN_INTERVAL_MS, () => this.raftLog.clean());
+    this.cleaning = every(this.options.clock, CLEAN_INTERVAL_MS, () => this.raftLog.clean());
+  }
+
+  private onStep(): void {
+    this.membership?.advance();
+    const { isOnlyVoter, raftLog: { checkpoint, loss } } = this;
+    if (loss === null && checkpoint.state.isOnlyVoter !== isOnlyVoter) {
+      checkpoint.update({ isOnlyVoter });
+    }
   }
 
   /** `stored` are the voter IDs in `quorum-state`. */
@@ -326,10 +379,12 @@ export class RaftNode {
     const range = readSnapshotRequest(request);
     const quorum = this.driver?.quorum;
     const leader = quorum?.leader ?? { epoch: 0, leaderId: -1 };
-    if (!quorum?.isLeader || range.epoch !== leader.epoch) {
+    if (!(quorum?.isLeader || quorum?.servesRepairs) || range.epoch !== leader.epoch) {
       return snapshotResponse(range, leader, ErrorCode.NOT_LEADER_OR_FOLLOWER);
     }
     this.driver?.step({ kind: "snapshotChunkSent", replica: range.replica });
+    // Only the recipient verifies the chunks, and it would fetch a damaged snapshot forever.
+    if (range.position === 0) this.scrubber?.runSoon();
     const chunk = await this.raftLog.readSnapshotChunk(range.id, range.position, range.bytesMax);
     const isBeyond = chunk !== null && range.position >= chunk.sizeBytes;
     const problem = isBeyond ? ErrorCode.POSITION_OUT_OF_RANGE : ErrorCode.SNAPSHOT_NOT_FOUND;
@@ -340,6 +395,7 @@ export class RaftNode {
   private handleFailure(error: unknown): void {
     if (this.failure !== null) return;
     this.failure = { error };
+    this.scrubber?.abandon();
     // Any other error would become UNKNOWN_SERVER_ERROR, which clients and brokers do not retry.
     const reason = error instanceof KafkaError ? error : new KafkaError("NOT_CONTROLLER");
     this.delivery.deliverLeaderChange({ leaderId: -1, epoch: this.leaderAndEpoch.epoch }, reason);
@@ -389,11 +445,18 @@ export class RaftNode {
     return this.raftLog.createSnapshot(id, lastContainedLogTimestamp, quorum);
   }
 
+  /** Hands leadership to another voter, if there is one. That does not wait for the local disk. */
+  resignIfLeader(): void {
+    const { driver } = this;
+    if (driver?.quorum.isLeader && !driver.quorum.isOnlyVoter) driver.step({ kind: "resign" });
+  }
+
   /** Resigns if there are other voters, and closes the log cleanly. */
   async close(): Promise<void> {
     if (this.driver?.quorum.isOnlyVoter === false) this.driver.step({ kind: "resign" });
     this.stopTimers();
     await this.settled();
+    await this.scrubber?.close(this.isStarted);
     await this.raftLog.close();
   }
 
@@ -402,6 +465,7 @@ export class RaftNode {
     // Disk operations that are still in progress now fail, which is not worth reporting.
     this.isStarted = false;
     this.stopTimers();
+    this.scrubber?.abandon();
     this.delivery.abandon();
     this.raftLog.abandon();
   }

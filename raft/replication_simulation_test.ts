@@ -110,6 +110,10 @@ async function runHistory(seed: number, keepsDirectoryIds = false): Promise<numb
   agreed = checkAgreement(quorum.members, agreed);
   for (const value of acknowledged) assert(agreed.includes(value), `${value} is lost`);
   await quorum.until("all members are voters", () => isHealthy(quorum));
+  const alarms = quorum.members.flatMap(({ problems }) => problems).filter((line) =>
+    /damaged|Invariant/.test(line)
+  );
+  assertEquals(alarms, [], "a crash was mistaken for damage");
   for (const { node } of quorum.members) node!.abandon();
   return acknowledged.length;
 }

@@ -18,7 +18,10 @@ export class NoQuorumError extends Error {
 export interface CatchUpOptions {
   readonly config: BrokerConfig;
   readonly controller: Pick<ControllerChannel, "request">;
-  readonly raft: Pick<RaftNode, "waitForOffset" | "waitUntilVoter" | "voters" | "logEndOffset">;
+  readonly raft: Pick<
+    RaftNode,
+    "waitForOffset" | "waitUntilVoter" | "voters" | "logEndOffset" | "integrity"
+  >;
   readonly logger: LogOutput;
   readonly signal?: AbortSignal;
 }
@@ -43,7 +46,7 @@ export async function catchUp(options: CatchUpOptions): Promise<void> {
 
 async function followLeader({ config, controller, raft, logger }: CatchUpOptions): Promise<void> {
   const voters = raft.voters.map(({ id }) => id).join();
-  const isNew = raft.logEndOffset === 0 && raft.voters.length > 0;
+  const isNew = raft.logEndOffset === 0 && raft.voters.length > 0 && raft.integrity.damage === null;
   logger.info("waiting for the metadata quorum leader", isNew ? { newVoters: voters } : {});
   const timeoutMs = config.number(TIMEOUT_KEY);
   const topics = [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
@@ -53,11 +56,16 @@ async function followLeader({ config, controller, raft, logger }: CatchUpOptions
     await raft.waitUntilVoter();
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
-    const needed = isNew ? "all" : "a majority";
+    const { damage, recoverCommand } = raft.integrity;
+    const loss = recoverCommand === null
+      ? ""
+      : `. This node's metadata log is damaged: ${damage}. If no voter has an intact copy, stop all ` +
+        `nodes and run "${recoverCommand}" on one controller (see docs/operate/disaster-recovery.md)`;
+    const needed = isNew || loss !== "" ? "all" : "a majority";
     throw new NoQuorumError(
       `controller.quorum.voters: no metadata quorum leader responded within ${timeoutMs} ms ` +
         `(${TIMEOUT_KEY}); start ${needed} of the voters, and check that they can connect to ` +
-        "each other",
+        `each other${loss}`,
     );
   }
 }

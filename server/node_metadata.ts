@@ -14,6 +14,7 @@ import { metadataLogConfigOf } from "../raft/log/metadata_log_config.ts";
 import type { PeerTransport, QuorumPeers } from "../raft/transport/peers.ts";
 import { RaftNode } from "../raft/raft_node.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
+import { metadataRepairSource } from "../cluster/metadata/repair_source.ts";
 import { metadataFailure, restartAfterRecovery } from "./node_failure.ts";
 import type { OpenDirectories } from "./open_directories.ts";
 import type { Environment } from "./environment.ts";
@@ -95,6 +96,8 @@ export class NodeMetadata {
       config: metadataLogConfigOf(config),
       logger,
       peers: quorumPeers(config, directories, controllers),
+      hasOtherControllers: membershipOf(config, nodeId).hasOtherControllers,
+      repairSource: metadataRepairSource(this.loader, directories, files, pacer),
       onFatal,
     });
     const { raft } = this;

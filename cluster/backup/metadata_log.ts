@@ -44,6 +44,7 @@ function openRaft(options: MetadataLogOptions, failures: unknown[]): RaftNode {
     nodeId,
     directoryId,
     directory: logDirectoryOf(options),
+    isRestore: true,
     files,
     clock,
     logEnvironment: createStandaloneLogEnvironment(options, failures),

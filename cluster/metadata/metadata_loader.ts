@@ -45,6 +45,11 @@ export class MetadataLoader implements RaftListener {
     return this.current;
   }
 
+  /** Whether a transaction is open, so that the image lacks some of the replayed records. */
+  get isInTransaction(): boolean {
+    return this.transaction.isOpen;
+  }
+
   /** Registers a listener for all future images. */
   onImage(listener: ImageListener): void {
     this.listeners.push(listener);

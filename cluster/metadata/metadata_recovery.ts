@@ -19,7 +19,7 @@ import { applyRecords } from "../image/apply.ts";
 import { imageRecords } from "../image/image_records.ts";
 import { incarnationOf, incarnationRecords } from "../image/incarnation.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
-import { readStoredImage } from "./stored_image.ts";
+import { intactImage } from "./stored_image.ts";
 
 /** How far recovery advances each counter. Each must exceed what the lost majority can have used. */
 export interface RecoveryGaps {
@@ -81,20 +81,29 @@ function* advancedRecords(image: MetadataImage, gaps: RecoveryGaps): Generator<M
 /** The caller must hold the lock of the data directory, and call `close`. */
 export class MetadataRecovery {
   private readonly properties: MetaProperties;
-  private readonly metadataLog: string;
   private readonly member: StoppedMember;
 
-  /** Throws `DirectoryUnusableError` if there is no metadata log, and `MalformedFileError` if it is corrupt. */
+  /** Throws `DirectoryUnusableError` if there is no metadata log. */
   constructor(private readonly environment: StandaloneLogOptions, dataDirectory: string) {
     const properties = readMetaProperties(environment.files, dataDirectory);
-    this.metadataLog = joinPath(dataDirectory, `${CLUSTER_METADATA_TOPIC}-0`);
-    if (properties === null || !environment.files.exists(this.metadataLog)) {
+    const directory = joinPath(dataDirectory, `${CLUSTER_METADATA_TOPIC}-0`);
+    this.member = new StoppedMember({
+      ...environment,
+      directory,
+      directoryId: properties?.directoryId ?? "",
+    });
+    if (properties === null || (!environment.files.exists(directory) && this.damage === null)) {
       throw new DirectoryUnusableError(
         `${dataDirectory} has no metadata log; specify metadata.log.dir, or the first of log.dirs`,
       );
     }
     this.properties = properties;
-    this.member = new StoppedMember({ ...environment, directory: this.metadataLog });
+  }
+
+  /** Describes the metadata that this node has lost, or null. Recovery discards it. */
+  get damage(): string | null {
+    const { found } = this.member;
+    return found.isComplete ? null : found.description;
   }
 
   get nodeId(): number {
@@ -107,10 +116,11 @@ export class MetadataRecovery {
 
   /**
    * Returns the voters that recovery removes. Throws `DirectoryUnusableError` if this node is not a
-   * voter or is the only one.
+   * voter, or is the only one and has lost no metadata.
    */
   otherVoterIds(): number[] {
     const { nodeId, storedQuorum: { voterIds } } = this;
+    if (this.damage !== null && voterIds.every((id) => id === nodeId)) return [];
     if (!voterIds.includes(nodeId)) {
       throw new DirectoryUnusableError(
         `node ${nodeId} is not a voter; run the recovery on one of the nodes ${
@@ -132,7 +142,7 @@ export class MetadataRecovery {
     const gaps = this.gaps();
     const image = this.otherVoterIds().reduce(
       (image, brokerId) => this.fence(image, brokerId),
-      readStoredImage(this.environment.files, this.metadataLog),
+      intactImage(member.found),
     );
     const values = Array.from(
       advancedRecords(withNextGeneration(image), gaps),
@@ -140,7 +150,7 @@ export class MetadataRecovery {
     );
     const epoch = advanceEpoch(member.highestEpoch, gaps.raftEpoch);
     await member.restartAt(
-      { epoch, endOffset: member.storedQuorum.endOffset + gaps.offset },
+      { epoch, endOffset: member.highestOffset + gaps.offset },
       values,
     );
     await member.makeOnlyVoter({ id, directoryId: directoryId ?? "" });

@@ -1,10 +1,8 @@
 /** Reads the metadata image from a stopped node's directory without modifying it. */
-import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
-import { segmentOffsets } from "../../raft/log/log_check.ts";
-import { findStart } from "../../raft/log/log_start.ts";
+import { type FileSystem, parentPath } from "../../lib/fs/files.ts";
+import { LogInspection } from "../../raft/log/log_start.ts";
 import { committedBatch } from "../../raft/raft_listener.ts";
-import { batchesInFile } from "../../storage/segment/batches_in_file.ts";
-import { LOG_SUFFIX, offsetFileName } from "../../storage/segment/file_names.ts";
+import { readMetaProperties } from "../../storage/manager/meta_properties.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import { MetadataLoader } from "./metadata_loader.ts";
 
@@ -13,16 +11,18 @@ import { MetadataLoader } from "./metadata_loader.ts";
  * a single voter. Throws `MalformedFileError` if records are missing or corrupt.
  */
 export function readStoredImage(files: FileSystem, metadataLog: string): MetadataImage {
+  const directoryId = readMetaProperties(files, parentPath(metadataLog))?.directoryId ?? "";
+  const found = new LogInspection({ files, directory: metadataLog, directoryId });
+  found.requireComplete();
+  return intactImage(found);
+}
+
+/** Replays the records up to the first missing one. */
+export function intactImage(found: LogInspection): MetadataImage {
   const loader = new MetadataLoader();
-  const { snapshot } = findStart(files, metadataLog);
-  if (snapshot !== null) loader.handleSnapshot(snapshot.id, snapshot.values);
-  const start = snapshot?.id.endOffset ?? 0;
-  for (const baseOffset of segmentOffsets(files, metadataLog)) {
-    const path = joinPath(metadataLog, offsetFileName(baseOffset, LOG_SUFFIX));
-    for (const { batch } of batchesInFile(files, path)) {
-      if (batch.isControl || batch.baseOffset < start) continue;
-      loader.handleCommit(committedBatch(batch));
-    }
+  if (found.snapshot !== null) loader.handleSnapshot(found.snapshot.id, found.snapshot.values);
+  for (const batch of found.batches()) {
+    if (!batch.isControl) loader.handleCommit(committedBatch(batch));
   }
   return loader.image;
 }

@@ -59,6 +59,8 @@ export type QuorumEffect =
   }
   /** Append and fsync the records of the fetch response. */
   | { readonly kind: "appendFetched" }
+  /** Like `appendFetched`, for records from a replica that is not the leader. */
+  | { readonly kind: "appendRepaired" }
   /** Truncate the log to `endOffset`, because later records diverge from the leader's log. */
   | { readonly kind: "truncate"; readonly endOffset: number }
   | { readonly kind: "fetchSnapshot"; readonly from: number; readonly end: LogEnd }
@@ -80,6 +82,8 @@ export interface QuorumLog {
   readonly snapshotEnd: LogEnd;
   readonly endOffset: number;
   readonly lastEpoch: number;
+  /** Where the log ended before it lost records, until it has caught up. Otherwise null. */
+  readonly lostEnd: LogEnd | null;
   /** Returns the end of the largest epoch in the log that is less than or equal to `epoch`. */
   endOffsetForEpoch(epoch: number): LogEnd;
   /**

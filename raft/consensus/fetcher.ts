@@ -41,6 +41,7 @@ export class Fetcher {
   /** The earliest time for the next fetch. */
   private nextMs: number;
   private sentMs = 0;
+  private lastPeer: number | undefined;
   /**
    * The last leader that responded, and the send time of that fetch: the leader was alive at that
    * time.
@@ -66,9 +67,12 @@ export class Fetcher {
     { epoch, leaderId }: ElectionState,
     highWatermark: number,
     nowMs: number,
+    isRepair: boolean,
   ): QuorumEffect[] {
     const { self, log } = this.options;
-    const to = leaderId >= 0 ? leaderId : this.randomPeer();
+    // During a repair, the known leader may be dead or unable to win an election.
+    const skipsLeader = leaderId < 0 || (isRepair && this.lastPeer === leaderId);
+    const to = this.lastPeer = skipsLeader ? this.randomPeer() : leaderId;
     if (to === undefined) {
       this.retryLater(nowMs);
       return [];
@@ -80,6 +84,7 @@ export class Fetcher {
       lastEpoch: log.lastEpoch,
       fetchOffset: log.endOffset,
       highWatermark,
+      ...isRepair ? { isRepair } : {},
     };
     this.inFlight = request;
     this.sentMs = nowMs;
@@ -143,6 +148,21 @@ export class Fetcher {
     return outcome.kind === "snapshot"
       ? { kind: "fetchSnapshot", from, end: outcome.end }
       : { kind: "truncate", endOffset };
+  }
+
+  /** Like `store`, for a replica that is not the leader. It can extend the log, but never truncate it. */
+  storeRepair(from: number, outcome: FetchOutcome, nowMs: number): QuorumEffect[] {
+    this.retryLater(nowMs);
+    if (outcome.kind === "diverging") return [];
+    if (outcome.kind === "snapshot" && outcome.end.endOffset <= this.options.log.endOffset) {
+      return [];
+    }
+    this.isStoring = true;
+    return [
+      outcome.kind === "records"
+        ? { kind: "appendRepaired" }
+        : { kind: "fetchSnapshot", from, end: outcome.end },
+    ];
   }
 
   onStored(): void {

@@ -28,6 +28,15 @@ export interface LogEnd {
   readonly endOffset: number;
 }
 
+/** Negative if a log that ends at `a` is less up-to-date than one that ends at `b`. */
+export function compareEnds(a: LogEnd, b: LogEnd): number {
+  return a.epoch - b.epoch || a.endOffset - b.endOffset;
+}
+
+export function laterEnd(a: LogEnd, b: LogEnd): LogEnd {
+  return compareEnds(a, b) >= 0 ? a : b;
+}
+
 export interface VoteRequest {
   readonly kind: "vote";
   readonly epoch: number;
@@ -61,6 +70,8 @@ export interface FetchRequest {
   readonly lastEpoch: number;
   readonly fetchOffset: number;
   readonly highWatermark: number;
+  /** The sender has lost records and has no leader, so it accepts them from any replica. */
+  readonly isRepair?: boolean;
 }
 
 export type PeerRequest = VoteRequest | BeginEpochRequest | EndEpochRequest | FetchRequest;

@@ -6,6 +6,8 @@
  * Replication is pull-based: the leader learns each follower's progress from its fetches. Votes and
  * records count only once they are fsynced.
  */
+import { invariant } from "../../lib/invariant.ts";
+import { validateFetchOffset } from "./log_divergence.ts";
 import type { ElectionState, QuorumEffect, QuorumEvent, QuorumLog } from "./effects.ts";
 import { ElectionTimer } from "./election_timer.ts";
 import { Fetcher, type FetcherOptions } from "./fetcher.ts";
@@ -115,7 +117,13 @@ export class Quorum {
         break;
       case "flushed":
         this.fetching.onStored();
-        this.flushed = Math.min(event.endOffset, this.log.endOffset);
+        invariant(
+          event.endOffset <= this.log.endOffset,
+          "fsynced offset <= log end offset",
+          event.endOffset,
+          this.log.endOffset,
+        );
+        this.flushed = event.endOffset;
         if (this.role.kind === "leader") this.advanceHighWatermark(nowMs);
         else this.commit(Math.min(this.leaderHighWatermark, this.flushed));
         break;
@@ -154,7 +162,12 @@ export class Quorum {
   }
 
   get isOnlyVoter(): boolean {
-    return this.log.voters.length === 1 && this.isVoter;
+    return this.log.voters.length === 1 && this.isVoter && this.log.lostEnd === null;
+  }
+
+  /** Whether this replica serves its log to replicas that lost records, because no leader does. */
+  get servesRepairs(): boolean {
+    return !hasLiveLeader(this.role);
   }
 
   /** Whether this replica should fetch. It must fsync its entire log first. */
@@ -164,6 +177,10 @@ export class Quorum {
   }
 
   private persist(state: ElectionState): void {
+    const { epoch, voted } = this.state;
+    invariant(state.epoch >= epoch, "the epoch never decreases", state.epoch, epoch);
+    const keepsVote = voted === null || state.epoch > epoch || state.voted?.id === voted.id;
+    invariant(keepsVote, "a replica votes once per epoch", epoch);
     this.state = state;
     this.effects.push({ kind: "persist", state });
   }
@@ -237,6 +254,8 @@ export class Quorum {
 
   private becomeLeader(grantingVoters: readonly ReplicaKey[], nowMs: number): void {
     const { self, log, epoch } = this;
+    invariant(log.lostEnd === null, "a leader has not lost records");
+    invariant(log.lastEpoch < epoch, "a leader starts a new epoch", log.lastEpoch, epoch);
     this.persist({ epoch, leaderId: self.id, voted: self });
     const { fetchTimeoutMs } = this.options;
     this.role = new Leadership({ self, epoch, log, fetchTimeoutMs, nowMs });
@@ -264,7 +283,10 @@ export class Quorum {
 
   private handleRequest(request: PeerRequest, token: number, nowMs: number): void {
     const { leader, log: { voters } } = this;
-    if (!isAdmissible(request, { leader, voters, hasLeader: hasLiveLeader(this.role) })) {
+    const hasLeader = hasLiveLeader(this.role);
+    // The lost records may have added the sender to the voter set.
+    const mayBeVoter = this.log.lostEnd !== null && !hasLeader && request.kind !== "fetch";
+    if (!mayBeVoter && !isAdmissible(request, { leader, voters, hasLeader })) {
       return this.reply(token, rejectionOf(request, leader));
     }
     if (request.kind === "vote") return this.handleVote(request, token, nowMs);
@@ -308,7 +330,8 @@ export class Quorum {
     }
     // Both lost the leader and this log is more up-to-date, so this replica can win now with the
     // sender's vote.
-    const mayWin = isRecipient && preVote && !isGranted && epoch === this.epoch && this.isVoter;
+    const mayWin = isRecipient && preVote && !isGranted && epoch === this.epoch && this.isVoter &&
+      log.lostEnd === null;
     if (mayWin && hasLostLeader(this.role)) this.startElection("prospective", nowMs);
   }
 
@@ -319,6 +342,10 @@ export class Quorum {
 
   private handleFetch(request: FetchRequest, token: number, nowMs: number): void {
     const { role } = this;
+    if (request.isRepair && this.servesRepairs) {
+      const outcome = validateFetchOffset(this.log, request);
+      return this.reply(token, { kind: "fetch", highWatermark: -1, outcome, ...this.leader });
+    }
     if (role.kind !== "leader" || request.epoch !== this.epoch) return this.rejectFetch(token);
     role.recordFetch(request, nowMs);
     this.advanceHighWatermark(nowMs);
@@ -342,6 +369,13 @@ export class Quorum {
 
   private commit(highWatermark: number): void {
     if (highWatermark <= this.committed) return;
+    const { endOffset } = this.log;
+    invariant(
+      highWatermark <= endOffset,
+      "high watermark <= log end offset",
+      highWatermark,
+      endOffset,
+    );
     this.committed = highWatermark;
     this.fetching.recordHighWatermark(highWatermark);
     this.effects.push({ kind: "commit", highWatermark });
@@ -371,9 +405,14 @@ export class Quorum {
 
   private handleFetchResponse(
     from: number,
-    { outcome, highWatermark }: PeerResponse & { kind: "fetch" },
+    { outcome, highWatermark, leaderId }: PeerResponse & { kind: "fetch" },
     nowMs: number,
   ): void {
+    if (outcome !== null && leaderId !== from && highWatermark < 0 && this.log.lostEnd !== null) {
+      // No leader has compared these records with its log, so none of them counts as committed.
+      this.leaderHighWatermark = 0;
+      return void this.effects.push(...this.fetching.storeRepair(from, outcome, nowMs));
+    }
     const isFromLeader = this.role.kind === "follower" && from === this.state.leaderId;
     if (!isFromLeader || outcome === null) return this.fetching.retryLater(nowMs);
     this.resetFetchTimer(nowMs);
@@ -407,7 +446,8 @@ export class Quorum {
       } else this.becomeUnattached(this.epoch, nowMs);
     }
     if (this.shouldFetch && nowMs >= this.fetching.deadlineMs) {
-      this.effects.push(...this.fetching.sendFetch(this.state, this.committed, nowMs));
+      const isRepair = this.log.lostEnd !== null && !hasLiveLeader(this.role);
+      this.effects.push(...this.fetching.sendFetch(this.state, this.committed, nowMs, isRepair));
     }
   }
 }

@@ -1,6 +1,13 @@
 /** The rules for granting and counting votes. */
 import type { ElectionState, QuorumEffect, QuorumLog } from "./effects.ts";
-import { includesReplica, isSameReplica, type ReplicaKey, type VoteRequest } from "./messages.ts";
+import {
+  compareEnds,
+  includesReplica,
+  isSameReplica,
+  laterEnd,
+  type ReplicaKey,
+  type VoteRequest,
+} from "./messages.ts";
 
 /** The state on which a vote depends. */
 export interface VoterState {
@@ -15,8 +22,10 @@ export function wouldVote(
   { state, log, hasLeader }: VoterState,
   { candidate, lastEpoch, endOffset, preVote }: VoteRequest,
 ): boolean {
-  const isUpToDate = lastEpoch > log.lastEpoch ||
-    (lastEpoch === log.lastEpoch && endOffset >= log.endOffset);
+  // A voter that lost records still vouches for them, because they may have been committed.
+  const end = { epoch: log.lastEpoch, endOffset: log.endOffset };
+  const isUpToDate =
+    compareEnds({ epoch: lastEpoch, endOffset }, laterEnd(end, log.lostEnd ?? end)) >= 0;
   if (preVote) return isUpToDate && !hasLeader;
   if (state.voted !== null) return isSameReplica(state.voted, candidate);
   return isUpToDate && state.leaderId < 0;
@@ -27,6 +36,7 @@ export function wouldVote(
  * because it could be the only one that has the change (Raft dissertation, section 4.2.2).
  */
 export function canStartElection(self: ReplicaKey, log: QuorumLog, committed: number): boolean {
+  if (log.lostEnd !== null) return false;
   return includesReplica(log.voters, self) ||
     (committed < log.votersEndOffset && includesReplica(log.formerVoters, self));
 }

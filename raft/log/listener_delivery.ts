@@ -3,6 +3,7 @@
  * in order. Appends wait here until their records are committed and delivered.
  */
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
+import { invariant } from "../../lib/invariant.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { RestoredSnapshot } from "./log_start.ts";
 import type { CommittedBatch, LeaderAndEpoch, RaftListener } from "../raft_listener.ts";
@@ -30,7 +31,10 @@ export class ListenerDelivery {
   private readonly queue = new SerialQueue();
 
   /** @param onFailure Called if a listener throws. */
-  constructor(private readonly onFailure: (error: unknown) => void) {}
+  constructor(
+    private readonly onFailure: (error: unknown) => void,
+    private readonly onDelivered: (endOffset: number) => void = () => {},
+  ) {}
 
   addListener(listener: RaftListener): void {
     this.listeners.push(listener);
@@ -74,6 +78,15 @@ export class ListenerDelivery {
   /** Resolves once all queued deliveries are complete. */
   async settled(): Promise<void> {
     await this.queue.run(() => Promise.resolve());
+  }
+
+  /** Runs `inspect` between two deliveries, with the end offset of the delivered records. */
+  between<T>(inspect: (endOffset: number) => T): Promise<T> {
+    return this.queue.run(() =>
+      this.hasListenerFailed
+        ? Promise.reject(new Error("a metadata listener has failed"))
+        : Promise.resolve(inspect(this.deliveredEndOffset))
+    );
   }
 
   onAppended(batch: CommittedBatch): void {
@@ -124,7 +137,10 @@ export class ListenerDelivery {
   }
 
   private markDelivered(endOffset: number): void {
+    const { deliveredEndOffset: previous } = this;
+    invariant(endOffset >= previous, "records are delivered in order", endOffset, previous);
     this.deliveredEndOffset = endOffset;
+    this.onDelivered(endOffset);
     for (const { resolve } of this.takeWaiters(({ offset }) => offset < endOffset)) resolve();
   }
 

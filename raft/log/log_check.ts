@@ -2,7 +2,7 @@
  * Validates the metadata log's segments before the log is opened. Opening truncates a log at its
  * first incomplete or invalid batch, which is correct after a crash. But if valid batches follow,
  * the cause is corruption (except as described in `torn_tail.ts`). Truncating would then drop
- * committed metadata, so the operator must decide.
+ * committed metadata, so the log must be repaired.
  *
  * Unlike a topic's log, the metadata log has no gaps: every offset belongs to a batch.
  */
@@ -36,20 +36,26 @@ export function segmentOffsets(files: FileSystem, directory: string): number[] {
     .sort((a, b) => a - b);
 }
 
-/**
- * Validates the segments, starting with the one that contains `fromOffset`. Throws
- * `MalformedFileError`, with repair instructions, if a valid batch follows corrupt or missing data.
- */
-export function checkLog(files: FileSystem, directory: string, fromOffset: number): CheckedLog {
-  const all = segmentOffsets(files, directory);
-  if (all.length === 0) return { endOffset: null, unusableSegments: [], tornTail: null };
-  const first = Math.max(0, all.findLastIndex((base) => base <= fromOffset));
-  const bases = all.slice(first);
+export interface CheckOptions {
+  /** Called for each batch up to the log end. */
+  readonly onBatch?: (batch: BatchView, path: string) => void;
+  /** The log was fsynced up to this offset, if that is known. */
+  readonly syncedOffset?: number;
+}
+
+/** Throws `MalformedFileError` if a valid batch follows corrupt or missing data. */
+export function checkLog(
+  files: FileSystem,
+  directory: string,
+  options: CheckOptions = {},
+): CheckedLog {
+  const bases = segmentOffsets(files, directory);
+  if (bases.length === 0) return { endOffset: null, unusableSegments: [], tornTail: null };
   const pathOf = (base: number) => joinPath(directory, offsetFileName(base, LOG_SUFFIX));
   let nextOffset = bases[0];
   for (const [i, base] of bases.entries()) {
     const rest = bases.slice(i);
-    const end = base === nextOffset ? checkSegment(files, pathOf(base), nextOffset) : null;
+    const end = base === nextOffset ? checkSegment(files, pathOf(base), nextOffset, options) : null;
     if (end?.isIntact) {
       nextOffset = end.nextOffset;
       continue;
@@ -59,8 +65,12 @@ export function checkLog(files: FileSystem, directory: string, fromOffset: numbe
     for (const [k, later] of rest.entries()) {
       const found = findBatch(files, pathOf(later), k === 0 ? corruption.position : 0, nextOffset);
       if (found === null) continue;
-      const isTorn = end !== null && isTornTail(files, rest.map(pathOf), end);
+      const isTorn = isTornTail(files, rest.map(pathOf), { ...corruption, nextOffset }, {
+        syncedOffset: options.syncedOffset,
+        isAtSegmentEnd: end === null || k > 0,
+      });
       if (!isTorn) throw corruptionError(corruption, nextOffset, found, pathOf(later));
+      if (end === null) break;
       return { endOffset: nextOffset, unusableSegments: rest.slice(1), tornTail: corruption };
     }
     // Opening the log truncates its last segment, but does not remove segments after a gap.
@@ -83,11 +93,7 @@ function corruptionError(
     ? `Offsets ${nextOffset} to ${found - 1} of the metadata log are missing before ${path}`
     : `${path} is corrupt at byte ${position}, where offset ${nextOffset} should start, but a ` +
       `valid batch at offset ${found} follows in ${validBatchPath}`;
-  return new MalformedFileError(
-    `${problem}. Restore the file from a backup. To discard all metadata from offset ` +
-      `${nextOffset} on instead, truncate this file to ${position} bytes and delete the ` +
-      "segments with higher offsets",
-  );
+  return new MalformedFileError(problem);
 }
 
 interface SegmentEnd {
@@ -97,8 +103,13 @@ interface SegmentEnd {
   readonly isIntact: boolean;
 }
 
-/** Reads a segment up to the first batch that is incomplete, invalid or out of sequence. */
-function checkSegment(files: FileSystem, path: string, baseOffset: number): SegmentEnd {
+/** Reads a segment up to the first batch that is incomplete or invalid. */
+function checkSegment(
+  files: FileSystem,
+  path: string,
+  baseOffset: number,
+  { onBatch }: CheckOptions,
+): SegmentEnd {
   const file = files.openRead(path);
   const size = file.size();
   let position = 0;
@@ -106,7 +117,14 @@ function checkSegment(files: FileSystem, path: string, baseOffset: number): Segm
   try {
     const bytes = { size, readInto: file.readAt.bind(file) };
     for (const { batch, position: at } of scanBatches(bytes, 0)) {
-      if (!isValidBatch(batch) || batch.baseOffset !== nextOffset) break;
+      if (!isValidBatch(batch)) break;
+      // The CRC does not cover the base offset, and no crash changes only that.
+      if (batch.baseOffset !== nextOffset) {
+        throw new MalformedFileError(
+          `${path} has a valid batch at offset ${batch.baseOffset} where offset ${nextOffset} should start`,
+        );
+      }
+      onBatch?.(batch, path);
       position = at + batch.size;
       nextOffset = batch.nextOffset;
     }

@@ -35,13 +35,13 @@ function filesWith(segments: Readonly<Record<number, readonly Uint8Array[]>>): M
   return files;
 }
 
-function check(files: MemoryFiles, from = 0) {
-  const { tornTail, ...checked } = checkLog(files, DIRECTORY, from);
+function check(files: MemoryFiles) {
+  const { tornTail, ...checked } = checkLog(files, DIRECTORY);
   return tornTail === null ? checked : { ...checked, tornTail };
 }
 
-function rejection(files: MemoryFiles, from = 0): string {
-  return assertThrows(() => check(files, from), MalformedFileError).message;
+function rejection(files: MemoryFiles): string {
+  return assertThrows(() => check(files), MalformedFileError).message;
 }
 
 const THREE = { 0: [batch(0, 3), batch(3)], 4: [batch(4, 2)], 6: [batch(6), batch(7)] };
@@ -51,7 +51,7 @@ Deno.test("checkLog returns the end offset of an intact log", () => {
   assertEquals(check(filesWith({ 0: [] })), { endOffset: 0, unusableSegments: [] });
   assertEquals(check(filesWith(THREE)), { endOffset: 8, unusableSegments: [] });
   assertEquals(check(filesWith({ ...THREE, 8: [] })), { endOffset: 8, unusableSegments: [] });
-  assertEquals(check(filesWith({ 10: [batch(10)] }), 10), { endOffset: 11, unusableSegments: [] });
+  assertEquals(check(filesWith({ 10: [batch(10)] })), { endOffset: 11, unusableSegments: [] });
 });
 
 Deno.test("checkLog does not treat a torn last batch as corruption", () => {
@@ -81,16 +81,14 @@ Deno.test("checkLog marks the segments after a torn batch for removal", () => {
   });
 });
 
-Deno.test("checkLog rejects corruption before valid batches, with its position and repair instructions", () => {
+Deno.test("checkLog rejects corruption before valid batches, with its position", () => {
   const corrupt = batch(4, 2);
   corrupt[70] ^= 1;
   const message = rejection(filesWith({ ...THREE, 4: [corrupt] }));
   assertEquals(
     message,
     `${pathOf(4)} is corrupt at byte 0, where offset 4 should start, but a valid batch at ` +
-      `offset 6 follows in ${pathOf(6)}. Restore the file from a backup. To discard all ` +
-      "metadata from offset 4 on instead, truncate this file to 0 bytes and delete the " +
-      "segments with higher offsets",
+      `offset 6 follows in ${pathOf(6)}`,
   );
   const within = [batch(0, 3), corrupt.slice(0, 50), batch(5)];
   const position = batch(0, 3).length;
@@ -106,30 +104,9 @@ Deno.test("checkLog rejects a log with a missing segment", () => {
   assert(shortened.startsWith(`Offsets 3 to 3 of the metadata log are missing`), shortened);
 });
 
-Deno.test("checkLog accepts the log after its repair instructions are followed", () => {
-  const corrupt = batch(3);
-  corrupt[70] ^= 1;
-  const files = filesWith({ ...THREE, 0: [batch(0, 3), corrupt] });
-  const message = rejection(files);
-  const [, position] = /truncate this file to (\d+) bytes/.exec(message)!;
-  files.put(pathOf(0), files.readFile(pathOf(0)).slice(0, Number(position)));
-  files.remove(pathOf(4));
-  files.remove(pathOf(6));
-  assertEquals(check(files), { endOffset: 3, unusableSegments: [] });
-});
-
-Deno.test("checkLog skips the segments before the start offset", () => {
-  const files = filesWith({ ...THREE, 0: [bytes("garbage")] });
-  assertEquals(check(files, 4), { endOffset: 8, unusableSegments: [] });
-  assertEquals(check(files, 7), { endOffset: 8, unusableSegments: [] });
-  rejection(files, 3);
-});
-
-Deno.test("checkLog ignores a trailing batch with an earlier offset", () => {
-  assertEquals(check(filesWith({ 0: [batch(0, 3), batch(1)] })), {
-    endOffset: 3,
-    unusableSegments: [],
-  });
+Deno.test("checkLog rejects a trailing batch with an earlier offset", () => {
+  const message = rejection(filesWith({ 0: [batch(0, 3), batch(1)] }));
+  assert(message.includes("at offset 1 where offset 3 should start"), message);
 });
 
 Deno.test("checkLog finds a valid batch at any position in a large file", () => {

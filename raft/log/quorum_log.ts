@@ -28,6 +28,10 @@ export class MetadataQuorumLog implements QuorumLog {
     return this.log.lastEpoch;
   }
 
+  get lostEnd(): LogEnd | null {
+    return this.log.lostEnd;
+  }
+
   endOffsetForEpoch(epoch: number): LogEnd {
     return this.log.endOffsetForEpoch(epoch);
   }

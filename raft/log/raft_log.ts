@@ -4,9 +4,9 @@
  * The log starts at offset 0 or at a snapshot's end offset, and is contiguous from every retained
  * snapshot to the log end. Retention deletes only records that a retained snapshot covers.
  */
-import type { Clock, Timer } from "../../lib/async/clock.ts";
-import type { FileSystem } from "../../lib/fs/files.ts";
-import type { LogOutput } from "../../lib/logging/log_output.ts";
+import type { Timer } from "../../lib/async/clock.ts";
+import { isOutOfDescriptors, joinPath } from "../../lib/fs/files.ts";
+import { invariant } from "../../lib/invariant.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { UncachedError } from "../../storage/segment/nonblocking_read.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
@@ -15,7 +15,16 @@ import type { LogEnvironment } from "../../storage/log/log_environment.ts";
 import { loadLog } from "../../storage/log/log_loader.ts";
 import { DELETED_SUFFIX, segmentPaths } from "../../storage/segment/file_names.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
-import { findStart, type RestoredSnapshot } from "./log_start.ts";
+import { epochAt } from "../../storage/log/leader_epoch_cache.ts";
+import type { EpochEntry } from "../../storage/text_formats.ts";
+import { compareEnds, type LogEnd } from "../consensus/messages.ts";
+import { QUORUM_STATE_FILE } from "../quorum_state.ts";
+import { METADATA_TOPIC_ID, removeInvalidDerivedFiles } from "./derived_files.ts";
+import { LogInspection, type RestoredSnapshot } from "./log_start.ts";
+import { keptSegments, quarantine, quarantineSegments } from "./quarantine.ts";
+import { type CheckpointOptions, ReplicaCheckpoint, UNKNOWN_END } from "./replica_checkpoint.ts";
+import { salvage, validBatches } from "./salvage.ts";
+import { locate, readVerified, segmentOf } from "./verified_read.ts";
 import type { MetadataLogConfig } from "./metadata_log_config.ts";
 import type { VoterConfiguration } from "./voter_history.ts";
 import {
@@ -28,8 +37,7 @@ import {
 } from "./snapshot.ts";
 import { SnapshotWriter } from "./snapshot_writer.ts";
 
-/** The topic id of the metadata log (`Uuid.METADATA_TOPIC_ID`). */
-export const METADATA_TOPIC_ID = "AAAAAAAAAAAAAAAAAAAAAQ";
+export { METADATA_TOPIC_ID };
 
 /** The read size during replay, in bytes. */
 const REPLAY_BYTES = 1024 * 1024;
@@ -40,61 +48,123 @@ export interface SnapshotChunk {
   readonly bytes: Uint8Array;
 }
 
-export interface RaftLogOptions {
-  /** The metadata log directory. */
-  readonly directory: string;
-  readonly files: FileSystem;
-  readonly clock: Clock;
+export interface RaftLogOptions extends CheckpointOptions {
   readonly logEnvironment: LogEnvironment;
   readonly config: MetadataLogConfig;
-  readonly logger: LogOutput;
+  /** Called when a file of the open log is found damaged. */
+  readonly onDamage?: () => void;
+}
+
+export interface FileDamage {
+  readonly path: string;
+  readonly reason: string;
+}
+
+/** What the files must contain. A segment's `endOffset` is that of its fsynced records. */
+export interface LogLayout {
+  readonly segments: readonly {
+    readonly paths: readonly string[];
+    readonly baseOffset: number;
+    readonly endOffset: number;
+  }[];
+  readonly snapshots: readonly SnapshotId[];
+  readonly epochs: readonly EpochEntry[];
+}
+
+/** A read found damage, which has been reported. */
+export class DamagedLogError extends Error {
+  override readonly name: string = "DamagedLogError";
 }
 
 export class RaftLog {
-  private readonly log: PartitionLog;
+  private log: PartitionLog;
+  readonly checkpoint: ReplicaCheckpoint;
   /** Oldest first. */
   private snapshots: SnapshotId[];
   private readonly removalTimers = new Set<Timer>();
   /** The first offset after the restored snapshot. */
   private readonly replayOffset: number;
   private restored: RestoredSnapshot | null;
+  /** The batches that the listeners lack. A repair cannot read them from the disk. */
+  private undelivered: BatchView[] = [];
+  private syncedOffset = 0;
+  /** Describes the records that were missing at startup, until they are restored and fsynced. */
+  loss: string | null = null;
+  /** Damage to the open log, until `rebuildFrom` has repaired it. */
+  damage: FileDamage | null = null;
+  /** The number of repairs since startup. */
+  repairs = 0;
+  /** Incremented whenever files are truncated or deleted. */
+  version = 0;
+  /** Whether a truncation is in progress. */
+  isChanging = false;
 
-  /**
-   * Opens the log. Throws `MalformedFileError`, with repair instructions, if metadata is missing or
-   * corrupt.
-   */
-  constructor(private readonly options: RaftLogOptions) {
-    const { files, directory, logger } = options;
-    files.createDirectory(directory);
-    const start = findStart(files, directory);
-    this.restored = start.snapshot;
-    if (start.tornTail !== null) this.truncateSegment(start.tornTail.path, start.tornTail.position);
-    for (const baseOffset of start.unusableSegments) {
-      logger.warn("recovery: deleting a segment past the log end offset", { baseOffset });
-      for (const path of segmentPaths(directory, baseOffset)) files.remove(path);
-    }
-    this.log = loadLog(options.logEnvironment, {
-      partition: { topic: CLUSTER_METADATA_TOPIC, partition: 0 },
-      directory,
-      topicId: METADATA_TOPIC_ID,
-      config: options.config.log,
-      // Validate the records that will be replayed.
-      clean: false,
-      logStartOffset: start.logStartOffset,
-      recoveryPoint: start.snapshot?.id.endOffset ?? 0,
-      highWatermark: start.snapshot?.id.endOffset ?? 0,
-      report: (message) => logger.warn(`recovery: ${message}`, { log: "metadata" }),
+  /** Opens the log with its contiguous intact records. Damaged files are quarantined. */
+  constructor(private readonly options: RaftLogOptions, found = new LogInspection(options)) {
+    const { files, directory, directoryId } = options;
+    this.restored = found.snapshot;
+    this.checkpoint = new ReplicaCheckpoint(options, {
+      directoryId,
+      end: found.requiredEnd,
+      election: found.election.state,
+      isOnlyVoter: found.recorded?.isOnlyVoter ?? null,
     });
+    this.prepareFiles(found);
+    this.log = this.load(found.logStartOffset, found.snapshot?.id.endOffset ?? 0);
     for (const path of listLeftovers(files, directory)) files.remove(path);
-    for (const { id, reason } of start.corrupt) {
-      logger.warn("recovery: skipping a corrupt snapshot", { reason });
-      this.markDeleted(id);
-    }
     for (const id of listSnapshots(files, directory)) {
       if (id.endOffset < this.log.logStartOffset) files.remove(snapshotPath(directory, id));
     }
     this.snapshots = listSnapshots(files, directory);
     this.replayOffset = this.restored?.id.endOffset ?? this.log.logStartOffset;
+    this.undelivered = [...this.batches()];
+    if (found.damage === null) return;
+    this.loss = found.description;
+    for (const batch of salvage(this.end, found.salvageOptions)) this.append(batch.bytes);
+  }
+
+  private prepareFiles(found: LogInspection): void {
+    const { files, directory, logger } = this.options;
+    files.createDirectory(directory);
+    // The repair removes the evidence of how far the log reached.
+    if (found.damage !== null) {
+      logger.warn("the metadata log is damaged; repairing it", { damage: found.description });
+      this.checkpoint.updateNow({});
+    }
+    for (const { reason } of found.corrupt) {
+      logger.warn("recovery: skipping a corrupt snapshot", { reason });
+    }
+    if (found.corrupt.length > 0 && found.damage === null) this.repairs++;
+    const damaged = found.corrupt.map(({ id }) => snapshotPath(directory, id));
+    if (found.election.damage !== null) {
+      damaged.push(joinPath(directory, QUORUM_STATE_FILE));
+      this.recordRepair(found.election.damage);
+    }
+    quarantine(files, directory, damaged);
+    if (found.segments === null) return quarantineSegments(files, directory);
+    const { tornTail, unusableSegments, epochs } = found.segments;
+    for (const baseOffset of unusableSegments.toReversed()) {
+      logger.warn("recovery: deleting a segment past the log end offset", { baseOffset });
+      for (const path of segmentPaths(directory, baseOffset)) files.remove(path);
+    }
+    if (tornTail !== null) this.truncateSegment(tornTail.path, tornTail.position);
+    removeInvalidDerivedFiles(files, directory, epochs);
+  }
+
+  private load(logStartOffset: number, highWatermark: number): PartitionLog {
+    const { logEnvironment, directory, config, logger } = this.options;
+    return loadLog(logEnvironment, {
+      partition: { topic: CLUSTER_METADATA_TOPIC, partition: 0 },
+      directory,
+      topicId: METADATA_TOPIC_ID,
+      config: config.log,
+      // Rebuild all indexes and epochs, because they have no checksums.
+      clean: false,
+      recoveryPoint: 0,
+      logStartOffset,
+      highWatermark,
+      report: (message) => logger.warn(`recovery: ${message}`, { log: "metadata" }),
+    });
   }
 
   /**
@@ -158,18 +228,212 @@ export class RaftLog {
     return this.snapshots.at(-1) ?? null;
   }
 
-  append(batch: Uint8Array): void {
-    this.log.appendAssigned(batch);
+  get end(): LogEnd {
+    return { epoch: this.lastEpoch, endOffset: this.endOffset };
+  }
+
+  /** Returns the end of the records below an offset within the log. */
+  private endAt(endOffset: number): LogEnd {
+    if (endOffset <= this.log.logStartOffset) return this.start;
+    return { epoch: epochAt(this.log.leaderEpochs.all, endOffset - 1), endOffset };
+  }
+
+  /** Where the log ended before it lost records, until it has caught up. Otherwise null. */
+  get lostEnd(): LogEnd | null {
+    return this.loss === null ? null : this.checkpoint.state.end;
+  }
+
+  get undeliveredBatches(): readonly BatchView[] {
+    return this.undelivered;
+  }
+
+  onDelivered(endOffset: number): void {
+    // A repair in progress needs all batches after its snapshot.
+    if (this.damage !== null) return;
+    this.undelivered = this.undelivered.filter(({ baseOffset }) => baseOffset >= endOffset);
+  }
+
+  append(bytes: Uint8Array): void {
+    const batch = new BatchView(bytes);
+    const { endOffset, lastEpoch } = this;
+    invariant(
+      batch.baseOffset === endOffset,
+      "the metadata log has no gaps",
+      batch.baseOffset,
+      endOffset,
+    );
+    invariant(
+      batch.leaderEpoch >= lastEpoch,
+      "epochs in the log never decrease",
+      batch.leaderEpoch,
+      lastEpoch,
+    );
+    this.keepWritable();
+    this.log.appendAssigned(bytes);
+    this.undelivered.push(batch);
   }
 
   /** Fsyncs the log off the event loop. Returns the offset up to which it is durable. */
   async sync(): Promise<number> {
-    this.log.flush();
-    return await this.log.sync();
+    const { version, checkpoint } = this;
+    const offset = await this.log.sync();
+    if (version !== this.version || this.isChanging) return offset;
+    this.syncedOffset = offset;
+    const end = this.endAt(offset);
+    if (compareEnds(end, checkpoint.state.end) < 0) return offset;
+    checkpoint.update({ end });
+    if (this.loss !== null) {
+      await checkpoint.sync();
+      this.endLoss();
+    }
+    return offset;
+  }
+
+  /** The leader has no further records, which is the only way to recover from a loss of unknown size. */
+  onLeaderEndReached(): void {
+    if (this.lostEnd?.epoch !== UNKNOWN_END.epoch) return;
+    this.checkpoint.update({ end: this.end });
+    this.endLoss();
+  }
+
+  private endLoss(): void {
+    if (this.loss !== null) this.recordRepair(this.loss);
+    this.loss = null;
+  }
+
+  recordRepair(damage: string): void {
+    this.repairs++;
+    this.options.logger.warn("repaired damaged metadata files", { damage });
+  }
+
+  /** Yields the quarantined batches that continue the log. Blocks, but the node is not serving yet. */
+  keptBatches(): Iterable<BatchView> {
+    const { files, directory } = this.options;
+    const paths = keptSegments(files, directory);
+    return salvage(this.end, {
+      files,
+      paths,
+      snapshotOffset: this.replayOffset,
+      syncedEnd: this.lostEnd,
+    });
+  }
+
+  /** Returns the first offset past the log end offset at which a quarantined batch starts, or infinity. */
+  nextKeptOffset(): number {
+    const { files, directory } = this.options;
+    return validBatches(files, keptSegments(files, directory))
+      .filter(({ baseOffset }) => baseOffset > this.endOffset)
+      .reduce((first, { baseOffset }) => Math.min(first, baseOffset), Infinity);
+  }
+
+  get layout(): LogLayout {
+    const { segments: { closed, active }, leaderEpochs, logStartOffset } = this.log;
+    const segments = [...closed, active].flatMap(({ paths, baseOffset }, i, all) => {
+      const nextBase = all[i + 1]?.baseOffset ?? Infinity;
+      // Retention deletes the segments below the log start offset in the background.
+      if (nextBase <= logStartOffset) return [];
+      return {
+        paths: paths.slice(0, 3),
+        baseOffset,
+        endOffset: Math.min(nextBase, this.syncedOffset),
+      };
+    });
+    return { segments, snapshots: this.snapshots, epochs: leaderEpochs.all };
+  }
+
+  reportDamage(damage: FileDamage): void {
+    if (this.damage !== null) return;
+    this.damage = damage;
+    this.options.logger.warn("the metadata log is damaged; repairing it", {
+      damage: `${damage.path}: ${damage.reason}`,
+    });
+    this.options.onDamage?.();
+  }
+
+  /** If the active segment or the directory was deleted, creates a placeholder until the repair. */
+  keepWritable(): void {
+    const { files, directory } = this.options;
+    const path = this.log.segments.active.logPath;
+    if (!this.log.isInUse || files.exists(path)) return;
+    // If everything is gone, the disk was unmounted or wiped, and the next write must fail.
+    if (!files.exists(this.checkpoint.path)) return;
+    files.createDirectory(directory);
+    files.openWrite(path).close();
+    this.reportDamage({ path, reason: "the file is missing" });
+  }
+
+  /** Starts the snapshot for `rebuildFrom`. It may replace a damaged one. */
+  createRepairSnapshot(endOffset: number, quorum: VoterConfiguration): SnapshotWriter {
+    const { files, directory, clock } = this.options;
+    this.keepWritable();
+    const damaged = this.snapshots.map((id) => snapshotPath(directory, id)).filter((path) =>
+      path === this.damage?.path
+    );
+    quarantine(files, directory, damaged);
+    const nowMs = clock.now();
+    return new SnapshotWriter({
+      files,
+      directory,
+      id: this.endAt(endOffset),
+      lastContainedLogTimestamp: nowMs,
+      quorum,
+      nowMs,
+      partialTag: "-repair",
+      onFrozen() {},
+    });
   }
 
   /**
-   * Truncates the log to `endOffset` immediately, and resolves once that is durable. The caller
+   * Quarantines the segments, and writes the batches after a new snapshot again. No fsync may be in
+   * progress. After a crash, startup finds those batches in the quarantined files.
+   */
+  async rebuildFrom(id: SnapshotId): Promise<void> {
+    const { files, directory } = this.options;
+    await this.checkpoint.sync();
+    const { log: { highWatermark, isInUse }, endOffset, damage, snapshots } = this;
+    if (!isInUse || damage === null) return;
+    // Nothing waits until the log is whole again, because the controller may append at any time.
+    this.version++;
+    this.log.flush();
+    this.log.takeOffline(new Error("the log is being repaired"));
+    quarantineSegments(files, directory);
+    this.log = this.load(id.endOffset, id.endOffset);
+    this.snapshots = [id];
+    this.damage = null;
+    for (const { bytes, at, end, baseOffset } of this.undelivered.splice(0)) {
+      if (baseOffset >= id.endOffset) this.append(bytes.subarray(at, end));
+    }
+    invariant(
+      this.endOffset === endOffset,
+      "a repair keeps the log end offset",
+      this.endOffset,
+      endOffset,
+    );
+    this.log.raiseHighWatermark(highWatermark);
+    await this.sync();
+    for (const other of snapshots) if (compareSnapshots(other, id) !== 0) this.markDeleted(other);
+    this.recordRepair(`${damage.path}: ${damage.reason}`);
+  }
+
+  /** Runs a change that removes the records from `endOffset` on, so that it does not look like a loss. */
+  private async shorten(endOffset: number, change: () => Promise<unknown>): Promise<void> {
+    this.version++;
+    this.isChanging = true;
+    this.keepWritable();
+    if (this.loss === null && endOffset < this.endOffset) {
+      this.checkpoint.update({ end: this.endAt(endOffset) });
+      await this.checkpoint.sync();
+      if (!this.log.isInUse) throw new Error("the metadata log is closed");
+    }
+    this.undelivered = this.undelivered.filter(({ baseOffset }) => baseOffset < endOffset);
+    this.syncedOffset = Math.min(this.syncedOffset, endOffset);
+    await change();
+    this.isChanging = false;
+    this.version++;
+  }
+
+  /**
+   * Truncates the log to `endOffset`, and resolves once that is durable. The caller
    * must not append until then. Throws `RangeError` if it would remove committed records.
    */
   async truncate(endOffset: number): Promise<void> {
@@ -180,19 +444,34 @@ export class RaftLog {
           `watermark ${highWatermark}`,
       );
     }
-    await this.log.truncateTo(endOffset);
+    await this.shorten(endOffset, () => this.log.truncateTo(endOffset));
   }
 
   /**
    * Reads complete batches from `offset`, up to `bytesMax` but at least one, or returns null at the
-   * log end. The bytes are copied because the log may be truncated before they are sent.
+   * log end. The bytes are copied because the log may be truncated before they are sent. Throws
+   * `DamagedLogError`.
    */
   read(offset: number, bytesMax: number): Uint8Array | null {
-    const slice = this.log.read(offset, bytesMax, this.log.logEndOffset, true);
-    if (slice === null) return null;
-    const bytes = new Uint8Array(slice.byteLength);
-    slice.copyTo(bytes, 0);
-    return bytes;
+    const { log } = this;
+    invariant(
+      offset >= log.logStartOffset,
+      "reads start within the log",
+      offset,
+      log.logStartOffset,
+    );
+    if (offset >= log.logEndOffset) return null;
+    try {
+      return readVerified(log, offset, bytesMax);
+    } catch (error) {
+      if (isOutOfDescriptors(error) || !log.isInUse) throw error;
+      const damage = { path: segmentOf(log, offset).logPath, reason: (error as Error).message };
+      this.reportDamage(damage);
+      throw new DamagedLogError(
+        `Cannot read ${damage.path}: ${damage.reason}; retry after the repair`,
+        { cause: error },
+      );
+    }
   }
 
   /**
@@ -204,8 +483,8 @@ export class RaftLog {
     const loading = log.newRead().run(() => {
       if (!log.isInUse || offset < log.logStartOffset || offset >= log.logEndOffset) return;
       try {
-        const slice = log.read(offset, bytesMax, log.logEndOffset, true);
-        if (slice !== null) log.requireCached(slice);
+        const { segment, position, length } = locate(log, offset, bytesMax);
+        segment.requireCached(position, length);
       } catch (error) {
         if (error instanceof UncachedError) throw error;
       }
@@ -248,12 +527,16 @@ export class RaftLog {
   async restartFrom(id: SnapshotId, install: () => Promise<void>): Promise<void> {
     // Uncommitted records may conflict with the snapshot, and after a crash they would pass for its
     // prefix.
-    await this.log.truncateTo(this.log.highWatermark);
-    await install();
-    await this.log.truncateFullyAndStartAt(id.endOffset);
-    const older = this.snapshots;
-    this.snapshots = [id];
-    for (const each of older) this.markDeleted(each);
+    const { highWatermark } = this.log;
+    await this.shorten(highWatermark, async () => {
+      await this.log.truncateTo(highWatermark);
+      await install();
+      await this.log.truncateFullyAndStartAt(id.endOffset);
+      const older = this.snapshots;
+      this.snapshots = [id];
+      for (const each of older) if (compareSnapshots(each, id) !== 0) this.markDeleted(each);
+    });
+    await this.sync();
   }
 
   raiseHighWatermark(offset: number): void {
@@ -287,7 +570,7 @@ export class RaftLog {
   ): SnapshotWriter | null {
     const { files, directory, clock } = this.options;
     const exists = this.snapshots.some((other) => compareSnapshots(other, id) === 0);
-    if (exists || id.endOffset < this.log.logStartOffset) return null;
+    if (exists || id.endOffset < this.log.logStartOffset || this.damage !== null) return null;
     this.requireCommitted(id);
     return new SnapshotWriter({
       files,
@@ -299,7 +582,8 @@ export class RaftLog {
       onFrozen: () => {
         // The leader's snapshot may have replaced the log while this one was being written.
         if (id.endOffset < this.log.logStartOffset) return this.markDeleted(id);
-        this.snapshots = [...this.snapshots, id].sort(compareSnapshots);
+        const others = this.snapshots.filter((other) => compareSnapshots(other, id) !== 0);
+        this.snapshots = [...others, id].sort(compareSnapshots);
         this.clean();
       },
     });
@@ -310,16 +594,14 @@ export class RaftLog {
     const epochEnd = log.leaderEpochs.endOffsetFor(epoch, log.logEndOffset);
     const isCommitted = endOffset <= log.highWatermark && epochEnd.epoch === epoch &&
       endOffset <= epochEnd.endOffset;
-    const next = isCommitted ? log.read(endOffset, 1, log.logEndOffset, true) : null;
+    const next = isCommitted ? this.read(endOffset, 1) : null;
     if (next === null) {
       if (isCommitted) return;
       throw new RangeError(
         `Cannot create a snapshot: offset ${endOffset} of epoch ${epoch} is not committed`,
       );
     }
-    const batch = new Uint8Array(next.byteLength);
-    next.copyTo(batch, 0);
-    const { baseOffset } = new BatchView(batch);
+    const { baseOffset } = new BatchView(next);
     if (baseOffset === endOffset) return;
     throw new RangeError(
       `Cannot create snapshot at offset (${endOffset}) because it is not batch aligned. The ` +
@@ -333,6 +615,7 @@ export class RaftLog {
    */
   clean(): void {
     const { retentionBytes, retentionMs } = this.options.config;
+    if (this.damage !== null || this.isChanging) return;
     try {
       if (retentionBytes >= 0) this.deleteWhile(() => this.size > retentionBytes, "size");
       if (retentionMs >= 0) this.deleteWhile((oldest) => this.ageOf(oldest) > retentionMs, "age");
@@ -342,7 +625,7 @@ export class RaftLog {
   }
 
   /** The combined size of the segments and snapshots, in bytes. */
-  private get size(): number {
+  get size(): number {
     const { files, directory } = this.options;
     const sizeOf = (id: SnapshotId) => files.status(snapshotPath(directory, id))?.size ?? 0;
     return this.snapshots.reduce((sum, id) => sum + sizeOf(id), this.log.size);
@@ -357,6 +640,7 @@ export class RaftLog {
   private deleteWhile(exceedsRetention: (oldest: SnapshotId) => boolean, reason: string): void {
     while (this.snapshots.length >= 2 && exceedsRetention(this.snapshots[0])) {
       const [oldest, next] = this.snapshots;
+      this.version++;
       // Advance the log start offset first, because the oldest snapshot is needed until then.
       this.log.raiseLogStart(next.endOffset);
       this.log.onStartCheckpointed();
@@ -372,6 +656,7 @@ export class RaftLog {
   private markDeleted(id: SnapshotId): void {
     const { files, directory, clock, config, logger } = this.options;
     const path = snapshotPath(directory, id);
+    if (!files.exists(path)) return;
     files.rename(path, path + DELETED_SUFFIX);
     const timer = clock.schedule(config.deleteDelayMs, () => {
       this.removalTimers.delete(timer);
@@ -391,12 +676,18 @@ export class RaftLog {
   /** Closes the log cleanly. */
   async close(): Promise<void> {
     this.cancelRemovals();
-    await this.log.close();
+    try {
+      this.keepWritable();
+      await Promise.all([this.log.close(), this.checkpoint.sync()]);
+    } finally {
+      this.checkpoint.close();
+    }
   }
 
   /** Releases resources without writing, to simulate a crash in tests. */
   abandon(): void {
     this.cancelRemovals();
+    this.checkpoint.close();
     this.log.abandon();
   }
 }

@@ -3,6 +3,7 @@ import { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { MalformedFileError, readLeaderEpochs } from "../../storage/text_formats.ts";
 import { snapshotFooterBatch, snapshotHeaderBatch } from "./control_batch.ts";
+import { CHECKPOINT_FILE } from "./replica_checkpoint.ts";
 import { segmentOffsets } from "./log_check.ts";
 import { DEFAULT_METADATA_LOG_CONFIG, type MetadataLogConfig } from "./metadata_log_config.ts";
 import { listLeftovers, listSnapshots, readSnapshot, snapshotPath } from "./snapshot.ts";
@@ -119,7 +120,7 @@ Deno.test("a corrupt snapshot fails startup if nothing else covers it", async ()
   const before = files.paths;
   const { message } = assertThrows(() => new TestVoter(files), MalformedFileError);
   assert(
-    message.startsWith(`Cannot read ${path}: the snapshot is incomplete, and the older`),
+    message.includes(`Cannot read ${path}: the snapshot is incomplete`),
     message,
   );
   assert(message.includes("Restore the file from a backup"), message);
@@ -141,8 +142,9 @@ Deno.test("a gap between the snapshot and the log fails startup", async () => {
   const without = assertThrows(() => new TestVoter(files), MalformedFileError);
   assertEquals(
     without.message,
-    `The metadata log ${DIRECTORY}/*.log starts at offset 6, but there is no snapshot, so ` +
-      "metadata records are missing. Restore the .checkpoint file or the segments from a backup",
+    `The metadata log is damaged: ${DIRECTORY}/*.log starts at offset 6, but there is no readable ` +
+      "snapshot. The metadata from offset 0 to 7 is unavailable. Restore the file from a backup. " +
+      'To discard that metadata instead, run "takhin cluster recover /data --apply"',
   );
   const older = snapshotPath(DIRECTORY, { endOffset: 5, epoch: 1 });
   files.put(older, content);
@@ -162,17 +164,18 @@ Deno.test("corruption in the middle of the log fails startup and leaves the file
   assertEquals(voter.files.readFile(log), content);
 });
 
-Deno.test("corruption before the latest snapshot does not affect startup", async () => {
+Deno.test("corruption before the latest snapshot drops the log before that snapshot", async () => {
   const { files, values } = await stopped(2);
   files.putText(`${DIRECTORY}/00000000000000000002.log`, "garbage");
   const voter = await TestVoter.started(files, 1, SMALL);
   assertEquals(voter.values, values);
-  assertEquals(segmentOffsets(files, DIRECTORY).slice(0, 6), [0, 1, 2, 3, 4, 5]);
+  assertEquals(segmentOffsets(files, DIRECTORY), [5, 6]);
   voter.node.abandon();
 });
 
 Deno.test("a segment that was rolled before its predecessor was fsynced is dropped", async () => {
   const { files, values } = await stopped(1);
+  files.remove(`/data/${CHECKPOINT_FILE}`);
   // The last batch was lost entirely, but the next segment was already created.
   files.put(`${DIRECTORY}/00000000000000000003.log`, new Uint8Array(0));
   files.put(`${DIRECTORY}/00000000000000000004.log`, new Uint8Array(0));
@@ -187,6 +190,7 @@ Deno.test("a segment that was rolled before its predecessor was fsynced is dropp
 
 Deno.test("a log that ends before its snapshot restarts at the snapshot's end offset", async () => {
   const { files } = await stopped(1);
+  files.remove(`/data/${CHECKPOINT_FILE}`);
   for (const offset of [2, 3]) {
     files.remove(`${DIRECTORY}/${String(offset).padStart(20, "0")}.log`);
   }
@@ -327,6 +331,7 @@ async function assertRecovers(disk: Disk, appended: readonly string[]): Promise<
   assertEquals(values.slice(0, disk.acknowledged.length), disk.acknowledged, disk.operation);
   assertEquals(values, appended.slice(0, values.length), disk.operation);
   assertEquals(listLeftovers(disk.files, DIRECTORY), [], disk.operation);
+  assertEquals(voter.node.integrity.repairs, 0, disk.operation);
   // The recovered log must accept further writes.
   await voter.append("more").committed;
   await voter.snapshot();

@@ -43,7 +43,7 @@ export class ReplicatedLog {
   replay(restored: RestoredSnapshot | null): void {
     if (restored !== null) this.history.restart(restored.id.endOffset - 1, restored.quorum);
     this.hasRecords = restored !== null && restored.id.endOffset > 0;
-    for (const batch of this.raftLog.batches()) this.trackBatch(batch);
+    for (const batch of this.raftLog.undeliveredBatches) this.trackBatch(batch);
   }
 
   private trackBatch(batch: BatchView): void {
@@ -93,11 +93,15 @@ export class ReplicatedLog {
    * Appends fetched batches up to the first that is invalid or out of sequence. Returns the problem
    * with that batch, or null.
    */
-  appendFetched(bytes: Uint8Array): string | null {
+  appendFetched(bytes: Uint8Array, offsetLimit = Infinity): string | null {
     for (const batch of batchesOf(bytes)) {
+      if (this.endOffset >= offsetLimit) break;
       if (!batch.isValid) return `the batch at offset ${batch.baseOffset} has an invalid CRC`;
       if (batch.baseOffset !== this.endOffset) {
         return `offset ${batch.baseOffset} does not follow ${this.endOffset - 1}`;
+      }
+      if (batch.leaderEpoch < this.raftLog.lastEpoch) {
+        return `the batch at offset ${batch.baseOffset} has the earlier epoch ${batch.leaderEpoch}`;
       }
       this.raftLog.append(batch.bytes.subarray(batch.at, batch.end));
       this.trackBatch(batch);
@@ -105,7 +109,22 @@ export class ReplicatedLog {
     return null;
   }
 
-  /** Truncates the log immediately, and resolves once that is durable. */
+  /**
+   * Fills a gap with another replica's batches, and continues with this replica's quarantined ones.
+   * Those take precedence, because the other log may diverge after the gap.
+   */
+  appendRepaired(bytes: Uint8Array): string | null {
+    if (bytes.length === 0) return null;
+    const problem = this.appendFetched(bytes, this.raftLog.nextKeptOffset());
+    this.appendKept();
+    return problem;
+  }
+
+  appendKept(): void {
+    for (const batch of this.raftLog.keptBatches()) this.appendFetched(batch.bytes);
+  }
+
+  /** Truncates the log, and resolves once that is durable. */
   truncate(endOffset: number): Promise<void> {
     this.history.truncate(endOffset);
     this.delivery.onTruncated(endOffset);

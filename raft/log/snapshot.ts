@@ -9,6 +9,7 @@ import { SnapshotHeaderRecord } from "../../protocol/control_records/snapshot_he
 import type { BatchView } from "../../protocol/records/batch.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { batchesOf, readRecords } from "../../protocol/records/read.ts";
+import type { BackedUpFile } from "../../storage/backed_up_file.ts";
 import { MalformedFileError } from "../../storage/text_formats.ts";
 import { scanBatches } from "../../storage/segment/segment_scan.ts";
 import { snapshotFooterBatch, snapshotHeaderBatch } from "./control_batch.ts";
@@ -65,7 +66,19 @@ export function snapshotPath(directory: string, { endOffset, epoch }: SnapshotId
  * missing.
  */
 export function readSnapshot(files: FileSystem, path: string): Snapshot {
-  const bytes = files.readFile(path);
+  return decodeSnapshot(files.readFile(path), path);
+}
+
+export const BOOTSTRAP_SNAPSHOT: BackedUpFile<Snapshot> = {
+  name: BOOTSTRAP_FILE,
+  parse: decodeSnapshot,
+};
+
+export function isSnapshotFooter(batch: BatchView): boolean {
+  return batch.isControl && readRecords(batch)[0].key?.[3] === ControlType.SNAPSHOT_FOOTER;
+}
+
+function decodeSnapshot(bytes: Uint8Array, path: string): Snapshot {
   try {
     return parseSnapshot(bytes);
   } catch (error) {

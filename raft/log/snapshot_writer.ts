@@ -21,6 +21,8 @@ export interface SnapshotWriterOptions {
   readonly lastContainedLogTimestamp: number;
   readonly quorum: VoterConfiguration;
   readonly nowMs: number;
+  /** Distinguishes the partial file from that of another writer with the same `id`. */
+  readonly partialTag?: string;
   /** Called once the snapshot is complete and durable. */
   readonly onFrozen: (sizeBytes: number) => void;
 }
@@ -35,7 +37,8 @@ export class SnapshotWriter {
 
   constructor(private readonly options: SnapshotWriterOptions) {
     const { files, directory, id, lastContainedLogTimestamp, quorum } = options;
-    this.path = snapshotPath(directory, id) + PARTIAL_SUFFIX;
+    this.path = snapshotPath(directory, id).replace(/(?=\.checkpoint$)/, options.partialTag ?? "") +
+      PARTIAL_SUFFIX;
     files.remove(this.path);
     this.file = files.openWrite(this.path);
     const header = snapshotHeaderBatch(this.batchHeader, lastContainedLogTimestamp, quorum);

@@ -17,6 +17,18 @@ import type { BatchBytes } from "../../storage/segment/segment_scan.ts";
  */
 const UNSYNCED_MS_MAX = 10_000;
 
+const PAGE_BYTES = 4096;
+
+/** Fewer zeros at the start of a batch may be part of its base offset. */
+const ZEROS_MIN = 8;
+
+export interface GapContext {
+  /** The log was fsynced up to this offset, if that is known. */
+  readonly syncedOffset: number | undefined;
+  /** Whether the next valid batch is in a later segment, which may have reached the disk first. */
+  readonly isAtSegmentEnd: boolean;
+}
+
 /** The byte position and offset of the first invalid batch. */
 export interface Gap {
   readonly position: number;
@@ -26,23 +38,40 @@ export interface Gap {
 /**
  * Whether the log can be truncated at a gap in the first segment, even though valid batches follow.
  */
-export function isTornTail(files: FileSystem, segments: readonly string[], gap: Gap): boolean {
-  const times: number[] = [];
+export function isTornTail(
+  files: FileSystem,
+  segments: readonly string[],
+  gap: Gap,
+  { syncedOffset, isAtSegmentEnd }: GapContext,
+): boolean {
+  if (gap.nextOffset < (syncedOffset ?? 0)) return false;
+  const needsHole = syncedOffset === undefined || !isAtSegmentEnd;
+  let [firstMs, lastMs] = [Infinity, -Infinity];
   for (const [i, path] of segments.entries()) {
     const file = files.openRead(path);
     try {
       const bytes = { size: file.size(), readInto: file.readAt.bind(file) };
       const valid = validBatches(bytes, i === 0 ? gap.position : 0, gap.nextOffset);
-      if (i === 0 && !hasHole(bytes, gap, valid[0]?.position ?? bytes.size)) return false;
-      times.push(...valid.map(({ appendedMs }) => appendedMs));
+      if (i === 0 && needsHole && !hasHole(bytes, gap, valid[0]?.position ?? bytes.size)) {
+        return false;
+      }
+      for (const { appendedMs } of valid) {
+        firstMs = Math.min(firstMs, appendedMs);
+        lastMs = Math.max(lastMs, appendedMs);
+      }
     } finally {
       file.close();
     }
   }
-  return Math.max(...times) - Math.min(...times) <= UNSYNCED_MS_MAX;
+  return lastMs - firstMs <= UNSYNCED_MS_MAX;
 }
 
 function hasHole(bytes: BatchBytes, gap: Gap, end: number): boolean {
+  // The page with the last fsynced batch keeps its old content, which ends in zeros.
+  const rest = new Uint8Array(PAGE_BYTES - gap.position % PAGE_BYTES);
+  const isRestZero = bytes.readInto(rest, gap.position) === rest.length &&
+    rest.every((byte) => byte === 0);
+  if (isRestZero && rest.length >= ZEROS_MIN) return true;
   const { fault } = checkBatches(bytes, { ...gap, offsetLimit: Infinity }, () => {});
   return fault !== null && hasUnwrittenPage(bytes, fault, end);
 }

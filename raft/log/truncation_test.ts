@@ -7,6 +7,8 @@ import { KRaftVersionRecord } from "../../protocol/control_records/kraft_version
 import { ControlType } from "../../protocol/control_records/mod.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { VoterHistory } from "./voter_history.ts";
+import { leaderChangeBatch } from "./control_batch.ts";
+import { CHECKPOINT_FILE } from "./replica_checkpoint.ts";
 import { RaftLog } from "./raft_log.ts";
 import { METADATA_DIRECTORY, voterOptions } from "../testing/test_voter.ts";
 
@@ -18,10 +20,11 @@ function logOf(files: MemoryFiles, ...epochs: number[]): RaftLog {
 }
 
 function append(log: RaftLog, leaderEpoch: number): void {
-  for (const text of ["a", "b"]) {
-    const record = { value: new TextEncoder().encode(text), timestamp: 0 };
-    log.append(buildBatch([record], { baseOffset: log.endOffset, leaderEpoch }));
-  }
+  log.append(
+    leaderChangeBatch(1, [1], { baseOffset: log.endOffset, leaderEpoch, timestamp: 0 }, [1]),
+  );
+  const record = { value: new TextEncoder().encode("a"), timestamp: 0 };
+  log.append(buildBatch([record], { baseOffset: log.endOffset, leaderEpoch }));
 }
 
 Deno.test("metadata log: an epoch ends at the start offset of the next", () => {
@@ -81,6 +84,8 @@ Deno.test("voter history: truncation reverts the changes in the truncated record
 Deno.test("metadata log: recovery truncates at a page lost in a power failure", async () => {
   const files = new MemoryFiles();
   const log = logOf(files, 1);
+  await log.sync();
+  const checkpoint = files.readFile(`/data/${CHECKPOINT_FILE}`);
   const record = { value: new TextEncoder().encode("x".repeat(20_000)), timestamp: 0 };
   log.append(buildBatch([record], { baseOffset: 2, leaderEpoch: 1 }));
   append(log, 1);
@@ -90,6 +95,7 @@ Deno.test("metadata log: recovery truncates at a page lost in a power failure", 
   const bytes = files.readFile(path);
   bytes.fill(0, 4096, 8192);
   files.put(path, bytes);
+  files.put(`/data/${CHECKPOINT_FILE}`, checkpoint);
   const again = logOf(files, 2);
   assertEquals([
     again.endOffset,

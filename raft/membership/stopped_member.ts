@@ -8,11 +8,10 @@ import type { ReplicaKey } from "../consensus/messages.ts";
 import { ListenerDelivery } from "../log/listener_delivery.ts";
 import { DEFAULT_METADATA_LOG_CONFIG } from "../log/metadata_log_config.ts";
 import { VoterHistory } from "../log/voter_history.ts";
-import {
-  readElectionState,
-  type StoredElectionState,
-  writeElectionState,
-} from "../quorum_state.ts";
+import { readRecords } from "../../protocol/records/read.ts";
+import { LogInspection } from "../log/log_start.ts";
+import { UNKNOWN_END } from "../log/replica_checkpoint.ts";
+import { type StoredElectionState, writeElectionState } from "../quorum_state.ts";
 import { RaftLog } from "../log/raft_log.ts";
 import { ReplicatedLog } from "../log/replicated_log.ts";
 import type { SnapshotId } from "../log/snapshot.ts";
@@ -22,6 +21,7 @@ import { type VoterEntry, voterEntry } from "./voter_set.ts";
 export interface StoppedMemberOptions extends StandaloneLogOptions {
   /** The metadata log directory. */
   readonly directory: string;
+  readonly directoryId: string;
 }
 
 /** The quorum state on a stopped member's disk. */
@@ -35,37 +35,58 @@ export interface StoredQuorum {
 }
 
 export class StoppedMember {
-  private readonly raftLog: RaftLog;
-  private readonly log: ReplicatedLog;
+  /** The state of the files before any change. */
+  readonly found: LogInspection;
+  private readonly history = new VoterHistory();
+  private opened: ReplicatedLog | null = null;
   private readonly failures: unknown[] = [];
 
-  /** Opens the log. Throws `MalformedFileError` if it is corrupt. */
+  /** Reads the log up to its first missing record, and modifies nothing. */
   constructor(private readonly options: StoppedMemberOptions) {
-    this.raftLog = new RaftLog({
-      ...options,
-      logEnvironment: createStandaloneLogEnvironment(options, this.failures),
+    const { snapshot } = this.found = new LogInspection(options);
+    if (snapshot !== null) this.history.restart(snapshot.id.endOffset - 1, snapshot.quorum);
+    for (const batch of this.found.batches()) {
+      for (const { offset, key, value } of batch.isControl ? readRecords(batch) : []) {
+        this.history.applyControlRecord(offset, key![3], value!);
+      }
+    }
+  }
+
+  /** Opens the log for writing on first use. */
+  private get log(): ReplicatedLog {
+    if (this.opened !== null) return this.opened;
+    const raftLog = new RaftLog({
+      ...this.options,
+      logEnvironment: createStandaloneLogEnvironment(this.options, this.failures),
       config: DEFAULT_METADATA_LOG_CONFIG,
       logger: silentLog,
-    });
+    }, this.found);
     const delivery = new ListenerDelivery((error) => this.failures.push(error));
-    this.log = new ReplicatedLog(this.raftLog, new VoterHistory(), delivery);
-    this.log.replay(this.raftLog.takeRestored());
+    return this.opened = new ReplicatedLog(raftLog, this.history, delivery);
+  }
+
+  private get raftLog(): RaftLog {
+    return this.log.raftLog;
   }
 
   get storedQuorum(): StoredQuorum {
-    const { raftLog: { lastEpoch: epoch, endOffset }, log: { history } } = this;
-    const { voters } = history.latest;
-    const voterIds = voters?.map(({ voterId }) => voterId) ?? this.stored?.voterIds ?? [];
+    const { epoch, endOffset } = this.opened?.raftLog.end ?? this.found.end;
+    const { voters } = this.history.latest;
+    const voterIds = voters?.map(({ voterId }) => voterId) ?? this.found.election.state?.voterIds ??
+      [];
     return { epoch, endOffset, voters, voterIds };
-  }
-
-  private get stored(): StoredElectionState | null {
-    return readElectionState(this.options.files, this.options.directory);
   }
 
   /** The highest epoch that the member has seen, in its log or in an election. */
   get highestEpoch(): number {
-    return Math.max(this.raftLog.lastEpoch, this.stored?.leaderEpoch ?? 0);
+    const { end, requiredEnd, election } = this.found;
+    const lostEpoch = requiredEnd.epoch === UNKNOWN_END.epoch ? 0 : requiredEnd.epoch;
+    return Math.max(end.epoch, lostEpoch, election.state?.leaderEpoch ?? 0);
+  }
+
+  /** The highest end offset that the log is known to have had. */
+  get highestOffset(): number {
+    return Math.max(this.found.end.endOffset, this.found.requiredEnd.endOffset);
   }
 
   /**
@@ -92,6 +113,7 @@ export class StoppedMember {
     }
     // The snapshot is fsynced before the log is truncated, so a crash loses neither.
     await this.raftLog.restartFrom(id, () => Promise.resolve());
+    this.raftLog.onLeaderEndReached();
   }
 
   /** Makes this member the only voter, in the epoch of `restartAt`. Resolves once that is fsynced. */
@@ -109,14 +131,16 @@ export class StoppedMember {
       log.appendVoters([{ ...entry, voterDirectoryId: self.directoryId }], epoch, clock.now());
     }
     await this.raftLog.sync();
-    await writeElectionState(files, directory, {
+    const election: StoredElectionState = {
       leaderId: -1,
       leaderEpoch: epoch,
       votedId: id,
       votedDirectoryId: self.directoryId || undefined,
       dataVersion: entry === undefined ? 0 : 1,
       voterIds: entry === undefined ? [id] : null,
-    });
+    };
+    await writeElectionState(files, directory, election);
+    this.raftLog.checkpoint.update({ election, isOnlyVoter: true });
   }
 
   /**
@@ -130,7 +154,7 @@ export class StoppedMember {
   }
 
   async close(): Promise<void> {
-    await this.raftLog.close();
+    await this.opened?.raftLog.close();
     if (this.failures.length > 0) throw this.failures[0];
   }
 }

@@ -98,6 +98,7 @@ export class TestQuorum {
   readonly blockedLinks = new Set<string>();
   /** `controller.quorum.auto.join.enable` */
   autoJoin = false;
+  config: MetadataLogConfig = SMALL;
   /** Called before a member starts, so that a test can add listeners. */
   beforeStart: (member: TestMember, node: RaftNode) => void = () => {};
 
@@ -128,7 +129,10 @@ export class TestQuorum {
   /** `advertised` is the address that the member's `controller.quorum.voters` has for its own id. */
   async start(member: TestMember, advertised: Endpoint = member.endpoint): Promise<void> {
     member.reset();
-    const options = voterOptions(member.files, this.clock, { nodeId: member.id, config: SMALL });
+    const options = voterOptions(member.files, this.clock, {
+      nodeId: member.id,
+      config: this.config,
+    });
     const { random } = this;
     const onFatal = (error: unknown) => {
       if (member.node === node) member.fatalError ??= error;
@@ -142,6 +146,7 @@ export class TestQuorum {
         onFailure: (_, error) => onFatal(error),
       },
       onFatal,
+      repairSource: { snapshotValues: () => member.values.map((value) => encoder.encode(value)) },
       logger: {
         ...options.logger,
         warn: (message, fields) =>

@@ -22,7 +22,7 @@ import type {
   VoteRequest,
 } from "../consensus/messages.ts";
 import type { Address, Endpoint } from "./member_addresses.ts";
-import { METADATA_TOPIC_ID } from "../log/raft_log.ts";
+import { METADATA_TOPIC_ID } from "../log/derived_files.ts";
 
 /** A response of the core, together with any fetched records. */
 export interface PeerReply {
@@ -198,6 +198,9 @@ const endEpoch: PeerCodec<
   },
 };
 
+/** Marks a repair fetch. Kafka and earlier versions ignore the rack of a metadata fetch. */
+const REPAIR_RACK = "takhin-repair";
+
 const fetch: PeerCodec<
   FetchFromLeader,
   typeof Fetch.request.fields,
@@ -210,6 +213,7 @@ const fetch: PeerCodec<
     // The leader's core decides how long to delay a fetch.
     maxWaitMs: 0,
     minBytes: 0,
+    rackId: request.isRepair ? REPAIR_RACK : "",
     topics: [{
       topicId: METADATA_TOPIC_ID,
       partitions: [{
@@ -223,7 +227,7 @@ const fetch: PeerCodec<
       }],
     }],
   }),
-  readRequest({ replicaState, topics }: FetchRequest) {
+  readRequest({ replicaState, topics, rackId }: FetchRequest) {
     const partition = singlePartition(topics);
     return {
       kind: "fetch",
@@ -235,6 +239,7 @@ const fetch: PeerCodec<
       lastEpoch: partition.lastFetchedEpoch,
       fetchOffset: partition.fetchOffset,
       highWatermark: partition.highWatermark,
+      ...rackId === REPAIR_RACK ? { isRepair: true } : {},
     };
   },
   writeResponse(reply): FetchResponse {

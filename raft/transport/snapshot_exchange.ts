@@ -25,6 +25,8 @@ export class SnapshotTransferError extends Error {
 
 export interface SnapshotSource {
   readonly peers: QuorumPeers;
+  /** The leader, or any replica during a repair. */
+  readonly from: number;
   readonly leader: KnownLeader;
   readonly self: ReplicaKey;
   readonly id: SnapshotId;
@@ -91,8 +93,8 @@ async function download(
   }
 }
 
-async function fetchChunk({ peers, leader, self, id }: SnapshotSource, position: number) {
-  const response = await peers.transport.request(leader.leaderId, FetchSnapshot, {
+async function fetchChunk({ peers, from, leader, self, id }: SnapshotSource, position: number) {
+  const response = await peers.transport.request(from, FetchSnapshot, {
     clusterId: peers.clusterId,
     replicaId: self.id,
     maxBytes: peers.snapshotBytesMax,

@@ -4,6 +4,7 @@
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { formatProperties, parseProperties } from "../../lib/text/properties.ts";
+import { type BackedUpFile, readBackedUp } from "../backed_up_file.ts";
 import { MalformedFileError, parseSafeInteger } from "../text_formats.ts";
 
 const FILE = "meta.properties";
@@ -16,13 +17,17 @@ export interface MetaProperties {
 }
 
 /**
- * Reads a directory's `meta.properties`, or returns null if it is missing. Throws
+ * Reads a directory's `meta.properties` or its backup, or returns null if it has none. Throws
  * `MalformedFileError`.
  */
 export function readMetaProperties(files: FileSystem, directory: string): MetaProperties | null {
-  const path = joinPath(directory, FILE);
-  if (!files.exists(path)) return null;
-  const entries = readEntries(files, path);
+  return readBackedUp(files, joinPath(directory, FILE), META_PROPERTIES);
+}
+
+export const META_PROPERTIES: BackedUpFile<MetaProperties> = { name: FILE, parse };
+
+function parse(bytes: Uint8Array, path: string): MetaProperties {
+  const entries = parseEntries(bytes, path);
   const version = entries.get("version") ?? "0";
   if (version !== "1") {
     throw new MalformedFileError(
@@ -40,9 +45,9 @@ export function readMetaProperties(files: FileSystem, directory: string): MetaPr
   return { clusterId, nodeId, directoryId: entries.get("directory.id") ?? null };
 }
 
-function readEntries(files: FileSystem, path: string): Map<string, string> {
+function parseEntries(bytes: Uint8Array, path: string): Map<string, string> {
   try {
-    return new Map(parseProperties(new TextDecoder().decode(files.readFile(path))));
+    return new Map(parseProperties(new TextDecoder().decode(bytes)));
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     throw new MalformedFileError(`${path}, ${error.message}`);

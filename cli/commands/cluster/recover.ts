@@ -20,20 +20,21 @@ async function recover(directory: string, args: Arguments): Promise<number> {
   const environment = { files: systemFiles, clock: systemClock, random: systemRandom };
   const recovery = new MetadataRecovery(environment, directory);
   try {
-    const { nodeId, storedQuorum: { epoch, endOffset, voters } } = recovery;
+    const { nodeId, damage, storedQuorum: { epoch, endOffset, voters } } = recovery;
     const otherVoters = recovery.otherVoterIds();
     const applied = args.has("apply");
     const lines = [
       `Node ${nodeId} has the metadata log up to epoch ${epoch}, offset ${endOffset}.`,
-      `The other voters are ${otherVoters.join(", ")}.`,
     ];
+    if (otherVoters.length > 0) lines.push(`The other voters are ${otherVoters.join(", ")}.`);
+    if (damage !== null) lines.push(`The log is damaged: ${damage}. Recovery discards it.`);
     const isStatic = voters === null;
     if (applied) {
       await recovery.apply();
       lines.push(
         `Node ${nodeId} is now the only voter. Start it first, then the broker-only nodes.`,
       );
-      if (isStatic) {
+      if (isStatic && otherVoters.length > 0) {
         lines.push(
           "The quorum is static: first remove the other voters from its controller.quorum.voters.",
         );
@@ -41,7 +42,7 @@ async function recover(directory: string, args: Arguments): Promise<number> {
     } else {lines.push(
         `\n${WARNING}\n\nNothing was changed. Add --apply to make it the only voter.`,
       );}
-    printResult(args, { applied, nodeId, epoch, endOffset, otherVoters, isStatic }, lines);
+    printResult(args, { applied, nodeId, epoch, endOffset, otherVoters, isStatic, damage }, lines);
     return ExitCode.OK;
   } finally {
     await recovery.close();
@@ -56,7 +57,8 @@ export const clusterRecover: Command = {
     apply: { summary: "Perform the recovery (default: only show the node's metadata state)" },
     json: JSON_OPTION,
   },
-  notes: `DIR is the data directory of a stopped controller.\n\n${WARNING}`,
+  notes:
+    `DIR is the data directory of a stopped controller. If its metadata log is damaged, recovery\ndiscards the records from the first damaged one on.\n\n${WARNING}`,
   async run(args) {
     const directory = systemFiles.absolutePath(onlyArgument(args, "data directory"));
     if (!systemFiles.exists(directory)) throw new ArgumentError(`${directory} does not exist`);

@@ -19,6 +19,8 @@ const TOP_FILES = new Set([
   "recovery-point-offset-checkpoint",
   "replication-offset-checkpoint",
 ]);
+/** The files that only Takhin creates, and that Kafka ignores. */
+const TAKHIN_TOP_FILE = /^(\.ballast|metadata-replica-checkpoint)$|\.takhin-backup(\.tmp)?$/;
 /** Both brokers replace small files by renaming a temporary file, which a kill may leave behind. */
 const TEMPORARY_SUFFIX = /(?<=checkpoint|metadata|snapshot|properties|shutdown|quorum-state)\.tmp$/;
 const PARTITION = /^[a-zA-Z0-9._-]+-\d+$/;
@@ -40,12 +42,13 @@ export function requireOnlyKafkaFiles(logDirs: readonly string[], end: "stop" | 
     for (const { name, isDirectory } of systemFiles.list(logDir)) {
       const known = isDirectory
         ? PARTITION.test(name) || RENAMED_PARTITION.test(name)
-        : TOP_FILES.has(finalName(name));
+        : TOP_FILES.has(finalName(name)) || TAKHIN_TOP_FILE.test(name);
       requireTrue(known, `unexpected entry in ${logDir}: ${name}`);
       if (!isDirectory) continue;
       for (const file of systemFiles.list(joinPath(logDir, name))) {
         const fileName = finalName(file.name);
-        const isKnown = LOG_FILE.test(fileName) || PARTITION_FILES.has(fileName) ||
+        const isKnown = /\.takhin\.deleted(\.tmp)?$/.test(fileName) || LOG_FILE.test(fileName) ||
+          PARTITION_FILES.has(fileName) ||
           (name === METADATA_LOG_NAME && METADATA_FILE.test(fileName));
         requireTrue(
           isKnown && !file.isDirectory,

@@ -164,12 +164,17 @@ const DIRECTORIES: Readonly<Record<string, DirectoryCorruption>> = {
   "meta.properties garbage": {
     change: inFile("meta.properties", overwriteWithGarbage),
     kafka: "fails to start",
+    takhin: "serves all",
   },
-  "meta.properties missing": { change: inFile("meta.properties", remove), kafka: "fails to start" },
+  "meta.properties missing": {
+    change: inFile("meta.properties", remove),
+    kafka: "fails to start",
+    takhin: "serves all",
+  },
   "meta.properties without cluster.id": {
     change: inFile("meta.properties", without(/^cluster\.id=.*$/m)),
     kafka: "serves some",
-    takhin: "fails to start",
+    takhin: "serves all",
   },
   "partition.metadata garbage": {
     change: inPartition("partition.metadata", overwriteWithGarbage),

@@ -1,0 +1,132 @@
+/**
+ * Finds the intact batches in damaged segments that continue a log. Two logs with a record of the
+ * same epoch at the same offset are identical up to it (Raft, section 5.3), so the result is always
+ * a prefix of some leader's log.
+ */
+import type { FileHandle, FileSystem } from "../../lib/fs/files.ts";
+import { BATCH_HEADER_BYTES, BatchView } from "../../protocol/records/batch.ts";
+import { isUnreadable } from "../../storage/checked_file.ts";
+import { findBatchFrom } from "../../storage/recovery/find_batch.ts";
+import type { LogEnd } from "../consensus/messages.ts";
+
+const PAGE_BYTES = 4096;
+
+const ANY_OFFSET = { nextOffset: 0, offsetLimit: Infinity, onProgress(): void {} };
+
+export function endOf({ leaderEpoch: epoch, nextOffset: endOffset }: BatchView): LogEnd {
+  return { epoch, endOffset };
+}
+
+/** The CRC does not cover a batch's epoch, but only a LeaderChange record can raise it. */
+export function canFollowEpoch(epoch: number, { leaderEpoch, isControl }: BatchView): boolean {
+  return leaderEpoch === epoch || (leaderEpoch > epoch && isControl);
+}
+
+/** Whether a batch ends where the log was last fsynced, but has another epoch. */
+export function contradicts(batch: BatchView, syncedEnd: LogEnd | null): boolean {
+  return batch.nextOffset === syncedEnd?.endOffset && batch.leaderEpoch !== syncedEnd.epoch;
+}
+
+/** Like `readAt`, but an unreadable page reads as zeros. */
+function readAround(file: FileHandle, target: Uint8Array, position: number): number {
+  try {
+    return file.readAt(target, position);
+  } catch (error) {
+    if (!isUnreadable(error)) throw error;
+  }
+  const length = Math.min(target.length, file.size() - position);
+  let pageEnd = PAGE_BYTES - position % PAGE_BYTES;
+  if (length <= pageEnd) return target.subarray(0, length).fill(0).length;
+  for (let at = 0; at < length; at = pageEnd, pageEnd += PAGE_BYTES) {
+    readAround(file, target.subarray(at, Math.min(pageEnd, length)), position + at);
+  }
+  return length;
+}
+
+function tryOpen(files: FileSystem, path: string): FileHandle | null {
+  try {
+    return files.openRead(path);
+  } catch (error) {
+    if (isUnreadable(error)) return null;
+    throw error;
+  }
+}
+
+/** Yields every batch that has a valid CRC, each in its own buffer. */
+export function* validBatches(files: FileSystem, paths: readonly string[]): Generator<BatchView> {
+  const header = new Uint8Array(BATCH_HEADER_BYTES);
+  for (const path of paths) {
+    const file = tryOpen(files, path);
+    if (file === null) continue;
+    try {
+      const readInto = (target: Uint8Array, at: number): number => readAround(file, target, at);
+      const source = { size: file.size(), readInto };
+      for (let found = findBatchFrom(source, 0, ANY_OFFSET); found !== null;) {
+        readInto(header, found.position);
+        const bytes = new Uint8Array(Math.max(BATCH_HEADER_BYTES, new BatchView(header).size));
+        readInto(bytes, found.position);
+        const batch = new BatchView(bytes);
+        // A failing sector may be readable only sometimes.
+        if (batch.size === bytes.length && batch.isValid) yield batch;
+        found = findBatchFrom(source, found.position + bytes.length, ANY_OFFSET);
+      }
+    } finally {
+      file.close();
+    }
+  }
+}
+
+/** A batch, and its neighbors in the damaged log if their offsets are contiguous with it. */
+interface Candidate {
+  readonly previous: BatchView | null;
+  readonly batch: BatchView;
+  readonly next: BatchView | null;
+}
+
+export function* withNeighbors(batches: Iterable<BatchView>): Generator<Candidate> {
+  let previous: BatchView | null = null;
+  let batch: BatchView | null = null;
+  for (const next of batches) {
+    const isContiguous: boolean = batch?.nextOffset === next.baseOffset;
+    if (batch !== null) yield { previous, batch, next: isContiguous ? next : null };
+    previous = isContiguous ? batch : null;
+    batch = next;
+  }
+  if (batch !== null) yield { previous, batch, next: null };
+}
+
+export interface SalvageOptions {
+  readonly files: FileSystem;
+  readonly paths: readonly string[];
+  /** The end of a snapshot that the damaged log is known to continue, or 0. */
+  readonly snapshotOffset: number;
+  readonly syncedEnd: LogEnd | null;
+}
+
+function continues(
+  end: LogEnd,
+  { previous, batch, next }: Candidate,
+  options: SalvageOptions,
+): boolean {
+  if (batch.baseOffset !== end.endOffset || !canFollowEpoch(end.epoch, batch)) return false;
+  if (contradicts(batch, options.syncedEnd)) return false;
+  const isFirst = end.endOffset === options.snapshotOffset;
+  // The CRC does not cover the base offset either, so something else must confirm it.
+  const isLast = batch.nextOffset === options.syncedEnd?.endOffset;
+  if (previous === null && next === null && !isLast && !(isFirst && batch.isControl)) return false;
+  if (next !== null && batch.isControl && !canFollowEpoch(batch.leaderEpoch, next)) return false;
+  return batch.leaderEpoch === end.epoch || previous?.leaderEpoch === end.epoch || isFirst;
+}
+
+/** Yields the batches that continue a log from `end`, up to the first offset that no file has. */
+export function* salvage(end: LogEnd, options: SalvageOptions): Generator<BatchView> {
+  // After an interrupted repair, the files overlap and are not in offset order.
+  for (let start: LogEnd | null = null; start !== end;) {
+    start = end;
+    for (const candidate of withNeighbors(validBatches(options.files, options.paths))) {
+      if (!continues(end, candidate, options)) continue;
+      end = endOf(candidate.batch);
+      yield candidate.batch;
+    }
+  }
+}

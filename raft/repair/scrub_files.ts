@@ -1,0 +1,94 @@
+/** Verifies the segments and snapshots of an open metadata log, reading off the event loop. */
+import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { BatchView, CorruptBatchError, LOG_OVERHEAD_BYTES } from "../../protocol/records/batch.ts";
+import { batchesOf } from "../../protocol/records/read.ts";
+import { isUnreadable, tryReadInBackground } from "../../storage/checked_file.ts";
+import { LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA } from "../../storage/text_formats.ts";
+import { isPartitionMetadata } from "../log/derived_files.ts";
+import type { FileDamage, LogLayout } from "../log/raft_log.ts";
+import { isSnapshotFooter, snapshotPath } from "../log/snapshot.ts";
+import { verifyBatch } from "../log/verified_read.ts";
+
+/** The event loop verifies this many bytes at a time, unless a batch is larger. */
+const CHUNK_BYTES = 256 * 1024;
+
+/** Passes batches to `isLast` until it returns true. Throws `CorruptBatchError` if the file ends first. */
+async function scan(
+  files: FileSystem,
+  path: string,
+  isLast: (batch: BatchView) => boolean,
+): Promise<void> {
+  // The log's own handle would still read a file that was deleted or replaced.
+  const file = files.openRead(path);
+  try {
+    const size = file.size();
+    let buffer = new Uint8Array(Math.min(CHUNK_BYTES, size));
+    for (let position = 0;;) {
+      const bytes = buffer.subarray(0, await file.readInBackground(buffer, position));
+      const start = position;
+      for (const batch of batchesOf(bytes)) {
+        if (isLast(batch)) return;
+        position += batch.size;
+      }
+      if (position > start) continue;
+      const needed = bytes.length < LOG_OVERHEAD_BYTES ? 0 : new BatchView(bytes).size;
+      if (needed <= buffer.length || position + needed > size) {
+        throw new CorruptBatchError(`the batch at byte ${position} is missing or incomplete`);
+      }
+      buffer = new Uint8Array(needed);
+    }
+  } finally {
+    file.close();
+  }
+}
+
+async function check(
+  files: FileSystem,
+  path: string,
+  isLast: (batch: BatchView) => boolean,
+): Promise<FileDamage | null> {
+  try {
+    await scan(files, path, isLast);
+    return null;
+  } catch (error) {
+    const isDamage = error instanceof CorruptBatchError || isUnreadable(error) ||
+      errorCodeOf(error) === "ENOENT";
+    if (!isDamage) throw error;
+    return { path, reason: (error as Error).message };
+  }
+}
+
+/** Returns the first damage. It is meaningless if files were truncated or deleted in the meantime. */
+export async function scrubFiles(
+  files: FileSystem,
+  directory: string,
+  { segments, snapshots, epochs }: LogLayout,
+): Promise<FileDamage | null> {
+  const required = [
+    ...segments.flatMap(({ paths }) => paths),
+    joinPath(directory, LEADER_EPOCH_CHECKPOINT),
+  ];
+  const missing = required.find((path) => !files.exists(path));
+  if (missing !== undefined) return { path: missing, reason: "the file is missing" };
+  for (const id of snapshots) {
+    const damage = await check(files, snapshotPath(directory, id), (batch) => {
+      verifyBatch(batch, batch.baseOffset, []);
+      return isSnapshotFooter(batch);
+    });
+    if (damage !== null) return damage;
+  }
+  for (const { paths: [path], baseOffset, endOffset } of segments) {
+    if (endOffset <= baseOffset) continue;
+    let offset = baseOffset;
+    const damage = await check(files, path, (batch) => {
+      verifyBatch(batch, offset, epochs);
+      offset = batch.nextOffset;
+      return offset >= endOffset;
+    });
+    if (damage !== null) return damage;
+  }
+  const path = joinPath(directory, PARTITION_METADATA);
+  return isPartitionMetadata(await tryReadInBackground(files, path))
+    ? null
+    : { path, reason: "the topic ID is missing or invalid" };
+}
