@@ -5,6 +5,7 @@
  * smallest flushed end offset in the ISR, and does not advance while the ISR is smaller than
  * `min.insync.replicas` (KIP-966).
  */
+import { invariant } from "../../lib/invariant.ts";
 import { type TopicTraffic, UNREPORTED_TRAFFIC } from "../../metrics/topic_traffic.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
@@ -91,6 +92,7 @@ export class Partition extends Watchable {
 
   /** Switches to the log's complete copy in another log directory. */
   replaceLog(log: PartitionLog): void {
+    log.isFollower = this.currentLog.isFollower;
     this.currentLog = log;
     log.onRetention = () => this.notify();
     this.notify();
@@ -144,7 +146,9 @@ export class Partition extends Watchable {
     }
     const isNewEpoch = image.leaderEpoch > this.epoch;
     this.state = image;
+    invariant(image.leaderEpoch >= this.epoch, "the leader epoch never decreases");
     this.epoch = image.leaderEpoch;
+    this.log.isFollower = !this.isLeader && image.replicas.length > 1;
     this.leaderSinceEpoch = this.isLeader ? Math.min(this.leaderSinceEpoch, this.epoch) : Infinity;
     if (image.replicas.length > 1) this.log.producerState.enableJournal();
     if (this.isLeader && isNewEpoch && !this.isHeld) this.startEpoch();
@@ -260,9 +264,10 @@ export class Partition extends Watchable {
   private raiseHighWatermark(): boolean {
     if (!this.isLeader || this.isHeld || this.isrSize < this.minIsr) return false;
     const { log, leadership, flushedOffset } = this;
-    return log.raiseHighWatermark(
-      leadership?.committedOffset(flushedOffset, log.logEndOffset) ?? flushedOffset,
-    );
+    const { logEndOffset } = log;
+    const offset = leadership?.committedOffset(flushedOffset, logEndOffset) ?? flushedOffset;
+    invariant(offset <= logEndOffset, "a leader has the records it commits", offset, logEndOffset);
+    return log.raiseHighWatermark(offset);
   }
 
   /**

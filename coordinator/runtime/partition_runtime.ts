@@ -75,6 +75,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
       },
       image,
       now: () => clock.now(),
+      earliest: clock.earliest?.bind(clock),
       monotonic: () => clock.monotonic(),
       random,
       logger,

@@ -45,6 +45,8 @@ export interface ShardContext<T> {
   readonly image: () => MetadataImage;
   /** Returns Unix time in milliseconds. */
   readonly now: () => number;
+  /** See `expiryTime`. */
+  readonly earliest?: () => number;
   /** Returns monotonic time in milliseconds, for intervals that a clock step must not change. */
   readonly monotonic: () => number;
   readonly random: Random;

@@ -5,6 +5,7 @@
  * Appended records are readable immediately. They reach the file on `flush`, which the owner calls
  * once per event loop iteration. Only then may the high watermark pass them.
  */
+import { expiryTime } from "../../lib/async/clock.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { LeaderEpochCache } from "./leader_epoch_cache.ts";
 import { appendAssigned, appendOnce, assignBatch, type PreparedBatch } from "./log_appending.ts";
@@ -60,6 +61,8 @@ export class PartitionLog {
   readonly name: string;
   /** Called after retention has deleted segments, which advances the log start offset. */
   onRetention: (() => void) | null = null;
+  /** If true, retention does not advance the log start offset, because the leader does. */
+  isFollower = false;
 
   constructor(
     private readonly environment: LogEnvironment,
@@ -448,7 +451,7 @@ export class PartitionLog {
    * repeatedly until the result is empty. With `read`, throws `UncachedError` instead of blocking.
    */
   enforceRetention(read: NonblockingRead | null = null): readonly ExpiredSegments[] {
-    const expired = this.health.guard(() => deleteExpired(this.parts, read));
+    const expired = this.health.guard(() => deleteExpired(this.parts, read, this.isFollower));
     if (expired.length > 0) this.onRetention?.();
     return expired;
   }
@@ -501,7 +504,7 @@ export class PartitionLog {
 
   /** Evicts producers that have been idle for `producer.id.expiration.ms`. */
   expireProducers(): void {
-    const nowMs = this.environment.clock.now();
+    const nowMs = expiryTime(this.environment.clock);
     this.producerState.removeExpired(nowMs, this.config.producerIdExpirationMs);
   }
 

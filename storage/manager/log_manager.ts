@@ -148,6 +148,7 @@ export class LogManager {
       logs: () => this.logs.values(),
       logsAndFutures: () => this.withFutures(),
       checkpoint: (kind) => io.checkpoint(kind),
+      verifyCheckpoints: () => this.directories.forEach((each) => io.checkpointsOf(each).verify()),
       syncIfDue: (log) => this.flusher.syncIfDue(log),
     });
     this.cleaner = options.cleaner === null ? null : this.createCleaner(options.cleaner);

@@ -1,3 +1,4 @@
+import { offsetsText } from "../testing/checkpoint_text.ts";
 import { assert, assertEquals, assertMatch, assertThrows } from "../../lib/testing/assert.ts";
 import { inNextIteration } from "../../lib/async/clock.ts";
 import { MemoryFiles } from "../../lib/testing/memory_files.ts";
@@ -141,7 +142,7 @@ Deno.test("startup: removes the clean-shutdown marker and writes the checkpoints
   node.append(node.open("demo"), "a");
   node.manager.start();
   assertEquals(node.files.exists("/data/.kafka_cleanshutdown"), false);
-  const text = (name: string) => node.files.readText(`/data/${name}`);
+  const text = (name: string) => offsetsText(node.files, `/data/${name}`);
   assertEquals(text("recovery-point-offset-checkpoint"), "0\n1\ndemo 0 0\n");
   assertEquals(text("replication-offset-checkpoint"), "0\n1\ndemo 0 0\n");
   assertEquals(text("log-start-offset-checkpoint"), "0\n0\n");
@@ -157,7 +158,7 @@ Deno.test("checkpoints: each is rewritten at its configured interval", async () 
   log.raiseHighWatermark(5);
   log.raiseLogStart(4);
   await log.sync();
-  const text = (name: string) => node.files.readText(`/data/${name}`).split("\n")[2];
+  const text = (name: string) => offsetsText(node.files, `/data/${name}`).split("\n")[2];
   const state = () => [
     text("replication-offset-checkpoint"),
     text("recovery-point-offset-checkpoint"),
@@ -218,14 +219,14 @@ Deno.test("checkpoints: a log that failed to open keeps its entries", async () =
   assertEquals([restarted.logStartOffset, restarted.highWatermark], [2, 3]);
   third.manager.delete(at("demo"));
   third.manager.start();
-  assertEquals(third.files.readText("/data/log-start-offset-checkpoint"), "0\n0\n");
+  assertEquals(offsetsText(third.files, "/data/log-start-offset-checkpoint"), "0\n0\n");
 });
 
 Deno.test("checkpoints: a slow disk does not block appends, and stale offsets never overwrite newer ones", async () => {
   const node = new TestManager();
   node.manager.start();
   const log = node.open("demo");
-  const checkpointText = () => node.files.readText("/data/replication-offset-checkpoint");
+  const checkpointText = () => offsetsText(node.files, "/data/replication-offset-checkpoint");
   const appendOne = () => {
     node.append(log, "x");
     log.raiseHighWatermark(log.logEndOffset);

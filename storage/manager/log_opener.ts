@@ -136,7 +136,7 @@ export class LogOpener {
 
   private reportRecovery({ path, state }: LogDirectory, jobs: readonly RecoveryJob[]): void {
     for (const problem of state.problems) {
-      this.logger.warn(`${problem}; treating it as empty`, { directory: path });
+      this.logger.warn(problem, { directory: path });
     }
     if (state.clean && jobs.length === 0) return;
     const message = state.clean
