@@ -32,6 +32,7 @@ import { isMultiNode, PeerSecurity } from "../broker/authentication/peer_securit
 import type { Client } from "../broker/network/client.ts";
 import type { RequestProcessor, Transport } from "../broker/network/connection.ts";
 import { hasTls, type ListenerSpec } from "../broker/network/listeners.ts";
+import { ClusterPeers } from "../broker/authentication/cluster_peers.ts";
 import { AuditLog } from "../broker/audit/audit_log.ts";
 import { DenialLog } from "../broker/authorization/denial_log.ts";
 import type { Services } from "../broker/dispatch/services.ts";
@@ -80,6 +81,7 @@ export class NodeSecurity {
 
   /** TLS and SASL for connections to other nodes. */
   readonly peers: PeerSecurity;
+  readonly peerIdentity: ClusterPeers;
 
   private constructor(
     private readonly config: BrokerConfig,
@@ -110,6 +112,7 @@ export class NodeSecurity {
     this.authorization = { authorizer: createAuthorizer(config), denialLog, audit };
     this.peers = new PeerSecurity(config, environment);
     const { authorizer } = this.authorization;
+    this.peerIdentity = new ClusterPeers(config, authorizer, image);
     this.revoked = new RevokedConnections({
       config,
       authorizer,

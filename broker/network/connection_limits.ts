@@ -15,6 +15,8 @@ export interface ConnectionLimitsOptions {
   readonly descriptors: number;
   /** The number of throttled connections, which are open but not served. */
   readonly throttled: () => number;
+  /** The number of descriptors that are reserved for other nodes (default: 0). */
+  readonly reserved?: () => number;
   readonly clock: Clock;
   readonly logger: LogOutput;
 }
@@ -37,10 +39,14 @@ export class ConnectionLimits {
     config.onChange(() => this.wakeWaiters());
   }
 
-  private get isFull(): boolean {
-    const { config, descriptors, throttled } = this.options;
-    return this.count >= config.number("max.connections") ||
-      this.count + throttled() >= descriptors;
+  /** Negative if clients use reserved descriptors. */
+  get freeDescriptors(): number {
+    const { descriptors, throttled, reserved } = this.options;
+    return descriptors - (reserved?.() ?? 0) - throttled() - this.count;
+  }
+
+  get isFull(): boolean {
+    return this.count >= this.options.config.number("max.connections") || this.freeDescriptors <= 0;
   }
 
   /**
@@ -49,14 +55,18 @@ export class ConnectionLimits {
    */
   waitForSlot(): Promise<void> | null {
     if (!this.isFull) return null;
+    this.warnFull();
+    if (this.unauthenticated.size > 0) return null;
+    return new Promise((resolve) => this.waiting.push(resolve));
+  }
+
+  warnFull(): void {
     this.limitWarning.log({
       connections: this.count,
       remedy: this.count < this.options.config.number("max.connections")
         ? "raise the open file limit (ulimit -n) and restart the node"
         : "raise max.connections",
     });
-    if (this.unauthenticated.size > 0) return null;
-    return new Promise((resolve) => this.waiting.push(resolve));
   }
 
   /**

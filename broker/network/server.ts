@@ -15,6 +15,7 @@ import { Client } from "./client.ts";
 import { Connection, type RequestProcessor, type Transport } from "./connection.ts";
 import { ConnectionLimits } from "./connection_limits.ts";
 import { hasSasl, hasTls, type ListenerSpec } from "./listeners.ts";
+import { NO_PEERS, PeerAdmission, type PeerIdentity } from "./peer_admission.ts";
 import type { RequestTimes } from "./response.ts";
 import { ThrottledConnections } from "./throttled_connections.ts";
 import { RequestBuffers } from "./request_buffers.ts";
@@ -92,6 +93,8 @@ export interface ServerOptions {
 
 /** The security layers between a connection and the request handlers. */
 export interface ConnectionSecurity {
+  /** Defaults to no other nodes. */
+  readonly peerIdentity?: PeerIdentity;
   /** Returns the TLS transport, or null if the listener does not use TLS. */
   transportOf(socket: Socket, client: Client): Transport | null;
   /**
@@ -114,6 +117,8 @@ export class Server {
   private listeners: OpenListener[] = [];
   private readonly connections = new Set<Connection>();
   private readonly limits: ConnectionLimits;
+  private readonly peers: PeerIdentity;
+  private readonly admission: PeerAdmission;
   private readonly inputPool: RequestBuffers;
   private readonly outputPool = new BufferPool(RESPONSE_HEADROOM_BYTES);
   private readonly slowRequests = new SlowRequests<Connection>();
@@ -136,7 +141,17 @@ export class Server {
     const { config, descriptors, clock, logger } = options;
     this.throttled = new ThrottledConnections(clock, () => this.limits.wakeWaiters());
     const throttled = () => this.throttled.size;
-    this.limits = new ConnectionLimits({ config, descriptors, throttled, clock, logger });
+    const reserved = () => this.admission.reservedDescriptors;
+    this.limits = new ConnectionLimits({ config, descriptors, throttled, reserved, clock, logger });
+    this.peers = options.security?.peerIdentity ?? NO_PEERS;
+    this.admission = new PeerAdmission({
+      identity: this.peers,
+      limits: this.limits,
+      listeners: () => this.listeners.map(({ spec }) => spec),
+      descriptors,
+      clock,
+      logger,
+    });
     this.acceptFailed = new RateLimitedWarning("failed to accept connection", logger, clock);
     const queued = config.number("queued.max.request.bytes");
     this.inputPool = new RequestBuffers(queued > 0 ? queued : REQUEST_BYTES_IN_FLIGHT_MAX, clock);
@@ -208,7 +223,7 @@ export class Server {
 
   private async acceptAll(listener: OpenListener): Promise<void> {
     while (this.listeners.includes(listener)) {
-      const slot = this.limits.waitForSlot();
+      const slot = this.peers.usesListener(listener.spec) ? null : this.limits.waitForSlot();
       if (slot !== null) {
         await slot;
         continue;
@@ -243,13 +258,15 @@ export class Server {
    */
   private async admit(socket: Socket, listener: OpenListener): Promise<void> {
     const { rates, clock, logger } = this.options;
-    const { name } = listener.spec;
+    const { name, role } = listener.spec;
+    const client = withoutMapping(socket.remoteAddr.hostname);
+    // Clients must not be able to use up the rates that elections and heartbeats depend on.
+    if (role === "controller") return await this.serveWhenSlotFree(socket, client, listener);
     const delayMs = rates.recordAccepted(name, Math.trunc(clock.monotonic()));
     if (delayMs > 0) {
       await this.sleep(delayMs);
       if (!this.listeners.includes(listener)) return socket.close();
     }
-    const client = withoutMapping(socket.remoteAddr.hostname);
     const throttleMs = rates.recordAddress(name, client, Math.trunc(clock.monotonic()));
     if (throttleMs === 0) return await this.serveWhenSlotFree(socket, client, listener);
     logger.debug("connection rejected", {
@@ -257,7 +274,8 @@ export class Server {
       client,
       listener: name,
     });
-    this.throttled.closeAfter(socket, throttleMs);
+    if (this.limits.freeDescriptors > 0) this.throttled.closeAfter(socket, throttleMs);
+    else socket.close();
   }
 
   private async serveWhenSlotFree(
@@ -265,27 +283,37 @@ export class Server {
     host: string,
     listener: OpenListener,
   ): Promise<void> {
-    const { securityProtocol } = listener.spec;
+    const { spec, spec: { securityProtocol } } = listener;
     const mustAuthenticate = hasTls(securityProtocol) || hasSasl(securityProtocol);
-    // A connection that will be rejected must not evict another.
-    while (this.limits.rejectionReason(host) === null) {
-      const slot = this.limits.acquireSlot(mustAuthenticate);
-      if (slot === null) break;
+    while (this.listeners.includes(listener)) {
+      const isProvisional = this.admission.isProvisional(spec, host);
+      // A connection that will be rejected must not evict another.
+      const reason = isProvisional ? null : this.limits.rejectionReason(host);
+      if (reason !== null) {
+        const fields = { reason, client: host, listener: spec.name };
+        this.options.logger.info("connection rejected", fields);
+        break;
+      }
+      const slot = isProvisional
+        ? this.admission.acquireSlot(spec)
+        : this.limits.acquireSlot(mustAuthenticate);
+      if (slot === null) return this.serve(socket, host, spec, isProvisional);
       await slot;
-      if (!this.listeners.includes(listener)) return socket.close();
     }
-    this.serve(socket, host, listener);
+    socket.close();
   }
 
-  private serve(socket: Socket, host: string, { spec }: OpenListener): void {
-    const { config, process, security, mayPipeline, noResponseTimes, clock, logger } = this.options;
+  private serve(socket: Socket, host: string, spec: ListenerSpec, isProvisional: boolean): void {
+    const { config, security, mayPipeline, noResponseTimes, clock, logger } = this.options;
     const { port } = socket.remoteAddr;
-    const reason = this.limits.rejectionReason(host);
-    if (reason !== null) {
-      socket.close();
-      logger.info("connection rejected", { reason, client: host, listener: spec.name });
-      return;
-    }
+    let isClassified = false;
+    const process: RequestProcessor = (frame, start, end, client) => {
+      if (!isClassified && client.pendingAuthentication === null) {
+        isClassified = true;
+        this.admission.classify(connection, frame.subarray(start, end));
+      }
+      return this.options.process(frame, start, end, client);
+    };
     socket.setNoDelay(true);
     socket.setKeepAlive(true);
     const client = new Client(host, port, spec.name, spec.role);
@@ -306,13 +334,13 @@ export class Server {
     });
     client.disconnect = (reason, graceMs) => connection.disconnect(reason, graceMs);
     if (tls !== null || gate !== null) {
-      client.pendingAuthentication = this.limits.unauthenticated
+      client.pendingAuthentication = (isProvisional ? this.admission : this.limits).unauthenticated
         .add(`${host}:${port}`, spec.name, () => connection.close());
       if (gate === null) tls!.onEstablished?.(() => client.completeAuthentication());
     }
     this.connections.add(connection);
     this.accepted.get(spec.name)!.opened++;
-    this.limits.recordOpen(host);
+    this.admission.add(connection, isProvisional);
     connection.run().then(() => this.ended(connection));
   }
 
@@ -320,7 +348,7 @@ export class Server {
     this.connections.delete(connection);
     connection.client.pendingAuthentication?.closed();
     this.accepted.get(connection.client.listener)!.ended++;
-    this.limits.recordClose(connection.client.host);
+    this.admission.remove(connection);
     this.onClosed?.(connection);
   }
 
@@ -340,6 +368,9 @@ export class Server {
       );
     }
     this.limits.unauthenticated.closeExpired();
+    this.admission.closeExpired();
+    // The first other node may have registered while its listener was waiting for a slot.
+    if (this.peers.count > 0) this.limits.wakeWaiters();
     this.inputPool.trim();
     this.outputPool.trim();
   }

@@ -34,14 +34,15 @@ export const NETWORK_CONFIGS = {
     doc: "How long a connection can be idle before the broker closes it, in milliseconds.",
   }),
   "max.connections": int(MAX_INT, {
-    doc: "Maximum number of open connections across all listeners. Unlike Apache Kafka, Takhin " +
+    doc: "Maximum number of client connections across all listeners. Connections of other nodes " +
+      "are exempt. Unlike Apache Kafka, Takhin " +
       "has no per-listener limit: with a listener prefix, this key has no effect.",
     min: 0,
     update: "cluster-wide",
   }),
   "max.connections.per.ip": int(MAX_INT, {
-    doc: "Maximum number of open connections from one IP address. Additional connections are " +
-      "closed immediately.",
+    doc: "Maximum number of client connections from one IP address. Additional connections are " +
+      "closed. Connections of other nodes are exempt.",
     min: 0,
     update: "cluster-wide",
   }),
