@@ -8,6 +8,7 @@ function exitWith(problem: string): never {
 
 const problem = runtimeProblem();
 if (problem !== null) exitWith(problem);
+if (Deno.args[0] === "start") (await import("./lib/os/heap_limit.ts")).fitHeapToContainer();
 // Import only after the version check, because an older runtime lacks APIs that these modules use.
 const commands = Deno.args[0] === "--service-process"
   ? import("./cli/node/service_process.ts")

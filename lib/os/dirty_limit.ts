@@ -25,7 +25,7 @@ export function dirtyLimitBytes(
 }
 
 /** Returns the lowest memory limit of this process's cgroup and its ancestors, or Infinity. */
-function cgroupMemoryLimit(read: ReadFile): number {
+export function cgroupMemoryLimit(read: ReadFile = readProcFile): number {
   const groups = read("/proc/self/cgroup") ?? "";
   const version1 = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*)$/m.exec(groups)?.[1];
   const [mount, names] = version1 === undefined

@@ -13,6 +13,11 @@ function load(path: string) {
     lockf: { parameters: ["i32", "i32", "i64"], result: "i32" },
     close: { parameters: ["i32"], result: "i32" },
     setpriority: { parameters: ["i32", "u32", "i32"], result: "i32" },
+    errnoLocation: {
+      name: Deno.build.os === "darwin" ? "__error" : "__errno_location",
+      parameters: [],
+      result: "pointer",
+    },
     getrlimit: { parameters: ["i32", "buffer"], result: "i32" },
   });
 }
@@ -24,6 +29,7 @@ function loadLinux(path: string) {
     sched_setscheduler: { parameters: ["i32", "i32", "buffer"], result: "i32" },
     // For calls that glibc has no wrapper for. Linux passes variadic integers like fixed ones.
     syscall: { parameters: ["i64", "i64", "buffer", "i64"], result: "i64" },
+    execv: { parameters: ["buffer", "buffer"], result: "i32" },
     getsockname: address,
     getpeername: address,
     poll: { parameters: ["buffer", "usize", "i32"], result: "i32" },
