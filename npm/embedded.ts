@@ -2,19 +2,29 @@
  * The Deno child process that runs a broker or a cluster for a Node or Bun program (see
  * `npm/mod.js`).
  */
+import { systemClock } from "../lib/async/clock.ts";
+import { LineQueue } from "../lib/logging/line_queue.ts";
+import { fitHeapToContainer } from "../lib/os/heap_limit.ts";
 import { startBroker, startCluster } from "../mod.ts";
 import type { Failure, Message, NodeRequest, StartRequest } from "./messages.ts";
 
-const encoder = new TextEncoder();
+fitHeapToContainer();
+
+/** The parent does not read while it runs synchronous code, which may be a client of this broker. */
+const output = new LineQueue({
+  write: (bytes) => Deno.stdout.write(bytes),
+  clock: systemClock,
+  onFailure() {
+    // The parent has exited. Stdin closes too, which triggers the shutdown.
+  },
+  onResumed(lines) {
+    const message = "dropped log lines because their target was stalled or failed";
+    send({ kind: "log", level: "warn", message, fields: { lines } });
+  },
+});
 
 function send(message: Message): void {
-  const bytes = encoder.encode(`${JSON.stringify(message)}\n`);
-  try {
-    for (let done = 0; done < bytes.length;) done += Deno.stdout.writeSync(bytes.subarray(done));
-  } catch (error) {
-    // The parent has exited. Stdin closes too, which triggers the shutdown.
-    if (!(error instanceof Deno.errors.BrokenPipe)) throw error;
-  }
+  output.add(`${JSON.stringify(message)}\n`, message.kind !== "log");
 }
 
 const failureOf = (error: unknown): Failure =>
@@ -50,6 +60,7 @@ function loggerFor(logLevel: StartRequest["logLevel"]) {
     };
   return {
     level: logLevel,
+    droppedLines: () => output.droppedLines,
     debug: logAt("debug"),
     info: logAt("info"),
     warn: logAt("warn"),
@@ -101,4 +112,5 @@ if (!done) {
     send({ kind: "failed", error: failureOf(error) });
   }
 }
+await output.drained();
 Deno.exit();

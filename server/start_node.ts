@@ -1,4 +1,5 @@
 /** Starts a complete node: the Kafka protocol and the HTTP services. */
+import { guardedLog } from "../lib/logging/guarded_log.ts";
 import type { Broker } from "./broker.ts";
 import { startBroker, type StartOptions as BrokerOptions } from "./start_broker.ts";
 import { openSchemaValidator } from "../services/registry/mount.ts";
@@ -19,5 +20,6 @@ const LAUNCHERS: readonly Launcher[] = [
 export function startNode(options: StartOptions = {}): Promise<Broker> {
   // Another thread could not use the caller's clock.
   const launchers = options.clock === undefined ? LAUNCHERS : undefined;
-  return startBroker({ ...options, mounts: HTTP_SERVICES, openSchemaValidator, launchers });
+  const logger = options.logger && guardedLog(options.logger);
+  return startBroker({ ...options, logger, mounts: HTTP_SERVICES, openSchemaValidator, launchers });
 }

@@ -3,6 +3,7 @@ import { type Command, ExitCode } from "../command.ts";
 import { validateNodeConfig } from "../config/options.ts";
 import { configValues } from "../config/sources.ts";
 import { nodeLog } from "../node/node_log.ts";
+import { drainOutput } from "../node/node_output.ts";
 import { nodeCount, START_OPTIONS, startConfig } from "../node/start_options.ts";
 import { inputEnded, stopRequested } from "../node/signals.ts";
 
@@ -18,6 +19,9 @@ export const start: Command = {
     const stop = stopRequested(() => Deno.exit(ExitCode.FAILED));
     const count = nodeCount(args);
     const rawConfig = startConfig(args);
+    // Ignore SIGXFSZ, which would kill the process. The write to a segment or the log fails instead.
+    if (Deno.build.os !== "windows") Deno.addSignalListener("SIGXFSZ", () => {});
+    await using _output = { [Symbol.asyncDispose]: drainOutput };
     if (count > 1) {
       // Imported lazily, so that the supervisor process does not load the broker's modules.
       const { runCluster } = await import("../node/run_cluster.ts");
@@ -28,9 +32,6 @@ export const start: Command = {
         stop,
       );
     }
-    // Ignore SIGXFSZ, which would kill the node. The write fails instead and is handled as a disk
-    // failure.
-    if (Deno.build.os !== "windows") Deno.addSignalListener("SIGXFSZ", () => {});
     const { runNode } = await import("../node/run_node.ts");
     const shutdown = args.has("until-input-ends") ? Promise.race([stop, inputEnded()]) : stop;
     // A pipe cannot be read twice.

@@ -1,10 +1,9 @@
 /** Writes log lines to standard output and, if configured, to a file. */
 import { fstatSync } from "node:fs";
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { systemFiles } from "../../lib/fs/files.ts";
 import type { LogLevel } from "../../lib/logging/log_output.ts";
-import { RotatingFile } from "../../lib/fs/rotating_file.ts";
-import { print, printError } from "../format/output.ts";
+import { LogFile } from "../../lib/logging/log_file.ts";
+import { type OnResumed, openOutput, openStandardOutput } from "./node_output.ts";
 
 export type WriteLine = (line: string, level: LogLevel) => void;
 
@@ -30,21 +29,21 @@ export function isJournal(
   return stream === `${dev}:${ino}`;
 }
 
-export function logTarget(config: BrokerConfig, hasPriorities = isJournal()): WriteLine {
-  const writeStdout: WriteLine = hasPriorities
-    ? (line, level) => print(`${PRIORITIES[level] ?? ""}${line}`)
-    : print;
+export function logTarget(config: BrokerConfig, onResumed: OnResumed): WriteLine {
+  const hasPriorities = isJournal();
+  const stdout = openStandardOutput(onResumed);
+  const writeStdout: WriteLine = (line, level) =>
+    stdout.add(hasPriorities ? `${PRIORITIES[level] ?? ""}${line}` : line);
   const path = config.text("takhin.log.file");
   if (!path) return writeStdout;
-  const file = new RotatingFile({
-    files: systemFiles,
+  const file = new LogFile({
     path,
     bytesMax: config.number("takhin.log.file.bytes.max"),
     filesMax: config.number("takhin.log.files.max"),
-    onFailure: ({ message }) => printError(`takhin: failed to write takhin.log.file: ${message}`),
   });
+  const fileQueue = openOutput("takhin.log.file", (bytes) => file.write(bytes), onResumed);
   return (line, level) => {
     writeStdout(line, level);
-    file.write(line);
+    fileQueue.add(line);
   };
 }

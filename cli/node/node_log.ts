@@ -2,6 +2,7 @@
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { createLogOutput, type LogLevel, type RootLog } from "../../lib/logging/log_output.ts";
 import { logTarget, type WriteLine } from "./log_target.ts";
+import { droppedLines } from "./node_output.ts";
 
 export interface NodeLog {
   readonly logger: RootLog;
@@ -17,6 +18,11 @@ export function nodeLog(config: BrokerConfig): NodeLog {
   const text = configured === "text" || (configured === "auto" && Deno.stdout.isTerminal());
   const format = text ? "text" : "json";
   const level = config.text("takhin.log.level") as LogLevel;
-  const write = logTarget(config);
-  return { logger: createLogOutput({ level, format, write }), level, format, write };
+  const write = logTarget(config, (target, lines) => {
+    logger.warn("dropped log lines because their target was stalled or failed", { target, lines });
+  });
+  const logger: RootLog = Object.assign(createLogOutput({ level, format, write }), {
+    droppedLines,
+  });
+  return { logger, level, format, write };
 }

@@ -23,7 +23,7 @@ import { ENVIRONMENT_PREFIX } from "../config/keys.ts";
 import { isKafkaVariable } from "../config/kafka_variables.ts";
 import type { NodeLog } from "./node_log.ts";
 import { splitSecrets } from "./node_secrets.ts";
-import { printError } from "../format/output.ts";
+import { printNodeError } from "./node_output.ts";
 import { selfCommand } from "./self_command.ts";
 import { onReloadRequested } from "./signals.ts";
 
@@ -39,10 +39,21 @@ const REPLACED_REASON =
 
 const rank = (level: LogLevel) => LOG_LEVELS.indexOf(level);
 
+/** Returns null if the line is not a complete log line, as when a node is killed during a write. */
+function levelOf(line: string): LogLevel | null {
+  try {
+    const level = line.startsWith("{") ? JSON.parse(line).level : null;
+    return LOG_LEVELS.includes(level) ? level : null;
+  } catch (error) {
+    if (error instanceof SyntaxError) return null;
+    throw error;
+  }
+}
+
 /** Forwards a node's log line, tagged with its node ID. */
 function relay({ level, format, write }: NodeLog, nodeId: number, line: string): void {
-  if (!line.startsWith("{")) return printError(`node ${nodeId}: ${line}`);
-  const lineLevel = JSON.parse(line).level as LogLevel;
+  const lineLevel = levelOf(line);
+  if (lineLevel === null) return printNodeError(`node ${nodeId}: ${line}`);
   if (!logsAt(level, lineLevel)) return;
   const tagged = `{"node":${nodeId},${line.slice(1)}`;
   write(format === "json" ? `${tagged}\n` : textLine(tagged), lineLevel);
@@ -131,7 +142,7 @@ export async function runCluster(
     const isOperatorError = error instanceof ClusterFailedError || error instanceof ConfigError ||
       error instanceof DirectoryUnusableError || error instanceof MalformedFileError;
     if (!isOperatorError) throw error;
-    printError(`takhin: ${error.message}`);
+    printNodeError(`takhin: ${error.message}`);
     return code;
   }
 }
@@ -155,7 +166,7 @@ async function supervise(
     clock: systemClock,
     logger,
     onLog: (nodeId, line) => relay(log, nodeId, line),
-    onError: (nodeId, line) => printError(`node ${nodeId}: ${line}`),
+    onError: (nodeId, line) => printNodeError(`node ${nodeId}: ${line}`),
   });
   onReloadRequested(() => supervisor.reload());
   // A second stop signal exits this process immediately, and the nodes must not outlive it.

@@ -21,7 +21,7 @@ import { validateNodeConfig } from "../config/options.ts";
 import { warnIfChanged } from "../config/reload.ts";
 import { configValues, type RawConfig } from "../config/sources.ts";
 import { nodeLog } from "./node_log.ts";
-import { printError } from "../format/output.ts";
+import { printNodeError } from "./node_output.ts";
 import { onReloadRequested } from "./signals.ts";
 import { VERSION } from "../../lib/version.ts";
 
@@ -116,7 +116,7 @@ export async function runNode(
     return ExitCode.OK;
   } catch (error) {
     if (!isOperatorError(error)) throw error;
-    printError(`takhin: ${error.message}`);
+    printNodeError(`takhin: ${error.message}`);
     return code;
   }
 }

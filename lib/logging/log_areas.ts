@@ -36,6 +36,10 @@ export class LogAreas<Name extends string> {
     );
   }
 
+  get droppedLines(): number {
+    return this.root.droppedLines?.() ?? 0;
+  }
+
   of(name: Name): LogOutput {
     return this.areas.get(name)!;
   }

@@ -35,6 +35,8 @@ export type AreaLog = LogOutput & LogLevelControl;
 export interface RootLog extends LogOutput, LogLevelControl {
   /** Creates the logger for an area, which adds the name to every line. */
   area?(name: string): AreaLog;
+  /** Returns the number of lines that could not be written. */
+  droppedLines?(): number;
 }
 
 /** Whether a logger set to `level` writes lines of level `line`. */
