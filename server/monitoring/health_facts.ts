@@ -97,6 +97,8 @@ export function* healthFacts(view: NodeView) {
     toRecover: state.name === "recovering"
       ? Array.from(state.toRecover, ([path, left]) => ({ path, ...left }))
       : [],
+    memory: view.memory.facts,
+    droppedLogLines: view.logging.droppedLines,
     eventLoopDelayMs: eventLoop.recentDelayMs,
   };
 }

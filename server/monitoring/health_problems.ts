@@ -3,6 +3,7 @@ import { pluralize } from "../../lib/text/pluralize.ts";
 import { NO_LEADER } from "../../cluster/image/metadata_image.ts";
 import { connectProblems } from "./connect_health.ts";
 import type { HealthFacts } from "./health_facts.ts";
+import { memoryProblems } from "./memory_monitor.ts";
 import type { Problem } from "../../services/host.ts";
 import { tieringProblems } from "./tiering_health.ts";
 
@@ -22,6 +23,7 @@ export function findHealthProblems(facts: HealthFacts): Problem[] {
     ...partitionProblems(facts),
     ...deadLetterProblems(facts),
     ...facts.connect === null ? [] : connectProblems(facts.connect),
+    ...memoryProblems(facts.memory),
     ...loadProblems(facts),
   ];
 }

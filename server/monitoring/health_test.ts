@@ -80,6 +80,16 @@ Deno.test("health: each problem is reported with a remedy", () => {
     deadLetters: null,
     connect: null,
     toRecover: [],
+    memory: {
+      heapUsedBytes: 1,
+      heapLimitBytes: 100,
+      isHeapAlmostFull: false,
+      producers: 0,
+      producerBytes: 0,
+      evictedProducers: 0,
+      isEvictingProducers: false,
+    },
+    droppedLogLines: 0,
     eventLoopDelayMs: 1,
   };
   const found = (overrides: Partial<HealthFacts>) => {

@@ -37,7 +37,7 @@ export class MetadataMonitor implements RaftListener {
   expands = 0;
 
   constructor(private readonly nodeId: number, private readonly clock: Clock) {
-    this.sinceMs = clock.now();
+    this.sinceMs = clock.monotonic();
   }
 
   handleCommit({ baseOffset, lastOffset, timestampMs }: CommittedBatch): void {
@@ -55,7 +55,7 @@ export class MetadataMonitor implements RaftListener {
   }
 
   takeRates(): MetadataRates {
-    const nowMs = this.clock.now();
+    const nowMs = this.clock.monotonic();
     const seconds = Math.max(1, nowMs - this.sinceMs) / 1000;
     if (this.committed > 0) this.commitLatencyMs = this.latencyMs / this.committed;
     const rates = {

@@ -5,6 +5,7 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import type { PeerConnections } from "../../peers/peer_connections.ts";
 import { NodeHttp } from "../http/node_http.ts";
 import { EventLoopMonitor } from "./event_loop_monitor.ts";
+import { MemoryMonitor, systemHeapUsage } from "./memory_monitor.ts";
 import { MetadataMonitor } from "./metadata_monitor.ts";
 import type { NodeView } from "./node_view.ts";
 import { NodeCounters } from "../../broker/metrics/node_counters.ts";
@@ -42,6 +43,7 @@ export class Monitoring {
   readonly state: NodeState;
   private http: NodeHttp | null = null;
   private eventLoop: EventLoopMonitor | null = null;
+  private memory: MemoryMonitor | null = null;
 
   constructor(private readonly config: BrokerConfig, private readonly environment: Environment) {
     this.state = new NodeState(environment.clock);
@@ -58,6 +60,12 @@ export class Monitoring {
     const { internalTopics, serviceRunner, httpConnections, advertisedNames } = components;
     const { config, state, environment } = this;
     const { files, clock, random, logger, httpAddress = null, mounts = [] } = environment;
+    const { logs, pacer } = services;
+    const tables = () =>
+      [...logs.all, ...Array.from(logs.futures.all, ({ log }) => log)]
+        .map(({ producerState }) => producerState.producers);
+    const heap = systemHeapUsage;
+    const memory = this.memory = new MemoryMonitor({ tables, heap, pacer, clock, logger });
     const view = () => {
       const eventLoop = this.eventLoop = new EventLoopMonitor(clock);
       const metadata = new MetadataMonitor(services.nodeId, clock);
@@ -75,6 +83,8 @@ export class Monitoring {
         tiering: components.tiering,
         state,
         eventLoop,
+        memory,
+        logging: environment.areas,
         metadata,
       };
     };
@@ -104,11 +114,13 @@ export class Monitoring {
 
   async close(): Promise<void> {
     this.eventLoop?.stop();
+    this.memory?.stop();
     await this.http?.close();
   }
 
   abandon(): void {
     this.eventLoop?.stop();
+    this.memory?.stop();
     this.http?.abandon();
   }
 }

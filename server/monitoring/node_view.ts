@@ -9,6 +9,7 @@ import type { NodeState } from "../../broker/lifecycle/node_state.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
 import type { ProcessStatus } from "../service_process/protocol.ts";
 import type { EventLoopMonitor } from "./event_loop_monitor.ts";
+import type { MemoryMonitor } from "./memory_monitor.ts";
 import type { MetadataMonitor } from "./metadata_monitor.ts";
 import type { InternalTopicMonitor } from "../internal_topic_monitor.ts";
 
@@ -33,5 +34,7 @@ export interface NodeView {
   readonly tiering: () => TieringView | null;
   readonly state: NodeState;
   readonly eventLoop: EventLoopMonitor;
+  readonly memory: MemoryMonitor;
+  readonly logging: { readonly droppedLines: number };
   readonly metadata: MetadataMonitor;
 }

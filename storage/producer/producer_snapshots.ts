@@ -2,7 +2,7 @@
  * The producer snapshots in a partition directory: one at the base offset of each segment and one
  * at the log end offset. State after the latest snapshot is rebuilt by replaying the log.
  */
-import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { MalformedFileError } from "../text_formats.ts";
 import {
   type ProducerSnapshotEntry,
@@ -52,7 +52,9 @@ export class ProducerSnapshots {
           entries: readProducerSnapshot(this.files, this.path(candidate)),
         };
       } catch (error) {
-        if (!(error instanceof MalformedFileError)) throw error; // Try an older snapshot.
+        // An older snapshot replaces one that is corrupt, missing or on a bad sector.
+        const isUnreadable = ["ENOENT", "EIO"].includes(errorCodeOf(error));
+        if (!isUnreadable && !(error instanceof MalformedFileError)) throw error;
       }
     }
     return null;

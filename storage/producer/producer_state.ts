@@ -23,15 +23,20 @@ import {
   type ProducedBatch,
   producedBatch,
   type ProducerEntry,
-  producerEntryOf,
   type RecentBatches,
-  snapshotEntryOf,
 } from "./producer_entry.ts";
 import type { ProducerSnapshotEntry } from "./producer_snapshot.ts";
 import { type ProducerSnapshot, ProducerSnapshots } from "./producer_snapshots.ts";
+import { type ProducerEntries, ProducerTable } from "./producer_table.ts";
 import type { AppendOrigin } from "../log/record_validator.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 import { TransactionVerifications, type VerificationGuard } from "./transaction_verification.ts";
+
+/** Beyond this many idle producers, a log packs half of them, also during recovery. */
+const UNPACKED_PRODUCERS_MAX = 8192;
+
+/** Recovery returns the batches of this many producers per log. The others are read on demand. */
+const RECOVERED_PRODUCERS_MAX = 128;
 
 /** A completed transaction, from its first record (`firstOffset`) to its marker (`lastOffset`). */
 export interface CompletedTransaction {
@@ -42,7 +47,7 @@ export interface CompletedTransaction {
 }
 
 export class ProducerState {
-  private readonly producers = new LazyMap<number, ProducerEntry>();
+  readonly producers = new ProducerTable();
   /** The first offset of each open transaction, by producer ID. */
   private readonly openTransactions = new LazyMap<number, number>();
   /** Completed transactions whose markers may not be below the high watermark yet. */
@@ -63,8 +68,8 @@ export class ProducerState {
     this.snapshots = new ProducerSnapshots(files, directory, snapshotOffsets);
   }
 
-  get entries(): ReadonlyMap<number, ProducerEntry> {
-    return this.producers.all;
+  get entries(): ProducerEntries {
+    return this.producers;
   }
 
   /** The first offset of the oldest open transaction, or undefined if there is none. */
@@ -146,6 +151,9 @@ export class ProducerState {
     const { producerId, nextOffset } = batch;
     this.endOffset = nextOffset;
     if (producerId < 0) return null;
+    if (this.producers.unpacked.size - this.openTransactions.all.size > UNPACKED_PRODUCERS_MAX) {
+      this.producers.pack(UNPACKED_PRODUCERS_MAX / 2);
+    }
     this.journal?.record(nextOffset - 1, producerId, this.producers.get(producerId));
     if (batch.isControl) return this.endTransaction(batch);
     this.addBatch(batch);
@@ -189,9 +197,11 @@ export class ProducerState {
 
   /** The recent batches that a snapshot would not preserve. */
   get recentBatches(): RecentBatches[] {
-    return [...this.producers.all].flatMap(([producerId, { epoch, batches }]) =>
+    const recent = [...this.producers.unpacked].flatMap(([producerId, { epoch, batches }]) =>
       batches.length > 1 ? [{ producerId, epoch, batches }] : []
     );
+    return recent.sort((a, b) => a.batches.at(-1)!.lastOffset - b.batches.at(-1)!.lastOffset)
+      .slice(-RECOVERED_PRODUCERS_MAX);
   }
 
   /** Adds recent batches to a state that was just loaded from a snapshot. */
@@ -242,10 +252,7 @@ export class ProducerState {
 
   /** Evicts producers that have no open transaction and have been idle for `expirationMs`. */
   removeExpired(nowMs: number, expirationMs: number): void {
-    for (const [producerId, entry] of this.producers.all) {
-      const idle = entry.currentTxnFirstOffset < 0;
-      if (idle && nowMs - entry.lastTimestamp >= expirationMs) this.producers.delete(producerId);
-    }
+    this.producers.removeUntil(nowMs - expirationMs);
     this.verifications.removeExpired(nowMs, expirationMs);
   }
 
@@ -257,7 +264,7 @@ export class ProducerState {
   }
 
   get snapshotEntries(): ProducerSnapshotEntry[] {
-    return Array.from(this.producers.all, ([id, entry]) => snapshotEntryOf(id, entry));
+    return this.producers.snapshotEntries;
   }
 
   /** Replaces the state with a snapshot from elsewhere, without writing it. */
@@ -300,9 +307,7 @@ export class ProducerState {
    */
   copyFrom(other: ProducerState): void {
     this.clear();
-    for (const [producerId, entry] of other.producers.all) {
-      this.producers.set(producerId, { ...entry, batches: [...entry.batches] });
-    }
+    this.producers.copyFrom(other.producers);
     for (const [producerId, offset] of other.openTransactions.all) {
       this.openTransactions.set(producerId, offset);
     }
@@ -337,14 +342,14 @@ export class ProducerState {
   }
 
   private loadEntries(entries: readonly ProducerSnapshotEntry[]): void {
-    for (const entry of entries) this.producers.set(entry.producerId, producerEntryOf(entry));
+    this.producers.load(entries);
     this.findOpenTransactions();
   }
 
   /** Rebuilds `openTransactions` in offset order. */
   private findOpenTransactions(): void {
     this.openTransactions.clear();
-    [...this.producers.all]
+    [...this.producers.unpacked]
       .filter(([, { currentTxnFirstOffset }]) => currentTxnFirstOffset >= 0)
       .sort(([, a], [, b]) => a.currentTxnFirstOffset - b.currentTxnFirstOffset)
       .forEach(([id, entry]) => this.openTransactions.set(id, entry.currentTxnFirstOffset));

@@ -54,6 +54,21 @@ export const NODE_METRICS = {
   buffers: gauge("takhin_buffer_bytes", "Memory used by request and response buffers, in bytes.", [
     "pool",
   ]),
+  heapUsed: gauge("takhin_heap_used_bytes", "Used JavaScript heap, including garbage."),
+  heapLimit: gauge("takhin_heap_limit_bytes", "Heap size at which the node runs out of memory."),
+  producers: gauge(
+    "takhin_producer_state_entries",
+    "Number of idempotent producers in memory, counted once for each partition.",
+  ),
+  producerBytes: gauge("takhin_producer_state_bytes", "Estimated memory used by producer state."),
+  evictedProducers: counter(
+    "takhin_producer_state_evictions_total",
+    "Idle producers evicted before producer.id.expiration.ms, to limit memory.",
+  ),
+  droppedLines: counter(
+    "takhin_log_lines_dropped_total",
+    "Log lines dropped because standard output or the log file was stalled or failed.",
+  ),
 };
 
 export const DIRECTORY_METRICS = {
@@ -144,6 +159,16 @@ function eventLoopFamilies({ eventLoop }: NodeView): Family[] {
   ];
 }
 
+function memoryFamilies({ memory: { facts } }: NodeView): Family[] {
+  return [
+    single(NODE_METRICS.heapUsed, facts.heapUsedBytes),
+    single(NODE_METRICS.heapLimit, facts.heapLimitBytes),
+    single(NODE_METRICS.producers, facts.producers),
+    single(NODE_METRICS.producerBytes, facts.producerBytes),
+    single(NODE_METRICS.evictedProducers, facts.evictedProducers),
+  ];
+}
+
 function waitingFamilies({ services, server }: NodeView): Family[] {
   const { waitingFetches, counts, fetchSessions } = services;
   const { requests, responses } = server.bufferBytes;
@@ -220,6 +245,8 @@ export function* nodeFamilies(view: NodeView): Steps<Family[]> {
     rows(NODE_METRICS.build, [VERSION], (version) => labels({ version }), () => 1),
     ...eventLoopFamilies(view),
     ...waitingFamilies(view),
+    ...memoryFamilies(view),
+    single(NODE_METRICS.droppedLines, view.logging.droppedLines),
     ...directories,
     ...processFamilies(),
   ];

@@ -1,0 +1,120 @@
+/** Warns before the heap is full, and keeps the producer state within its budget. */
+import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
+import type { Pacer } from "../../lib/async/pacer.ts";
+import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
+import { heapLimitBytes } from "../../lib/os/heap_limit.ts";
+import type { Problem } from "../../services/host.ts";
+import { enforceProducerBudget, producerBytes } from "../../storage/producer/producer_budget.ts";
+import type { ProducerTable } from "../../storage/producer/producer_table.ts";
+
+const CHECK_INTERVAL_MS = 500;
+
+/** The used size includes garbage, so it must exceed this share in several consecutive checks. */
+const HEAP_SHARE_MAX = 0.75;
+const HIGH_CHECKS_MIN = 6;
+
+/** How long an eviction is reported as a problem. */
+const EVICTION_PROBLEM_MS = 10 * 60_000;
+
+const HEAP_REMEDY = "Raise the node's memory limit, or reduce its partitions, groups or clients.";
+const EVICTION_REMEDY =
+  "Reuse producers instead of creating one per record, or lower producer.id.expiration.ms.";
+
+export interface HeapUsage {
+  readonly usedBytes: number;
+  readonly limitBytes: number;
+}
+
+export function systemHeapUsage(): HeapUsage {
+  return { usedBytes: Deno.memoryUsage().heapUsed, limitBytes: heapLimitBytes() };
+}
+
+export interface MemoryMonitorOptions {
+  readonly tables: () => readonly ProducerTable[];
+  readonly heap: () => HeapUsage;
+  readonly pacer: Pick<Pacer, "run">;
+  readonly clock: Clock;
+  readonly logger: LogOutput;
+}
+
+export interface MemoryFacts {
+  readonly heapUsedBytes: number;
+  readonly heapLimitBytes: number;
+  readonly isHeapAlmostFull: boolean;
+  /** Counts a producer once for each partition. */
+  readonly producers: number;
+  readonly producerBytes: number;
+  readonly evictedProducers: number;
+  readonly isEvictingProducers: boolean;
+}
+
+export class MemoryMonitor {
+  private readonly timer: Timer;
+  private readonly heapWarning: RateLimitedWarning;
+  private readonly evictionWarning: RateLimitedWarning;
+  private isEnforcing = false;
+  private highChecks = 0;
+  private evictedProducers = 0;
+  private lastEvictionMs = -Infinity;
+
+  constructor(private readonly options: MemoryMonitorOptions) {
+    const { clock, logger } = options;
+    this.heapWarning = new RateLimitedWarning("the heap is almost full", logger, clock);
+    this.evictionWarning = new RateLimitedWarning("evicted idle producers", logger, clock);
+    this.timer = every(clock, CHECK_INTERVAL_MS, () => void this.check());
+  }
+
+  private async check(): Promise<void> {
+    const { pacer, clock } = this.options;
+    const heap = this.options.heap();
+    this.highChecks = heap.usedBytes > heap.limitBytes * HEAP_SHARE_MAX ? this.highChecks + 1 : 0;
+    if (this.highChecks >= HIGH_CHECKS_MIN) this.heapWarning.log({ ...heap, remedy: HEAP_REMEDY });
+    if (this.isEnforcing) return;
+    const tables = this.options.tables();
+    this.isEnforcing = true;
+    await pacer.run(enforceProducerBudget(tables, heap.limitBytes));
+    this.isEnforcing = false;
+    const producers = tables.reduce((sum, table) => sum + table.takeEvictedCount(), 0);
+    if (producers === 0) return;
+    this.evictedProducers += producers;
+    this.lastEvictionMs = clock.monotonic();
+    this.evictionWarning.log({ producers, remedy: EVICTION_REMEDY });
+  }
+
+  get facts(): MemoryFacts {
+    const { usedBytes, limitBytes } = this.options.heap();
+    const tables = this.options.tables();
+    const sinceEvictionMs = this.options.clock.monotonic() - this.lastEvictionMs;
+    return {
+      heapUsedBytes: usedBytes,
+      heapLimitBytes: limitBytes,
+      isHeapAlmostFull: this.highChecks >= HIGH_CHECKS_MIN,
+      producers: tables.reduce((sum, { size }) => sum + size, 0),
+      producerBytes: tables.reduce((sum, table) => sum + producerBytes(table), 0),
+      evictedProducers: this.evictedProducers,
+      isEvictingProducers: sinceEvictionMs < EVICTION_PROBLEM_MS,
+    };
+  }
+
+  stop(): void {
+    this.timer.cancel();
+  }
+}
+
+export function* memoryProblems(facts: MemoryFacts): Iterable<Problem> {
+  if (facts.isHeapAlmostFull) {
+    yield {
+      code: "heapFull",
+      problem: `The heap is almost full: ${facts.heapUsedBytes} of ${facts.heapLimitBytes} bytes.`,
+      remedy: HEAP_REMEDY,
+    };
+  }
+  if (facts.isEvictingProducers) {
+    yield {
+      code: "producersEvicted",
+      problem: "Idle producers were evicted to limit memory. Their retries would be duplicated.",
+      remedy: EVICTION_REMEDY,
+    };
+  }
+}

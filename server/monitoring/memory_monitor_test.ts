@@ -1,0 +1,21 @@
+import { Pacer } from "../../lib/async/pacer.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
+import { MemoryMonitor, memoryProblems } from "./memory_monitor.ts";
+
+Deno.test("MemoryMonitor reports a heap that stays almost full, but not a brief peak", () => {
+  const [clock, logger] = [new ManualClock(), new LogRecorder()];
+  const heap = { usedBytes: 0, limitBytes: 100 };
+  const pacer = new Pacer(clock, queueMicrotask);
+  const monitor = new MemoryMonitor({ tables: () => [], heap: () => heap, pacer, clock, logger });
+  const problemsAfter = (usedBytes: number, ms: number) => {
+    heap.usedBytes = usedBytes;
+    clock.advance(ms);
+    return Array.from(memoryProblems(monitor.facts), ({ code }) => code);
+  };
+  assertEquals(problemsAfter(90, 1000), []);
+  assertEquals(problemsAfter(90, 5000), ["heapFull"]);
+  assertEquals(problemsAfter(50, 1000), []);
+  assertEquals(logger.of("the heap is almost full").length, 1);
+});

@@ -1,0 +1,50 @@
+/** Divides a node's memory for producer state among its logs. The logs that use the most shrink first. */
+import type { Steps } from "../../lib/async/pacer.ts";
+import type { ProducerTable } from "./producer_table.ts";
+
+/** The approximate heap size of an unpacked producer. */
+const UNPACKED_BYTES = 600;
+
+/** The budgets, as shares of the heap limit. Packed producers are stored outside the heap. */
+const UNPACKED_SHARE = 1 / 8;
+const PACKED_SHARE = 1 / 4;
+
+/** An exceeded budget is reduced to this share, so that the work is done in bulk. */
+const UNPACKED_TARGET = 1 / 2;
+const PACKED_TARGET = 9 / 10;
+
+export function producerBytes({ unpacked, packedBytes }: ProducerTable): number {
+  return unpacked.size * UNPACKED_BYTES + packedBytes;
+}
+
+/** Returns the highest cap on each size that reduces their sum to the target, or Infinity within the budget. */
+function fairCap(sizes: number[], budget: number, targetShare: number): number {
+  if (sizes.reduce((sum, size) => sum + size, 0) <= budget) return Infinity;
+  let left = budget * targetShare;
+  let count = sizes.length;
+  for (const size of Float64Array.from(sizes).sort()) {
+    if (size * count > left) break;
+    left -= size;
+    count--;
+  }
+  return Math.floor(left / count);
+}
+
+export function* enforceProducerBudget(
+  tables: readonly ProducerTable[],
+  heapLimitBytes: number,
+): Steps<void> {
+  const counts = tables.map(({ unpacked }) => unpacked.size);
+  const retained = fairCap(
+    counts,
+    heapLimitBytes * UNPACKED_SHARE / UNPACKED_BYTES,
+    UNPACKED_TARGET,
+  );
+  for (const table of tables.filter(({ unpacked }) => unpacked.size > retained)) {
+    table.pack(retained);
+    yield;
+  }
+  const sizes = tables.map(({ packedBytes }) => packedBytes);
+  const bytesMax = fairCap(sizes, heapLimitBytes * PACKED_SHARE, PACKED_TARGET);
+  for (const table of tables) table.evict(bytesMax);
+}
