@@ -120,7 +120,7 @@ export class ListenerTls {
   /** Warns once a day if clients reject the certificate, or soon will. */
   private warn(clock: Clock, logger: LogOutput): void {
     const nowMs = clock.now();
-    if (nowMs - this.warnedMs < DAY_MS) return;
+    if (Math.abs(nowMs - this.warnedMs) < DAY_MS) return;
     this.warnedMs = nowMs;
     const listener = this.spec.name;
     // An HTTP listener on all interfaces advertises nothing, so the names that clients use are unknown.

@@ -120,11 +120,11 @@ export function isExpirable({ status }: TransactionMetadata): boolean {
 
 /** Whether an ongoing transaction has exceeded its timeout. */
 export function isTimedOut(
-  { status, timeoutMs, startMs }: TransactionMetadata,
-  nowMs: number,
+  { status, timeoutMs }: TransactionMetadata,
+  ageMs: number,
 ): boolean {
   return status === TransactionStatus.ONGOING && timeoutMs !== NO_TIMEOUT_MS &&
-    startMs + timeoutMs < nowMs;
+    ageMs > timeoutMs;
 }
 
 export function countPartitions(partitions: TopicPartitions): number {

@@ -101,6 +101,11 @@ export interface TransactionShardOptions {
 
 export class TransactionShard implements CoordinatorShard<TransactionRecord> {
   private readonly transactions = new Map<string, TransactionMetadata>();
+  /**
+   * The monotonic time at which each id's ongoing transaction started, or else of its last update.
+   * With the stored timestamps, a clock step would abort every transaction, or none.
+   */
+  private readonly sinceMs = new Map<string, number>();
   private unloaded = false;
 
   constructor(
@@ -119,8 +124,22 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
   }
 
   replay({ transactionalId, metadata }: TransactionRecord): void {
-    if (metadata === null) this.transactions.delete(transactionalId);
-    else this.transactions.set(transactionalId, metadata);
+    if (metadata === null) {
+      this.transactions.delete(transactionalId);
+      this.sinceMs.delete(transactionalId);
+      return;
+    }
+    const before = this.transactions.get(transactionalId);
+    this.transactions.set(transactionalId, metadata);
+    const { status, startMs, lastUpdateMs } = metadata;
+    const isOngoing = status === TransactionStatus.ONGOING;
+    if (isOngoing && before?.status === status && before.startMs === startMs) return;
+    const ageMs = Math.max(0, this.context.now() - (isOngoing ? startMs : lastUpdateMs));
+    this.sinceMs.set(transactionalId, this.context.monotonic() - ageMs);
+  }
+
+  private ageMs(transactionalId: string): number {
+    return this.context.monotonic() - this.sinceMs.get(transactionalId)!;
   }
 
   replayEndTransaction(): void {
@@ -275,7 +294,7 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
     timers.schedule(ABORT_TIMER, this.options.settings.abortCheckIntervalMs, () => {
       this.scheduleAborts();
       for (const [transactionalId, current] of this.transactions) {
-        if (!isTimedOut(current, this.context.now())) continue;
+        if (!isTimedOut(current, this.ageMs(transactionalId))) continue;
         this.options.onTimedOut(transactionalId, current);
       }
       return withoutRecords(undefined);
@@ -309,10 +328,13 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
   }
 
   private expirationRecords(): TransactionRecord[] {
-    const latest = this.context.now() - this.options.settings.idExpirationMs;
+    const { idExpirationMs } = this.options.settings;
+    // The wall clock may have been ahead during the load, so both clocks must agree.
+    const latest = this.context.now() - idExpirationMs;
     const records: TransactionRecord[] = [];
     for (const [transactionalId, current] of this.transactions) {
       if (!isExpirable(current) || current.lastUpdateMs > latest) continue;
+      if (this.ageMs(transactionalId) < idExpirationMs) continue;
       records.push(this.recordOf(transactionalId, null));
       if (records.length === EXPIRED_IDS_MAX) break;
     }

@@ -305,3 +305,27 @@ Deno.test("transactions: the record version follows transaction.version", () => 
   });
   assertEquals(versions, [[0], [1], [1]]);
 });
+
+for (const days of [-30, 30]) {
+  Deno.test(`transaction shard: a clock step of ${days} days changes no timeout and expires no id`, () => {
+    const test = new Fixture();
+    const { producerId } = test.init("idle");
+    test.begin();
+    test.runtime.clockStepMs = days * 24 * HOUR_MS;
+    test.runtime.clock.advance(50_000);
+    assertEquals(test.timedOut.length, 0);
+    test.runtime.clock.advance(20_000);
+    assertEquals(test.timedOut.length, 1);
+    test.runtime.clock.advance(2 * HOUR_MS);
+    assertEquals(test.shard.describe("idle").producerId, producerId);
+  });
+}
+
+Deno.test("transaction shard: a loaded transaction that started in the future still times out", () => {
+  const test = new Fixture();
+  test.begin();
+  test.runtime.clockStepMs = -HOUR_MS;
+  test.restart();
+  test.runtime.clock.advance(70_000);
+  assertEquals(test.timedOut.length, 1);
+});

@@ -50,12 +50,12 @@ export class PatternResolution {
     groupId: string,
     work: Iterator<void, ResolvedPatterns>,
   ): CoordinatorResult<GroupRecord> {
-    const endMs = this.context.now() + CHUNK_MS_MAX;
+    const endMs = this.context.monotonic() + CHUNK_MS_MAX;
     let tests = 0;
     do {
       const step = work.next();
       if (step.done) return this.onResolved(groupId, step.value);
-    } while (++tests < CHUNK_TESTS_MAX && this.context.now() < endMs);
+    } while (++tests < CHUNK_TESTS_MAX && this.context.monotonic() < endMs);
     this.continueLater(groupId, work);
     return { records: [], response: undefined };
   }

@@ -1,4 +1,5 @@
 /** Regex subscriptions (KIP-848): decides when to resolve patterns and applies the results. */
+import { elapsedSince } from "../modern/elapsed.ts";
 import { compilePattern, PatternError } from "../../../lib/text/re2.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
@@ -116,13 +117,12 @@ export class Patterns {
   ): void {
     if (this.resolution.isInProgress(group.groupId)) return;
     const [last] = group.subscriptions.resolvedPatterns.values();
-    const lastMs = last?.timestamp ?? -Infinity;
-    const now = this.env.context.now();
-    if (now <= lastMs + REFRESH_INTERVAL_MIN_MS) return;
+    const elapsedMs = elapsedSince(last?.timestamp ?? -Infinity, this.env.context.now());
+    if (elapsedMs <= REFRESH_INTERVAL_MIN_MS) return;
     const patterns = patternsAfter(group, before, after);
     const isDue = isNew || patterns.size !== group.subscriptions.resolvedPatterns.size ||
       (last?.version ?? 0) < this.lastChangeOffset || this.incomplete.has(group) ||
-      now > lastMs + this.env.settings.regexRefreshIntervalMs;
+      elapsedMs > this.env.settings.regexRefreshIntervalMs;
     if (!isDue || patterns.size === 0) return;
     const accesses = this.subscribers.byPattern(group, after);
     if (needsAuthorization && !patterns.isSubsetOf(accesses)) this.incomplete.add(group);

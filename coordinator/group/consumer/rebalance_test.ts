@@ -184,3 +184,10 @@ Deno.test("rebalance: an expired member is unknown and can rejoin at a new epoch
   assertEquals(error.errorName, "UNKNOWN_MEMBER_ID");
   assertEquals(test.join("a").memberEpoch, 4);
 });
+
+Deno.test("rebalance: setting the clock back does not delay the next assignment", () => {
+  const test = withMember({ "group.consumer.assignment.interval.ms": "1000" });
+  test.runtime.clockStepMs = -30 * 60_000;
+  assertEquals(test.join("b").memberEpoch, 3);
+  assertEquals(test.join("c").memberEpoch, 3, "the interval applies again");
+});

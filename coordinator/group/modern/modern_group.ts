@@ -2,6 +2,7 @@
  * The state that consumer, share and streams groups have in common (KIP-848's model): members, the
  * group epoch, and a target assignment for that epoch. Unless noted, it is rebuilt from records.
  */
+import { elapsedSince } from "./elapsed.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { CoordinatorTimers } from "../../runtime/timers.ts";
@@ -117,7 +118,7 @@ export abstract class ModernGroup<M extends ModernMember = ModernMember, T = unk
    */
   mayAssign(intervalMs: number, nowMs: number): boolean {
     const { assignmentTimestamp: lastMs } = this;
-    return lastMs === 0 || intervalMs === 0 || nowMs >= lastMs + intervalMs;
+    return lastMs === 0 || elapsedSince(lastMs, nowMs) >= intervalMs;
   }
 
   // State changes applied by replay.

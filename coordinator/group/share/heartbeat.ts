@@ -1,4 +1,5 @@
 /** Handles ShareGroupHeartbeat (76, KIP-932), with which members join, stay alive and leave. */
+import { elapsedSince } from "../modern/elapsed.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type {
@@ -87,7 +88,7 @@ export class ShareHeartbeats extends MemberTimeouts<ShareGroup, ShareMember> {
     const groupEpoch = this.updateEpoch(update);
     const after = this.reconcile(update, groupEpoch);
     this.scheduleSessionTimeout(groupId, memberId, settings.shareSessionTimeoutMs(groupId));
-    const needsInitialization = context.now() >= group.initializeAfterMs &&
+    const needsInitialization = context.monotonic() >= group.initializeAfterMs &&
       !uninitializedTopics(group.statePartitions, update.subscriptions, context.image()).next()
         .done;
     const isWaiting = after.assigned.size === 0 &&
@@ -100,7 +101,7 @@ export class ShareHeartbeats extends MemberTimeouts<ShareGroup, ShareMember> {
       heartbeatIntervalMs: this.heartbeatIntervalMs(group, after, isWaiting),
       assignment: sendsAssignment ? { topicPartitions: listPartitions(after.assigned) } : null,
     };
-    const needsStateCheck = group.takeStateCheck(context.now());
+    const needsStateCheck = group.takeStateCheck(context.monotonic());
     const outcome = { response, needsInitialization, needsStateCheck };
     return { records: update.records, response: outcome };
   }
@@ -111,7 +112,7 @@ export class ShareHeartbeats extends MemberTimeouts<ShareGroup, ShareMember> {
     const intervalMs = settings.shareHeartbeatIntervalMs(group.groupId);
     if (!isWaiting) return intervalMs;
     const hasJustAssigned = member.memberEpoch > group.assignmentEpoch;
-    const elapsedMs = hasJustAssigned ? 0 : context.now() - group.assignmentTimestamp;
+    const elapsedMs = hasJustAssigned ? 0 : elapsedSince(group.assignmentTimestamp, context.now());
     const delayMs = Math.ceil(settings.shareAssignmentIntervalMs(group.groupId) - elapsedMs);
     return Math.min(intervalMs, Math.max(WAITING_INTERVAL_MS_MIN, delayMs));
   }

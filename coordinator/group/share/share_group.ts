@@ -24,9 +24,9 @@ export class ShareGroup extends ModernGroup<ShareMember, Target> {
   statePartitions: StatePartitions = NO_STATE_PARTITIONS;
   /** No share-partition of this group has a higher state epoch. */
   lastStateEpoch = 0;
-  /** After a failed initialization, when to try again (Unix time in milliseconds). Not persisted. */
+  /** After a failed initialization, when to try again (monotonic time). Not persisted. */
   initializeAfterMs = 0;
-  /** When the last initialization started (Unix time in milliseconds). Not persisted. */
+  /** When the last initialization started (monotonic time). Not persisted. */
   initializationStartMs = 0;
   private stateCheckAtMs: number | null = null;
   /** What `hasUnassignedPartitions` last found to be fully assigned. */

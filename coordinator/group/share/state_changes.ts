@@ -45,7 +45,7 @@ export class StateChanges {
       { name, partitions: new Set(partitions.keys()) },
     ]));
     if (all.size === 0) return { records: [], response: null };
-    group.initializationStartMs = context.now();
+    group.initializationStartMs = context.monotonic();
     return this.begin(group, subtract(all, group.statePartitions.initialized));
   }
 

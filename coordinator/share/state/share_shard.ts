@@ -41,7 +41,7 @@ export class ShareShard implements CoordinatorShard<ShareRecord> {
     private readonly options: ShareShardOptions,
   ) {
     const { config } = options;
-    this.createdMs = context.now();
+    this.createdMs = context.monotonic();
     this.states = new ShareStates({
       now: context.now,
       hasPartition: (topicId, partition) =>
@@ -62,7 +62,7 @@ export class ShareShard implements CoordinatorShard<ShareRecord> {
 
   onLoaded(): void {
     this.isLoaded = true;
-    this.options.onLoaded(Math.max(0, this.context.now() - this.createdMs));
+    this.options.onLoaded(this.context.monotonic() - this.createdMs);
     // This broker's metadata includes its own election, and so every topic that an earlier
     // coordinator knew. A missing topic has therefore been deleted.
     this.deleteStateOfDeletedTopics();
@@ -128,7 +128,8 @@ export class ShareShard implements CoordinatorShard<ShareRecord> {
     const now = this.context.now();
     const coldBefore = now - this.options.config.number(COLD_INTERVAL);
     yield* this.scan(({ key, value }) => {
-      if (value.writeTimestamp > coldBefore) return null;
+      // A timestamp from before the clock was set back must not block pruning.
+      if (value.writeTimestamp > coldBefore && value.writeTimestamp <= now) return null;
       const snapshotEpoch = value.snapshotEpoch + 1;
       return snapshotRecord(key, { ...value, snapshotEpoch, writeTimestamp: now });
     });

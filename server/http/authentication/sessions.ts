@@ -45,7 +45,9 @@ export class Sessions {
   start(principal: Principal, credential: RevocationCheck): string {
     const { clock, random } = this.options;
     const id = random.bytes(ID_BYTES).toHex();
-    const check = () => this.sessions.has(id) ? credential() : ENDED;
+    // Setting the clock back must not extend the session.
+    const endMs = clock.monotonic() + SESSION_MS_MAX;
+    const check = () => this.sessions.has(id) && clock.monotonic() <= endMs ? credential() : ENDED;
     const revocation = validityCheck(check, clock.now() + SESSION_MS_MAX, clock);
     this.sessions.set(id, { principal, revocation });
     return id;

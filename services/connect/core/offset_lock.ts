@@ -3,7 +3,7 @@
  * old ones. The lock is part of the connector's record, because any node may receive the resume.
  */
 import type { StoredConnector } from "../../../connect/store/connector.ts";
-import { sleep } from "../../../lib/async/clock.ts";
+import { type Clock, sleep } from "../../../lib/async/clock.ts";
 import type { ServiceHost } from "../../host.ts";
 import type { ConnectState } from "./connect_state.ts";
 import { conflict } from "./errors.ts";
@@ -20,6 +20,15 @@ interface Parts {
 
 class LockedError extends Error {}
 
+/** When this node first waited for each lock, which bounds the wait if the clock is set back. */
+const firstSeenMs = new WeakMap<object, number>();
+
+function isHeld(lock: StoredConnector["offsetLock"], clock: Clock): boolean {
+  if (lock === undefined || lock.expiresMs <= clock.now()) return false;
+  if (!firstSeenMs.has(lock)) firstSeenMs.set(lock, clock.monotonic());
+  return clock.monotonic() - firstSeenMs.get(lock)! < LOCK_MS;
+}
+
 /** Like `ConfigStore.change`, but waits while the connector is locked. */
 export async function changeUnlocked<T extends StoredConnector | null>(
   { host: { clock }, state }: Parts,
@@ -30,7 +39,7 @@ export async function changeUnlocked<T extends StoredConnector | null>(
   while (clock.monotonic() < deadlineMs) {
     try {
       return await state.configs.change(name, (all) => {
-        if ((all.get(name)?.offsetLock?.expiresMs ?? 0) > clock.now()) throw new LockedError();
+        if (isHeld(all.get(name)?.offsetLock, clock)) throw new LockedError();
         return compute(all);
       });
     } catch (error) {
