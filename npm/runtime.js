@@ -6,11 +6,19 @@ import { fileURLToPath } from "node:url";
 
 const dist = fileURLToPath(new URL("../dist/", import.meta.url));
 
+/** Deno's npm packages need glibc, which systems such as Alpine do not have. */
+function isMusl() {
+  const machine = process.arch === "arm64" ? "aarch64" : "x86_64";
+  return existsSync(`/lib/ld-musl-${machine}.so.1`) &&
+    process.report?.getReport().header.glibcVersionRuntime === undefined;
+}
+
 /**
  * Returns the executable from Deno's npm package for this platform. Falls back to `deno` on the
  * PATH.
  */
 function denoPath() {
+  if (isMusl()) return "deno";
   const { platform, arch } = process;
   const name = `@deno/${platform}-${arch}${platform === "linux" ? "-glibc" : ""}`;
   try {
@@ -36,6 +44,12 @@ export function denoCommand(module, args = []) {
 /** Returns the error to report if spawning the command fails. */
 export function startFailure(error) {
   if (error.code !== "ENOENT") return error;
+  if (isMusl()) {
+    return new Error(
+      "Deno not found, and its npm package does not run on musl: install your distribution's " +
+        "package (apk add deno), or use an image with glibc, such as node:slim",
+    );
+  }
   const { platform, arch } = process;
   return new Error(
     `Deno not found for ${platform}-${arch}: reinstall without --omit=optional, or add deno ` +

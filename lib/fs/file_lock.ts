@@ -4,11 +4,23 @@
  * The OS releases a lock when the process exits for any reason.
  */
 import { statSync } from "node:fs";
+import { constants } from "node:os";
 import { libc } from "../os/libc.ts";
 
 export interface FileLock {
   /** Releases the lock. Idempotent. */
   release(): void;
+}
+
+/** The file system cannot lock a file, so it is unknown whether another process uses it. */
+export class LockUnavailableError extends Error {
+  override name = "LockUnavailableError";
+  constructor(path: string, reason: string) {
+    super(
+      `failed to lock ${path} (${reason}); use a file system that supports locks, such as a ` +
+        "local disk, NFSv4, or NFSv3 with rpc.statd running",
+    );
+  }
 }
 
 /** Acquires the lock, or fails immediately if another process holds it. */
@@ -31,8 +43,8 @@ function identityOf(path: string): string | null {
 }
 
 /**
- * Locks a file, creating or truncating it. Returns null if it is already locked. On Windows, locks
- * held by other processes are not detected.
+ * Locks a file, creating or truncating it. Returns null if it is already locked. Throws
+ * `LockUnavailableError` if the file system cannot lock it.
  */
 export function lockFile(path: string): FileLock | null {
   if (held.has(path) || held.has(identityOf(path) ?? "")) return null;
@@ -53,12 +65,35 @@ export function lockFile(path: string): FileLock | null {
 
 function lockForProcess(path: string): FileLock | null {
   const library = libc();
-  if (library === null) return { release() {} };
+  if (library === null) return lockWithRuntime(path);
   const fd = library.creat(new TextEncoder().encode(`${path}\0`), 0o644);
   if (fd < 0) throw new Error(`Cannot open ${path} for locking`);
-  if (library.lockf(fd, F_TLOCK, 0n) !== 0) {
-    library.close(fd);
-    return null;
+  // Binding a function could change errno, so its address is resolved first.
+  const errno = new Deno.UnsafePointerView(library.errnoLocation()!);
+  if (library.lockf(fd, F_TLOCK, 0n) === 0) return { release: () => void library.close(fd) };
+  const failure = lockFailure(path, errno.getInt32());
+  library.close(fd);
+  if (failure !== null) throw failure;
+  return null;
+}
+
+/** Returns the error for a failed `lockf`, or null if another process holds the lock. */
+export function lockFailure(path: string, errno: number): LockUnavailableError | null {
+  if (errno === constants.errno.EAGAIN || errno === constants.errno.EACCES) return null;
+  const name = Object.entries(constants.errno).find(([, number]) => number === errno)?.[0];
+  return new LockUnavailableError(path, name ?? `errno ${errno}`);
+}
+
+/** On Windows, the runtime calls `LockFileEx`, as Java does. */
+export function lockWithRuntime(path: string): FileLock | null {
+  const file = Deno.openSync(path, { read: true, write: true, create: true });
+  let isLocked = false;
+  try {
+    isLocked = file.tryLockSync(true);
+  } catch (error) {
+    throw new LockUnavailableError(path, (error as Error).message);
+  } finally {
+    if (!isLocked) file.close();
   }
-  return { release: () => void library.close(fd) };
+  return isLocked ? { release: () => file.close() } : null;
 }

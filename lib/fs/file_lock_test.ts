@@ -1,7 +1,8 @@
 import { relative } from "node:path";
 import { spawn } from "../../tests/support/processes/spawn.ts";
 import { assert, assertEquals, assertThrows } from "../testing/assert.ts";
-import { lockFile } from "./file_lock.ts";
+import { constants } from "node:os";
+import { lockFailure, lockFile, lockWithRuntime } from "./file_lock.ts";
 
 /** A script that tries to lock a file, prints the outcome, and waits until it is stopped. */
 const LOCKER = `
@@ -117,3 +118,18 @@ Deno.test("lockFile(): another process can lock the file only after it is releas
       ours.release();
     });
   }));
+
+Deno.test("lockFailure() distinguishes a held lock from a file system without locks", () => {
+  const { EAGAIN, EACCES, ENOLCK } = constants.errno;
+  assertEquals([lockFailure("/a", EAGAIN), lockFailure("/a", EACCES)], [null, null]);
+  assertEquals(lockFailure("/a", ENOLCK)?.message.split(";")[0], "failed to lock /a (ENOLCK)");
+});
+
+Deno.test("lockWithRuntime() excludes a second holder until the first releases", () => {
+  const path = Deno.makeTempFileSync();
+  const first = lockWithRuntime(path)!;
+  assertEquals(lockWithRuntime(path), null);
+  first.release();
+  lockWithRuntime(path)!.release();
+  Deno.removeSync(path);
+});

@@ -1,8 +1,8 @@
 /**
  * Determines whether a range of a file can be read without waiting for the disk (ADR 2).
  *
- * On Linux, mincore(2) reports it exactly. Elsewhere, and if mincore is denied or the file system
- * bypasses the page cache, only recently written or loaded ranges count as cached.
+ * On Linux, mincore(2) reports it exactly. Elsewhere, and if mincore is denied or emulated, or the
+ * file system bypasses the page cache, only recently written or loaded ranges count as cached.
  */
 import { linuxLibc } from "../os/libc.ts";
 
@@ -15,6 +15,7 @@ const MAPPINGS_MAX = 1024;
 const PAGE_BYTES_MIN = 4096;
 const PROT_NONE = 0;
 const MAP_SHARED = 1;
+const MAP_PRIVATE_ANONYMOUS = 0x22;
 const MAP_FAILED = -1n;
 
 /** Limits on the recently used ranges, which count as cached without a system call. */
@@ -37,6 +38,19 @@ let pageBytes = 0;
 /** The result of mincore: one byte per page, whose lowest bit is set if the page is cached. */
 let pageStates: Uint8Array | undefined;
 
+let isEmulated: boolean | undefined;
+
+/** gVisor reports every mapped page as resident, even one that has never been accessed. */
+function isMincoreEmulated(): boolean {
+  const libc = linuxLibc()!;
+  const address = BigInt(libc.mmap(0n, 1n, PROT_NONE, MAP_PRIVATE_ANONYMOUS, -1, 0n));
+  if (address === MAP_FAILED) return false;
+  const state = new Uint8Array(1);
+  const isResident = libc.mincore(address, 1n, state) === 0 && (state[0] & 1) === 1;
+  libc.munmap(address, 1n);
+  return isResident;
+}
+
 interface RecentRange {
   readonly start: number;
   end: number;
@@ -57,7 +71,9 @@ export class CachedRanges {
   constructor(
     private descriptor: number | null,
     private readonly nowMs: () => number = () => performance.now(),
-  ) {}
+  ) {
+    if (descriptor !== null && (isEmulated ??= isMincoreEmulated())) this.descriptor = null;
+  }
 
   has(position: number, length: number): boolean {
     const end = position + length;
