@@ -5,7 +5,7 @@
  * snapshot to the log end. Retention deletes only records that a retained snapshot covers.
  */
 import type { Timer } from "../../lib/async/clock.ts";
-import { isOutOfDescriptors, joinPath } from "../../lib/fs/files.ts";
+import { errorCodeOf, type FileHandle, isOutOfDescriptors, joinPath } from "../../lib/fs/files.ts";
 import { invariant } from "../../lib/invariant.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { UncachedError } from "../../storage/segment/nonblocking_read.ts";
@@ -16,7 +16,8 @@ import { loadLog } from "../../storage/log/log_loader.ts";
 import { DELETED_SUFFIX, segmentPaths } from "../../storage/segment/file_names.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { epochAt } from "../../storage/log/leader_epoch_cache.ts";
-import type { EpochEntry } from "../../storage/text_formats.ts";
+import { isUnreadable } from "../../storage/checked_file.ts";
+import { type EpochEntry, MalformedFileError } from "../../storage/text_formats.ts";
 import { compareEnds, type LogEnd } from "../consensus/messages.ts";
 import { QUORUM_STATE_FILE } from "../quorum_state.ts";
 import { METADATA_TOPIC_ID, removeInvalidDerivedFiles } from "./derived_files.ts";
@@ -501,7 +502,7 @@ export class RaftLog {
     }
   }
 
-  /** Reads a chunk of a snapshot file, or resolves to null if the snapshot does not exist. */
+  /** Reads a chunk of a snapshot file, or resolves to null if the snapshot is missing or unreadable. */
   async readSnapshotChunk(
     id: SnapshotId,
     position: number,
@@ -509,14 +510,18 @@ export class RaftLog {
   ): Promise<SnapshotChunk | null> {
     const { files, directory } = this.options;
     if (!this.snapshots.some((other) => compareSnapshots(other, id) === 0)) return null;
-    const file = files.openRead(snapshotPath(directory, id));
+    let file: FileHandle | undefined;
     try {
+      file = files.openRead(snapshotPath(directory, id));
       const sizeBytes = file.size();
       const bytes = new Uint8Array(Math.max(0, Math.min(bytesMax, sizeBytes - position)));
       await file.readInBackground(bytes, position);
       return { sizeBytes, bytes };
+    } catch (error) {
+      this.reportSnapshotError(id, error);
+      return null;
     } finally {
-      file.close();
+      file?.close();
     }
   }
 
@@ -634,7 +639,23 @@ export class RaftLog {
   /** Returns the age of the last record that a snapshot covers, in milliseconds. */
   private ageOf(id: SnapshotId): number {
     const { files, directory, clock } = this.options;
-    return clock.now() - readSnapshotTimestamp(files, snapshotPath(directory, id));
+    try {
+      return clock.now() - readSnapshotTimestamp(files, snapshotPath(directory, id));
+    } catch (error) {
+      this.reportSnapshotError(id, error);
+      return 0;
+    }
+  }
+
+  /** Rethrows the error unless it shows that the snapshot is damaged. */
+  private reportSnapshotError(id: SnapshotId, error: unknown): void {
+    const isDamage = error instanceof MalformedFileError || isUnreadable(error) ||
+      errorCodeOf(error) === "ENOENT";
+    if (!isDamage) throw error;
+    this.reportDamage({
+      path: snapshotPath(this.options.directory, id),
+      reason: (error as Error).message,
+    });
   }
 
   private deleteWhile(exceedsRetention: (oldest: SnapshotId) => boolean, reason: string): void {

@@ -71,19 +71,24 @@ export function readSnapshot(files: FileSystem, path: string): Snapshot {
 
 export const BOOTSTRAP_SNAPSHOT: BackedUpFile<Snapshot> = {
   name: BOOTSTRAP_FILE,
-  parse: decodeSnapshot,
+  parse: (bytes, path) =>
+    decodeSnapshot(
+      bytes,
+      path,
+      "; restore the file, or remove it if the cluster has started before",
+    ),
 };
 
 export function isSnapshotFooter(batch: BatchView): boolean {
   return batch.isControl && readRecords(batch)[0].key?.[3] === ControlType.SNAPSHOT_FOOTER;
 }
 
-function decodeSnapshot(bytes: Uint8Array, path: string): Snapshot {
+function decodeSnapshot(bytes: Uint8Array, path: string, remedy = ""): Snapshot {
   try {
     return parseSnapshot(bytes);
   } catch (error) {
     // The repair is the same for every kind of parse error.
-    throw new MalformedFileError(`Cannot read ${path}: ${(error as Error).message}`);
+    throw new MalformedFileError(`Cannot read ${path}: ${(error as Error).message}${remedy}`);
   }
 }
 

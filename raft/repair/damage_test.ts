@@ -190,6 +190,26 @@ Deno.test("voters that are all damaged in different batches repair each other", 
   }
 });
 
+Deno.test("voters that lost their snapshots fetch one from a lagging voter without a leader", async () => {
+  using quorum = await quorumWithValues(1);
+  const lagging = quorum.members.find(({ isLeader }) => !isLeader)!;
+  const others = quorum.members.filter((member) => member !== lagging);
+  // After a repair, the log starts at the snapshot.
+  for (const member of quorum.members) flipValue(member, "first");
+  await quorum.until(
+    "all logs are repaired",
+    () => quorum.members.every(({ node }) => node!.integrity.repairs === 1),
+  );
+  quorum.crash(lagging);
+  await commit(quorum, "fifth");
+  for (const member of others) {
+    quorum.crash(member);
+    flip(member.files, member.files.paths.find((path) => path.endsWith(".checkpoint"))!, 70);
+  }
+  for (const member of quorum.members) await quorum.start(member);
+  await assertRepaired(quorum, [...VALUES, "fifth"]);
+});
+
 Deno.test("voters that all lost the same batch elect no leader, and report the command", async () => {
   using quorum = await quorumWithValues(1);
   for (const member of quorum.members) {

@@ -1,4 +1,5 @@
 /** Verifies the segments and snapshots of an open metadata log, reading off the event loop. */
+import { dropFromPageCache } from "../../lib/fs/drop_cache.ts";
 import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { BatchView, CorruptBatchError, LOG_OVERHEAD_BYTES } from "../../protocol/records/batch.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
@@ -12,9 +13,18 @@ import { verifyBatch } from "../log/verified_read.ts";
 /** The event loop verifies this many bytes at a time, unless a batch is larger. */
 const CHUNK_BYTES = 256 * 1024;
 
+/** The end of a file stays in the page cache, or the next append would wait for the disk. */
+const CACHED_TAIL_BYTES = 4096;
+
+export interface ScrubDisk {
+  readonly files: FileSystem;
+  /** Whether to evict each chunk before it is read, because the page cache hides a bad sector. */
+  readonly bypassesCache: boolean;
+}
+
 /** Passes batches to `isLast` until it returns true. Throws `CorruptBatchError` if the file ends first. */
 async function scan(
-  files: FileSystem,
+  { files, bypassesCache }: ScrubDisk,
   path: string,
   isLast: (batch: BatchView) => boolean,
 ): Promise<void> {
@@ -24,6 +34,8 @@ async function scan(
     const size = file.size();
     let buffer = new Uint8Array(Math.min(CHUNK_BYTES, size));
     for (let position = 0;;) {
+      const evicted = Math.min(buffer.length, size - CACHED_TAIL_BYTES - position);
+      if (bypassesCache && evicted > 0) dropFromPageCache(file, position, evicted);
       const bytes = buffer.subarray(0, await file.readInBackground(buffer, position));
       const start = position;
       for (const batch of batchesOf(bytes)) {
@@ -43,12 +55,12 @@ async function scan(
 }
 
 async function check(
-  files: FileSystem,
+  disk: ScrubDisk,
   path: string,
   isLast: (batch: BatchView) => boolean,
 ): Promise<FileDamage | null> {
   try {
-    await scan(files, path, isLast);
+    await scan(disk, path, isLast);
     return null;
   } catch (error) {
     const isDamage = error instanceof CorruptBatchError || isUnreadable(error) ||
@@ -60,10 +72,11 @@ async function check(
 
 /** Returns the first damage. It is meaningless if files were truncated or deleted in the meantime. */
 export async function scrubFiles(
-  files: FileSystem,
+  disk: ScrubDisk,
   directory: string,
   { segments, snapshots, epochs }: LogLayout,
 ): Promise<FileDamage | null> {
+  const { files } = disk;
   const required = [
     ...segments.flatMap(({ paths }) => paths),
     joinPath(directory, LEADER_EPOCH_CHECKPOINT),
@@ -71,7 +84,7 @@ export async function scrubFiles(
   const missing = required.find((path) => !files.exists(path));
   if (missing !== undefined) return { path: missing, reason: "the file is missing" };
   for (const id of snapshots) {
-    const damage = await check(files, snapshotPath(directory, id), (batch) => {
+    const damage = await check(disk, snapshotPath(directory, id), (batch) => {
       verifyBatch(batch, batch.baseOffset, []);
       return isSnapshotFooter(batch);
     });
@@ -80,7 +93,7 @@ export async function scrubFiles(
   for (const { paths: [path], baseOffset, endOffset } of segments) {
     if (endOffset <= baseOffset) continue;
     let offset = baseOffset;
-    const damage = await check(files, path, (batch) => {
+    const damage = await check(disk, path, (batch) => {
       verifyBatch(batch, offset, epochs);
       offset = batch.nextOffset;
       return offset >= endOffset;

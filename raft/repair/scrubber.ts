@@ -18,6 +18,8 @@ export const SCRUB_INTERVAL_MS = 10_000;
 const BYTES_PER_MS = 1000;
 /** The minimum time between scrubs on suspicion, and between attempts to repair, in milliseconds. */
 const RETRY_MS = 1000;
+/** One in this many scrubs reads from the disk instead of the page cache. */
+const UNCACHED_PERIOD = 6;
 
 /** What a node contributes to the repair of its metadata files. */
 export interface RepairSource {
@@ -53,6 +55,7 @@ export class MetadataScrubber {
   private lastRunMs = -Infinity;
   /** The size of the files at the last scrub. */
   private sizeBytes = 0;
+  private scrubs = 0;
   private isFailing = false;
   private isClosing = false;
   private readonly abandoned = new AbortController();
@@ -116,7 +119,8 @@ export class MetadataScrubber {
     const { log: { raftLog }, files, directory, clock } = this.options;
     const { version } = raftLog;
     if (raftLog.damage === null) {
-      const damage = await scrubFiles(files, directory, raftLog.layout);
+      const bypassesCache = ++this.scrubs % UNCACHED_PERIOD === 0;
+      const damage = await scrubFiles({ files, bypassesCache }, directory, raftLog.layout);
       if (this.isAbandoned || version !== raftLog.version || raftLog.isChanging) return;
       if (damage !== null) raftLog.reportDamage(damage);
     }

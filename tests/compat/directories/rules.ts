@@ -20,7 +20,8 @@ const TOP_FILES = new Set([
   "replication-offset-checkpoint",
 ]);
 /** The files that only Takhin creates, and that Kafka ignores. */
-const TAKHIN_TOP_FILE = /^(\.ballast|metadata-replica-checkpoint)$|\.takhin-backup(\.tmp)?$/;
+const TAKHIN_TOP_FILE =
+  /^(\.ballast|metadata-replica-checkpoint)$|(\.takhin-backup|-checkpoint\.copy)(\.tmp)?$/;
 /** Both brokers replace small files by renaming a temporary file, which a kill may leave behind. */
 const TEMPORARY_SUFFIX = /(?<=checkpoint|metadata|snapshot|properties|shutdown|quorum-state)\.tmp$/;
 const PARTITION = /^[a-zA-Z0-9._-]+-\d+$/;

@@ -89,3 +89,24 @@ Deno.test("quorum: three nodes have identical metadata logs after leaders are ki
   for (const other of others) assertEquals(other === first, true, "the metadata logs differ");
   assertEquals(topicsIn(logOf(cluster, 1)), acknowledged);
 });
+
+Deno.test("quorum: a voter whose log ends in zeros recovers from the only intact voter", async () => {
+  await using directory = await TemporaryDirectory.create();
+  await using cluster = await ClusterProcesses.start({ directory: directory.path, count: 3 });
+  await cluster.kill(3);
+  const { size } = Deno.statSync(logOf(cluster, 3));
+  using client = cluster.client();
+  await create(client, "acknowledged");
+  await cluster.kill(1, 2);
+  Deno.writeFileSync(logOf(cluster, 2), Deno.readFileSync(logOf(cluster, 2)).fill(0, size));
+  const starting = cluster.start(2, 3);
+  const hasLogged = (text: string): boolean => JSON.stringify(cluster.logOf(2)).includes(text);
+  await waitUntil(
+    () => systemFiles.exists(logOf(cluster, 2).replace(/[0-9]+[.]log$/, "damaged-1-$&.kept")),
+    "node 2 to detect the damage",
+  );
+  await Promise.all([starting, cluster.start(1)]);
+  await awaitCaughtUp(client);
+  await waitUntil(() => hasLogged("repaired damaged metadata files"), "node 2 to be repaired");
+  for (const id of cluster.ids) assertEquals(topicsIn(logOf(cluster, id)), ["acknowledged"]);
+});

@@ -81,7 +81,7 @@ class History {
   /** A damaged voter and a lagging one are alone, while the only intact copy is down. */
   private async laggingVoter(): Promise<void> {
     const [lagging, damaged] = this.voters;
-    await this.stop(lagging.machine);
+    lagging.machine.crash("killed");
     await this.createTopic(3);
     this.killAll();
     damaged.damage();
@@ -106,7 +106,7 @@ class History {
 
   /** Every voter loses a different record. */
   private async allVoters(): Promise<void> {
-    await this.stop(this.sim.pick(this.voters).machine);
+    this.sim.pick(this.voters).machine.crash("killed");
     await this.createTopic(3);
     this.killAll();
     for (const [i, damager] of this.voters.entries()) damager.damageRecord(this.topics[i]);
