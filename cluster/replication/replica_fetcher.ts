@@ -16,6 +16,7 @@ import { ErrorCode, type ErrorName, errorName, KafkaError } from "../../protocol
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
+import { linkAsStray } from "../../storage/manager/stray_copy.ts";
 import { isInternalTopic } from "../../storage/topic_partition.ts";
 import type { DirectoryWriteback } from "../../storage/writeback/directory_writeback.ts";
 import type { Partition, PartitionWatcher } from "../replicas/partition.ts";
@@ -417,7 +418,21 @@ export class ReplicaFetcher implements PartitionWatcher {
       logStartOffset: log.logStartOffset,
       leaderStartOffset: startOffset,
     });
+    // A single other copy may have corrupt records of its own.
+    if (partition.isrSize < 2 && log.size > 0) this.preserve(partition);
     this.fetchAfter(followed, () => logs.truncateFullyAndStartAt(log, startOffset));
+  }
+
+  private preserve({ log }: Partition): void {
+    const { logs, logger } = this.options;
+    try {
+      const path = linkAsStray(log, logs.logEnvironment);
+      logger.warn("preserved the old segments; delete them once the replica is in the ISR", {
+        path,
+      });
+    } catch (error) {
+      logger.warn("failed to preserve the old segments", { log: log.name, error: String(error) });
+    }
   }
 
   /** Handles OFFSET_OUT_OF_RANGE by resetting the logs to the leader's offset range. */

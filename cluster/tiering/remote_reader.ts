@@ -4,6 +4,7 @@
  */
 import { isStoreError, StoreError } from "../../lib/object_store/object_store.ts";
 import { KafkaError } from "../../protocol/errors.ts";
+import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
 import { LogSlice } from "../../storage/log/log_slice.ts";
 import type { CacheSlot, ChunkRequest } from "../../storage/remote/chunk_cache.ts";
@@ -25,6 +26,7 @@ import { errorCodeOf } from "../../lib/fs/files.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { ReadOptions } from "../replicas/partition_reading.ts";
 import { RemotePendingError, type RemoteRecords } from "../replicas/partition_tier.ts";
+import { verifyChunk } from "./chunk_checks.ts";
 import type { TieringContext } from "./context.ts";
 import type { ManifestView } from "./manifest_view.ts";
 
@@ -93,15 +95,15 @@ export class RemoteReader {
     const slot = this.load(request);
     return this.readFile(slot, (content) => {
       const { file, index } = content;
-      const first = batchAt(content, offset)!;
+      const first = batchAt(content, offset);
       const isWithin = upperOffset < request.chunk.nextOffset;
-      const limit = isWithin ? batchAt(content, upperOffset)!.position : file.size;
+      const limit = isWithin ? batchAt(content, upperOffset).position : file.size;
       const length = Math.min(Math.max(bytesMax, first.size), limit - first.position);
       if (length <= 0 || (!minOneBatch && bytesMax < first.size)) {
         return { slice: null, aborted: [] };
       }
-      file.requireCached(first.position, length);
       const end = first.position + length;
+      verifyChunk(content, first.position, end);
       const hasMore = end < limit || upperOffset > request.chunk.nextOffset;
       const fail = (error: unknown) => this.context.cache.fail(slot, error as Error);
       const slice = new LogSlice(file, first.position, length, hasMore, fail);
@@ -140,7 +142,9 @@ export class RemoteReader {
     const { cipher = KEYLESS } = this.context.logs.logEnvironment;
     const isMatch = (time: number, offset: number) => time >= timestamp && offset >= logStartOffset;
     for (const request of this.chunks(logStartOffset, (each) => each.maxTimestamp >= timestamp)) {
-      const found = this.readFile(this.load(request), ({ file }) => {
+      const found = this.readFile(this.load(request), (content) => {
+        const { file } = content;
+        verifyChunk(content, 0, file.size);
         for (const { batch } of scanBatches(file, 0, LOOKUP_SCAN_BYTES)) {
           if (batch.maxTimestamp < timestamp || batch.nextOffset <= logStartOffset) continue;
           const found = search(cipher.decrypted(batch), isMatch);
@@ -218,15 +222,19 @@ export class RemoteReader {
     try {
       return read(slot.content!);
     } catch (error) {
-      if (errorCodeOf(error) === "") throw error;
+      if (errorCodeOf(error) === "" && !(error instanceof CorruptBatchError)) throw error;
       this.context.cache.fail(slot, error as Error);
       throw new StoreError("unavailable", `failed to read a cached chunk: ${error}`);
     }
   }
 }
 
-/** Returns the batch that contains `offset` or the next batch, or null if there is neither. */
-function batchAt({ file, index }: Content, offset: number): BatchPosition | null {
+/** Returns the batch that contains `offset` or the next batch. The chunk must end after `offset`. */
+function batchAt(content: Content, offset: number): BatchPosition {
+  const { file, index } = content;
   const position = index.positions[index.offsets.findLastIndex((base) => base <= offset)] ?? 0;
-  return findBatch(file, offset, position);
+  const batch = findBatch(file, offset, position);
+  if (batch === null) throw new CorruptBatchError(`${file.logPath} lacks offset ${offset}`);
+  verifyChunk(content, position, batch.position + 1);
+  return batch;
 }

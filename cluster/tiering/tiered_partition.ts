@@ -38,6 +38,14 @@ const READ_PROBLEM_MS_MAX = 60_000;
 /** By this many polls of a follower, the leader should have written its first manifest. */
 const MISSING_POLLS_MAX = 10;
 
+/** Returns the end of the last segment that no replica can repair. Once it is evicted, the store serves its records. */
+function lostEnd({ isUnderRepair, segments }: PartitionLog): number {
+  const lost = isUnderRepair
+    ? segments.closed.findLast(({ integrity }) => integrity.isLost)
+    : undefined;
+  return lost === undefined ? 0 : segments.locate(lost.baseOffset).nextBaseOffset!;
+}
+
 export class TieredPartition implements PartitionTier {
   private readonly view: ManifestView;
   private readonly reader: RemoteReader;
@@ -146,7 +154,7 @@ export class TieredPartition implements PartitionTier {
   private readRetention(): number {
     const { log, leader } = this;
     const nowMs = expiryTime(this.context.logs.logEnvironment.clock);
-    this.expiredEnd = locallyExpiredEnd(log, nowMs);
+    this.expiredEnd = Math.max(locallyExpiredEnd(log, nowMs), lostEnd(log));
     if (leader === null) return 0;
     const { verified } = leader;
     this.pending = localTail(log, verified === null ? 0 : continuationOffset(verified));

@@ -1,6 +1,6 @@
 /** Uploads the committed records of a leader's log, and lists them in the manifest. */
 import { joinPath } from "../../lib/fs/files.ts";
-import { BATCH_HEADER_BYTES, BatchView } from "../../protocol/records/batch.ts";
+import { BATCH_HEADER_BYTES, BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import { DATA_SUFFIX, newObjectName } from "../../storage/remote/layout.ts";
 import {
@@ -199,6 +199,7 @@ export class Uploader {
         this.onOrphan();
         if (!isInLog()) throw new OvertakenError();
         counts.copyErrors++;
+        if (error.message.startsWith(job.segmentPath)) range.segment.suspect(error.message);
         throw error;
       });
     });
@@ -216,6 +217,10 @@ export class Uploader {
     const { config, random, cacheFiles } = this.context;
     const { log, writer } = this;
     const { segment, baseOffset, nextOffset, position, endPosition } = range;
+    if (segment.integrity.needsRepair) {
+      throw new CorruptBatchError(`${segment.logPath} must be repaired before it is uploaded`);
+    }
+    const isWhole = position === 0 && endPosition === segment.size;
     const snapshot = offsetFileName(segment.baseOffset, PRODUCER_SNAPSHOT_SUFFIX);
     return {
       prefix: writer.view.objects.prefix,
@@ -225,6 +230,8 @@ export class Uploader {
       endPosition,
       baseOffset,
       nextOffset,
+      contiguousFrom: log.integrity?.parts.segments.contiguousFrom,
+      digest: isWhole ? segment.integrity.knownDigest : null,
       aborted: log.segments.abortedBetween(baseOffset, nextOffset),
       snapshotPath: joinPath(log.directory, snapshot),
       previous,

@@ -6,6 +6,7 @@
  * All I/O is blocking, so this must run in a dedicated thread. The settings bound its memory use.
  */
 import type { Clock } from "../../lib/async/clock.ts";
+import { crc32c } from "../../lib/crypto/crc32c.ts";
 import type { FileSystem } from "../../lib/fs/files.ts";
 import type { Random } from "../../lib/random.ts";
 import { BATCH_HEADER_BYTES, BatchView } from "../../protocol/records/batch.ts";
@@ -20,6 +21,7 @@ import { type ActiveProducer, BatchFilter } from "./batch_filter.ts";
 import { CleanedSegment } from "./cleaned_segment.ts";
 import { CleanedTransactions } from "./cleaned_transactions.ts";
 import type { CleaningJob, CleaningResult, SourceSegment } from "./cleaning.ts";
+import { DamagedSourceError, readSource } from "./damaged_source.ts";
 import { KeyHash } from "./key_hash.ts";
 import { OffsetMap } from "./offset_map.ts";
 import { type GroupedSegment, groupSegments } from "./segment_groups.ts";
@@ -90,8 +92,19 @@ class LogCleaning {
     const baseOffsets = [...segments.map(({ baseOffset }) => baseOffset), ...remainingBaseOffsets];
     return baseOffsets.flatMap((baseOffset) => {
       const [, , , path] = segmentPaths(directory, baseOffset);
-      return readTransactionIndex(this.environment.files, path);
+      return readSource(baseOffset, () => this.readVerifiedIndex(baseOffset, path));
     }).filter(({ lastOffset }) => lastOffset >= logStartOffset);
+  }
+
+  /** Without one of its entries, aborted records would replace committed ones. */
+  private readVerifiedIndex(baseOffset: number, path: string): AbortedTransaction[] {
+    const { files } = this.environment;
+    const [size, checksum] = this.job.transactionIndexes?.get(baseOffset) ?? [0, 0];
+    // The active segment's index may have grown since the job was created.
+    if (size > 0 && (crc32c(files.readFile(path).subarray(0, size)) | 0) !== checksum) {
+      throw new DamagedSourceError(`${path} has a checksum mismatch`, baseOffset);
+    }
+    return readTransactionIndex(files, path);
   }
 
   run(onCleaned: (replaced: readonly number[]) => void): CleaningResult {

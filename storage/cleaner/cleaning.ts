@@ -13,6 +13,8 @@ export interface SourceSegment {
   readonly baseOffset: number;
   /** The size of its log file, in bytes. */
   readonly size: number;
+  /** The expected digest of its batches, if that is known. */
+  readonly digest?: number | null;
 }
 
 /** The log to compact and the parameters to use. */
@@ -23,6 +25,8 @@ export interface CleaningJob {
   readonly segments: readonly SourceSegment[];
   /** The remaining segments, whose transaction indexes are also read. */
   readonly remainingBaseOffsets: readonly number[];
+  /** The expected size and CRC-32C of the transaction indexes, by base offset. */
+  readonly transactionIndexes?: ReadonlyMap<number, readonly [number, number] | null>;
   readonly logStartOffset: number;
   /** Everything below this offset is already compacted. */
   readonly firstDirtyOffset: number;

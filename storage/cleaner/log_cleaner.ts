@@ -17,6 +17,8 @@ import type { PartitionLog } from "../log/log.ts";
 import type { LogDirectory } from "../manager/log_directory.ts";
 import { attempt, UncachedError } from "../segment/nonblocking_read.ts";
 import type { Segment } from "../segment/segment.ts";
+import { DamagedReadError } from "../segment/segment_integrity.ts";
+import { damagedSourceOf } from "./damaged_source.ts";
 import { isIncomplete } from "../producer/producer_entry.ts";
 import { type CleanableRange, cleanableRange, needsCleaning } from "./cleanable.ts";
 import type { CleanerSettings } from "./cleaner_settings.ts";
@@ -89,6 +91,7 @@ export class LogCleaner {
   private readonly uncleanable = new WeakMap<PartitionLog, EncryptionKeys | undefined>();
   /** Logs whose segment headers or indexes are being loaded. A later pass evaluates them. */
   private readonly loading = new WeakSet<PartitionLog>();
+  private readonly suspected = new WeakSet<Segment>();
 
   constructor(private readonly options: CleanerOptions, private readonly context: CleanerContext) {
     this.settings = options.settings();
@@ -181,7 +184,7 @@ export class LogCleaner {
     const { logger, directoryOf } = this.context;
     if (!log.config.compact || log.isOffline || this.isUncleanable(log)) return null;
     const directory = directoryOf(log);
-    if (directory === undefined || directory.isOffline) return null;
+    if (directory === undefined || directory.isOffline || log.isUnderRepair) return null;
     try {
       const range = this.inspect(log, directory);
       if (range === null) return null;
@@ -239,11 +242,26 @@ export class LogCleaner {
     return uncleanable.has(log) && uncleanable.get(log) === cipher?.keysInUse;
   }
 
+  /** Returns whether the error names a segment that will now be verified and repaired. */
+  private requestRepair(log: PartitionLog, error: unknown): boolean {
+    const baseOffset = damagedSourceOf(error);
+    if (baseOffset === null || !log.isInUse) return false;
+    const { segment } = log.segments.locate(baseOffset);
+    // If a segment fails again after it was found to be intact, another repair would not help.
+    if (!segment.isMonitored || this.suspected.has(segment)) return false;
+    this.suspected.add(segment);
+    segment.suspect((error as Error).message);
+    return true;
+  }
+
   /** A disk failure takes the directory offline. An unreadable log is marked uncleanable. */
   private handleFailure(log: PartitionLog, directory: LogDirectory, error: unknown): void {
     const { logger, onDiskFailure, cipher } = this.context;
+    if (error instanceof DamagedReadError || this.requestRepair(log, error)) return;
     const isRetriable = isOutOfResources(error);
-    if (!isRetriable && isDiskFailure(error)) return onDiskFailure(directory, error as Error);
+    if (!isRetriable && isDiskFailure(error) && damagedSourceOf(error) === null) {
+      return onDiskFailure(directory, error as Error);
+    }
     if (!isRetriable) this.uncleanable.set(log, cipher?.keysInUse);
     const until = isRetriable ? "the next cleaner pass" : "the node restarts";
     logger[isRetriable ? "warn" : "error"](
@@ -301,7 +319,16 @@ export class LogCleaner {
     return {
       directory: log.directory,
       segments: closedSegments.filter(isSource)
-        .map(({ baseOffset, size }) => ({ baseOffset, size })),
+        .map(({ baseOffset, size, integrity }) => ({
+          baseOffset,
+          size,
+          digest: integrity.knownDigest,
+        })),
+      transactionIndexes: new Map(
+        [...closedSegments, log.segments.active].map((
+          each,
+        ) => [each.baseOffset, each.transactionIndex.summary]),
+      ),
       remainingBaseOffsets: [
         ...remainingSegments.map(({ baseOffset }) => baseOffset),
         activeSegmentOffset,

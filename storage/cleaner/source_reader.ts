@@ -10,6 +10,8 @@ import {
 import type { BatchCipher } from "../encryption/batch_cipher.ts";
 import { segmentPaths } from "../segment/file_names.ts";
 import { scanBatches } from "../segment/segment_scan.ts";
+import { addToDigest } from "../segment/segment_integrity.ts";
+import { DamagedSourceError, readSource } from "./damaged_source.ts";
 import type { SourceSegment } from "./cleaning.ts";
 import type { Throttle } from "./throttle.ts";
 
@@ -33,28 +35,39 @@ export class SourceReader {
    * Throws `CorruptBatchError`, `MissingKeyError`, or `JobAbortedError` if the job was aborted.
    */
   read(
-    { baseOffset, size }: SourceSegment,
+    { baseOffset, size, digest: expected }: SourceSegment,
     position: number,
     visit: (batch: BatchView) => boolean,
   ): boolean {
     const [path] = segmentPaths(this.directory, baseOffset);
-    const file = this.files.openRead(path);
+    const file = readSource(baseOffset, () => this.files.openRead(path));
     try {
       const bytes = {
         size,
-        readInto: (target: Uint8Array, at: number) => file.readAt(target, at),
+        readInto: (target: Uint8Array, at: number) =>
+          readSource(baseOffset, () => file.readAt(target, at)),
       };
       let end = position;
+      let digest = 0;
       for (const { batch, position } of scanBatches(bytes, end, this.bufferBytes)) {
         if (this.isAborted()) throw new JobAbortedError("log cleaning was aborted");
         this.check(batch, path, position);
+        digest = addToDigest(digest, batch);
         this.throttle.add(batch.size);
         this.bytesRead += batch.size;
         if (!visit(this.cipher?.decrypted(batch) ?? batch)) return false;
         end = position + batch.size;
       }
       if (end < size) throw new CorruptBatchError(`Incomplete batch at position ${end} of ${path}`);
+      // The rewritten segment would get a new digest, which would hide the corruption.
+      if (position === 0 && digest !== (expected ?? digest)) {
+        throw new CorruptBatchError(`${path} does not have the batches that were written to it`);
+      }
       return true;
+    } catch (error) {
+      throw error instanceof CorruptBatchError
+        ? new DamagedSourceError(error.message, baseOffset)
+        : error;
     } finally {
       file.close();
     }
@@ -64,10 +77,10 @@ export class SourceReader {
   isEncrypted({ baseOffset, size }: SourceSegment): boolean {
     if (this.cipher === null || size < BATCH_HEADER_BYTES) return false;
     const [path] = segmentPaths(this.directory, baseOffset);
-    const file = this.files.openRead(path);
+    const file = readSource(baseOffset, () => this.files.openRead(path));
     try {
       const header = new Uint8Array(BATCH_HEADER_BYTES);
-      file.readAt(header, 0);
+      readSource(baseOffset, () => file.readAt(header, 0));
       return new BatchView(header).isEncrypted;
     } finally {
       file.close();

@@ -34,6 +34,8 @@ interface Checkpoint extends Trailer {
 }
 
 export interface StoredCheckpoint extends Checkpoint {
+  /** Whether the file itself is intact and has a trailer. */
+  readonly hasTrailer: boolean;
   readonly hasCopy: boolean;
   /** Why the file was ignored, or null. */
   readonly problem: string | null;
@@ -76,24 +78,38 @@ function tryRead(files: FileSystem, path: string): Checkpoint | string | null {
 }
 
 /** Reads a checkpoint, or its copy if that is newer or the only intact one. Without either, there are no offsets. */
-export function readCheckpoint(files: FileSystem, path: string): StoredCheckpoint {
-  const file = tryRead(files, path);
+export function readCheckpoint(
+  files: FileSystem,
+  path: string,
+  needsTrailer = false,
+): StoredCheckpoint {
+  let file = tryRead(files, path);
+  if (needsTrailer && typeof file !== "string" && file?.sequence === 0) {
+    file = `${path} has lost its checksum`;
+  }
   const stored = tryRead(files, path + COPY_SUFFIX);
   const hasCopy = stored !== null;
   const copy = typeof stored !== "string" && stored?.sequence ? stored : null;
   if (file !== null && typeof file !== "string") {
     const sequence = Math.max(file.sequence, copy?.sequence ?? 0);
     if (file.sequence === 0 || file.sequence === sequence) {
-      return { ...file, sequence, hasCopy, problem: null };
+      return { ...file, sequence, hasTrailer: file.sequence > 0, hasCopy, problem: null };
     }
   }
   const corruption = typeof file === "string" ? file : null;
   if (copy !== null) {
     const problem = `${corruption ?? `${path} is missing, empty or outdated`}; using its copy`;
-    return { ...copy, hasOpenLogs: false, hasCopy, problem };
+    return { ...copy, hasOpenLogs: false, hasTrailer: false, hasCopy, problem };
   }
   const problem = corruption && `${corruption}; treating it as empty`;
-  return { offsets: new Map(), sequence: 0, hasOpenLogs: false, hasCopy, problem };
+  return {
+    offsets: new Map(),
+    sequence: 0,
+    hasOpenLogs: false,
+    hasTrailer: false,
+    hasCopy,
+    problem,
+  };
 }
 
 /** Whether a file can be read and has this CRC-32C. It is read off the event loop. */

@@ -114,9 +114,11 @@ Deno.test("checkpoint: the clean-shutdown marker of an earlier run is ignored af
   assertEquals(new TestManager(files.copy()).manager.directories[0].state.clean, false);
 });
 
-Deno.test("checkpoint: a file that Kafka has rewritten overrides the copy", async () => {
+Deno.test("checkpoint: a file without a checksum overrides the copy only if Kafka has shut down last", async () => {
   const { files } = await (await recreatedTopic()).node.restarted();
   files.putText(LOG_START, "0\n1\nt 0 5\n");
+  assertEquals(new TestManager(files.copy()).open("t").logStartOffset, 3);
+  files.putText("/data/replication-offset-checkpoint", "0\n1\nt 0 9\n");
   const restarted = new TestManager(files);
   assertEquals([
     restarted.open("t").logStartOffset,

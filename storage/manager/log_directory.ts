@@ -115,23 +115,23 @@ export interface DirectoryState {
 
 function readState(files: FileSystem, path: string): DirectoryState {
   const stored = new Map<string, StoredCheckpoint>();
-  const readOffsets = (name: string): OffsetsByPartition => {
-    const checkpoint = readCheckpoint(files, joinPath(path, name));
-    stored.set(name, checkpoint);
-    return checkpoint.offsets;
+  const read = (name: string, needsTrailer = false): StoredCheckpoint => {
+    stored.set(name, readCheckpoint(files, joinPath(path, name), needsTrailer));
+    return stored.get(name)!;
   };
-  const offsets = {
-    logStartOffsets: readOffsets(LOG_START_CHECKPOINT),
-    recoveryPoints: readOffsets(RECOVERY_POINT_CHECKPOINT),
-    highWatermarks: readOffsets(HIGH_WATERMARK_CHECKPOINT),
-    cleanedOffsets: readOffsets(CLEANER_CHECKPOINT),
-  };
-  const problems = [...stored.values()].flatMap(({ problem }) => problem ?? []);
+  const { offsets: highWatermarks, hasOpenLogs, hasTrailer } = read(HIGH_WATERMARK_CHECKPOINT);
   // A marker from an earlier run would skip the recovery of torn logs.
-  const shutdown = stored.get(HIGH_WATERMARK_CHECKPOINT)!.hasOpenLogs
-    ? { clean: false, brokerEpoch: -1 }
-    : readCleanShutdown(files, path);
-  return { ...shutdown, ...offsets, stored, problems };
+  const shutdown = hasOpenLogs ? { clean: false, brokerEpoch: -1 } : readCleanShutdown(files, path);
+  return {
+    ...shutdown,
+    highWatermarks,
+    // A clean shutdown writes both files, so either both have a trailer or neither has.
+    logStartOffsets: read(LOG_START_CHECKPOINT, shutdown.clean && hasTrailer).offsets,
+    recoveryPoints: read(RECOVERY_POINT_CHECKPOINT).offsets,
+    cleanedOffsets: read(CLEANER_CHECKPOINT).offsets,
+    stored,
+    problems: [...stored.values()].flatMap(({ problem }) => problem ?? []),
+  };
 }
 
 const UNKNOWN_STATE: DirectoryState = {

@@ -1,4 +1,6 @@
 /** Runs store operations on the calling thread: in a worker, a command or a simulation. */
+import { crc32c as checksumOf } from "../../lib/crypto/crc32c.ts";
+import { isBadSector } from "../segment/bad_sectors.ts";
 import { type Clock, sleep } from "../../lib/async/clock.ts";
 import { errorCodeOf, type FileSystem, parentPath } from "../../lib/fs/files.ts";
 import {
@@ -116,7 +118,9 @@ export class DirectIo implements RemoteIo {
     try {
       return readProducerSnapshot(this.options.files, snapshotPath);
     } catch (error) {
-      if (error instanceof MalformedFileError || errorCodeOf(error) === "ENOENT") return null;
+      if (
+        error instanceof MalformedFileError || errorCodeOf(error) === "ENOENT" || isBadSector(error)
+      ) return null;
       throw error;
     }
   }
@@ -207,5 +211,6 @@ function indexOf(batches: Uint8Array): Omit<ChunkIndex, "aborted"> {
     offsets.push(baseOffset);
     positions.push(at);
   }
-  return { offsets, positions };
+  const checksums = positions.map((at, i) => checksumOf(batches, at, positions[i + 1]));
+  return { offsets, positions, checksums };
 }

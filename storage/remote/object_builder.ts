@@ -1,12 +1,15 @@
 /**
  * Builds a data object from a range of a segment. A first pass validates and compresses the batches,
  * and the request body then streams from files, so memory use does not depend on the object's size.
+ * The message of an error starts with the segment's path only if that file is corrupt.
  */
 import { crc32c, crc32cAppend } from "../../lib/crypto/crc32c.ts";
 import { errorCodeOf, type FileHandle, type FileSystem, parentPath } from "../../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES, BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
 import { keyIdOf } from "../encryption/encrypted_batch.ts";
 import type { ProducerState } from "../producer/producer_state.ts";
+import { loadAround } from "../segment/bad_sectors.ts";
+import { addToDigest } from "../segment/segment_integrity.ts";
 import type { ChunkBuffers } from "./chunk_buffers.ts";
 import { CHUNK_BYTES, compressBatches, encodeChunkHeader, encodeFooter } from "./data_object.ts";
 import type { Chunk } from "./manifest.ts";
@@ -31,6 +34,7 @@ export class ObjectBuilder {
   private readonly chunks: Chunk[] = [];
   private readonly keyIds = new Set<string>();
   private maxProducerId = -1;
+  private digest = 0;
   private readonly segment: FileHandle;
   private spool: FileHandle | null = null;
   private spooledBytes = 0;
@@ -43,13 +47,19 @@ export class ObjectBuilder {
     private readonly buffers: ChunkBuffers,
     private readonly producers: ProducerState,
   ) {
+    if (!files.exists(job.segmentPath)) {
+      throw new CorruptBatchError(`${job.segmentPath} is missing`);
+    }
     this.segment = files.openRead(job.segmentPath);
   }
 
   /** Applies the segment's batches before the job's range to the producer state. */
   async replayEarlier(): Promise<void> {
-    await this.forEachRun(0, this.job.position, (run) => {
-      for (const batch of batchesIn(run)) this.producers.update(batch);
+    await this.forEachRun(0, this.job.position, (run, at) => {
+      for (const batch of batchesIn(run)) {
+        if (!batch.isValid) this.fail(at + batch.at);
+        this.producers.update(batch);
+      }
     });
   }
 
@@ -57,6 +67,14 @@ export class ObjectBuilder {
   async addChunks(): Promise<void> {
     const { position, endPosition } = this.job;
     await this.forEachRun(position, endPosition, (run, at) => this.addChunk(run, at));
+    const { nextOffset, digest, segmentPath } = this.job;
+    if (this.isGap(this.chunks.at(-1)?.nextOffset ?? 0, nextOffset)) this.fail(endPosition);
+    if (this.digest === (digest ?? this.digest)) return;
+    throw new CorruptBatchError(`${segmentPath} does not have the batches that were written to it`);
+  }
+
+  private isGap(from: number, to: number): boolean {
+    return to > Math.max(from, this.job.baseOffset, this.job.contiguousFrom ?? Infinity);
   }
 
   private async forEachRun(
@@ -82,7 +100,7 @@ export class ObjectBuilder {
     const available = endPosition - position;
     for (let wanted = CHUNK_BYTES + READ_SLACK_BYTES;;) {
       const bytes = allocate(Math.min(wanted, available));
-      await this.readFully(this.segment, bytes, position);
+      await loadAround(this.segment, bytes, position);
       const batch = new BatchView(bytes);
       let end = 0;
       while (end < Math.min(CHUNK_BYTES, available)) {
@@ -110,7 +128,10 @@ export class ObjectBuilder {
     let [nextOffset, maxTimestamp, plainBytes] = [this.chunks.at(-1)?.nextOffset ?? 0, -1, 0];
     for (const batch of batchesIn(run)) {
       const isInOrder = batch.baseOffset >= nextOffset && batch.nextOffset <= this.job.nextOffset;
-      if (!batch.isValid || !isInOrder) this.fail(runPosition + batch.at);
+      if (!batch.isValid || !isInOrder || this.isGap(nextOffset, batch.baseOffset)) {
+        this.fail(runPosition + batch.at);
+      }
+      this.digest = addToDigest(this.digest, batch);
       nextOffset = batch.nextOffset;
       maxTimestamp = Math.max(maxTimestamp, batch.maxTimestamp);
       this.maxProducerId = Math.max(this.maxProducerId, batch.producerId);

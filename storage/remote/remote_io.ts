@@ -20,6 +20,10 @@ export interface UploadJob {
   readonly endPosition: number;
   readonly baseOffset: number;
   readonly nextOffset: number;
+  /** From this offset on, a gap between batches means corruption. */
+  readonly contiguousFrom?: number;
+  /** The expected digest of the batches, if that is known. */
+  readonly digest?: number | null;
   /** The aborted transactions that overlap the range. */
   readonly aborted: readonly AbortedRange[];
   /** The producer snapshot at the start of the segment, which may not exist. */
@@ -44,6 +48,8 @@ export interface ChunkIndex {
   /** The base offsets and positions of some of its batches, including the first. */
   readonly offsets: readonly number[];
   readonly positions: readonly number[];
+  /** The CRC-32C of the bytes from each position to the next. */
+  readonly checksums: readonly number[];
   readonly aborted: readonly AbortedRange[];
 }
 
