@@ -47,6 +47,8 @@ export interface ControllerOptions {
   readonly nodeId: number;
   readonly clusterId: string;
   readonly random: Random;
+  /** See `ControllerContext`. */
+  readonly ignoresCase?: boolean;
   readonly logger: LogOutput;
   /** If omitted, long operations run to completion without yielding. */
   readonly pacer?: Pacer;
@@ -173,8 +175,8 @@ export class Controller implements RaftListener {
   }
 
   private get context(): ControllerContext {
-    const { config, nodeId, random } = this.options;
-    return { image: this.latest.image, config, nodeId, random };
+    const { config, nodeId, random, ignoresCase } = this.options;
+    return { image: this.latest.image, config, nodeId, random, ignoresCase };
   }
 
   private get baseState(): BaseState {

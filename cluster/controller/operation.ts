@@ -17,6 +17,8 @@ export interface ControllerContext {
   readonly config: BrokerConfig;
   readonly nodeId: number;
   readonly random: Random;
+  /** Whether the controller's file system ignores case, so that the brokers' probably do. */
+  readonly ignoresCase?: boolean;
 }
 
 /** Records to append as one batch, and the response to return once they are committed. */

@@ -1,4 +1,5 @@
 /** Controller operations for CreateTopics (19) and CreatePartitions (37). */
+import { requireNoCaseCollision } from "./case_collisions.ts";
 import { forEachInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
@@ -104,6 +105,7 @@ function* createTopic(
 ): Steps<TopicResult> {
   const { image } = context;
   checkNewName(topic.name, image);
+  if (context.ignoresCase) requireNoCaseCollision(topic.name, image, records);
   checkInternalPartitions(topic.name, topic.assignments.length || topic.numPartitions, context);
   checkRecordLimit(topic.configs);
   const configs = new Map<string, string>();

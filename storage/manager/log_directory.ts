@@ -1,6 +1,7 @@
 /** One directory of `log.dirs`, with its lock, directory ID and checkpoints. */
 import { type DiskSpace, type FileSystem, joinPath, parentPath } from "../../lib/fs/files.ts";
-import type { FileLock } from "../../lib/fs/file_lock.ts";
+import { finishRenames } from "../../lib/fs/busy_files.ts";
+import { type FileLock, LockUnavailableError } from "../../lib/fs/file_lock.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { replaceFile } from "../../lib/fs/replace_file.ts";
 import {
@@ -42,7 +43,15 @@ export function lockDirectory(
   }
   const lockPath = joinPath(path, LOCK_FILE);
   const held = runWithProbe(() => lock(lockPath), () => files.openWrite(lockPath).close());
-  if (held !== null) return held;
+  if (held !== null) {
+    try {
+      finishRenames(files, path);
+    } catch (error) {
+      held.release();
+      throw error;
+    }
+    return held;
+  }
   throw new DirectoryUnusableError(
     `log.dirs: ${path} is in use by another process; stop that process or choose another ` +
       "directory",
@@ -58,7 +67,8 @@ function runWithProbe<T>(run: () => T, probe: () => void): T {
     return run();
   } catch (error) {
     probe();
-    throw error;
+    if (!(error instanceof LockUnavailableError)) throw error;
+    throw new DirectoryUnusableError(`log.dirs: ${error.message}`);
   }
 }
 
