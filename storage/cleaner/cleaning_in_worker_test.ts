@@ -77,17 +77,17 @@ Deno.test("CleaningInWorker: a job can be aborted", async () => {
   assertEquals((await disk.runner.run(disk.job(), () => {}).done).endOffset, 2);
 });
 
-Deno.test("CleaningInWorker: reports corruption, and I/O errors with their error code", async () => {
+Deno.test("CleaningInWorker: reports which segment is corrupt or missing", async () => {
   await using disk = await WorkerFixture.create("a=1", "b=1", "-=1");
   const path = `${disk.directory}/00000000000000000001.log`;
   const bytes = await Deno.readFile(path);
   await Deno.writeFile(path, bytes.map((byte, i) => i === 66 ? byte ^ 1 : byte));
   const run = () => disk.runner.run(disk.job(), () => {}).done;
   const corruption = await assertRejects(run, JobFailedError, "CRC mismatch");
-  assertEquals((corruption as JobFailedError).code, "");
+  assertEquals((corruption as JobFailedError).code, "ESEGMENT1");
   await Deno.remove(path);
   const missing = await assertRejects(run, JobFailedError);
-  assertEquals((missing as JobFailedError).code, "ENOENT");
+  assertEquals((missing as JobFailedError).code, "ESEGMENT1");
 });
 
 Deno.test("CleaningInWorker: starts its worker lazily, reuses it, and restarts it after close", async () => {
