@@ -2,6 +2,7 @@
  * A node's metadata components: the Raft log, the controller that writes to it, and the loader that
  * builds images from it.
  */
+import { ignoresCase } from "../lib/fs/letter_case.ts";
 import { Controller } from "../cluster/controller/controller.ts";
 import { MetadataLoader } from "../cluster/metadata/metadata_loader.ts";
 import { spansRecovery } from "../cluster/metadata/metadata_recovery.ts";
@@ -13,6 +14,7 @@ import type { Pacer } from "../lib/async/pacer.ts";
 import { metadataLogConfigOf } from "../raft/log/metadata_log_config.ts";
 import type { PeerTransport, QuorumPeers } from "../raft/transport/peers.ts";
 import { RaftNode } from "../raft/raft_node.ts";
+import { LOCK_FILE } from "../storage/manager/log_directory.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
 import { metadataRepairSource } from "../cluster/metadata/repair_source.ts";
 import { metadataFailure, restartAfterRecovery } from "./node_failure.ts";
@@ -110,6 +112,7 @@ export class NodeMetadata {
       logger,
       pacer,
       bootstrap,
+      ignoresCase: ignoresCase(files, directories.metadataDirectory, LOCK_FILE),
       onFatal,
     });
     raft.addListener(this.controller);
