@@ -8,7 +8,7 @@ import type {
   DescribeConfigsResponse,
 } from "../../protocol/messages/32_describe_configs.ts";
 
-const REPORT_KINDS = ["clients", "traffic", "problems", "tiering", "connect"] as const;
+const REPORT_KINDS = ["clients", "traffic", "problems", "tiering", "connect", "storage"] as const;
 
 export type ReportKind = typeof REPORT_KINDS[number];
 

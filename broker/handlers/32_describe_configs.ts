@@ -12,7 +12,7 @@ import { type DescribeOptions, describeResource, SharedEntries } from "../config
 import { inSteps } from "../dispatch/incremental.ts";
 import { ResourceCounter } from "./shared/repeated_resources.ts";
 import { Access } from "../authorization/access.ts";
-import { reportResponse, requestedReport } from "../configs/node_reports.ts";
+import { type ReportKind, reportResponse, requestedReport } from "../configs/node_reports.ts";
 import { inFlightReport, reportedGroup } from "../share/leader/in_flight_report.ts";
 
 const KNOWN_TYPES: readonly number[] = Object.values(ConfigResourceType)
@@ -83,9 +83,11 @@ function* describeAll(
   return { results: yield* mapInSteps(resources, (each) => describe(each, options, context)) };
 }
 
-function isNode(context: RequestContext): boolean {
-  return Access.of(DescribeConfigs.name, context)?.permitsQuietly("CLUSTER_ACTION", "CLUSTER") ??
-    true;
+/** Only the storage report is meant for clients too. */
+function mayReadReport(kind: ReportKind, context: RequestContext): boolean {
+  const access = Access.of(DescribeConfigs.name, context);
+  return !access || access.permitsQuietly("CLUSTER_ACTION", "CLUSTER") ||
+    (kind === "storage" && access.permitsQuietly("DESCRIBE", "CLUSTER"));
 }
 
 export const describeConfigs = apiHandler({
@@ -99,7 +101,7 @@ export const describeConfigs = apiHandler({
       );
     }
     const kind = requestedReport(request);
-    if (kind !== undefined && isNode(context)) {
+    if (kind !== undefined && mayReadReport(kind, context)) {
       return context.services.reports.localReport(kind).then((report) =>
         reportResponse(request, report)
       );

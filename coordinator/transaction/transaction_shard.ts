@@ -5,6 +5,7 @@
  * writes the markers and then runs `complete`. After a reload it is called again for every prepared
  * transaction, so markers may be written twice, which is harmless.
  */
+import { expiryTime } from "../../lib/async/clock.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import type { DescribeTransactionsResponse } from "../../protocol/messages/65_describe_transactions.ts";
@@ -330,7 +331,7 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
   private expirationRecords(): TransactionRecord[] {
     const { idExpirationMs } = this.options.settings;
     // The wall clock may have been ahead during the load, so both clocks must agree.
-    const latest = this.context.now() - idExpirationMs;
+    const latest = expiryTime(this.context) - idExpirationMs;
     const records: TransactionRecord[] = [];
     for (const [transactionalId, current] of this.transactions) {
       if (!isExpirable(current) || current.lastUpdateMs > latest) continue;

@@ -41,7 +41,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "A log directory on {{ $labels.instance }} is offline."
-          action: "Free disk space or repair the disk, then restart the node."
+          action: "Repair the disk or correct the permissions, then restart the node."
 
       - alert: TakhinDiskAlmostFull
         expr: takhin_log_directory_free_bytes / takhin_log_directory_size_bytes < 0.1
@@ -49,7 +49,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Log directory {{ $labels.logDirectory }} on {{ $labels.instance }} has less than 10% free disk space."
-          action: "If the disk fills up, the whole log directory goes offline. Reduce retention or reassign partitions."
+          action: "If the disk fills up, produce requests are rejected. Reduce retention or reassign partitions."
 
       - alert: TakhinDiskFullWithinADay
         expr: >-
@@ -60,6 +60,95 @@ groups:
         annotations:
           summary: "Log directory {{ $labels.logDirectory }} on {{ $labels.instance }} is predicted to be full within 24 hours."
           action: "Graph kafka_log_log_size by topic to find the topic that is growing."
+
+      - alert: TakhinDiskFull
+        expr: takhin_log_directory_full == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Log directory {{ $labels.logDirectory }} on {{ $labels.instance }} is full and rejects produce requests."
+          action: "Delete topics, lower their retention, or add disk space. No restart is needed."
+
+      - alert: TakhinDiskStalled
+        expr: takhin_log_directory_stalled_seconds > 15
+        labels: { severity: critical }
+        annotations:
+          summary: "I/O in {{ $labels.logDirectory }} on {{ $labels.instance }} is stalled."
+          action: "Check the disk and the kernel log. Replicated partitions fail over automatically."
+
+      - alert: TakhinReplicaUnrepairable
+        expr: takhin_damaged_replicas{state="lost"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} damaged replicas on {{ $labels.instance }} have no intact copy."
+          action: "Run takhin cluster status for the offsets, and for the command that accepts their loss."
+
+      - alert: TakhinReplicaDamaged
+        expr: sum by (job, instance) (takhin_damaged_replicas{state!="lost"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} damaged replicas on {{ $labels.instance }} have not been repaired yet."
+          action: "Start the brokers that host the other replicas. takhin cluster status shows what the repair waits for."
+
+      - alert: TakhinMetadataDamaged
+        expr: takhin_metadata_damaged == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The metadata log on {{ $labels.instance }} is damaged."
+          action: "Start all controllers, so that the node can repair it. /health has the details."
+
+      # A repair at startup precedes the first scrape, so increase() alone would miss it.
+      - alert: TakhinReplicaRepaired
+        expr: >-
+          increase(takhin_replica_repairs_total[1h]) > 0
+          or (takhin_replica_repairs_total > 0 and on (instance) time() - process_start_time_seconds < 3600)
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} has repaired a damaged replica within the last hour."
+          action: "Check the disk and the kernel log, and replace the disk if this recurs."
+
+      - alert: TakhinMetadataRepaired
+        expr: >-
+          increase(takhin_metadata_repairs_total[1h]) > 0
+          or (takhin_metadata_repairs_total > 0 and on (instance) time() - process_start_time_seconds < 3600)
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} has repaired a damaged metadata file within the last hour."
+          action: "Check the disk and the kernel log, and replace the disk if this recurs."
+
+      - alert: TakhinScrubOverdue
+        expr: >-
+          time() - (takhin_last_scrub_timestamp_seconds or process_start_time_seconds) > 30 * 86400
+          and on (instance) takhin_scrub_enabled == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} has not completed a scrub for 30 days."
+          action: "Damage can go unnoticed for that long. Raise takhin.log.scrub.bytes.per.second."
+
+      - alert: TakhinHeapAlmostFull
+        expr: takhin_heap_used_bytes / takhin_heap_limit_bytes > 0.75
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The heap of {{ $labels.instance }} is {{ $value | humanizePercentage }} full."
+          action: "Raise the node's memory limit, or reduce its partitions, groups or clients."
+
+      - alert: TakhinProducersEvicted
+        expr: increase(takhin_producer_state_evictions_total[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} is evicting idle producers, whose retries would be duplicated."
+          action: "Find the application that creates a producer per record, or lower producer.id.expiration.ms."
+
+      - alert: TakhinLogLinesDropped
+        expr: increase(takhin_log_lines_dropped_total[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} is dropping log lines."
+          action: "Check the reader of its standard output, and the disk of takhin.log.file."
 
       - alert: TakhinNoController
         expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount) != 1

@@ -22,6 +22,7 @@ import type {
 import { healthFacts } from "../monitoring/health_facts.ts";
 import { findHealthProblems } from "../monitoring/health_problems.ts";
 import type { NodeView } from "../monitoring/node_view.ts";
+import { storageReport } from "../monitoring/storage_report.ts";
 import { tieringReport } from "../monitoring/tiering_report.ts";
 import { SAMPLE_MS, sumSamples, type TrafficHistory } from "../monitoring/traffic_history.ts";
 import { nodeClientId } from "../../broker/lifecycle/node_client_id.ts";
@@ -51,6 +52,7 @@ export class ReportCollector implements ClusterReports {
       traffic: () => Promise.resolve(this.traffic.samples),
       problems: async () => findHealthProblems(await pacer.run(healthFacts(view))),
       tiering: async () => await pacer.run(tieringReport(view.tiering())),
+      storage: () => Promise.resolve(storageReport(view.services)),
       connect: () => Promise.resolve(view.connect.localTasks()),
     };
     return await builders[kind]();
@@ -151,6 +153,11 @@ export class ReportCollector implements ClusterReports {
   async connectTasks(): Promise<ClusterTaskReports> {
     const { reports, missingNodes } = await this.gather("connect");
     return { tasks: [...reports.values()].flat(), missingNodes };
+  }
+
+  async storage(caller: Caller): Promise<[number, Reports["storage"]][]> {
+    this.requireDescribeCluster(caller);
+    return [...(await this.gather("storage")).reports];
   }
 
   /** Returns the total traffic of all brokers. */

@@ -25,5 +25,6 @@ export async function requestReport<K extends ReportKind>(
     },
   );
   requireNoError(errorCode, errorMessage);
-  return configs.length === 0 ? null : JSON.parse(configs.map(({ value }) => value).join(""));
+  const parts = configs.filter(({ name }) => name === reportKey(kind));
+  return parts.length === 0 ? null : JSON.parse(parts.map(({ value }) => value).join(""));
 }

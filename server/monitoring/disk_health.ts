@@ -11,7 +11,7 @@ export interface DiskFacts {
   readonly stalledMs: number | null;
 }
 
-export function diskFacts({ services: { logs } }: NodeView): DiskFacts[] {
+export function diskFacts({ services: { logs } }: Pick<NodeView, "services">): DiskFacts[] {
   const online = logs.io.disks?.all.filter(({ space }) => space.isWritable()) ?? [];
   return online.map(({ space: { path, isFull, reserveBytes, spare }, watchdog }) => ({
     path,
@@ -28,7 +28,8 @@ export function* diskProblems(disks: readonly DiskFacts[]): Iterable<Problem> {
       yield {
         code: "diskFull",
         values: { rejectsProduce: 1 },
-        problem: `The disk of ${path} is full, or out of inodes or quota. Produce requests for its partitions are rejected.`,
+        problem:
+          `The disk of ${path} is full, or out of inodes or quota. Produce requests for its partitions are rejected.`,
         remedy: "Delete topics, lower their retention, or add disk space. No restart is needed.",
       };
     }
@@ -37,7 +38,8 @@ export function* diskProblems(disks: readonly DiskFacts[]): Iterable<Problem> {
     yield {
       code: "diskStalled",
       values: { seconds },
-      problem: `The disk of ${path} is stalled: an fsync or read has been pending for ${seconds} s.`,
+      problem:
+        `The disk of ${path} is stalled: an fsync or read has been pending for ${seconds} s.`,
       remedy: "Check the disk and the kernel log. The node recovers once the disk responds.",
     };
   }

@@ -3,9 +3,12 @@ import { isActive, NO_LEADER } from "../../cluster/image/metadata_image.ts";
 import { isDiskFailure } from "../../lib/fs/files.ts";
 import { VERSION } from "../../lib/version.ts";
 import type { LogDirectory } from "../../storage/manager/log_directory.ts";
+import { clockFacts } from "./clock_health.ts";
 import { connectFacts, connectWithoutNames } from "./connect_health.ts";
+import { diskFacts } from "./disk_health.ts";
 import { countLedPartitions } from "./leader_partitions.ts";
 import type { NodeView } from "./node_view.ts";
+import { repairFacts } from "./repair_health.ts";
 import { tieringFacts, tieringWithoutNames } from "./tiering_health.ts";
 
 /** The active controller counts as unknown after this many fetch timeouts without a response. */
@@ -89,6 +92,10 @@ export function* healthFacts(view: NodeView) {
     },
     partitions,
     directories,
+    disks: diskFacts(view),
+    repairs: repairFacts(view),
+    metadata: services.raft.integrity,
+    clock: clockFacts(view),
     tieredStorage,
     missingKeys: [...logs.logEnvironment.cipher?.missing ?? []],
     internalTopics: view.internalTopics.problems(),
@@ -114,5 +121,6 @@ export function withoutNames(facts: HealthFacts): HealthFacts {
   const tieredStorage = facts.tieredStorage && tieringWithoutNames(facts.tieredStorage);
   const deadLetters = facts.deadLetters && { ...facts.deadLetters, cause: "see the node's log" };
   const connect = facts.connect && connectWithoutNames(facts.connect);
-  return { ...facts, directories, tieredStorage, deadLetters, connect };
+  const repairs = { ...facts.repairs, damaged: [] };
+  return { ...facts, directories, repairs, tieredStorage, deadLetters, connect };
 }

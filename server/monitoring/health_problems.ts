@@ -1,10 +1,14 @@
 /** Derives a node's problems and their remedies from its health facts. */
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { NO_LEADER } from "../../cluster/image/metadata_image.ts";
+import { clockProblems } from "./clock_health.ts";
+import { diskProblems } from "./disk_health.ts";
 import { connectProblems } from "./connect_health.ts";
 import type { HealthFacts } from "./health_facts.ts";
 import { memoryProblems } from "./memory_monitor.ts";
 import type { Problem } from "../../services/host.ts";
+import { metadataProblems } from "./metadata_health.ts";
+import { repairProblems } from "./repair_health.ts";
 import { tieringProblems } from "./tiering_health.ts";
 
 /** A disk with less than this fraction free is reported as almost full. */
@@ -16,7 +20,11 @@ const DELAY_MS_MAX = 200;
 export function findHealthProblems(facts: HealthFacts): Problem[] {
   return [
     ...readinessProblems(facts),
+    ...metadataProblems(facts.metadata),
+    ...repairProblems(facts.repairs),
+    ...diskProblems(facts.disks),
     ...storageProblems(facts),
+    ...clockProblems(facts.clock),
     ...facts.tieredStorage === null ? [] : tieringProblems(facts.tieredStorage),
     ...facts.internalTopics,
     ...controllerProblems(facts),
@@ -45,15 +53,16 @@ function* readinessProblems({ toRecover, notReadyBecause }: HealthFacts): Iterab
   }
 }
 
-function* storageProblems({ directories, missingKeys }: HealthFacts): Iterable<Problem> {
+function* storageProblems({ directories, disks, missingKeys }: HealthFacts): Iterable<Problem> {
   for (const { path, isOffline, cause, freeBytes, sizeBytes } of directories) {
+    const isFull = disks.some((disk) => disk.path === path && disk.isFull);
     if (isOffline) {
       yield {
         code: "directoryOffline",
         problem: `Log directory ${path} is offline: ${cause}`,
-        remedy: "Free up space, repair the disk or correct the permissions, then restart the node.",
+        remedy: "Repair the disk or correct the permissions, then restart the node.",
       };
-    } else if (freeBytes !== null && freeBytes < sizeBytes! * FREE_RATIO_MIN) {
+    } else if (!isFull && freeBytes !== null && freeBytes < sizeBytes! * FREE_RATIO_MIN) {
       yield {
         code: "diskFull",
         problem: `The disk of ${path} is almost full: ${freeBytes} bytes free.`,

@@ -14,6 +14,9 @@ import { connectFamilies } from "./families/connect.ts";
 import { connectionFamilies } from "./families/connections.ts";
 import { groupFamilies } from "./families/groups.ts";
 import { groupTypeFamilies } from "./families/group_types.ts";
+import { diskFamilies } from "./families/disks.ts";
+import { metadataIntegrityFamilies } from "./families/metadata_integrity.ts";
+import { repairFamilies } from "./families/repairs.ts";
 import { nodeFamilies } from "./families/node.ts";
 import { serviceProcessFamilies } from "./families/service_process.ts";
 import { partitionFamilies } from "./families/partitions.ts";
@@ -107,6 +110,9 @@ export class Scrapes {
     if (topic === null && group === null) {
       families.push(
         ...await pacer.run(nodeFamilies(view)),
+        ...diskFamilies(view),
+        ...repairFamilies(view),
+        ...metadataIntegrityFamilies(view),
         ...serviceProcessFamilies(view),
         ...requestFamilies(view),
         ...batchPoolFamilies(view),

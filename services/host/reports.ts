@@ -1,5 +1,6 @@
 /** Reports on state that exists only in the memory of each node (ADR 23). */
 import type { TopicImage } from "../../cluster/image/metadata_image.ts";
+import type { RepairState, RepairStatus } from "../../cluster/repair/repair_status.ts";
 import type { Caller } from "./caller.ts";
 import type { TaskReport } from "./connect.ts";
 
@@ -78,12 +79,28 @@ export interface ClusterTieringReport extends ClusterWideResult {
   readonly topicIds: readonly string[];
 }
 
+/** `damaged` is a bounded sample, with the most severe state first. */
+export interface RepairReport extends RepairStatus {
+  /** The number of damaged replicas in each state. */
+  readonly counts: Readonly<Record<RepairState, number>>;
+}
+
+export interface StorageReport extends RepairReport {
+  readonly isMetadataDamaged: boolean;
+  readonly metadataRepairs: number;
+  readonly fullDirectories: readonly string[];
+  readonly stalledDirectories: readonly string[];
+  /** The problems of the disks, the metadata log and the clock. */
+  readonly problems: readonly Problem[];
+}
+
 /** The reports that each node keeps about itself, by kind. */
 export interface Reports {
   readonly clients: readonly ClientReport[];
   /** The last hour, oldest first. */
   readonly traffic: readonly TrafficSample[];
   readonly problems: readonly Problem[];
+  readonly storage: StorageReport;
   readonly tiering: TieringReport;
   readonly connect: readonly TaskReport[];
 }
@@ -135,6 +152,8 @@ export interface ClusterReports {
   trafficHistory(caller: Caller): Promise<TrafficReport>;
   /** Throws TOPIC_AUTHORIZATION_FAILED if the caller lacks DescribeConfigs on the topic. */
   topicHistory(caller: Caller, topic: Pick<TopicImage, "id" | "name">): Promise<TopicHistory>;
+  /** The storage reports of the brokers that responded. */
+  storage(caller: Caller): Promise<[nodeId: number, report: StorageReport][]>;
   /** Health problems of all brokers. `nodeId` is null for a problem of the whole cluster. */
   problems(caller: Caller): Promise<(Problem & { readonly nodeId: number | null })[]>;
 }

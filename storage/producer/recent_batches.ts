@@ -15,7 +15,7 @@ import type { ProducerState } from "./producer_state.ts";
 import type { LogSegments } from "../segment/log_segments.ts";
 import { attempt, UncachedError } from "../segment/nonblocking_read.ts";
 import type { Segment } from "../segment/segment.ts";
-import { scanBatches, translateOffset } from "../segment/segment_scan.ts";
+import { intactBatches, translateOffset } from "../segment/segment_scan.ts";
 
 /** How far to scan back from the oldest retained batch. The scan runs on the event loop. */
 const SCAN_BYTES_MAX = 8 * 1024 * 1024;
@@ -79,7 +79,7 @@ function batchesBefore(
   const found: ProducedBatch[] = [];
   try {
     for (const { segment, from } of rangesBefore(segments, offset)) {
-      for (const { batch } of scanBatches(segment, from)) {
+      for (const { batch } of intactBatches(segment, from)) {
         if (batch.baseOffset >= offset) return found;
         const isSameProducer = batch.producerId === producerId && batch.producerEpoch === epoch;
         if (!isSameProducer || batch.isControl) continue;

@@ -13,6 +13,9 @@ import {
   NODE_METRICS,
   PROCESS_METRICS,
 } from "../../server/monitoring/families/node.ts";
+import { DISK_METRICS } from "../../server/monitoring/families/disks.ts";
+import { METADATA_INTEGRITY_METRICS } from "../../server/monitoring/families/metadata_integrity.ts";
+import { REPAIR_METRICS } from "../../server/monitoring/families/repairs.ts";
 import { PARTITION_METRICS } from "../../server/monitoring/families/partitions.ts";
 import { SHARE_STATE_METRICS } from "../../server/monitoring/families/share_state.ts";
 import { BATCH_POOL_METRICS } from "../../server/monitoring/families/batch_pool.ts";
@@ -52,7 +55,14 @@ const CATEGORIES: readonly MetricCategory[] = [
     note: "Each broker reports the tasks that it runs. A figure that is unknown is omitted.",
     metrics: CONNECT_METRICS,
   },
-  { title: "Log directories", metrics: Object.values(DIRECTORY_METRICS) },
+  {
+    title: "Log directories",
+    metrics: [...Object.values(DIRECTORY_METRICS), ...Object.values(DISK_METRICS)],
+  },
+  {
+    title: "Damage and repair",
+    metrics: [...Object.values(REPAIR_METRICS), ...Object.values(METADATA_INTEGRITY_METRICS)],
+  },
   { title: "Requests", metrics: Object.values(REQUEST_METRICS) },
   { title: "Batch threads", metrics: Object.values(BATCH_POOL_METRICS) },
   {

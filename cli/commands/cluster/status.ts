@@ -14,6 +14,7 @@ import { printError, printLine } from "../../format/output.ts";
 import { table } from "../../format/table.ts";
 import { printMinIsrOneTopics, readMinIsrOneTopics } from "./min_isr.ts";
 import { latestReplica, type Quorum, readQuorum, stalledVoters } from "./state.ts";
+import { printStorage, readStorage } from "./storage_status.ts";
 
 /** Further partitions are only counted; the JSON output has all of them. */
 const SHOWN_MAX = 20;
@@ -101,13 +102,17 @@ export const clusterStatus: Command = {
   notes:
     "Columns:\n  QUORUM-ROLE   Active controller, voter or observer\n  METADATA-LAG  Metadata " +
     "log records that the node has not replicated yet\n  LEADERS       Partitions that the " +
-    "node leads\n  OUT-OF-SYNC   Replicas on the node that are not in the ISR",
+    "node leads\n  OUT-OF-SYNC   Replicas on the node that are not in the ISR\n" +
+    "  DAMAGED       Logs on the node that are damaged now\n" +
+    "  REPAIRED      Repairs since the node started\n" +
+    "  LAST-SCRUB    When the node last finished verifying all its replicas",
   run(args) {
     noArguments(args);
     return withMonitoredCluster(args, async ({ cluster, monitor }) => {
       const { clusterId, nodes: registered } = await readNodes(cluster);
       const assigned = await readPartitions(cluster);
       const minIsrOneTopics = await readMinIsrOneTopics(cluster, assigned);
+      const storage = await readStorage(cluster, monitor, registered);
       // Sent last, because it blocks later responses on the connection while it waits for a leader.
       const quorum = await readQuorum(cluster);
       // Without a controller, dead brokers are not fenced and remain leaders in the metadata.
@@ -134,6 +139,7 @@ export const clusterStatus: Command = {
           offline,
           votersNotFetching,
           minIsrOneTopics,
+          storage,
         };
         printLine(JSON.stringify({ clusterId, controller, epoch, nodes: states, ...counts }));
         return ExitCode.OK;
@@ -163,6 +169,7 @@ export const clusterStatus: Command = {
       printPartitions("offline partitions", offline);
       printPartitions("under-replicated partitions", underReplicated);
       printMinIsrOneTopics(minIsrOneTopics);
+      printStorage(storage);
       return ExitCode.OK;
     });
   },

@@ -2,6 +2,7 @@
  * Expires offsets `offsets.retention.minutes` after their group was last active (KIP-211), or at
  * the explicit time that an old client set.
  */
+import { expiryTime } from "../../../lib/async/clock.ts";
 import type { GroupRecord } from "../../../protocol/group_records/mod.ts";
 import type { Group, OffsetExpiry } from "../group.ts";
 import type { GroupEnvironment } from "../group_store.ts";
@@ -22,7 +23,7 @@ export function* expireOffsets(
   { context, settings, groups }: GroupEnvironment,
   store: OffsetStore,
 ): Generator<GroupExpiration, void> {
-  const nowMs = context.now();
+  const nowMs = expiryTime(context);
   const retentionMs = settings.offsetsRetentionMs;
   const isExpired = ({ commitTimeMs, expireTimeMs }: CommittedOffset, expiry: OffsetExpiry) =>
     expireTimeMs === NO_EXPIRY

@@ -45,6 +45,7 @@ function remoteReports(channel: Channel<NodeCalls>, handles: CredentialHandles):
     clients: (caller, withNodes) => get(caller, "clients", withNodes),
     trafficHistory: (caller) => get(caller, "trafficHistory"),
     topicHistory: (caller, { id, name }) => get(caller, "topicHistory", { id, name }),
+    storage: (caller) => get(caller, "storage"),
     problems: (caller) => get(caller, "problems"),
   };
 }

@@ -1,7 +1,15 @@
 /** Schemas for `/brokers` and `/partitions`. */
 import { z } from "zod";
 import { Issue, Node } from "./cluster.ts";
-import { Count, listOf, listQuery, PartitionIndex, queryInteger, queryList } from "./common.ts";
+import {
+  Count,
+  listOf,
+  listQuery,
+  PartitionIndex,
+  queryInteger,
+  queryList,
+  Timestamp,
+} from "./common.ts";
 
 const NodeIds = z.array(z.number().int());
 
@@ -23,6 +31,30 @@ export const Quorum = z.object({
 }).meta({ id: "Quorum" });
 export type Quorum = z.infer<typeof Quorum>;
 
+export const DamagedReplica = z.object({
+  topic: z.string(),
+  partition: PartitionIndex,
+  state: z.enum(["repairing", "waiting", "lost"]).meta({
+    description: "`waiting`: the repair is retried. `lost`: no replica has an intact copy.",
+  }),
+  file: z.string(),
+  offsets: z.string().meta({ description: "Empty if no record is known to be affected" }),
+  remedy: z.string(),
+}).meta({ id: "DamagedReplica" });
+export type DamagedReplica = z.infer<typeof DamagedReplica>;
+
+export const BrokerStorage = z.object({
+  nodeId: z.number().int(),
+  damagedLogs: Count.meta({ description: "Damaged replicas, including the metadata log" }),
+  damaged: z.array(DamagedReplica).meta({ description: "Up to 20 replicas in each state" }),
+  repairs: Count.meta({ description: "Completed since the broker started" }),
+  isScrubbingEnabled: z.boolean(),
+  lastScrub: Timestamp.nullable(),
+  fullDirectories: z.array(z.string()),
+  stalledDirectories: z.array(z.string()),
+}).meta({ id: "BrokerStorage" });
+export type BrokerStorage = z.infer<typeof BrokerStorage>;
+
 export const Brokers = z.object({
   nodes: z.array(Node),
   hasController: z.boolean().meta({
@@ -30,6 +62,7 @@ export const Brokers = z.object({
   }),
   quorum: Quorum.nullable().meta({ description: "Null if no active controller responded" }),
   issues: z.array(Issue).meta({ description: "As in `GET /cluster`" }),
+  storage: z.array(BrokerStorage).meta({ description: "Omits brokers that did not report it" }),
 }).meta({ id: "Brokers" });
 export type Brokers = z.infer<typeof Brokers>;
 

@@ -43,6 +43,82 @@ TakhinDiskFullWithinADay:
     'takhin_log_directory_free_bytes{instance="a",logDirectory="/e"}': "90000-100x90"
     'takhin_log_directory_size_bytes{instance="a",logDirectory="/e"}': "100000x90"
 
+TakhinDiskFull:
+  fires:
+    'takhin_log_directory_full{instance="a",logDirectory="/d"}': "0 1x2"
+  silent:
+    'takhin_log_directory_full{instance="a",logDirectory="/d"}': "0 1 0x5"
+
+TakhinDiskStalled:
+  fires:
+    'takhin_log_directory_stalled_seconds{instance="a",logDirectory="/d"}': "0 40"
+  silent:
+    'takhin_log_directory_stalled_seconds{instance="a",logDirectory="/d"}': "0 5 0x5"
+
+TakhinReplicaUnrepairable:
+  fires:
+    'takhin_damaged_replicas{instance="a",state="lost"}': "0 1"
+  silent:
+    'takhin_damaged_replicas{instance="a",state="lost"}': "0x5"
+
+TakhinReplicaDamaged:
+  fires:
+    'takhin_damaged_replicas{instance="a",state="waiting"}': "0 1x11"
+  silent:
+    'takhin_damaged_replicas{instance="a",state="waiting"}': "0 1x5 0x9"
+
+TakhinMetadataDamaged:
+  fires:
+    'takhin_metadata_damaged{instance="a"}': "0 1x2"
+  silent:
+    'takhin_metadata_damaged{instance="a"}': "0 1 0x5"
+
+TakhinReplicaRepaired:
+  fires:
+    'takhin_replica_repairs_total{instance="a"}': "1x3"
+    'process_start_time_seconds{instance="a"}': "0x3"
+  silent:
+    'takhin_replica_repairs_total{instance="a"}': "1x9"
+    'process_start_time_seconds{instance="a"}': "-9000x9"
+
+TakhinMetadataRepaired:
+  fires:
+    'takhin_metadata_repairs_total{instance="a"}': "1x3"
+    'process_start_time_seconds{instance="a"}': "0x3"
+  silent:
+    'takhin_metadata_repairs_total{instance="a"}': "1x9"
+    'process_start_time_seconds{instance="a"}': "-9000x9"
+
+TakhinScrubOverdue:
+  fires:
+    'takhin_last_scrub_timestamp_seconds{instance="a"}': "-3000000x62"
+    'process_start_time_seconds{instance="a"}': "0x62"
+    'takhin_scrub_enabled{instance="a"}': "1x62"
+  silent:
+    'takhin_last_scrub_timestamp_seconds{instance="a"}': "0x62"
+    'process_start_time_seconds{instance="a"}': "-3000000x62"
+    'takhin_scrub_enabled{instance="a"}': "1x62"
+
+TakhinHeapAlmostFull:
+  fires:
+    'takhin_heap_used_bytes{instance="a"}': "50 90x3"
+    'takhin_heap_limit_bytes{instance="a"}': "100x4"
+  silent:
+    'takhin_heap_used_bytes{instance="a"}': "50 90 50x2"
+    'takhin_heap_limit_bytes{instance="a"}': "100x4"
+
+TakhinProducersEvicted:
+  fires:
+    'takhin_producer_state_evictions_total{instance="a"}': "0 0 512"
+  silent:
+    'takhin_producer_state_evictions_total{instance="a"}': "512x9"
+
+TakhinLogLinesDropped:
+  fires:
+    'takhin_log_lines_dropped_total{instance="a"}': "0 0 9"
+  silent:
+    'takhin_log_lines_dropped_total{instance="a"}': "9x9"
+
 TakhinNoController:
   fires:
     'kafka_controller_kafkacontroller_activecontrollercount{job="takhin",instance="a"}': "1 0x3"

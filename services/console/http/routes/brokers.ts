@@ -4,6 +4,7 @@ import { PAGE_LIMIT } from "../../api/common.ts";
 import { getLiveness } from "../../state/availability.ts";
 import { surveyBrokers } from "../../state/health/brokers.ts";
 import { matchingPartitions } from "../../state/health/partitions.ts";
+import { readStorage } from "../../state/health/storage.ts";
 import { listPage } from "../../state/list_page.ts";
 import { operation } from "../operation.ts";
 
@@ -15,8 +16,11 @@ const brokers = operation({
   role: "view",
   response: Brokers,
   async run(_, context) {
-    const { nodes, hasController, quorum, issues } = await surveyBrokers(context);
-    return { nodes, hasController, quorum, issues };
+    const [{ nodes, hasController, quorum, issues }, storage] = await Promise.all([
+      surveyBrokers(context),
+      readStorage(context),
+    ]);
+    return { nodes, hasController, quorum, issues, storage };
   },
 });
 

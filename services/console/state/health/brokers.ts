@@ -93,7 +93,8 @@ function trackStartTimes(serviceHost: ServiceHost): (key: string) => number {
   };
 }
 
-export interface BrokerSurvey extends Brokers, Pick<Observations, "sizes" | "totals"> {
+export interface BrokerSurvey
+  extends Omit<Brokers, "storage">, Pick<Observations, "sizes" | "totals"> {
   readonly problems: Cluster["problems"];
 }
 

@@ -19,7 +19,16 @@ const IMBALANCE_RATIO_MAX = 0.1;
 
 /** These are derived from the partition totals, which cover the whole cluster. */
 const DERIVED_CODES = ["noController", "withoutLeader", "underReplicated", "underMinIsr"];
-const CRITICAL_CODES = ["directoryOffline", "replicasUnusable", "keyMissing", "leaderAwaitsStore"];
+const CRITICAL_CODES = [
+  "directoryOffline",
+  "replicasUnusable",
+  "keyMissing",
+  "leaderAwaitsStore",
+  "replicaUnrepairable",
+  "metadataDamaged",
+  "diskStalled",
+  "heapFull",
+];
 
 const QUORUM_REMEDY = "Until a majority of the controllers is running and connected, leaders " +
   "cannot fail over, and topics and configs cannot be changed.";
@@ -199,7 +208,9 @@ function reportedIssues({ nodes, problems }: Symptoms): Finding[] {
   return Array.from(groups.values(), (group): Finding => {
     const [{ code, message, remedy, values }] = group;
     const nodeIds = ascending(group.flatMap(({ nodeId }) => nodeId ?? []));
-    const severity = CRITICAL_CODES.includes(code) ? "critical" : "warning";
+    const severity = CRITICAL_CODES.includes(code) || values.rejectsProduce
+      ? "critical"
+      : "warning";
     return { code, severity, nodeIds, message, remedy, values };
   });
 }

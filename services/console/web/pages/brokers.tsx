@@ -9,6 +9,7 @@ import { Button } from "../ui/button.tsx";
 import { PageError } from "../ui/notice.tsx";
 import { Page, Tabs } from "../ui/page.tsx";
 import { BrokerTable } from "./brokers/broker_table.tsx";
+import { Integrity } from "./brokers/integrity.tsx";
 import { LogDirectories } from "./brokers/log_directories.tsx";
 import { Partitions } from "./brokers/partitions.tsx";
 import { PlanDialogs } from "./brokers/plan_dialog.tsx";
@@ -60,7 +61,7 @@ function Summary({ state: { nodes, quorum } }: { readonly state: BrokersResponse
 function BrokersTab({ state }: { readonly state: BrokersResponse }) {
   const text = useText();
   const isAdmin = useHasRole("admin");
-  const { nodes, issues, quorum, hasController } = state;
+  const { nodes, issues, quorum, hasController, storage } = state;
   const brokers = nodes.filter(({ isBroker }) => isBroker);
   return (
     <div className="page-body stack brokers">
@@ -69,7 +70,8 @@ function BrokersTab({ state }: { readonly state: BrokersResponse }) {
         ? <ReassignmentProgress />
         : <p className="muted">{text.stale} {isAdmin && text.noActions}</p>}
       <BrokerTable brokers={brokers} hasController={hasController} />
-      <LogDirectories brokers={brokers} />
+      <LogDirectories brokers={brokers} storage={storage} />
+      <Integrity brokers={brokers} storage={storage} />
       <QuorumTable quorum={quorum} />
     </div>
   );

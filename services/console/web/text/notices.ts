@@ -36,13 +36,52 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     message: "此 Broker 上有副本已离线。",
     remedy: "损坏的文件或离线的目录详见 Broker 日志。",
   }),
-  diskFull: () => ({
-    message: "磁盘空间不足。",
-    remedy: "缩短大主题的保留时间，或将分区迁移到其他 Broker。",
+  diskFull: ({ rejectsProduce }) =>
+    rejectsProduce
+      ? {
+        message: "磁盘已满，写入请求会被拒绝。",
+        remedy: "请删除主题、缩短保留时间或扩容磁盘，无需重启。",
+      }
+      : {
+        message: "磁盘空间不足。",
+        remedy: "缩短大主题的保留时间，或将分区迁移到其他 Broker。",
+      },
+  diskStalled: ({ seconds }) => ({
+    message: `磁盘已有 ${seconds} 秒无响应。`,
+    remedy: "请检查磁盘和内核日志。磁盘恢复响应后，节点会自动恢复。",
+  }),
+  replicaDamaged: (values) => ({
+    message: `${partitionCount(values)}的副本已损坏，尚未修复完成。`,
+    remedy: "请确保其他副本所在的 Broker 在线，并检查磁盘。修复会自动进行。",
+  }),
+  replicaUnrepairable: (values) => ({
+    message: `${partitionCount(values)}的副本已损坏，且没有完好的副本。`,
+    remedy:
+      "请停止该节点并从快照恢复分区，或运行“takhin log repair”接受数据丢失。详见 Broker 页面。",
+  }),
+  metadataDamaged: () => ({
+    message: "此节点的元数据日志已损坏。",
+    remedy: "请启动所有 Controller 并检查磁盘；节点会自动修复。",
+  }),
+  clockStepped: () => ({
+    message: "系统时钟发生了跳变。",
+    remedy: "如果时间有误，请校正。基于时间的删除会在一小时内忽略此次跳变。",
+  }),
+  clockSkewed: () => ({
+    message: "系统时钟与其他 Broker 不一致。",
+    remedy: "请同步所有 Broker 的时钟。",
+  }),
+  heapFull: () => ({
+    message: "堆内存即将耗尽。",
+    remedy: "请提高节点的内存上限，或减少分区、消费组或客户端。",
+  }),
+  producersEvicted: () => ({
+    message: "为限制内存，已清除空闲生产者的状态。它们的重试会产生重复消息。",
+    remedy: "请复用生产者，或调低 producer.id.expiration.ms。",
   }),
   directoryOffline: () => ({
     message: "有日志目录已离线。",
-    remedy: "腾出空间或修复磁盘，然后重启 Broker。",
+    remedy: "修复磁盘或更正权限，然后重启 Broker。",
   }),
   remoteStoreUnavailable: (_, english) => ({
     message: `对象存储不可用。${causeOf(english)}`,

@@ -1,3 +1,4 @@
+import type { BrokerStorage } from "../../../api/brokers.ts";
 import type { Disk, Node } from "../../../api/cluster.ts";
 import { bytes } from "../../format.ts";
 import { texts } from "../../text.ts";
@@ -11,6 +12,8 @@ const useText = texts({
   state: "State",
   online: "online",
   offline: "offline",
+  full: "full",
+  stalled: "stalled",
   unknown: "unknown",
   logs: "Logs",
   free: "Free",
@@ -23,6 +26,8 @@ const useText = texts({
   state: "状态",
   online: "在线",
   offline: "离线",
+  full: "已满",
+  stalled: "无响应",
   unknown: "未知",
   logs: "日志大小",
   free: "剩余空间",
@@ -36,14 +41,26 @@ interface Row {
   readonly disk: Disk | null;
 }
 
-function DiskState({ disk }: Pick<Row, "disk">) {
+export interface StorageProps {
+  readonly brokers: readonly Node[];
+  readonly storage: readonly BrokerStorage[];
+}
+
+function DiskState({ node, disk, storage }: Row & Pick<StorageProps, "storage">) {
   const text = useText();
   if (disk === null) return <span className="state muted">{text.unknown}</span>;
+  const report = storage.find(({ nodeId }) => nodeId === node.id);
+  if (report?.stalledDirectories.includes(disk.path)) {
+    return <span className="state bad">{text.stalled}</span>;
+  }
+  if (report?.fullDirectories.includes(disk.path)) {
+    return <span className="state bad">{text.full}</span>;
+  }
   if (disk.error === null) return <span className="state good">{text.online}</span>;
   return <span className="state bad" title={disk.error}>{text.offline}</span>;
 }
 
-export function LogDirectories({ brokers }: { readonly brokers: readonly Node[] }) {
+export function LogDirectories({ brokers, storage }: StorageProps) {
   const text = useText();
   const rows = brokers.flatMap((node): Row[] =>
     node.disks.length === 0 ? [{ node, disk: null }] : node.disks.map((disk) => ({ node, disk }))
@@ -58,7 +75,7 @@ export function LogDirectories({ brokers }: { readonly brokers: readonly Node[] 
   });
   const columns: TableColumn<Row>[] = [
     { title: text.broker, cell: ({ node }) => nodeName(node) },
-    { title: text.state, cell: ({ disk }) => <DiskState disk={disk} /> },
+    { title: text.state, cell: (row) => <DiskState {...row} storage={storage} /> },
     {
       title: text.path,
       isWide: true,

@@ -1,0 +1,71 @@
+/** The section of `cluster status` about damage, repairs, scrubbing and disks. */
+import type { ClusterNode } from "../../../client/admin/reassignment/layout.ts";
+import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
+import { type ClusterClient, ConnectionError } from "../../../client/cluster.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
+import { requestReport } from "../../../server/host/report_exchange.ts";
+import type { StorageReport } from "../../../server/monitoring/storage_report.ts";
+import { printLine } from "../../format/output.ts";
+import { table } from "../../format/table.ts";
+
+export interface NodeStorage {
+  readonly id: number;
+  /** Null if the broker is down, denies the request, or is Apache Kafka or an older Takhin. */
+  readonly report: StorageReport | null;
+}
+
+export function readStorage(
+  cluster: ClusterClient,
+  monitor: BrokerMonitor,
+  nodes: readonly ClusterNode[],
+): Promise<NodeStorage[]> {
+  return Promise.all(nodes.map(async (node) => {
+    const { id, isUp } = node;
+    try {
+      const request = () => requestReport(cluster, node, "storage");
+      return { id, report: isUp ? await monitor.read(node, request) : null };
+    } catch (error) {
+      if (!(error instanceof KafkaError || error instanceof ConnectionError)) throw error;
+      return { id, report: null };
+    }
+  }));
+}
+
+function damagedCount({ counts: { lost, waiting, repairing } }: StorageReport): number {
+  return lost + waiting + repairing;
+}
+
+function lastScrubText({ isScrubbingEnabled, lastScrubMs }: StorageReport): string {
+  if (!isScrubbingEnabled) return "disabled";
+  return lastScrubMs === null ? "not yet" : new Date(lastScrubMs).toISOString();
+}
+
+function printProblems(id: number, report: StorageReport): void {
+  for (const { problem, remedy } of report.problems) {
+    printLine(`\nnode ${id}: ${problem}\n  ${remedy}`);
+  }
+  for (const { topic, partition, state, offsets, file, remedy } of report.damaged) {
+    const location = [offsets, file].filter(Boolean).join(" in ");
+    printLine(
+      `\nnode ${id}: ${topic}-${partition} is damaged (${state}): ${location}\n  ${remedy}`,
+    );
+  }
+  const more = damagedCount(report) - report.damaged.length;
+  if (more > 0) printLine(`\nnode ${id}: and ${more} more (the node's log lists all)`);
+}
+
+/** Prints nothing if no broker has a report. */
+export function printStorage(nodes: readonly NodeStorage[]): void {
+  if (nodes.every(({ report }) => report === null)) return;
+  const rows = nodes.map(({ id, report }) =>
+    report === null ? [id, null, null, "unknown"] : [
+      id,
+      damagedCount(report) + Number(report.isMetadataDamaged),
+      report.repaired + report.metadataRepairs,
+      lastScrubText(report),
+    ]
+  );
+  printLine("");
+  table(["NODE", "DAMAGED", "REPAIRED", "LAST-SCRUB"], rows).forEach(printLine);
+  for (const { id, report } of nodes) if (report !== null) printProblems(id, report);
+}
