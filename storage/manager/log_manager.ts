@@ -5,6 +5,7 @@
 import { afterIoPoll, type Clock } from "../../lib/async/clock.ts";
 import { type CleanerOptions, LogCleaner } from "../cleaner/log_cleaner.ts";
 import { type FileSystem, isDiskFailure, joinPath } from "../../lib/fs/files.ts";
+import { caseVariantOf } from "../../lib/fs/letter_case.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { Pacer } from "../../lib/async/pacer.ts";
@@ -351,8 +352,9 @@ export class LogManager {
     if (unopenedIn !== undefined) {
       this.unopened.delete(name);
       this.failures.within(unopenedIn, () => {
-        const exists = this.options.files.exists(partitionPath(unopenedIn, partition));
-        if (exists) {
+        const { files } = this.options;
+        const path = partitionPath(unopenedIn, partition);
+        if (files.exists(path) && caseVariantOf(files, path) === null) {
           this.partitionDirectories.markStray({ directory: unopenedIn, name, partition: name });
         }
       });

@@ -4,6 +4,7 @@
  */
 import { afterIoPoll } from "../../lib/async/clock.ts";
 import { joinPath } from "../../lib/fs/files.ts";
+import { requireExactCase } from "../../lib/fs/letter_case.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { OffsetsByPartition } from "../text_formats.ts";
 import { removeInventory } from "../integrity/inventory.ts";
@@ -172,6 +173,7 @@ export class LogOpener {
       return prepared;
     }
     if (prepared instanceof Error) throw prepared;
+    if (prepared === undefined) requireExactCase(this.environment.files, path);
     const options = this.loadOptions(log);
     return prepared === undefined
       ? loadLog(this.environment, options)
