@@ -79,6 +79,8 @@ export class LogManager {
   private readonly pacer: Pacer;
   private readonly failures: DirectoryFailures;
   readonly truncation: CheckpointedTruncation;
+  /** Notified of each log that `open` returns. */
+  readonly opened = new Listeners<[log: PartitionLog]>();
   private readonly flushed = new Listeners<[log: PartitionLog, endOffset: number]>();
 
   constructor(private readonly options: LogManagerOptions) {
@@ -317,6 +319,7 @@ export class LogManager {
     this.logs.set(name, log);
     this.directoryOf.set(log, directory);
     this.io.add(log, directory);
+    this.opened.emit(log);
     return log;
   }
 
