@@ -71,7 +71,11 @@ export class PartitionLog {
     state: LogState,
   ) {
     this.name = partitionDirectoryName(partition);
-    this.health = new LogHealth<PartitionLog>(this, environment.onFailure);
+    this.health = new LogHealth<PartitionLog>(
+      this,
+      environment.onFailure,
+      environment.failsOnFullDisk,
+    );
     this.parts = new LogParts(environment, state, (error) => this.health.fail(error));
     this.segments = state.segments;
     this.leaderEpochs = state.leaderEpochs;

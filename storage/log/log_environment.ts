@@ -17,6 +17,8 @@ export interface RepairService {
 export interface LogEnvironment extends SegmentEnvironment {
   /** Without it, as in offline tools and the metadata log, a log has no inventory. */
   readonly repairs?: RepairService;
+  /** Set in offline tools, which cannot wait for disk space. */
+  readonly failsOnFullDisk?: true;
   /** Called when a log has unflushed bytes. */
   readonly onDirty: (log: PartitionLog) => void;
   /** Called once if a log goes offline because one of its disk operations failed. */

@@ -2,7 +2,7 @@
  * Tracks whether a log is online. A disk error takes it offline. Corrupt records do not, and
  * neither does running out of file descriptors or disk space, which is transient.
  */
-import { isOutOfResources, isOutOfSpace } from "../../lib/fs/files.ts";
+import { isOutOfDescriptors, isOutOfSpace } from "../../lib/fs/files.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { DecompressError } from "../../protocol/records/compression/compression.ts";
@@ -25,6 +25,7 @@ export class LogHealth<Log extends GuardedLog> {
   constructor(
     private readonly log: Log,
     private readonly onFailure: (log: Log, error: Error) => void,
+    private readonly failsOnFullDisk = false,
   ) {}
 
   get isOffline(): boolean {
@@ -67,14 +68,14 @@ export class LogHealth<Log extends GuardedLog> {
     if (CORRUPTION_ERRORS.some((errorClass) => error instanceof errorClass)) {
       throw new KafkaError("CORRUPT_MESSAGE", `${this.log.name}: ${(error as Error).message}`);
     }
-    if (isOutOfSpace(error)) {
+    if (this.awaitsSpace(error)) {
       throw new KafkaError(
         "KAFKA_STORAGE_ERROR",
         `${this.log.name} is temporarily unavailable: its disk is full. Delete topics, lower ` +
           "their retention or add disk space.",
       );
     }
-    if (isOutOfResources(error)) {
+    if (isOutOfDescriptors(error)) {
       throw new KafkaError(
         "KAFKA_STORAGE_ERROR",
         `${this.log.name} is temporarily unavailable: too many open files. Raise the file ` +
@@ -91,11 +92,15 @@ export class LogHealth<Log extends GuardedLog> {
    * purpose, exhausted resources, which the caller retries, and damage, which is being repaired.
    */
   fail(error: unknown): void {
-    if (this.failure !== null || isOutOfResources(error) || error instanceof KafkaError) return;
-    if (error instanceof DamagedReadError) return;
+    if (this.failure !== null || isOutOfDescriptors(error) || error instanceof KafkaError) return;
+    if (error instanceof DamagedReadError || this.awaitsSpace(error)) return;
     const failure = error instanceof Error ? error : new Error(String(error));
     this.takeOffline(failure);
     this.onFailure(this.log, failure);
+  }
+
+  private awaitsSpace(error: unknown): boolean {
+    return isOutOfSpace(error) && !this.failsOnFullDisk;
   }
 
   takeOffline(failure: Error): void {

@@ -26,6 +26,7 @@ export function createStandaloneLogEnvironment(
     random,
     openFiles: new OpenFiles(files, OPEN_FILES_MAX),
     tail: new TailCache(TAIL_BYTES_MAX),
+    failsOnFullDisk: true,
     onDirty() {},
     onFailure: (_, error) => void failures.push(error),
   };
