@@ -12,6 +12,7 @@ import { ENTRY_BYTES } from "../../cleaner/offset_map.ts";
 import type { LogConfig } from "../../log/log_config.ts";
 import type { LogManager } from "../../manager/log_manager.ts";
 import { TEST_TIME_MS } from "../batches.ts";
+import { checkIntegrity } from "./integrity_checks.ts";
 import { FLUSH_CHECK_MS, START_CHECKPOINT_MS, TestManager } from "../test_manager.ts";
 import { type Environment, ModeledLog, type ShutdownKind } from "./modeled_log.ts";
 import { findByTime, findLargestTime, readFrom } from "./modeled_reads.ts";
@@ -59,6 +60,14 @@ export interface NodeOptions {
   readonly fault?: Fault | null;
   readonly counts?: Counts;
 }
+
+/** The steps after which all segments are verified. */
+const VERIFIED_STEPS: ReadonlySet<Step["do"]> = new Set([
+  "restart",
+  "interrupt",
+  "lose power",
+  "clean",
+]);
 
 export class ModeledNode implements Environment {
   readonly clock = new ManualClock(TEST_TIME_MS);
@@ -135,6 +144,9 @@ export class ModeledNode implements Environment {
     else await this.perform(step);
     await this.settle();
     for (const log of this.logs) log.check();
+    if (VERIFIED_STEPS.has(step.do) && !this.isSlow) {
+      for (const log of this.manager.all) await checkIntegrity(log);
+    }
     assertEquals(this.node.lines.filter(({ level }) => level === "error"), []);
   }
 
@@ -310,6 +322,7 @@ export class ModeledNode implements Environment {
     });
     const { manager } = this.node;
     this.activeManager = manager;
+    manager.enableRepairs({ check() {}, leaderEpochOf: () => undefined });
     manager.onFlushed((flushed, endOffset) => {
       if (this.activeManager !== manager) return;
       this.logs.find(({ log }) => log === flushed)?.recordFlushed(endOffset);
