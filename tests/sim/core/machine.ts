@@ -131,6 +131,8 @@ export class Machine {
   exitError: Error | null = null;
   /** If false, the clock of each process has no drift and no offset. */
   hasClockSkew = true;
+  /** How far the wall clock is set ahead. A change takes effect immediately, and outlasts restarts. */
+  clockErrorMs = 0;
   /** The maximum time that a start spends loading other logs, in milliseconds. */
   loadingMsMax = 0;
   /** The object store of the next start, if the config enables tiered storage. */
@@ -260,6 +262,7 @@ export class Machine {
     const drift = hasClockSkew ? (sim.between(-100, 100) / 100) * DRIFT_MAX : 0;
     const offsetMs = hasClockSkew ? sim.between(0, CLOCK_OFFSET_MS_MAX) : 0;
     const process = new SimulatedProcess(sim.clock, drift, offsetMs);
+    process.clockErrorMs = () => this.clockErrorMs;
     if (loadingMsMax > 0 && sim.chance(70)) {
       const loadingMs = sim.between(0, loadingMsMax);
       const beforeMs = sim.between(0, loadingMs);

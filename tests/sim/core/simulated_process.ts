@@ -6,6 +6,8 @@ import type { Clock, Timer } from "../../../lib/async/clock.ts";
 
 export class SimulatedProcess implements Clock {
   isAlive = true;
+  /** Returns the injected error of the wall clock. */
+  clockErrorMs: () => number = () => 0;
   private readonly startMs: number;
   /** The callbacks to run when the process resumes, or null if it is not hanging. */
   private deferred: (() => void)[] | null = null;
@@ -27,7 +29,7 @@ export class SimulatedProcess implements Clock {
   }
 
   now(): number {
-    return this.startMs + this.offsetMs + Math.floor(this.monotonic());
+    return this.startMs + this.offsetMs + this.clockErrorMs() + Math.floor(this.monotonic());
   }
 
   schedule(delayMs: number, run: () => void): Timer {

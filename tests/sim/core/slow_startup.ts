@@ -2,6 +2,7 @@
  * Makes log loading take virtual time. A simulated node has a few small logs and would load them within
  * one event loop iteration, while a real node needs seconds and receives metadata changes meanwhile.
  */
+import { CorroboratedClock } from "../../../cluster/time/corroborated_clock.ts";
 import { type Clock, sleep } from "../../../lib/async/clock.ts";
 import { LogManager } from "../../../storage/manager/log_manager.ts";
 import { overrideMethod } from "./overrides.ts";
@@ -25,7 +26,7 @@ overrideMethod(
   (recover) =>
     async function (...args) {
       const { clock } = this["options"];
-      const delay = delays.get(clock);
+      const delay = delays.get(clock instanceof CorroboratedClock ? clock.system : clock);
       if (delay === undefined) return await recover.apply(this, args);
       await sleep(clock, delay.beforeMs);
       const result = await recover.apply(this, args);
