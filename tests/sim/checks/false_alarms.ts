@@ -3,7 +3,8 @@ import type { Machine } from "../core/machine.ts";
 import type { Simulation } from "../core/simulation.ts";
 
 /** Matches the log lines of a node that considers one of its logs corrupt. */
-export const CORRUPTION_REPORT = /^(log is corrupt|log repaired|replacing corrupt log)/;
+export const CORRUPTION_REPORT =
+  /^(log is corrupt|log repaired|replacing corrupt log|the metadata log is damaged|repaired damaged metadata)/;
 
 /**
  * Fails the simulation if the node reports corruption, even while it may log other errors. A

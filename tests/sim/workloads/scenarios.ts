@@ -7,6 +7,7 @@ import { corruptionScenario } from "./corruption_scenario.ts";
 import { metadataScenario } from "./metadata_scenario.ts";
 import type { PreparedCluster } from "../clusters/prepared_cluster.ts";
 import { SimulatedCluster } from "../clusters/simulated_cluster.ts";
+import { repairScenario } from "./repair/history.ts";
 import { replicationScenario } from "./replication_scenario.ts";
 import { shareScenario } from "./share/history.ts";
 import { tieringScenario } from "./tiering/history.ts";
@@ -27,6 +28,7 @@ const SCENARIOS = {
   replication: replicationScenario,
   tiering: tieringScenario,
   share: shareScenario,
+  repair: repairScenario,
 } as const;
 
 export type ScenarioName = keyof typeof SCENARIOS;

@@ -1,0 +1,42 @@
+/** The matrix runs on simulated disks, so it is complete only if real disks have no other files. */
+import { systemFiles } from "../../lib/fs/files.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { untilPasses } from "../support/damage/until_passes.ts";
+import { NodeProcess } from "../support/processes/node_process.ts";
+import { TemporaryDirectory } from "../support/temporary_directory.ts";
+import { listTargets, type Target } from "./listing.ts";
+import { Matrix } from "./matrix.ts";
+import { probesOf } from "./probes.ts";
+import { BROKER_CONFIG, createTopics, ROUNDS, writeRound } from "./workload.ts";
+
+/** The simulator has no file locks. This file is empty, and each start creates it. */
+const LOCK = "node/.lock";
+
+/** Timing decides how many files a series has, so the position is omitted. */
+function kindsOf(targets: readonly Target[]): string[] {
+  const kinds = targets.map(({ scope, kind }) =>
+    `${scope}/${kind.replace(/first|middle|closed|active/, "#")}`
+  );
+  return [...new Set(kinds)].filter((kind) => kind !== LOCK).sort();
+}
+
+Deno.test("damage matrix: it has the kinds of file that a real process writes", async () => {
+  const matrix = new Matrix(1);
+  const simulated = async (state: "running" | "stopped") =>
+    kindsOf((await matrix.listCells({ role: "single", state })).map(({ target }) => target));
+  const [running, stopped] = [await simulated("running"), await simulated("stopped")];
+  await using directory = await TemporaryDirectory.create();
+  const dataDirectory = directory.join("data");
+  const settings = { ...BROKER_CONFIG, "takhin.remote.url": `file://${directory.join("store")}` };
+  await using node = await NodeProcess.start({ dataDirectory, settings });
+  using client = node.client();
+  const written = await createTopics(client, [1]);
+  while (written.rounds < ROUNDS) await writeRound(client, written);
+  const real = () => kindsOf(listTargets(systemFiles, dataDirectory, 1));
+  await untilPasses("the same kinds of file", async () => {
+    await probesOf(client, written, "tiered")[0]();
+    assertEquals(real(), running);
+  });
+  assertEquals(await node.stop(), 0);
+  assertEquals(real(), stopped);
+});
