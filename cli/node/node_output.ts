@@ -1,8 +1,9 @@
 /** The output of a process that runs nodes. Unlike that of other commands, it never blocks or throws. */
 import { systemClock } from "../../lib/async/clock.ts";
 import { LineQueue, type LineQueueOptions } from "../../lib/logging/line_queue.ts";
-import { writeIfReady } from "../../lib/os/write_if_ready.ts";
+import { isStalled, writeIfReady } from "../../lib/os/write_if_ready.ts";
 import { printableLines } from "../../lib/text/printable.ts";
+import { ExitCode } from "../command.ts";
 
 /** How long an exit waits for a stalled target. */
 const DRAIN_MS_MAX = 2_000;
@@ -37,7 +38,11 @@ export function openStandardOutput(onResumed: OnResumed): LineQueue {
   const queue = openOutput("standard output", (bytes) => Deno.stdout.write(bytes), onResumed);
   // The last lines before a crash are the most useful, and the event loop does not run again.
   for (const event of ["error", "unhandledrejection"]) {
-    addEventListener(event, () => writeIfReady(1, new TextEncoder().encode(queue.take())));
+    addEventListener(event, () => {
+      writeIfReady(1, new TextEncoder().encode(queue.take()));
+      // The runtime would hang while it prints the error, with the ports and directories still held.
+      if (isStalled(2)) Deno.exit(ExitCode.FAILED);
+    });
   }
   return queue;
 }

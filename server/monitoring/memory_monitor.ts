@@ -1,6 +1,6 @@
 /** Warns before the heap is full, and keeps the producer state within its budget. */
 import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
-import type { Pacer } from "../../lib/async/pacer.ts";
+import { type Pacer, runToCompletion } from "../../lib/async/pacer.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { heapLimitBytes } from "../../lib/os/heap_limit.ts";
@@ -13,6 +13,9 @@ const CHECK_INTERVAL_MS = 500;
 /** The used size includes garbage, so it must exceed this share in several consecutive checks. */
 const HEAP_SHARE_MAX = 0.75;
 const HIGH_CHECKS_MIN = 6;
+
+/** While logs are opened, the budget is enforced after each such amount of producer state. */
+const OPENED_BYTES_MAX = 16 * 1024 * 1024;
 
 /** How long an eviction is reported as a problem. */
 const EVICTION_PROBLEM_MS = 10 * 60_000;
@@ -54,6 +57,7 @@ export class MemoryMonitor {
   private readonly heapWarning: RateLimitedWarning;
   private readonly evictionWarning: RateLimitedWarning;
   private isEnforcing = false;
+  private openedBytes = 0;
   private highChecks = 0;
   private evictedProducers = 0;
   private lastEvictionMs = -Infinity;
@@ -80,6 +84,14 @@ export class MemoryMonitor {
     this.evictedProducers += producers;
     this.lastEvictionMs = clock.monotonic();
     this.evictionWarning.log({ producers, remedy: EVICTION_REMEDY });
+  }
+
+  /** Recovery restores evicted producers, and the logs may all be opened before the next check. */
+  onLogOpened(table: ProducerTable): void {
+    this.openedBytes += producerBytes(table);
+    if (this.openedBytes < OPENED_BYTES_MAX) return;
+    this.openedBytes = 0;
+    runToCompletion(enforceProducerBudget(this.options.tables(), this.options.heap().limitBytes));
   }
 
   get facts(): MemoryFacts {

@@ -66,6 +66,7 @@ export class Monitoring {
         .map(({ producerState }) => producerState.producers);
     const heap = systemHeapUsage;
     const memory = this.memory = new MemoryMonitor({ tables, heap, pacer, clock, logger });
+    logs.opened.add(({ producerState }) => memory.onLogOpened(producerState.producers));
     const view = () => {
       const eventLoop = this.eventLoop = new EventLoopMonitor(clock);
       const metadata = new MetadataMonitor(services.nodeId, clock);

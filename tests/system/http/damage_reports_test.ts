@@ -31,11 +31,11 @@ Deno.test("a damaged replica appears in /health, the metrics and cluster status"
     const { counts, lastScrubMs } = (await readHealth()).repairs;
     return counts.lost === 1 && lastScrubMs !== null;
   }, "the scrub");
-  const health = await readHealth();
+  const { problems, ...facts } = await readHealth();
   const details = /orders-0.*offsets 0 to 1.*takhin log repair/s;
-  assertMatch(JSON.stringify(health.problems), details);
+  assertMatch(JSON.stringify(problems), details);
 
-  const restricted = withoutNames(health);
+  const restricted = withoutNames(facts);
   const text = JSON.stringify([restricted, findHealthProblems(restricted)]);
   assert(text.includes("replicaUnrepairable") && !text.includes("orders"), text);
 
