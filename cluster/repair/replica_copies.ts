@@ -109,7 +109,8 @@ export class ReplicaCopies {
       if (faultOf(batch, nextOffset, { offsetLimit: Infinity }) !== null) break;
       // One leader wrote each epoch, so an offset and an epoch identify a record (KIP-101).
       const isSameLog = batch.lastOffset < committedOffset ||
-        integrity!.epochAt(batch.lastOffset) === batch.leaderEpoch;
+        integrity!.epochAt(batch.lastOffset) === batch.leaderEpoch ||
+        integrity!.epochAt(endOffset) === batch.leaderEpoch;
       if (!isSameLog) break;
       const start = Math.min(batch.baseOffset, endOffset);
       if (start > Math.max(nextOffset, gapsEnd)) {

@@ -39,6 +39,8 @@ export interface Inventory {
   readonly contiguousFrom: number;
   /** If set, the producer state from this offset on was built without some damaged batches. */
   readonly staleProducersFrom: number | null;
+  /** The CRC of the producer snapshot at `fsyncedOffset`, whose content does not name its offset. */
+  readonly snapshotChecksum?: number;
   /** The leader epochs that start below `fsyncedOffset`. */
   readonly epochs: readonly EpochEntry[];
   readonly segments: readonly InventoriedSegment[];

@@ -99,6 +99,7 @@ async function copyRange(
   endOffset: number,
   fetch: FetchCopy,
 ): Promise<{ hasGaps: boolean; missing: Copy | null }> {
+  const { leaderEpochs, syncs, offsets } = reader.parts;
   let hasGaps = false;
   let missing: Copy | null = null;
   for (let offset = writer.nextOffset; offset < endOffset;) {
@@ -112,6 +113,11 @@ async function copyRange(
       for (const batch of batchesOf(copy.batches)) {
         writer.append(batch);
         records += batch.recordCount;
+        const start = Math.max(batch.baseOffset, offsets.logStartOffset);
+        if (!leaderEpochs.insert(batch.leaderEpoch, start)) continue;
+        reader.parts.integrity!.invalidate();
+        await syncs.leaderEpochs();
+        reader.requireCurrent();
       }
       hasGaps ||= records < copy.nextOffset - offset;
     }

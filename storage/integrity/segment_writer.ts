@@ -107,7 +107,7 @@ export class SegmentWriter {
       const { integrity, indexFiles } = repaired[at];
       integrity.setDigest(output.integrity.digest);
       integrity.uncheckedEnd = 0;
-      integrity.isRewritten = true;
+      integrity.rewrites = old.integrity.rewrites + 1;
       integrity.damage = output.integrity.damage;
       integrity.needsTransactions = old.integrity.needsTransactions;
       integrity.needsCopy = old.integrity.needsCopy;

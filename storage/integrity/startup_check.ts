@@ -1,10 +1,11 @@
 /** Compares a partition directory with its inventory when the log is opened. No batch is read. */
+import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/records/batch.ts";
 import { CorruptLogError } from "../recovery/corruption.ts";
 import type { RepairOutput } from "../recovery/recovery.ts";
 import { isBadSector } from "../segment/bad_sectors.ts";
-import { LOG_SUFFIX, offsetFileName } from "../segment/file_names.ts";
+import { LOG_SUFFIX, offsetFileName, PRODUCER_SNAPSHOT_SUFFIX } from "../segment/file_names.ts";
 import type { Segment } from "../segment/segment.ts";
 import {
   type EpochEntry,
@@ -77,6 +78,7 @@ export function restoreFiles(
   inventory: Inventory,
   log: CheckedDirectory,
 ): Inventory {
+  checkSnapshot(files, inventory, log);
   const restored = [restoreTopicId(files, inventory, log), restoreEpochs(files, inventory, log)];
   const shortfalls = findShortfalls(files, log.directory, inventory)
     .filter(({ endOffset }) => (endOffset ?? Infinity) > log.logStartOffset);
@@ -130,6 +132,29 @@ function restoreTopicId(files: FileSystem, { topicId }: Inventory, log: CheckedD
   log.report(`${PARTITION_METADATA} is missing or corrupt; restored it`);
   writePartitionMetadata(files, log.directory, topicId);
   return true;
+}
+
+function snapshotPath(directory: string, offset: number): string {
+  return joinPath(directory, offsetFileName(offset, PRODUCER_SNAPSHOT_SUFFIX));
+}
+
+/** Returns the CRC of a producer snapshot, unless it is missing or unreadable. */
+export function checksumOfSnapshot(
+  files: FileSystem,
+  directory: string,
+  offset: number,
+): number | undefined {
+  const path = snapshotPath(directory, offset);
+  if (!files.exists(path)) return undefined;
+  return readIfIntact(() => crc32c(files.readFile(path))) ?? undefined;
+}
+
+/** Removes a snapshot that has changed, so that recovery rebuilds it. */
+function checkSnapshot(files: FileSystem, inventory: Inventory, log: CheckedDirectory): void {
+  const { snapshotChecksum, fsyncedOffset } = inventory;
+  if (snapshotChecksum === undefined) return;
+  if (checksumOfSnapshot(files, log.directory, fsyncedOffset) === snapshotChecksum) return;
+  files.remove(snapshotPath(log.directory, fsyncedOffset));
 }
 
 /** Formats the epochs of the offsets from `from` to `to`, for comparison. */

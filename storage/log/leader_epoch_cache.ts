@@ -115,6 +115,17 @@ export class LeaderEpochCache {
     this.entries = [...retained, { epoch, startOffset }];
   }
 
+  /** Adds the epoch of a repaired batch that recovery could not read. Returns whether it was new. */
+  insert(epoch: number, startOffset: number): boolean {
+    if (epochAt(this.entries, startOffset) >= epoch) return false;
+    this.entries = [
+      ...this.entries.filter((entry) => entry.startOffset < startOffset),
+      { epoch, startOffset },
+      ...this.entries.filter((entry) => entry.epoch > epoch),
+    ];
+    return true;
+  }
+
   /** Stops background writes, because the directory was deleted or its disk is offline. */
   abandon(): void {
     this.isAbandoned = true;

@@ -6,6 +6,7 @@ import {
   inventoryBytes,
   inventoryName,
 } from "../integrity/inventory.ts";
+import { checksumOfSnapshot } from "../integrity/startup_check.ts";
 import type { SegmentOwner } from "../segment/log_segments.ts";
 import type { Segment } from "../segment/segment.ts";
 import { DamagedReadError } from "../segment/segment_integrity.ts";
@@ -161,17 +162,21 @@ export class LogIntegrity implements SegmentOwner {
 
   private inventory(): Inventory {
     const { segments, progress: { recoveryPoint }, leaderEpochs, offsets } = this.parts;
+    const { isClosing, producerState, environment: { files } } = this.parts;
     const all = [...segments];
     return {
       topicId: this.topicId,
       fsyncedOffset: recoveryPoint,
       contiguousFrom: segments.contiguousFrom,
       staleProducersFrom: this.staleProducersFrom,
+      snapshotChecksum: isClosing && producerState.entries.size > 0
+        ? checksumOfSnapshot(files, segments.directory, recoveryPoint)
+        : undefined,
       epochs: leaderEpochs.all.filter(({ startOffset }) => startOffset < recoveryPoint),
       segments: all.map((segment, at) => {
         const endOffset = all.at(at + 1)?.baseOffset ?? offsets.logEndOffset;
         // An empty active segment will get records without another inventory being written.
-        const isOpen = segment === segments.active && segment.size === 0 && !this.parts.isClosing;
+        const isOpen = segment === segments.active && segment.size === 0 && !isClosing;
         return entryOf(segment, endOffset <= recoveryPoint && !isOpen);
       }),
     };

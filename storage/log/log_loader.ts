@@ -373,12 +373,18 @@ function recoveryJob(
   scanned: readonly number[],
 ): RecoveryJob {
   const { partition, directory, config, clean, recoveryPoint, logStartOffset } = options;
-  const { hasOtherReplicas = false } = options;
+  const { hasOtherReplicas = false, highWatermark } = options;
   const leaderEpoch = hasOtherReplicas ? repairs?.leaderEpochOf(partition) : undefined;
   const leaderEpochMax = leaderEpoch === undefined
     ? undefined
     : Math.max(leaderEpoch, leaderEpochs.latestEpoch);
-  const repair = { inventory, intactTransactions, leaderEpochMax, isCompacted: config.compact };
+  const repair = {
+    inventory,
+    intactTransactions,
+    leaderEpochMax,
+    highWatermark,
+    isCompacted: config.compact,
+  };
   const isScanned = new Set(scanned);
   segments.close(); // Recovery reopens them.
   return {

@@ -69,8 +69,9 @@ export function checkBatches(
   /** The previous batch if it skipped offsets, since its base offset may be the corrupt one. */
   let jump: { position: number; size: number; expectedOffset: number } | null = null;
   const { leaderEpochMax } = start;
-  /** The first batch of the latest leader epoch. */
-  let latest = { epoch: -1, end, nextOffset };
+  let epoch = -1;
+  /** The latest batch that started a leader epoch. */
+  let first = { position: -1, end: -1, nextOffset };
   try {
     for (const { batch, position } of scanBatches(bytes, start.position)) {
       const kind = faultOf(batch, nextOffset, start);
@@ -82,13 +83,15 @@ export function checkBatches(
         const fault = faultAt(kind, position, kind === "header" ? null : position + batch.size);
         return { end, nextOffset, fault };
       }
-      if (leaderEpochMax !== undefined && batch.leaderEpoch !== latest.epoch) {
-        // If an epoch is lower than the previous one, either may be the corrupt one.
-        const isLower = batch.leaderEpoch < latest.epoch;
-        if (!isLower) latest = { epoch: batch.leaderEpoch, end, nextOffset };
-        if (isLower || latest.epoch > leaderEpochMax) {
-          const fault = faultAt("epoch", latest.end, null);
-          return { end: latest.end, nextOffset: latest.nextOffset, fault };
+      if (leaderEpochMax !== undefined && batch.leaderEpoch !== epoch) {
+        // If the epoch drops right after it has risen, either batch may be the corrupt one.
+        const isLower = batch.leaderEpoch < epoch;
+        const isAmbiguous = isLower && first.end === position;
+        if (!isAmbiguous) first = { position, end: position + batch.size, nextOffset };
+        epoch = batch.leaderEpoch;
+        if (isLower || epoch > leaderEpochMax) {
+          const fault = faultAt("epoch", first.position, position + batch.size);
+          return { end: first.position, nextOffset: first.nextOffset, fault };
         }
       }
       visit(batch, position);

@@ -142,7 +142,7 @@ export function isTornEnd(bytes: BatchBytes, { kind, position }: BatchFault): bo
  */
 export function hasUnwrittenPage(bytes: BatchBytes, fault: BatchFault, end: number): boolean {
   const { kind, position } = fault;
-  if (kind === "offset") return false;
+  if (kind === "offset" || kind === "epoch") return false;
   // If the header is invalid, only the pages that hold the header are checked.
   const isHeaderValid = kind === "checksum" || kind === "partial";
   const needed = Math.min(end, isHeaderValid ? fault.end ?? end : position + BATCH_HEADER_BYTES);

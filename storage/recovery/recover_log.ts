@@ -112,10 +112,12 @@ class LogRecovery {
 
   run(): RecoveryResult {
     const leaderEpochs = new LeaderEpochCache(this.files, this.job.directory);
-    let latestEpoch = leaderEpochs.latestEpoch;
     const trackEpoch = ({ leaderEpoch, baseOffset }: BatchView) => {
+      // A batch is visited before the next one can reveal that its header is corrupt.
+      const lastStart = this.epochs.at(-1)?.startOffset ?? -1;
+      if (this.damage.covers(lastStart)) this.epochs.pop();
+      const latestEpoch = this.epochs.at(-1)?.epoch ?? leaderEpochs.latestEpoch;
       if (leaderEpoch <= latestEpoch || this.damage.hasEpochAt(baseOffset)) return;
-      latestEpoch = leaderEpoch;
       this.epochs.push({ epoch: leaderEpoch, startOffset: baseOffset });
     };
     const onProgress = () => this.throwIfAborted();

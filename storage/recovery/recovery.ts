@@ -54,6 +54,8 @@ export interface RecoveryJob {
 export interface RepairInput {
   readonly inventory: Inventory | null;
   readonly leaderEpochMax?: number;
+  /** The checkpointed high watermark. */
+  readonly highWatermark: number;
   readonly isCompacted: boolean;
   /** The base offsets of the segments whose transaction indexes match the inventory. */
   readonly intactTransactions: readonly number[];

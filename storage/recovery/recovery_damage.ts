@@ -15,6 +15,7 @@ export class RecoveryDamage {
   private readonly intactTransactions: Set<number>;
   /** The base offsets of the segments that were known to be damaged before the scan. */
   private readonly known: ReadonlySet<number>;
+  private current: Segment | null = null;
   private staleTransactions: readonly number[] = [];
   private staleProducersFrom: number | null;
 
@@ -42,6 +43,11 @@ export class RecoveryDamage {
     return inventory !== null && inventory.epochs.length > 0 && offset < inventory.fsyncedOffset;
   }
 
+  /** Whether an offset is in a damaged range of the segment that is being scanned. */
+  covers(offset: number): boolean {
+    return this.current?.integrity.damageAt(offset) !== undefined;
+  }
+
   hasIntactTransactions(baseOffset: number): boolean {
     return this.intactTransactions.has(baseOffset);
   }
@@ -53,7 +59,7 @@ export class RecoveryDamage {
     visit: (batch: BatchView, position: number) => void,
   ): CheckedBatches {
     const { segments, inventory, job } = this;
-    const segment = segments[at];
+    const segment = this.current = segments[at];
     const limits = segmentCheckStart(segments, at);
     const checksEpochs = inventory !== null && job.recoveryPoint < Infinity &&
       !this.hasEpochAt(limits.offsetLimit - 1);
@@ -66,7 +72,16 @@ export class RecoveryDamage {
     const isKnown = this.known.has(segment.baseOffset) && !isActive;
     if (!this.isRepairable && !isKnown) return checkBatches(segment, start, visit);
     const fsyncedOffset = isKnown ? Infinity : this.fsyncedOffset;
-    return checkAroundDamage({ segment, start, isActive, fsyncedOffset, visit, onProgress });
+    const { highWatermark } = job.repair!;
+    return checkAroundDamage({
+      segment,
+      start,
+      isActive,
+      fsyncedOffset,
+      highWatermark,
+      visit,
+      onProgress,
+    });
   }
 
   /** A power failure can leave a gap between two segments of a log that is not replicated. */

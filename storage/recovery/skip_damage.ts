@@ -2,10 +2,10 @@
  * Lets recovery continue after corrupt batches that the open log repairs (ADR 37). Truncating there
  * would delete later records, of which this replica may have the only intact copy.
  */
-import { BATCH_HEADER_BYTES, BatchView } from "../../protocol/records/batch.ts";
+import type { BatchView } from "../../protocol/records/batch.ts";
 import type { Segment } from "../segment/segment.ts";
 import { checkBatches, type CheckedBatches, type CheckStart } from "./batch_check.ts";
-import { findBatchAfter, hasUnwrittenPage } from "./find_batch.ts";
+import { findBatchAfter, hasUnwrittenPage, isTornEnd } from "./find_batch.ts";
 
 export interface DamagedScan {
   readonly segment: Segment;
@@ -13,6 +13,8 @@ export interface DamagedScan {
   readonly isActive: boolean;
   /** No crash explains a fault below this offset. */
   readonly fsyncedOffset: number;
+  /** Batches below this offset are committed, so they are kept even after a hole. */
+  readonly highWatermark: number;
   readonly visit: (batch: BatchView, position: number) => void;
   /** May throw to abort. */
   readonly onProgress: () => void;
@@ -20,32 +22,20 @@ export interface DamagedScan {
 
 /** Like `checkBatches`, but adds corrupt ranges to the segment's damage. Stops at a torn write. */
 export function checkAroundDamage(scan: DamagedScan): CheckedBatches {
-  const { segment, start, start: { offsetLimit }, onProgress } = scan;
-  let epoch: number | null = null;
-  const visit = (batch: BatchView, position: number) => {
-    epoch = batch.leaderEpoch;
-    scan.visit(batch, position);
-  };
+  const { segment, start, start: { offsetLimit }, onProgress, visit } = scan;
   for (let checked = checkBatches(segment, start, visit);;) {
     const { fault, nextOffset: firstOffset } = checked;
-    if (fault === null || fault.kind === "epoch") return checked;
+    if (fault === null) return checked;
     const limits = { nextOffset: firstOffset, offsetLimit, onProgress };
     const next = findBatchAfter(segment, fault, limits);
     const end = next?.position ?? segment.size;
-    // After a truncation and a power failure, batches of two leaders may not belong to one log.
     const isCorrupt = firstOffset < scan.fsyncedOffset ||
-      (next !== null && !hasUnwrittenPage(segment, fault, end) &&
-        (epoch === null || epoch === epochAtPosition(segment, end)));
+      (next !== null && next.baseOffset < scan.highWatermark) ||
+      (!hasUnwrittenPage(segment, fault, end) && (next !== null || !isTornEnd(segment, fault)));
     if (!isCorrupt || (next === null && scan.isActive)) return checked;
     const nextOffset = next?.baseOffset ?? offsetLimit;
     const range = { position: fault.position, end, firstOffset, nextOffset };
     segment.integrity.damage = [...segment.integrity.damage, range];
     checked = checkBatches(segment, { ...start, position: end, nextOffset }, visit);
   }
-}
-
-function epochAtPosition(segment: Segment, position: number): number {
-  const header = new Uint8Array(BATCH_HEADER_BYTES);
-  segment.readInto(header, position);
-  return new BatchView(header).leaderEpoch;
 }

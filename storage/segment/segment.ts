@@ -37,6 +37,9 @@ const WRITE_THROUGH_BYTES_MIN = 256 << 10;
 /** A relative offset is an int32 in the indexes. */
 export const RELATIVE_OFFSET_MAX = 0x7fffffff;
 
+/** If a segment is still unreadable after this many repairs, its disk has failed. */
+const REWRITES_MAX = 3;
+
 const NO_BYTES = new Uint8Array(0);
 
 /** What the first batch of a segment implies about the whole segment. */
@@ -131,6 +134,7 @@ export class Segment {
   /** Converts the error of a read. A bad sector affects only this segment, not the whole disk. */
   private readError(error: unknown): unknown {
     if (!this.isMonitored || !isBadSector(error)) return error;
+    if (this.integrity.rewrites >= REWRITES_MAX) return error;
     return this.suspect(`${this.logPath} is unreadable: ${errorCodeOf(error)}`);
   }
 

@@ -57,8 +57,8 @@ export class SegmentIntegrity {
   isLost = false;
   /** Whether an index is corrupt, or the log file was deleted or replaced while it was open. */
   needsRewrite = false;
-  /** Whether a repair has written this segment, so that another rewrite would change nothing. */
-  isRewritten = false;
+  /** How often repairs have replaced this segment since the node started. */
+  rewrites = 0;
   /** Whether the transaction index must be rebuilt before it is used. */
   needsTransactions = false;
   /** Whether the segment must be replaced by another replica's, which is compacted differently. */
@@ -69,6 +69,11 @@ export class SegmentIntegrity {
   /** Whether records may be unreadable. */
   get isDamaged(): boolean {
     return this.suspicion !== null || this.damage.length > 0;
+  }
+
+  /** Whether a repair has written this segment, so that its indexes are known to be valid. */
+  get isRewritten(): boolean {
+    return this.rewrites > 0;
   }
 
   get needsRepair(): boolean {

@@ -136,6 +136,24 @@ repairTest("each damaged record has only one intact copy", async (cluster) => {
   for (const id of NODE_IDS) assertEquals(storedValues(cluster, id), VALUES);
 }, 12);
 
+repairTest("the first batch of a leader epoch is damaged on killed nodes", async (cluster) => {
+  await cluster.createTopic("t");
+  for (const [at, replicas] of [[2, 3, 1], [3, 1, 2], [1, 2, 3]].entries()) {
+    await cluster.elect("t", replicas);
+    await cluster.produce("t", VALUES.slice(4 * at, 4 * at + 4));
+  }
+  const epochsOn = (id: number) => cluster.replicaOn(id, "t")!.log.leaderEpochs.all.slice(0, 3);
+  const epochs = epochsOn(1);
+  for (const id of NODE_IDS) cluster.node(id).crash("killed");
+  for (const id of NODE_IDS) flip(cluster, id, 4 * (id - 1), [7, 15, 30][cluster.sim.seed - 1]);
+  await cluster.start(...NODE_IDS);
+  await untilIntact(cluster);
+  for (const id of NODE_IDS) {
+    assertEquals(storedValues(cluster, id), VALUES.slice(0, 12));
+    assertEquals(epochsOn(id), epochs);
+  }
+}, 3);
+
 repairTest("the only intact copy is on a stopped broker", async (cluster) => {
   await fill(cluster);
   await cluster.stop(3);

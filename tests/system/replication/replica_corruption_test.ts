@@ -2,6 +2,7 @@ import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { ElectLeaders } from "../../../protocol/messages/43_elect_leaders.ts";
+import { removeInventory } from "../../../storage/integrity/inventory.ts";
 import { inspectLog } from "../../../storage/recovery/inspect_log.ts";
 import { repairLog } from "../../../storage/recovery/repair_log.ts";
 import { ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
@@ -30,6 +31,8 @@ const zeroPage = rewrite((bytes) => bytes.fill(0, PAGE_BYTES, 2 * PAGE_BYTES));
 const flipBit = rewrite((bytes) => bytes.fill(0x2f, BATCH_BYTES + 100, BATCH_BYTES + 101));
 const shorten = rewrite((bytes) => bytes.slice(0, 5 * BATCH_BYTES));
 
+const zeroLastBatch = rewrite((bytes) => bytes.fill(0, bytes.length - 100));
+
 const badSector: Corruption = (disk, directory) => {
   flipBit(disk, directory);
   disk.remove(`${directory}/00000000000000000000.index`);
@@ -38,7 +41,7 @@ const badSector: Corruption = (disk, directory) => {
 const AFTER_CLEAN_SHUTDOWN: Readonly<Record<string, Corruption>> = {
   "a bad sector and a lost index": badSector,
   "a zeroed tail": rewrite((bytes) => bytes.fill(0, bytes.length - PAGE_BYTES)),
-  "zeros within the last batch": rewrite((bytes) => bytes.fill(0, bytes.length - 100)),
+  "zeros within the last batch": zeroLastBatch,
   "a segment that ends at an earlier batch": shorten,
   "a deleted partition directory": (disk, directory) => disk.remove(directory),
 };
@@ -55,6 +58,8 @@ function corrupt(cluster: ScriptedCluster, id: number, how: Corruption, topic = 
 }
 
 async function assertReplicated(cluster: ScriptedCluster, topic = "t", expected = VALUES) {
+  const isIntact = (id: number) => cluster.replicaOn(id, topic)?.log.isUnderRepair === false;
+  await cluster.until(`${topic} is repaired`, () => NODE_IDS.every(isIntact));
   await cluster.inSync(topic);
   const short = (values: readonly string[]) => values.map((value) => value.replace(/\.+$/, ""));
   for (const id of NODE_IDS) {
@@ -88,12 +93,30 @@ for (const minIsr of [1, 2]) {
   }
 }
 
-Deno.test("a replica with an unreadable leader epoch checkpoint is replicated again", () =>
+Deno.test("holes in different committed records of each killed node lose nothing", () =>
+  ScriptedCluster.run({}, async (cluster) => {
+    await fill(cluster, "t", 2);
+    await cluster.sim.sleep(LONG_WAIT_MS); // The high watermark is checkpointed.
+    for (const id of NODE_IDS) cluster.node(id).crash("killed");
+    for (const id of NODE_IDS) {
+      corrupt(
+        cluster,
+        id,
+        rewrite((bytes) => bytes.fill(0, id * PAGE_BYTES, (id + 1) * PAGE_BYTES)),
+      );
+    }
+    await cluster.start(...NODE_IDS);
+    await assertReplicated(cluster);
+  }));
+
+Deno.test("a replica with an unreadable leader epoch checkpoint and no inventory is replicated again", () =>
   ScriptedCluster.run({}, async (cluster) => {
     for (const id of NODE_IDS) await fill(cluster, `t${id}`, 2);
     for (const id of NODE_IDS) cluster.node(id).crash("killed");
-    const garble: Corruption = (disk, directory) =>
+    const garble: Corruption = (disk, directory) => {
+      removeInventory(disk, directory);
       disk.putText(`${directory}/leader-epoch-checkpoint`, "garbage\n");
+    };
     for (const id of NODE_IDS) corrupt(cluster, id, garble, `t${id}`);
     await cluster.start(...NODE_IDS);
     for (const id of NODE_IDS) await assertReplicated(cluster, `t${id}`);
@@ -137,7 +160,7 @@ Deno.test("a corrupt log with records that no other replica has stays untouched 
     await cluster.stop(2);
     await cluster.produce("t", VALUES.slice(10));
     await cluster.stop(1);
-    corrupt(cluster, 1, badSector);
+    corrupt(cluster, 1, zeroLastBatch);
     await cluster.start(1, 2);
     await cluster.sim.sleep(LONG_WAIT_MS);
     assertEquals(cluster.leaderOf("t"), undefined);
