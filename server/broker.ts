@@ -40,6 +40,8 @@ import {
   metadataDirectoryError,
 } from "./node_failure.ts";
 import { NodeControl } from "./node_control.ts";
+import { NodeDisks } from "./node_disks.ts";
+import type { Disks } from "../storage/space/disks.ts";
 import { NodeEncryption } from "./node_encryption.ts";
 import { NodeMetadata } from "./node_metadata.ts";
 import { NodePeers } from "./node_peers.ts";
@@ -63,6 +65,7 @@ export class Broker {
   private readonly peers: NodePeers;
   private readonly metadata: NodeMetadata;
   private readonly control: NodeControl;
+  private readonly nodeDisks: NodeDisks;
   private readonly replicas: ReplicaManager;
   private readonly coordinators: NodeCoordinators;
   private readonly waitingFetches: WaitingFetches;
@@ -90,6 +93,7 @@ export class Broker {
     private readonly directories: OpenDirectories,
     private readonly environment: Environment,
     private readonly security: NodeSecurity,
+    private readonly disks: Disks,
   ) {
     const { clock, areas } = environment;
     const descriptors = divideDescriptors(descriptorLimit());
@@ -102,6 +106,7 @@ export class Broker {
     this.peers = this.createPeers();
     this.metadata = this.createMetadata();
     this.control = this.createControl();
+    this.nodeDisks = this.createNodeDisks();
     this.replicas = this.createReplicaManager();
     this.coordinators = this.createCoordinators();
     this.waitingFetches = new WaitingFetches(clock, this.replicas);
@@ -144,6 +149,7 @@ export class Broker {
       config: this.config,
       directories: this.directories.logDirectories,
       environment: this.environment,
+      disks: this.disks,
       state: this.monitoring.state,
       cipher: this.encryption.cipher,
       openFilesMax,
@@ -165,7 +171,7 @@ export class Broker {
     return new NodeMetadata({
       config: this.config,
       directories: this.directories,
-      environment: this.environment,
+      environment: { ...this.environment, files: this.disks.files },
       pacer: this.pacer,
       logs: this.logs,
       controllers: this.peers.controllers,
@@ -188,6 +194,20 @@ export class Broker {
     });
   }
 
+  private createNodeDisks(): NodeDisks {
+    return new NodeDisks({
+      disks: this.disks,
+      directories: this.directories,
+      environment: this.environment,
+      pacer: this.pacer,
+      logs: this.logs,
+      metadata: this.metadata,
+      control: this.control,
+      peers: this.peers,
+      replicas: () => this.replicas,
+    });
+  }
+
   private createReplicaManager(): ReplicaManager {
     const { clock, areas } = this.environment;
     const { channel, lifecycle } = this.control;
@@ -204,6 +224,7 @@ export class Broker {
       isInSession: () => lifecycle.isInSession,
       brokers: this.peers.brokers,
       alterPartition: (request) => channel.request(AlterPartition, request),
+      followerDisks: this.nodeDisks.pressure,
       traffic: this.monitoring.counts.topics,
     });
   }
@@ -233,6 +254,7 @@ export class Broker {
       logs: this.logs,
       cipher: this.encryption.cipher,
       replicas: this.replicas,
+      diskPressure: this.nodeDisks.pressure,
       control: this.control,
       brokers: this.peers.brokers,
       coordinators: this.coordinators,
@@ -308,6 +330,7 @@ export class Broker {
     const { loader, controller, raft } = this.metadata;
     const { lifecycle } = this.control;
     requireSupportedLevels(loader.image);
+    await this.nodeDisks.discardDeletedTopics();
     await lifecycle.registerBroker(this.endpoints("broker"));
     // Once the local metadata includes the registration, it also includes this broker's replica
     // assignments.
@@ -339,6 +362,7 @@ export class Broker {
         if (!(error instanceof KafkaError && error.errorName === "NOT_CONTROLLER")) throw error;
       });
     }
+    this.nodeDisks.start();
     this.coordinators.start();
     this.tiering?.start();
     this.server.start("broker");
@@ -476,7 +500,15 @@ export class Broker {
    * Rejects if a fatal error occurs during shutdown.
    */
   close(): Promise<void> {
-    return this.closing ??= this.closeGracefully();
+    return this.closing ??= Promise.race([this.closeGracefully(), this.abandonIfExhausted()]);
+  }
+
+  private async abandonIfExhausted(): Promise<void> {
+    await this.nodeDisks.whenExhausted();
+    this.environment.logger.warn(
+      "no disk space is left to close the logs; the next startup recovers them",
+    );
+    this.abandon();
   }
 
   /** Whether the metadata lists any other active broker. */
@@ -505,6 +537,7 @@ export class Broker {
     await this.coordinators.close();
     await this.server.drain("broker");
     this.tiering?.stop();
+    this.nodeDisks.stop();
     this.replicas.close();
     this.services.batchPool.close();
     if (isAlone) await this.control.lifecycle.shutDown(true);
@@ -528,6 +561,7 @@ export class Broker {
   }
 
   private release(): void {
+    this.disks.stop();
     this.directories.release();
     this.environment.onReleased?.();
   }
@@ -547,6 +581,7 @@ export class Broker {
     this.coordinators.abandon();
     this.control.stop();
     this.tiering?.stop();
+    this.nodeDisks.stop();
     this.replicas.stop();
     this.services.batchPool.close();
     this.encryption.stop();

@@ -1,6 +1,6 @@
 /** Fatal errors. A node needs its metadata log directory and at least one of `log.dirs`. */
 import { ConfigError } from "../config/parse.ts";
-import { diskFailureRemedy, isDiskFailure } from "../lib/fs/files.ts";
+import { diskFailureRemedy, isDiskFailure, isOutOfSpace } from "../lib/fs/files.ts";
 import { DirectoryUnusableError } from "../storage/manager/log_directory.ts";
 import type { OpenDirectories } from "./open_directories.ts";
 
@@ -18,7 +18,9 @@ export function metadataDirectoryError(
 /** The error with which a node exits after its Raft member, controller or a metadata listener failed. */
 export function metadataFailure(directories: OpenDirectories, cause: unknown): Error {
   if (cause instanceof ConfigError) return cause;
-  if (isDiskFailure(cause)) return metadataDirectoryError(directories, cause);
+  if (isDiskFailure(cause) || isOutOfSpace(cause)) {
+    return metadataDirectoryError(directories, cause);
+  }
   const reason = cause instanceof Error ? cause.message : String(cause);
   return new Error(`failed to process the metadata log: ${reason}`, { cause });
 }

@@ -1,4 +1,5 @@
 /** Assembles the `Services` that request handlers use. */
+import type { DiskPressure } from "../cluster/disk_pressure/disk_pressure.ts";
 import type { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import type { Pacer } from "../lib/async/pacer.ts";
@@ -43,6 +44,7 @@ export interface NodeComponents {
   readonly logs: LogManager;
   readonly cipher: BatchCipher;
   readonly replicas: ReplicaManager;
+  readonly diskPressure: DiskPressure;
   readonly metadata: NodeMetadata;
   readonly control: NodeControl;
   readonly brokers: Pick<PeerConnections, "request">;
@@ -82,6 +84,7 @@ export function nodeServices(parts: NodeComponents): Services {
       return loader.image;
     },
     replicas,
+    diskPressure: parts.diskPressure,
     logs,
     controller,
     controllerChannel,

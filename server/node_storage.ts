@@ -12,6 +12,9 @@ import type { LogDirectory } from "../storage/manager/log_directory.ts";
 import { LogManager, TAIL_BYTES_MAX } from "../storage/manager/log_manager.ts";
 import { RecoveryInProcess } from "../storage/recovery/recovery_in_process.ts";
 import { RecoveryInWorker } from "../storage/recovery/recovery_in_worker.ts";
+import { Disks } from "../storage/space/disks.ts";
+import { TEMPORARY_RESERVE_BYTES } from "../storage/space/limits.ts";
+import { withFullDiskFallback } from "../storage/space/recovery_fallback.ts";
 import type { NodeState } from "../broker/lifecycle/node_state.ts";
 import type { Environment } from "./environment.ts";
 
@@ -26,6 +29,7 @@ export interface NodeStorageOptions {
   readonly config: BrokerConfig;
   readonly directories: readonly LogDirectory[];
   readonly environment: Environment;
+  readonly disks: Disks;
   /** The maximum number of open segment files. */
   readonly openFilesMax: number;
   /** Receives the recovery progress. */
@@ -34,12 +38,32 @@ export interface NodeStorageOptions {
   readonly cipher: BatchCipher;
 }
 
+export function createDisks(
+  config: BrokerConfig,
+  { files, clock, areas }: Environment,
+  isTemporary: boolean,
+): Disks {
+  return new Disks({
+    files,
+    clock,
+    logger: areas.of("storage"),
+    reserveBytes() {
+      const configured = config.number("takhin.log.dir.reserve.bytes");
+      return isTemporary && configured < 0 ? TEMPORARY_RESERVE_BYTES : configured;
+    },
+    ioTimeoutMs: () => config.number("takhin.log.dir.io.timeout.ms"),
+  });
+}
+
 export function createLogManager(
-  { nodeId, config, directories, environment, openFilesMax, state, cipher }: NodeStorageOptions,
+  { nodeId, config, directories, environment, disks, openFilesMax, state, cipher }:
+    NodeStorageOptions,
 ): LogManager {
   const { files, clock, random, areas } = environment;
+  const inProcess = new RecoveryInProcess(disks.files, inNextIteration);
   return new LogManager({
-    files,
+    files: disks.files,
+    disks,
     clock,
     random,
     cipher,
@@ -68,8 +92,10 @@ export function createLogManager(
       : null,
     recovery: {
       threadsPerDirectory: () => config.number("num.recovery.threads.per.data.dir"),
-      inProcess: new RecoveryInProcess(files, inNextIteration),
-      startWorker: files === systemFiles ? () => new RecoveryInWorker() : null,
+      inProcess,
+      startWorker: files === systemFiles
+        ? () => withFullDiskFallback(new RecoveryInWorker(), inProcess, disks)
+        : null,
       needsWorker: membershipOf(config, nodeId).isMultiNode,
       onProgress: (directory, left) => void state.toRecover.set(directory, left),
     },

@@ -3,7 +3,13 @@
  * this node and cluster.
  */
 import type { NodeSettings } from "../config/node_settings.ts";
-import { diskFailureRemedy, type FileSystem, isDiskFailure, joinPath } from "../lib/fs/files.ts";
+import {
+  diskFailureRemedy,
+  type FileSystem,
+  isDiskFailure,
+  isOutOfSpace,
+  joinPath,
+} from "../lib/fs/files.ts";
 import type { FileLock } from "../lib/fs/file_lock.ts";
 import type { Random } from "../lib/random.ts";
 import { randomUuid } from "../protocol/codec/uuid.ts";
@@ -155,7 +161,7 @@ class DirectoryOpener {
       return use();
     } catch (error) {
       if (error instanceof DirectoryUnusableError) throw error;
-      if (!isDiskFailure(error)) {
+      if (!isDiskFailure(error) && !isOutOfSpace(error)) {
         throw new DirectoryUnusableError(
           `log.dirs: ${path} cannot be used: ${error instanceof Error ? error.message : error}`,
         );

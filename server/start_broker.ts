@@ -1,7 +1,7 @@
 /** Starts a node for the command line, for tests, and for programs that embed a broker. */
 import { type Clock, systemClock } from "../lib/async/clock.ts";
 import { type FileLock, lockFile } from "../lib/fs/file_lock.ts";
-import { type FileSystem, isDiskFailure, systemFiles } from "../lib/fs/files.ts";
+import { type FileSystem, isDiskFailure, isOutOfSpace, systemFiles } from "../lib/fs/files.ts";
 import { LogAreas } from "../lib/logging/log_areas.ts";
 import { type RootLog, silentLog } from "../lib/logging/log_output.ts";
 import { type Random, systemRandom } from "../lib/random.ts";
@@ -17,6 +17,7 @@ import {
 import { NodeEncryption } from "./node_encryption.ts";
 import { metadataDirectoryError } from "./node_failure.ts";
 import { NodeSecurity } from "./node_security.ts";
+import { createDisks } from "./node_storage.ts";
 import { openDirectories } from "./open_directories.ts";
 import { withTemporaryData } from "./temporary_data.ts";
 import type { Launcher } from "./service_process/node/launchers.ts";
@@ -131,9 +132,10 @@ async function startNode(
     if (isNotable) environment.logger.warn("a setting has no effect", { key, reason });
   }
   guardDynamicSecurity(config, specs, environment);
-  const { files, clock, random } = environment;
+  const { clock, random } = environment;
+  const disks = createDisks(config, environment, options.temporary === true);
   const directories = openDirectories(settings, {
-    files,
+    files: disks.files,
     random,
     lock: options.lock ?? lockFile,
     nowMs: clock.now(),
@@ -142,13 +144,17 @@ async function startNode(
   let broker: Broker | null = null;
   try {
     security.authorization.audit.requireWritable();
-    broker = new Broker(config, specs, directories, environment, security);
+    disks.start(directories.logDirectories, directories.metadataDirectory);
+    broker = new Broker(config, specs, directories, environment, security, disks);
     await broker.start(options.signal);
     return broker;
   } catch (error) {
     broker?.abandon();
+    disks.stop();
     directories.release();
     throw broker?.failure ??
-      (isDiskFailure(error) ? metadataDirectoryError(directories, error) : error);
+      (isDiskFailure(error) || isOutOfSpace(error)
+        ? metadataDirectoryError(directories, error)
+        : error);
   }
 }

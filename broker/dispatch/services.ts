@@ -2,6 +2,7 @@
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { BrokerHeartbeatManager } from "../../cluster/controller/broker_heartbeat_manager.ts";
 import type { Controller } from "../../cluster/controller/controller.ts";
+import type { DiskPressure } from "../../cluster/disk_pressure/disk_pressure.ts";
 import type { ReplicaManager } from "../../cluster/replicas/replica_manager.ts";
 import type { GroupCoordinator } from "../../coordinator/group/group_coordinator.ts";
 import type { ShareStatePersister } from "../../coordinator/share/persister.ts";
@@ -58,6 +59,8 @@ export interface Services {
   /** The committed metadata that this node has applied. */
   readonly image: MetadataImage;
   readonly replicas: ReplicaManager;
+  /** If absent, produce requests are accepted regardless of disk space. */
+  readonly diskPressure?: DiskPressure;
   readonly logs: LogManager;
   /** Usable only while this node is the active controller. Otherwise use `controllerChannel`. */
   readonly controller: Controller;

@@ -269,8 +269,10 @@ export class BrokerLifecycle implements RaftListener {
     const { logger, clock } = this.options;
     try {
       const wantFence = this.wantsFence || this.isStalled;
-const { isFenced } = await this.heartbeat({ wantFence, timeoutMs });
-      if (isFenced && this.isRunning && !this.isStalled) clock.schedule(RETRY_BACKOFF_MS, () => this.heartbeatNow());
+      const { isFenced } = await this.heartbeat({ wantFence, timeoutMs });
+      if (isFenced && this.isRunning && !this.isStalled) {
+        clock.schedule(RETRY_BACKOFF_MS, () => this.heartbeatNow());
+      }
       if (this.hasHeartbeatFailed) logger.info("heartbeats to the controller have resumed");
       this.hasHeartbeatFailed = false;
     } catch (error) {

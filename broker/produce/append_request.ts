@@ -2,10 +2,11 @@
  * Appends the records of a Produce request partition by partition, with the checks that Kafka
  * performs outside the log.
  */
+import { DiskFullError } from "../../cluster/disk_pressure/disk_pressure.ts";
 import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_image.ts";
 import { ReadOnlyTopicError } from "../../cluster/replicas/imported_log.ts";
 import type { Partition } from "../../cluster/replicas/partition.ts";
-import { CONNECT_CONFIGS_TOPIC } from "../../config/internal_topics.ts";
+import { CONNECT_CONFIGS_TOPIC, SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
 import { filterInSteps, mapInSteps, setInSteps, type Steps } from "../../lib/async/pacer.ts";
 import type { TopicTraffic } from "../../metrics/topic_traffic.ts";
 import { codeOf, ErrorCode, type ErrorName, KafkaError } from "../../protocol/errors.ts";
@@ -31,6 +32,9 @@ const TOPIC_IDS_VERSION = 13;
 
 /** The client ID with which admin tools may write to internal topics. */
 const ADMIN_CLIENT_ID = "__admin_client";
+
+/** Admin requests of the HTTP services write to these topics, so they may use the disk reserve. */
+const ADMIN_TOPICS: ReadonlySet<string> = new Set([SCHEMAS_TOPIC, CONNECT_CONFIGS_TOPIC]);
 
 /** Duplicates among this many partitions are found without yielding. */
 const UNPACED_PARTITIONS_MAX = 1000;
@@ -305,7 +309,11 @@ function appendPartition(
     }
     if (verification !== undefined && "error" in verification) throw verification.error;
     const transaction = verification && { guard: verification.guard, markerVersion: 0 };
+    const pressure = ADMIN_TOPICS.has(topic) ? undefined : services.diskPressure;
+    const space = pressure?.admitProduced(partition, records.length);
+    const { unwrittenBytes } = partition.log;
     const info = partition.append(records, "client", acks, transaction, prepared);
+    space?.recordAppend(partition.log.unwrittenBytes - unwrittenBytes);
     const response: PartitionResponse = {
       index,
       baseOffset: info.firstOffset,
@@ -346,6 +354,7 @@ function failureResponse(
   partition: Partition | undefined,
 ): PartitionResponse {
   const response = errorResponse(index, codeOf(error));
+  if (error instanceof DiskFullError) return { ...response, errorMessage: error.detail };
   if (error instanceof KafkaError && EXPECTED_ERRORS.has(error.errorName)) return response;
   const logStartOffset = partition?.log.logStartOffset ?? -1;
   if (!(error instanceof RecordValidationError)) {

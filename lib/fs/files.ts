@@ -330,10 +330,10 @@ class SystemFile implements FileHandle {
 
   sync(): void {
     try {
-fsyncSync(this.fd);
-} catch (error) {
-throw syncFailure(error);
-}
+      fsyncSync(this.fd);
+    } catch (error) {
+      throw syncFailure(error);
+    }
   }
 
   close(): void {
@@ -578,7 +578,7 @@ export function isOutOfResources(error: unknown): boolean {
 
 /** Whether an error means that the disk has failed or has lost files. */
 export function isDiskFailure(error: unknown): boolean {
-  return errorCodeOf(error) !== "" && !isOutOfDescriptors(error);
+  return errorCodeOf(error) !== "" && !isOutOfResources(error);
 }
 
 /** Returns how to fix a disk failure, as a clause for an error message. */

@@ -282,11 +282,14 @@ Deno.test("errorCodeOf() parses the errno of errors that have no code", () => {
   assertEquals(errorCodeOf(new Error("something new (os error 99999)")), "os error 99999");
 });
 
-Deno.test("isDiskFailure() is true for every OS error except running out of descriptors", () => {
+Deno.test("isDiskFailure() is true for every OS error except running out of descriptors or space", () => {
   const errorWith = (code: string) => new FileSystemError(code, "/a");
-  const failures = ["ENOSPC", "EIO", "EROFS", "EACCES", "ENOENT", "EDQUOT", "ENOTDIR"];
+  const failures = ["EIO", "EROFS", "EACCES", "ENOENT", "ENOTDIR"];
   assertEquals(failures.map((code) => isDiskFailure(errorWith(code))), failures.map(() => true));
-  assertEquals(["EMFILE", "ENFILE"].map((code) => isDiskFailure(errorWith(code))), [false, false]);
+  assertEquals(
+    ["EMFILE", "ENFILE", "ENOSPC", "EDQUOT"].filter((code) => isDiskFailure(errorWith(code))),
+    [],
+  );
   assertEquals(["EMFILE", "EIO"].map((code) => isOutOfDescriptors(errorWith(code))), [true, false]);
   assertEquals(isDiskFailure(new RangeError("a bug")), false);
 });

@@ -7,7 +7,8 @@
  * default, or with `withSyncedNames` only after the directory is synced.
  */
 import type { DirectoryEntry, DiskSpace, FileHandle, FileStatus, FileSystem } from "../fs/files.ts";
-import { MemoryFile } from "./memory_file.ts";
+import type { DiskCapacity, DiskUsage } from "./disk_capacity.ts";
+import { MemoryFile, PAGE_BYTES } from "./memory_file.ts";
 import type { Random } from "../random.ts";
 
 /** The operations that can be made to fail. Truncating is a "write", and listing is a "read". */
@@ -78,7 +79,57 @@ export class MemoryFiles implements FileSystem {
   /** The content of the background replacements in progress, by path. */
   private readonly replacements = new Map<string, Uint8Array>();
 
+  private readonly capacities: DiskCapacity[] = [];
+
+  /** Set by `mount`, so that other tests do not pay for a ballast. */
+  allocate: FileSystem["allocate"];
+
   constructor(private readonly nowMs: () => number = () => 0) {}
+
+  /** Enforces a capacity below its mount point. Other paths never run out of space. */
+  mount(capacity: DiskCapacity): void {
+    this.capacities.push(capacity);
+    this.allocate = (path, position, length) => {
+      const file = this.openWrite(path);
+      try {
+        file.writeAt(new Uint8Array(length), position);
+      } finally {
+        file.close();
+      }
+    };
+  }
+
+  usage(capacity: DiskCapacity): DiskUsage {
+    const files = new Set<MemoryFile>();
+    for (const [path, file] of this.files) if (capacity.contains(path)) files.add(file);
+    const directories = [...this.directories.keys()].filter((path) => capacity.contains(path));
+    const bytes = files.values().reduce((sum, file) => sum + file.allocatedBytes, 0);
+    return { bytes, inodes: files.size + directories.length };
+  }
+
+  private requireSpace(path: string, length: number, inodes: number): void {
+    const capacity = this.capacities.find((each) => each.contains(path));
+    if (capacity === undefined || (length <= 0 && inodes === 0)) return;
+    const bytes = Math.ceil(length / PAGE_BYTES) * PAGE_BYTES;
+    const code = capacity.errorOf(this.usage(capacity), { bytes, inodes });
+    if (code !== null) throw new FileSystemError(code, path);
+  }
+
+  /** As on a real disk, a write that does not fit leaves its first part in the file. */
+  private writeWithinCapacity(
+    path: string,
+    file: MemoryFile,
+    bytes: Uint8Array,
+    position: number,
+  ): void {
+    try {
+      this.requireSpace(path, position + bytes.length - file.allocatedBytes, 0);
+    } catch (error) {
+      file.write(bytes.subarray(0, Math.max(0, file.allocatedBytes - position)), position);
+      throw error;
+    }
+    file.write(bytes, position);
+  }
 
   /** Returns an independent copy: the state that the next process sees after a kill. */
   copy(): MemoryFiles {
@@ -98,6 +149,7 @@ export class MemoryFiles implements FileSystem {
   /** Returns a copy after a power failure that undoes all unsynced directory changes. */
   withSyncedNames(): MemoryFiles {
     const other = new MemoryFiles(this.nowMs);
+    for (const capacity of this.capacities) other.mount(capacity);
     const add = (path: string, { synced }: MemoryDirectory) => {
       other.directories.set(path, newDirectory());
       for (const [name, entry] of synced) {
@@ -113,6 +165,7 @@ export class MemoryFiles implements FileSystem {
 
   private derive(copyFile: (file: MemoryFile) => MemoryFile): MemoryFiles {
     const other = new MemoryFiles(this.nowMs);
+    for (const capacity of this.capacities) other.mount(capacity);
     for (const path of this.directories.keys()) other.directories.set(path, newDirectory());
     const copies = new Map([...new Set(this.files.values())].map((file) => [file, copyFile(file)]));
     for (const [path, file] of this.files) other.files.set(path, copies.get(file)!);
@@ -190,6 +243,7 @@ export class MemoryFiles implements FileSystem {
     this.requireParent(path);
     let file = this.files.get(path);
     if (file === undefined) {
+      this.requireSpace(path, 0, 1);
       file = new MemoryFile();
       file.modifiedMs = this.nowMs();
       this.files.set(path, file);
@@ -223,9 +277,9 @@ export class MemoryFiles implements FileSystem {
         if (this.retainsLoadedPages) file.cache(position, source.length);
         return source.length;
       },
-      writeAt(bytes, position) {
+      writeAt: (bytes, position) => {
         enter("write");
-        file.write(bytes, position);
+        this.writeWithinCapacity(path, file, bytes, position);
         file.remap(position, position + bytes.length);
         changed();
       },
@@ -282,6 +336,8 @@ export class MemoryFiles implements FileSystem {
 
   space(path: string): DiskSpace {
     this.injectFailure("open", path);
+    const capacity = this.capacities.find((each) => each.contains(path));
+    if (capacity !== undefined) return capacity.space(this.usage(capacity));
     const used = [...new Set(this.files.values())].reduce((sum, { size }) => sum + size, 0);
     return { totalBytes: this.bytesMax, usableBytes: this.bytesMax - used };
   }
@@ -300,6 +356,7 @@ export class MemoryFiles implements FileSystem {
     if (sync) this.injectFailure("sync", path);
     if (sync && !this.isInBackground) this.onBlockingSync(path);
     this.requireParent(path);
+    this.requireSpace(path, content.length, 1);
     const file = new MemoryFile();
     file.write(content, 0);
     if (sync) file.sync();
@@ -348,6 +405,7 @@ export class MemoryFiles implements FileSystem {
   createDirectory(path: string): void {
     if (this.directories.has(path)) return;
     this.injectFailure("mkdir", path);
+    this.requireSpace(path, 0, 1);
     for (let at = path; at !== "/"; at = parentOf(at)) {
       if (!this.directories.has(at)) this.directories.set(at, newDirectory());
     }

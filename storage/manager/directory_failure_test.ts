@@ -85,7 +85,7 @@ const FAILURES: Record<string, Failure> = {
   "flushing at the end of an event loop iteration": {
     operation: "write",
     pathPart: "/a-0/",
-    code: "ENOSPC",
+    code: "EIO",
     work: (node) => node.append(node.a),
   },
   "fsyncing records": {
@@ -160,19 +160,19 @@ const FAILURES: Record<string, Failure> = {
   "checkpointing high watermarks": {
     operation: "write",
     pathPart: "/one/replication-offset-checkpoint",
-    code: "ENOSPC",
+    code: "EIO",
     work: (node) => node.test.clock.advance(HIGH_WATERMARK_MS),
   },
   "checkpointing recovery points": {
     operation: "write",
     pathPart: "/one/recovery-point-offset-checkpoint",
-    code: "ENOSPC",
+    code: "EIO",
     work: (node) => node.test.clock.advance(CHECKPOINT_MS),
   },
   "checkpointing log start offsets": {
     operation: "write",
     pathPart: "/one/log-start-offset-checkpoint",
-    code: "ENOSPC",
+    code: "EIO",
     work: (node) => {
       node.a.raiseLogStart(1);
       node.test.clock.advance(START_CHECKPOINT_MS);
@@ -190,7 +190,7 @@ const FAILURES: Record<string, Failure> = {
   "creating a partition": {
     operation: "open",
     pathPart: "/one/d-0/",
-    code: "ENOSPC",
+    code: "EIO",
     work: (node) =>
       errorOf(() =>
         node.test.manager.open(
@@ -235,7 +235,7 @@ Deno.test("directory failure: the directory is no longer accessed, and its files
   node.test.manager.delete(at("c"));
   valuesOf(node.a);
   node.append(node.a);
-  node.test.failOn("write", "/one/a-0/", "ENOSPC");
+  node.test.failOn("write", "/one/a-0/", "EIO");
   node.test.endIteration();
   const touched: string[] = [];
   node.files.failure = (operation, path) => {
@@ -309,11 +309,11 @@ Deno.test("directory failure: a failed read while sending a response takes the d
 Deno.test("directory failure: a new log goes to the next directory if the first one fails", () => {
   const node = new Node();
   node.test.open("d");
-  node.test.failOn("open", "/one/e-0/", "ENOSPC");
+  node.test.failOn("open", "/one/e-0/", "EIO");
   const log = node.test.open("e");
   assertEquals(log.directory, "/two/e-0");
   assertEquals(node.test.manager.directories[0].isOffline, true);
-  node.test.failOn("open", "/two/f-0/", "ENOSPC");
+  node.test.failOn("open", "/two/f-0/", "EIO");
   assertEquals(errorOf(() => node.test.open("f")), "KAFKA_STORAGE_ERROR");
   assertEquals(node.test.manager.directories[1].isOffline, true);
 });
@@ -360,7 +360,7 @@ Deno.test("directory failure: running out of file descriptors is not a disk fail
 Deno.test("directory failure: after a repair, only the failed directory is recovered, with all acknowledged records", async () => {
   const node = new Node();
   node.append(node.a);
-  node.test.failOn("write", "/a-0/", "ENOSPC");
+  node.test.failOn("write", "/a-0/", "EIO");
   node.test.endIteration();
   node.append(node.b);
   node.test.endIteration();

@@ -93,7 +93,8 @@ export class DirectoryIo {
 
   /** Runs `remove` after the delay, or earlier if the disk of `path` runs short of space. */
   readonly scheduleRemoval = (path: string, delayMs: number, remove: () => void): Timer =>
-    this.disks?.at(path)?.space.scheduleRemoval(delayMs, remove) ?? this.options.clock.schedule(delayMs, remove);
+    this.disks?.at(path)?.space.scheduleRemoval(delayMs, remove) ??
+      this.options.clock.schedule(delayMs, remove);
 
   /** Whether the bulk writers of any directory must wait. */
   get isCongested(): boolean {
@@ -182,7 +183,7 @@ export class DirectoryIo {
       await run(directory);
     } catch (error) {
       const { onRetry, onFailure } = this.options;
-(isOutOfSpace(error) ? onRetry : onFailure)(directory, error as Error);
+      (isOutOfSpace(error) ? onRetry : onFailure)(directory, error as Error);
     }
   }
 }

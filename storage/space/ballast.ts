@@ -2,7 +2,7 @@
  * A file that occupies disk space, so that the node has some left after another process or a quota
  * has taken the rest. Only its size matters. Kafka ignores it.
  */
-import { type FileSystem, isOutOfSpace, joinPath } from "../../lib/fs/files.ts";
+import { errorCodeOf, type FileSystem, isOutOfSpace, joinPath } from "../../lib/fs/files.ts";
 
 export const BALLAST_FILE = ".ballast";
 
@@ -32,7 +32,7 @@ export class Ballast {
     try {
       this.files.allocate?.(this.path, this.bytes, bytes);
     } catch (error) {
-      if (!isOutOfSpace(error)) throw error;
+      if (!isOutOfSpace(error) && errorCodeOf(error) !== "EFBIG") throw error;
       this.shrinkTo(this.bytes);
       return false;
     }

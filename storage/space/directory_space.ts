@@ -79,10 +79,13 @@ export class DirectorySpace {
   private readonly removals = new Map<() => void, Timer>();
   private readonly warning: RateLimitedWarning;
 
-  constructor(private readonly directory: WatchedDirectory, private readonly options: DirectorySpaceOptions) {
+  constructor(
+    private readonly directory: WatchedDirectory,
+    private readonly options: DirectorySpaceOptions,
+  ) {
     const { files, logger, clock } = options;
     this.path = directory.path;
-this.spare = new SpareSpace(files, this.path);
+    this.spare = new SpareSpace(files, this.path);
     this.warning = new RateLimitedWarning("failed to maintain the disk reserve", logger, clock);
   }
 
@@ -92,7 +95,8 @@ this.spare = new SpareSpace(files, this.path);
     this.attempt(() => {
       this.measure();
       ballast.refresh();
-      const isShort = this.isBelowReserve(2, 0) || (this.ballastTarget > 0 && !ballast.probe(PROBE_BYTES));
+      const isShort = this.isBelowReserve(2, 0) ||
+        (this.ballastTarget > 0 && !ballast.probe(PROBE_BYTES));
       if (isShort) removeLeftovers(this.options.files, this.path);
     });
     this.check();
@@ -197,7 +201,9 @@ this.spare = new SpareSpace(files, this.path);
 
   markExhausted(path: string): void {
     this.exhaustedUntilMs = this.options.clock.monotonic() + FULL_MS_MIN;
-    if (isInMetadataLog(path) && !path.endsWith(".part")) this.metadataBlockedUntilMs = this.exhaustedUntilMs;
+    if (isInMetadataLog(path) && !path.endsWith(".part")) {
+      this.metadataBlockedUntilMs = this.exhaustedUntilMs;
+    }
   }
 
   private markFull(): void {
@@ -262,6 +268,7 @@ this.spare = new SpareSpace(files, this.path);
     const { usableBytes, freeInodes } = spare.measured;
     if (usableBytes < 2 * bytes + spare.essentialBytes || freeInodes === 0) return;
     if (ballast.grow(bytes)) {
+      spare.recordWrite(bytes);
       this.growth = this.options.clock.schedule(0, () => this.attempt(() => this.adjustBallast()));
     } else this.fitBallastToQuota();
   }
@@ -269,7 +276,7 @@ this.spare = new SpareSpace(files, this.path);
   /** The ballast could not grow on a disk with free space, so the directory has reached a quota. */
   private fitBallastToQuota(): void {
     let quotaBytes = this.spare.ballast.bytes;
-for (const { size } of this.directory.logs) quotaBytes += size;
+    for (const { size } of this.directory.logs) quotaBytes += size;
     this.ballastBytesMax = Math.max(STEP_BYTES_MAX, roundUpToBlocks(quotaBytes * FILE_SHARE_MAX));
     if (this.spare.ballast.bytes > this.ballastBytesMax) this.limitBallast(this.ballastBytesMax);
   }

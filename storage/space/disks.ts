@@ -2,7 +2,11 @@
 import { every, type Timer } from "../../lib/async/clock.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
-import { DirectorySpace, type DirectorySpaceOptions, type WatchedDirectory } from "./directory_space.ts";
+import {
+  DirectorySpace,
+  type DirectorySpaceOptions,
+  type WatchedDirectory,
+} from "./directory_space.ts";
 import { GuardedFiles } from "./guarded_files.ts";
 import type { Disk } from "./guarded_handle.ts";
 import { IoWatchdog } from "./io_watchdog.ts";
@@ -47,7 +51,11 @@ export class Disks {
   }
 
   /** The directories must be locked, and no log may be open yet. */
-  start(directories: readonly WatchedDirectory[]): void {
+  start(logDirectories: readonly WatchedDirectory[], metadataPath: string): void {
+    // The metadata log is closed after the log directory that contains it has been released.
+    const logs = logDirectories.find(({ path }) => path === metadataPath)?.logs ?? [];
+    const directories = logDirectories.filter(({ path }) => path !== metadataPath)
+      .concat({ path: metadataPath, isWritable: true, logs });
     const { options } = this;
     for (const directory of directories.toSorted((a, b) => b.path.length - a.path.length)) {
       if (!directory.isWritable) continue;

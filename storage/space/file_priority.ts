@@ -37,8 +37,8 @@ export function isInMetadataLog(path: string): boolean {
 export function priorityOf(path: string): FilePriority {
   const name = nameOf(path);
   if (name.endsWith(".log")) return isInMetadataLog(path) ? "essential" : "records";
-  if (/\.(index|timeindex|snapshot)$/.test(name)) return "rebuildable";
+  if (/\.(index|timeindex|snapshot)$|^segments-\d+\.takhin\.deleted$/.test(name)) return "rebuildable";
   if (REBUILDABLE_CHECKPOINTS.includes(name)) return "rebuildable";
   if (name.endsWith(".checkpoint.part")) return "records";
-  return /\.cleaned$|\.log\./.test(name) ? "optional" : "essential";
+  return /\.cleaned$|\.log\.|index\.tmp$/.test(name) ? "optional" : "essential";
 }

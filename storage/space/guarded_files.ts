@@ -13,7 +13,11 @@ import {
   parentPath,
 } from "../../lib/fs/files.ts";
 import { LEADER_EPOCH_CHECKPOINT, LOG_START_CHECKPOINT } from "../text_formats.ts";
-import { CLUSTER_METADATA_TOPIC, isInternalTopic, parsePartitionDirectoryName } from "../topic_partition.ts";
+import {
+  CLUSTER_METADATA_TOPIC,
+  isInternalTopic,
+  parsePartitionDirectoryName,
+} from "../topic_partition.ts";
 import { EMPTY_CHECKPOINT_BYTES, nameOf, priorityOf } from "./file_priority.ts";
 import {
   changeOrFail,
@@ -122,7 +126,12 @@ export class GuardedFiles implements FileSystem {
     }
   }
 
-  private holdOrThrow({ path, priority }: Write, content: Uint8Array, partial: string, error: unknown): void {
+  private holdOrThrow(
+    { path, priority }: Write,
+    content: Uint8Array,
+    partial: string,
+    error: unknown,
+  ): void {
     if (!isOutOfSpace(error) || !this.diskAt(path)!.space.isWritable()) throw error;
     if (!(error instanceof ReservedSpaceError)) this.files.remove(partial);
     if (priority !== "rebuildable" || !this.heldAt(path)!.hold(path, content)) throw error;
@@ -152,7 +161,11 @@ export class GuardedFiles implements FileSystem {
     }
   }
 
-  private async replaceWithRetries({ space, watchdog }: Disk, write: Write, content: Uint8Array): Promise<boolean> {
+  private async replaceWithRetries(
+    { space, watchdog }: Disk,
+    write: Write,
+    content: Uint8Array,
+  ): Promise<boolean> {
     const { files } = this;
     const { path } = write;
     requireSpare(space, write);

@@ -33,7 +33,12 @@ export function requireSpare(space: DirectorySpace, { path, bytes, priority }: W
 }
 
 /** Releases space after a failed attempt, or rethrows its error. */
-export function releaseOrThrow(space: DirectorySpace, write: Write, attempt: number, error: unknown): void {
+export function releaseOrThrow(
+  space: DirectorySpace,
+  write: Write,
+  attempt: number,
+  error: unknown,
+): void {
   if (!isOutOfSpace(error)) throw error;
   const { bytes } = write;
   // Truncating a log frees space, but first creates empty temporary files.
@@ -61,7 +66,11 @@ export function writeWithRetries<T>(space: DirectorySpace, write: Write, run: ()
 export class GuardedHandle implements FileHandle {
   private priority: FilePriority | null = null;
 
-  constructor(private file: FileHandle, private readonly path: string, private readonly disk: Disk) {}
+  constructor(
+    private file: FileHandle,
+    private readonly path: string,
+    private readonly disk: Disk,
+  ) {}
 
   get descriptor(): number | null {
     return this.file.descriptor;
@@ -76,7 +85,11 @@ export class GuardedHandle implements FileHandle {
   }
 
   readInBackground(target: Uint8Array, position: number): Promise<number> {
-    return this.disk.watchdog.watch("read", this.path, this.file.readInBackground(target, position));
+    return this.disk.watchdog.watch(
+      "read",
+      this.path,
+      this.file.readInBackground(target, position),
+    );
   }
 
   writeAt(bytes: Uint8Array, position: number): void {

@@ -23,7 +23,10 @@ export const TEMPORARY_RESERVE_BYTES = 2 * MIB;
 /** The free space below which produce requests are rejected. `configured` is -1 for the default. */
 export function reserveBytesOf(totalBytes: number, configured: number): number {
   if (configured >= 0) return configured;
-  const scaled = Math.min(Math.max(RESERVE_BYTES_MIN, totalBytes * RESERVE_SHARE), RESERVE_BYTES_MAX);
+  const scaled = Math.min(
+    Math.max(RESERVE_BYTES_MIN, totalBytes * RESERVE_SHARE),
+    RESERVE_BYTES_MAX,
+  );
   return Math.floor(Math.min(scaled, totalBytes * RESERVE_SHARE_MAX));
 }
 
@@ -32,7 +35,9 @@ export function reserveInodesOf(totalInodes: number): number {
 }
 
 export function ballastBytesOf(totalBytes: number, reserveBytes: number): number {
-  return roundUpToBlocks(Math.min(reserveBytes / 2, totalBytes * FILE_SHARE_MAX, BALLAST_BYTES_MAX));
+  return roundUpToBlocks(
+    Math.min(reserveBytes / 2, totalBytes * FILE_SHARE_MAX, BALLAST_BYTES_MAX),
+  );
 }
 
 export function roundUpToBlocks(bytes: number): number {

@@ -50,14 +50,19 @@ async function flap(context: FaultContext, id: number, others: readonly number[]
   }
 }
 
-/** Fills a node's disk until the node exits, then adds space and restarts it. */
+/** How long a disk stays full at least, so that the node uses up the remaining space. */
+const FULL_DISK_MS = 2000;
+
+/** Fills a node's disk and later adds space. Takhin keeps running, but Kafka exits. */
 async function runOutOfSpace({ cluster, progress }: FaultContext, id: number): Promise<void> {
   const directory = cluster.directoryOf(id);
   await fillDisk(directory);
-  await cluster.awaitExit(id);
+  const exits = Deno.env.get("CLUSTER_AGAINST") === "kafka";
+  if (exits) await cluster.awaitExit(id);
+  else await sleep(FULL_DISK_MS);
   await progress();
   await expandDisk(directory);
-  await cluster.start(id);
+  if (exits) await cluster.start(id);
 }
 
 const peersOf = ({ cluster }: FaultContext, id: number) =>

@@ -8,7 +8,7 @@ import { mustRun } from "./processes/run.ts";
 export interface SmallDisk extends AsyncDisposable {
   /** The wrapper command that runs the node while the disk is small. */
   readonly wrapper: readonly string[];
-  /** Adds disk space. The node must be stopped. */
+  /** Adds disk space. A file size limit ends only with its process. */
   expand(): Promise<void>;
 }
 

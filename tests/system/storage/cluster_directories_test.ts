@@ -10,7 +10,7 @@ import { waitFor } from "../../../lib/testing/wait.ts";
 
 const PARTITIONS = 6;
 
-Deno.test("a full disk fails over only the partitions on it, and writes continue", async () => {
+Deno.test("a failed disk fails over only the partitions on it, and writes continue", async () => {
   const directory = await Deno.makeTempDir({ prefix: "takhin_" });
   const disksOf = (id: number) => ["a", "b"].map((disk) => `${directory}/${id}/${disk}`);
   const metadataOf = (id: number) => `${directory}/${id}/metadata`;
@@ -54,14 +54,14 @@ Deno.test("a full disk fails over only the partitions on it, and writes continue
       return leaders;
     };
     const before = await writeAll();
-    const { active: full } = await cluster.controllers();
-    const led = [...before.keys()].filter((partition) => before[partition] === full.id);
+    const { active: failing } = await cluster.controllers();
+    const led = [...before.keys()].filter((partition) => before[partition] === failing.id);
     const diskOf = (partition: number) =>
-      disksOf(full.id).find((disk) => full.files.exists(`${disk}/t-${partition}`))!;
+      disksOf(failing.id).find((disk) => failing.files.exists(`${disk}/t-${partition}`))!;
     const disk = diskOf(led[0]);
     const affected = led.filter((partition) => diskOf(partition) === disk);
-    full.files.failure = (operation, path) =>
-      operation === "write" && path.startsWith(disk) ? new FileSystemError("ENOSPC", path) : null;
+    failing.files.failure = (operation, path) =>
+      operation === "write" && path.startsWith(disk) ? new FileSystemError("EIO", path) : null;
     const after = await writeAll();
     const moved = [...before.keys()].filter((partition) => before[partition] !== after[partition]);
     assertEquals(moved, affected, `leaders: ${before}, then ${after}`);

@@ -122,7 +122,7 @@ Deno.test("directory failure: metadata reports it, and new partitions use other 
   assertEquals(await machine.produce("u", 3), "NONE");
 });
 
-Deno.test("directory failure: a recreated topic uses another directory, and its old log becomes a stray", async () => {
+Deno.test("directory failure: a recreated topic uses another directory, and its old log is deleted", async () => {
   await using machine = await MultiDiskNode.start({ disks: 2 });
   await createTopic(machine.client, "t", { partitions: 2 });
   const lost = (await machine.disksOf("t", 2)).indexOf(1);
@@ -138,7 +138,7 @@ Deno.test("directory failure: a recreated topic uses another directory, and its 
   assertEquals(await readValues(machine.client, "t", lost), ["recreated"]);
   const names = machine.files.list(machine.paths[1]).map(({ name }) => name);
   assert(
-    names.some((name) => name.startsWith(`t-${lost}.`) && name.endsWith("-stray")),
+    names.every((name) => !name.startsWith(`t-${lost}`) || name.endsWith("-delete")),
     `${names}`,
   );
 });
@@ -241,9 +241,7 @@ Deno.test("directory failure: a partition has no leader if its directory fails w
   const lost = await createSpreadTopic(machine);
   const directory = `${machine.paths[2]}/t-${lost}/`;
   machine.files.failure = (operation, path) =>
-    operation === "write" && path.startsWith(directory)
-      ? new FileSystemError("ENOSPC", path)
-      : null;
+    operation === "write" && path.startsWith(directory) ? new FileSystemError("EIO", path) : null;
   await machine.restart();
   const [{ partitions }] = await describeTopics(machine.client, "t");
   const { leaderId, isrNodes, offlineReplicas } = partitions[lost];

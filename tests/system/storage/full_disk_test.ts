@@ -1,5 +1,6 @@
 /** A node with several disks, one of which fills up. */
 import { assert, assertEquals, assertGreater, assertMatch } from "../../../lib/testing/assert.ts";
+import { errorCodeOf } from "../../../lib/fs/files.ts";
 import { ErrorCode, errorName } from "../../../protocol/errors.ts";
 import { DescribeLogDirs } from "../../../protocol/messages/35_describe_log_dirs.ts";
 import { type NodeOptions, NodeProcess } from "../../support/processes/node_process.ts";
@@ -55,7 +56,7 @@ async function directories(client: WireClient) {
 }
 
 /** Uses three log directories with relative paths. The third is on the small disk. */
-async function testFullDisk(root: TemporaryDirectory, disk: SmallDisk): Promise<void> {
+async function testFailedDisk(root: TemporaryDirectory, disk: SmallDisk): Promise<void> {
   const names = ["first", "./second", "third"];
   const options: NodeOptions = { dataDirectory: names.join(","), cwd: root.path };
   let acknowledged = 0;
@@ -113,18 +114,47 @@ async function testFullDisk(root: TemporaryDirectory, disk: SmallDisk): Promise<
   assertEquals(await node.stop(), 0);
 }
 
+async function testFullDisk(root: TemporaryDirectory, disk: SmallDisk): Promise<void> {
+  // The small disk also has the metadata log.
+  const options: NodeOptions = { dataDirectory: "small,large", cwd: root.path };
+  await using first = await NodeProcess.start(options);
+  using before = await WireClient.connect(first.port);
+  await createTopic(before, TOPIC, { partitions: 2 });
+  const [[full], [other]] = (await directories(before)).map(({ partitions }) => partitions);
+  const acknowledged = await fill(before, full, 0);
+  assertGreater(acknowledged, 10);
+  await createTopic(before, "later", { partitions: 2 });
+  assertEquals((await directories(before))[0].partitions, [full]);
+  await first.kill();
+  // An older version leaves neither a ballast nor a free block.
+  await Deno.remove(root.join("small/.ballast"));
+  const filling = Deno.writeFile(root.join("small/filler"), new Uint8Array(RECORD_BYTES * 100));
+  assertEquals(await filling.catch(errorCodeOf), "ENOSPC");
+  await using node = await NodeProcess.start(options);
+  using client = await WireClient.connect(node.port);
+  assertEquals(await produce(client, full, acknowledged), "KAFKA_STORAGE_ERROR");
+  assertEquals(await produce(client, other, 0), "NONE");
+  const records = await node.withClient((consumer) => readPartition(consumer, TOPIC, full, 0));
+  assertEquals(records.length, acknowledged);
+  await disk.expand();
+  await waitUntil(async () => await produce(client, full, acknowledged) === "NONE");
+  assertEquals(await node.stop(), 0);
+  assertEquals(node.log.filter(({ level }) => level === "error"), []);
+}
+
 const skipReason = await whyMountUnavailable();
 if (skipReason !== null) {
   console.log(`full disk: skipped because tmpfs cannot be mounted: ${skipReason}`);
 }
 
 Deno.test({
-  name: "full disk: only the full directory goes offline, and no acknowledged record is lost",
+  name:
+    "full disk: only the full directory rejects records, also after a restart, until it has space",
   ignore: skipReason !== null,
   async fn() {
     await using root = await TemporaryDirectory.create();
-    await Deno.mkdir(root.join("third"));
-    await using disk = await mountSmallDisk(root.join("third"));
+    await Deno.mkdir(root.join("small"));
+    await using disk = await mountSmallDisk(root.join("small"));
     await testFullDisk(root, disk);
   },
 });
@@ -136,7 +166,7 @@ Deno.test({
   ignore: Deno.build.os === "windows",
   async fn() {
     await using root = await TemporaryDirectory.create();
-    await testFullDisk(root, LIMITED_FILES);
+    await testFailedDisk(root, LIMITED_FILES);
   },
 });
 

@@ -1,0 +1,129 @@
+/** Connects the state of a node's disks to its replicas, its Raft member and its heartbeats. */
+import { DeletedTopics } from "../cluster/disk_pressure/deleted_topics.ts";
+import { DiskPressure } from "../cluster/disk_pressure/disk_pressure.ts";
+import { PeerSpace } from "../cluster/disk_pressure/peer_space.ts";
+import { PromptRetention } from "../cluster/disk_pressure/prompt_retention.ts";
+import { IsrRemoval } from "../cluster/isr_removal.ts";
+import type { Partition } from "../cluster/replicas/partition.ts";
+import type { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
+import { IsrRemovals } from "../cluster/replication/isr_removals.ts";
+import type { Pacer } from "../lib/async/pacer.ts";
+import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
+import type { LogManager } from "../storage/manager/log_manager.ts";
+import { CHECK_INTERVAL_MS, type Disks } from "../storage/space/disks.ts";
+import type { Environment } from "./environment.ts";
+import type { NodeControl } from "./node_control.ts";
+import type { NodeMetadata } from "./node_metadata.ts";
+import type { NodePeers } from "./node_peers.ts";
+import type { OpenDirectories } from "./open_directories.ts";
+
+/** How long a graceful shutdown waits for disk space. */
+const SHUTDOWN_WAIT_MS_MAX = 5000;
+
+export interface NodeDisksOptions {
+  readonly disks: Disks;
+  readonly directories: OpenDirectories;
+  readonly environment: Environment;
+  readonly pacer: Pacer;
+  readonly logs: LogManager;
+  readonly metadata: NodeMetadata;
+  readonly control: NodeControl;
+  readonly peers: NodePeers;
+  readonly replicas: () => ReplicaManager;
+}
+
+export class NodeDisks {
+  readonly pressure: DiskPressure;
+  private readonly retention: PromptRetention;
+  private readonly deletedTopics: DeletedTopics;
+  private readonly removals: IsrRemovals;
+  private isServing = false;
+
+  constructor(private readonly options: NodeDisksOptions) {
+    const { disks, pacer, logs, control, environment: { clock, areas } } = options;
+    const { nodeId } = options.directories;
+    const logger = areas.of("storage");
+    const partitions = (): Iterable<Partition> => options.replicas().openPartitions;
+    const shared = { nodeId, clock, logger, pacer, disks, partitions };
+    this.removals = new IsrRemovals({
+      ...shared,
+      brokerEpoch: () => control.lifecycle.brokerEpoch,
+      alterPartition: (request) => control.channel.request(AlterPartition, request),
+    });
+    this.pressure = new DiskPressure({
+      ...shared,
+      peers: new PeerSpace({
+        ...shared,
+        brokers: options.peers.brokers,
+        reserveBytesOf: (totalBytes) => disks.reserveBytesOf(totalBytes),
+      }),
+      leaveIsr: (partition) => this.removals.request(partition, IsrRemoval.UNWRITABLE),
+    });
+    this.retention = new PromptRetention(shared);
+    this.deletedTopics = new DeletedTopics(logs.partitionDirectories, logger);
+    options.metadata.loader.onImage((image, changes, before) => {
+      this.deletedTopics.onImage(image, changes, before);
+      const altersConfigs = changes.configs.size > 0 && changes.topics.size === 0;
+      if (this.isServing && altersConfigs) this.retention.onConfigChanged();
+    });
+    disks.checked.add(() => this.check());
+  }
+
+  /** Call it once the metadata is current, and before any log is opened. */
+  discardDeletedTopics(): void | Promise<void> {
+    const { pacer, metadata: { loader } } = this.options;
+    return pacer.run(this.deletedTopics.discard(loader.image, ["partition", "stray"]));
+  }
+
+  /** Call it once the replicas have started. */
+  start(): void {
+    this.isServing = true;
+  }
+
+  private check(): void {
+    const { disks, directories, metadata, control, pacer, replicas } = this.options;
+    const disk = disks.at(directories.metadataLog);
+    const isMetadataStuck = disk !== undefined &&
+      (disk.watchdog.isTimedOut || disk.space.isMetadataBlocked);
+    if (isMetadataStuck) metadata.raft.resignIfLeader();
+    if (!this.isServing) return;
+    this.pressure.check();
+    this.retention.check();
+    control.lifecycle.setStalled(isMetadataStuck && this.isDispensable());
+    if (disks.all.some(({ space }) => !space.isFull)) replicas().retryNewLogs();
+    if (!this.deletedTopics.isEmpty) {
+      void pacer.run(this.deletedTopics.discard(metadata.loader.image, ["stray"]));
+    }
+  }
+
+  /**
+   * Whether fencing this broker makes no partition unavailable. A suspended replica proves that the
+   * controller has committed a change during the stall, so the other nodes' disks are working.
+   */
+  private isDispensable(): boolean {
+    const partitions = [...this.options.replicas().openPartitions];
+    return partitions.some((each) => this.pressure.isSuspended(each)) &&
+      !partitions.some((each) => this.pressure.isNeeded(each));
+  }
+
+  /** Resolves if writes keep failing for lack of space, so that a graceful shutdown cannot finish. */
+  whenExhausted(): Promise<void> {
+    const { disks } = this.options;
+    let waitedMs = 0;
+    return new Promise((resolve) =>
+      disks.checked.add(() => {
+        waitedMs = disks.all.some(({ space }) => space.isExhausted)
+          ? waitedMs + CHECK_INTERVAL_MS
+          : 0;
+        if (waitedMs >= SHUTDOWN_WAIT_MS_MAX) resolve();
+      })
+    );
+  }
+
+  stop(): void {
+    this.isServing = false;
+    this.pressure.stop();
+    this.retention.stop();
+    this.removals.stop();
+  }
+}

@@ -1,0 +1,186 @@
+import { isOutOfSpace } from "../../lib/fs/files.ts";
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { DiskCapacity } from "../../lib/testing/disk_capacity.ts";
+import { LogRecorder } from "../../lib/testing/log_recorder.ts";
+import { ManualClock } from "../../lib/testing/manual_clock.ts";
+import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
+import { inNextIteration } from "../../lib/async/clock.ts";
+import { CHECK_INTERVAL_MS, type Disk, Disks } from "./disks.ts";
+import { ballastBytesOf, reserveBytesOf } from "./limits.ts";
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+const SEGMENT = "/d/t-0/0.log";
+const METADATA = "/d/__cluster_metadata-0/0.log";
+
+class TestDisk {
+  readonly clock = new ManualClock();
+  readonly raw = new MemoryFiles();
+  readonly capacity: DiskCapacity;
+  readonly disks = new Disks({
+    files: this.raw,
+    clock: this.clock,
+    logger: new LogRecorder(),
+    reserveBytes: () => -1,
+    ioTimeoutMs: () => 15_000,
+  });
+
+  constructor(bytes = 4 * MIB) {
+    this.raw.mount(this.capacity = new DiskCapacity("/d", bytes));
+    for (const path of [SEGMENT, METADATA]) this.raw.putText(path, "");
+  }
+
+  start(): Disk {
+    this.disks.start([], "/d");
+    return this.disks.all[0];
+  }
+
+  fill(): void {
+    this.capacity.foreignBytes = this.capacity.bytes - this.raw.usage(this.capacity).bytes;
+  }
+
+  /** Returns whether there was space. */
+  append(path: string, length: number): boolean {
+    const file = this.disks.files.openWrite(path);
+    try {
+      file.writeAt(new Uint8Array(length).fill(length), file.size());
+      return true;
+    } catch (error) {
+      if (!isOutOfSpace(error)) throw error;
+      return false;
+    } finally {
+      file.close();
+    }
+  }
+
+  async pass(ms: number): Promise<void> {
+    for (let passed = 0; passed < ms; passed += CHECK_INTERVAL_MS) {
+      this.clock.advance(CHECK_INTERVAL_MS);
+      await new Promise<void>(inNextIteration);
+    }
+  }
+}
+
+Deno.test("disk space: the reserve and the ballast scale from 24 MiB to 10 TB", () => {
+  const limits = [24 * MIB, 2048 * MIB, 1e11, 1e13].map((total) => {
+    const reserve = reserveBytesOf(total, -1);
+    return [reserve / MIB, ballastBytesOf(total, reserve) / MIB];
+  });
+  assertEquals(limits, [[3, 1.5], [256, 16], [256, 16], [8192, 16]]);
+});
+
+Deno.test("disk space: a burst between two checks stops at the reserve, even before it is written", () => {
+  const test = new TestDisk();
+  const { space } = test.start();
+  let bytes = 0;
+  for (; space.admitProduced(KIB); bytes += KIB) space.recordAppend(KIB);
+  assertEquals(test.raw.space("/d").usableBytes - bytes, space.reserveBytes);
+  assertEquals([space.isFull, space.admitFetched(KIB, false), space.hasSpaceFor(1)], [
+    true,
+    true,
+    false,
+  ]);
+});
+
+for (const limit of ["another process", "a quota"]) {
+  Deno.test(`disk space: records leave space for metadata if ${limit} takes the rest`, async () => {
+    const test = new TestDisk();
+    const { space } = test.start();
+    if (limit === "a quota") test.capacity.quotaBytes = test.raw.usage(test.capacity).bytes;
+    else test.fill();
+    let bytes = 0;
+    while (test.append(SEGMENT, 1000)) bytes += 1000;
+    assert(bytes > 128 * KIB, `${bytes}`);
+    assertEquals(test.raw.status(SEGMENT)!.size, bytes);
+    assert(test.append(METADATA, 48 * KIB));
+    await test.pass(3000);
+    assert(space.isFull);
+    test.capacity.clear();
+    await test.pass(2000);
+    assertEquals([space.isFull, space.spare.ballast.bytes], [false, 256 * KIB]);
+  });
+}
+
+Deno.test("disk space: a write that does not fit leaves no partial batch", () => {
+  const test = new TestDisk();
+  test.start();
+  test.append(SEGMENT, 100);
+  test.fill();
+  assertEquals([test.append(SEGMENT, MIB), test.raw.status(SEGMENT)!.size], [false, 100]);
+});
+
+Deno.test("disk space: the ballast does not take all of a small quota on a large disk", async () => {
+  const test = new TestDisk(1e12);
+  test.capacity.quotaBytes = 8 * MIB;
+  const { space } = test.start();
+  await test.pass(10_000);
+  assertEquals([space.isFull, space.spare.ballast.bytes], [false, MIB]);
+});
+
+Deno.test("disk space: startup on a full disk removes leftovers and nothing else", () => {
+  const test = new TestDisk();
+  const kept = [
+    "t-0/a.takhin.deleted",
+    "u-0.1-stray/0.log.deleted",
+    "v-0/0.index.cleaned",
+    "v-0/0.log.swap",
+  ];
+  for (const name of [...kept, "t-0/1.log.deleted", "t-0/2.log.cleaned", "u-0.1-delete/0.log"]) {
+    test.raw.putText(`/d/${name}`, "x");
+  }
+  test.fill();
+  test.start();
+  assertEquals(test.raw.paths, [METADATA, SEGMENT, ...kept.map((name) => `/d/${name}`)]);
+});
+
+Deno.test("disk space: an index is current or absent on a full disk, and is written back later", async () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const random = new SeededRandom(Math.imul(seed, 0x9e3779b1));
+    const below = (count: number): number => Math.floor(random.fraction() * count);
+    const [test, model] = [new TestDisk(), new TestDisk()];
+    test.fill();
+    test.start();
+    for (let step = 0; step < 60; step++) {
+      const [path, other] = [0, 4].map((first) => `/d/t-0/${first + below(4)}.index`);
+      const [action, length] = [below(7), below(6000)];
+      for (const each of [test, model]) {
+        const { files } = each.disks;
+        if (action < 2) assert(each.append(path, length));
+        else if (action === 2) await files.replaceInBackground(path, new Uint8Array(length));
+        else if (action === 3 && files.exists(path)) files.rename(path, other);
+        else if (action === 4) files.remove(path);
+      }
+      if (action === 5) test.append(METADATA, 8 * length);
+      if (action === 6) test.capacity.foreignBytes -= 32 * KIB;
+      for (const each of model.raw.paths.filter((each) => each.endsWith(".index"))) {
+        const expected = model.raw.readFile(each);
+        assertEquals(test.disks.files.readFile(each), expected, `seed ${seed}`);
+        if (test.raw.exists(each)) assertEquals(test.raw.readFile(each), expected, `seed ${seed}`);
+      }
+    }
+    test.capacity.clear();
+    await test.pass(3000);
+    assertEquals(test.raw.list("/d/t-0"), model.raw.list("/d/t-0"), `seed ${seed}`);
+  }
+});
+
+Deno.test("I/O watchdog: a slow disk is not stalled, and a hung call is until it ends", async () => {
+  const test = new TestDisk();
+  const { watchdog } = test.start();
+  const file = test.disks.files.openExisting(SEGMENT);
+  const states: boolean[][] = [];
+  for (const durationMs of [4500, 4500, 4500, 4500, 14_000, 16_000, 1000, 5000]) {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    test.raw.diskDelay = promise;
+    const synced = file.syncData();
+    await test.pass(durationMs);
+    states.push([watchdog.isStalled, watchdog.isTimedOut]);
+    resolve();
+    await synced;
+  }
+  assertEquals(states.slice(3), [[false, false], [true, false], [true, true], [false, true], [
+    false,
+    false,
+  ]]);
+});
