@@ -132,11 +132,11 @@ Deno.test("broker: startup fails if the metadata log is unreadable, and releases
   await using directory = await createTemporaryDirectory();
   const config = { "log.dirs": directory.path, listeners: ANY_PORT };
   await (await startBroker({ config })).close();
-  const stateFile = `${directory.path}/__cluster_metadata-0/quorum-state`;
-  const state = await Deno.readTextFile(stateFile);
-  await Deno.writeTextFile(stateFile, "not a quorum state");
-  await assertRejects(() => startBroker({ config }));
-  await Deno.writeTextFile(stateFile, state);
+  const segment = `${directory.path}/__cluster_metadata-0/00000000000000000000.log`;
+  const content = await Deno.readFile(segment);
+  await Deno.writeTextFile(segment, "not a segment");
+  await assertRejects(() => startBroker({ config }), Error, segment);
+  await Deno.writeFile(segment, content);
   await (await startBroker({ config })).close();
 });
 

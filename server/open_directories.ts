@@ -19,7 +19,8 @@ import {
   type MetadataRecord,
 } from "../protocol/metadata_records/mod.ts";
 import { bootstrapRecords } from "../cluster/controller/bootstrap.ts";
-import { BOOTSTRAP_FILE, readSnapshot, snapshotBytes } from "../raft/log/snapshot.ts";
+import { BOOTSTRAP_FILE, BOOTSTRAP_SNAPSHOT, snapshotBytes } from "../raft/log/snapshot.ts";
+import { readBackedUp } from "../storage/backed_up_file.ts";
 import {
   DirectoryUnusableError,
   listPartitionDirectories,
@@ -326,7 +327,8 @@ function readBootstrap(
   directory: string,
 ): MetadataRecord[] {
   const path = joinPath(directory, BOOTSTRAP_FILE);
-  if (files.exists(path)) return readSnapshot(files, path).values.map(decodeMetadataRecord);
+  const stored = readBackedUp(files, path, BOOTSTRAP_SNAPSHOT);
+  if (stored !== null) return stored.values.map(decodeMetadataRecord);
   const isNew = !files.exists(joinPath(directory, METADATA_LOG));
   const records = [...bootstrapRecords(), ...isNew ? initialRecords?.() ?? [] : []];
   if (isNew) {
