@@ -3,6 +3,8 @@ import { markRecovered } from "../cluster/controller/partitions.ts";
 import { requireSupportedLevels } from "../cluster/features.ts";
 import { isActive, type MetadataImage } from "../cluster/image/metadata_image.ts";
 import { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
+import { ClockMonitor } from "../cluster/time/clock_monitor.ts";
+import { CorroboratedClock } from "../cluster/time/corroborated_clock.ts";
 import { BrokerConfig } from "../config/broker_config.ts";
 import type { ReadOnlyTiering } from "../cluster/read_only/read_only_tiering.ts";
 import type { Tiering } from "../cluster/tiering/tiering.ts";
@@ -60,6 +62,9 @@ export type { BrokerListener };
 export class Broker {
   /** Makes long tasks yield to the event loop, so that clients are still served. */
   private readonly pacer: Pacer;
+  /** The clock of the logs and the coordinators, which delete data by age. */
+  private readonly dataClock: CorroboratedClock;
+  private clockMonitor: ClockMonitor | null = null;
   private readonly logs: LogManager;
   private readonly encryption: NodeEncryption;
   private readonly peers: NodePeers;
@@ -98,6 +103,7 @@ export class Broker {
     const { clock, areas } = environment;
     const descriptors = divideDescriptors(descriptorLimit());
     this.pacer = new Pacer(clock, (run) => afterIoPoll(clock, run));
+    this.dataClock = new CorroboratedClock(clock);
     this.monitoring = new Monitoring(config, environment);
     this.encryption = new NodeEncryption(config, environment);
     // Each part may use the parts above it immediately, and the parts below it only in callbacks.
@@ -148,8 +154,8 @@ export class Broker {
       nodeId: this.nodeId,
       config: this.config,
       directories: this.directories.logDirectories,
-      environment: this.environment,
       disks: this.disks,
+      environment: { ...this.environment, clock: this.dataClock },
       state: this.monitoring.state,
       cipher: this.encryption.cipher,
       openFilesMax,
@@ -233,7 +239,7 @@ export class Broker {
     return new NodeCoordinators({
       nodeId: this.nodeId,
       config: this.config,
-      environment: this.environment,
+      environment: { ...this.environment, clock: this.dataClock },
       pacer: this.pacer,
       logs: this.logs,
       replicas: this.replicas,
@@ -337,6 +343,7 @@ export class Broker {
     await raft.waitForOffset(lifecycle.brokerEpoch + 1);
     // A new node may have had no metadata at the first check.
     checkReadOnlyMode(loader.image, this.config);
+    this.startClockMonitor();
     this.monitoring.state.transitionTo("recovering");
     const location = remoteStoreOf(this.config);
     if (location !== null) await this.openTiering(location);
@@ -367,6 +374,17 @@ export class Broker {
     this.tiering?.start();
     this.server.start("broker");
     this.connect.start(loader);
+  }
+
+  private startClockMonitor(): void {
+    this.clockMonitor = new ClockMonitor({
+      nodeId: this.nodeId,
+      clock: this.dataClock,
+      logger: this.environment.areas.of("storage"),
+      brokers: this.peers.brokers,
+      image: () => this.metadata.loader.image,
+    });
+    this.clockMonitor.start();
   }
 
   private async openTiering(location: StoreLocation): Promise<void> {
@@ -562,6 +580,7 @@ export class Broker {
 
   private release(): void {
     this.disks.stop();
+    this.clockMonitor?.stop();
     this.directories.release();
     this.environment.onReleased?.();
   }

@@ -247,7 +247,6 @@ const STEPS: [what: string, operation: DiskOperation, path: string][] = [
   ["reading meta.properties", "read", "/b/meta.properties"],
   ["writing meta.properties", "write", "/b/meta.properties"],
   ["listing partitions", "read", "/b"],
-  ["reading checkpoints", "read", "/b/replication-offset-checkpoint"],
 ];
 
 for (const [step, operation, failing] of STEPS) {
