@@ -10,7 +10,7 @@
 import type { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { retryWhileOutOfDescriptors } from "../../lib/fs/descriptor_retry.ts";
-import { joinPath, parentPath } from "../../lib/fs/files.ts";
+import { isOutOfSpace, joinPath, parentPath } from "../../lib/fs/files.ts";
 import { PARTITION_METADATA, writePartitionMetadata } from "../text_formats.ts";
 import type { LogParts } from "./log_parts.ts";
 import type { Segment } from "../segment/segment.ts";
@@ -97,14 +97,23 @@ export class LogSync {
   }
 
   /**
-   * Queues `work`. It is retried while file descriptors are exhausted, and records that need an
+   * Queues `work`. It is retried while file descriptors or space are exhausted, and records that need an
    * fsync stay unacknowledged in the meantime.
    */
   private run(work: () => Promise<void>): Promise<void> {
     const { parts, limit } = this;
     const limited = limit === undefined ? work : () => limit.run(work);
+    const attempt = async (): Promise<void> => {
+      try {
+        await limited();
+      } catch (error) {
+        // A node's log ignores this. A standalone log goes offline, which ends the retries.
+        if (isOutOfSpace(error)) this.onFailure(error);
+        throw error;
+      }
+    };
     return this.queue.run(() =>
-      retryWhileOutOfDescriptors(parts.environment.clock, limited, () => !parts.isReleased)
+      retryWhileOutOfDescriptors(parts.environment.clock, attempt, () => !parts.isReleased)
     );
   }
 

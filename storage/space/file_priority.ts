@@ -3,6 +3,7 @@ import {
   CLEANER_CHECKPOINT,
   HIGH_WATERMARK_CHECKPOINT,
   RECOVERY_POINT_CHECKPOINT,
+  TRAILER_PREFIX,
 } from "../text_formats.ts";
 import { CLUSTER_METADATA_TOPIC } from "../topic_partition.ts";
 
@@ -23,8 +24,14 @@ export const REBUILDABLE_CHECKPOINTS: readonly string[] = [
   RECOVERY_POINT_CHECKPOINT,
 ];
 
-/** The size of an offset checkpoint without entries, which means the same as a missing file. */
-export const EMPTY_CHECKPOINT_BYTES = 4;
+const EMPTY_CHECKPOINT_BYTES_MAX = 128;
+
+/** Whether an offset checkpoint lists no partition, which means the same as a missing file. */
+export function isEmptyCheckpoint(content: Uint8Array): boolean {
+  if (content.length > EMPTY_CHECKPOINT_BYTES_MAX) return false;
+  const entries = new TextDecoder().decode(content).trimEnd().split("\n").slice(2);
+  return entries.every((entry) => entry.startsWith(TRAILER_PREFIX));
+}
 
 export function nameOf(path: string): string {
   return path.slice(path.lastIndexOf("/") + 1);
@@ -37,8 +44,13 @@ export function isInMetadataLog(path: string): boolean {
 export function priorityOf(path: string): FilePriority {
   const name = nameOf(path);
   if (name.endsWith(".log")) return isInMetadataLog(path) ? "essential" : "records";
-  if (/\.(index|timeindex|snapshot)$|^segments-\d+\.takhin\.deleted$/.test(name)) return "rebuildable";
+  if (/\.(index|timeindex|snapshot)$|^segments-\d+\.takhin\.deleted$/.test(name)) {
+    return "rebuildable";
+  }
   if (REBUILDABLE_CHECKPOINTS.includes(name)) return "rebuildable";
+  if (/-checkpoint\.copy$|^scrub-cursor$/.test(name)) return "rebuildable";
   if (name.endsWith(".checkpoint.part")) return "records";
-  return /\.cleaned$|\.log\.|index\.tmp$/.test(name) ? "optional" : "essential";
+  return /\.cleaned$|\.log\.|index\.tmp$|^damaged-|\.takhin-backup$/.test(name)
+    ? "optional"
+    : "essential";
 }

@@ -18,7 +18,7 @@ import {
   isInternalTopic,
   parsePartitionDirectoryName,
 } from "../topic_partition.ts";
-import { EMPTY_CHECKPOINT_BYTES, nameOf, priorityOf } from "./file_priority.ts";
+import { isEmptyCheckpoint, nameOf, priorityOf } from "./file_priority.ts";
 import {
   changeOrFail,
   type Disk,
@@ -99,13 +99,13 @@ export class GuardedFiles implements FileSystem {
     return this.heldAt(path)?.get(path)?.slice() ?? this.files.readFile(path);
   }
 
-  private describeWrite(path: string, { length }: Uint8Array, { space }: Disk): Write {
+  private describeWrite(path: string, content: Uint8Array, { space }: Disk): Write {
     const name = nameOf(path);
     // These two are essential unless a missing file is as good as the alternative.
-    const isDispensable = (name === LOG_START_CHECKPOINT && length <= EMPTY_CHECKPOINT_BYTES) ||
+    const isDispensable = (name === LOG_START_CHECKPOINT && isEmptyCheckpoint(content)) ||
       (name === LEADER_EPOCH_CHECKPOINT && space.isFull && !this.files.status(path)?.size);
     const priority = isDispensable ? "rebuildable" : priorityOf(path);
-    return { path, bytes: roundUpToBlocks(length), priority };
+    return { path, bytes: roundUpToBlocks(content.length), priority };
   }
 
   /** Returns false if the file is held in memory. `partial` is the file that a failure leaves. */

@@ -6,7 +6,7 @@
 import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { LOG_START_CHECKPOINT, PARTITION_METADATA } from "../text_formats.ts";
 import {
-  EMPTY_CHECKPOINT_BYTES,
+  isEmptyCheckpoint,
   isInMetadataLog,
   priorityOf,
   REBUILDABLE_CHECKPOINTS,
@@ -61,11 +61,12 @@ export class Scavenger {
 
   /** Like `freePartitionFile`, for the checkpoints, whose absence slows down the next startup. */
   freeCheckpoint(): number | null {
-    for (const name of [LOG_START_CHECKPOINT, ...REBUILDABLE_CHECKPOINTS]) {
+    const names = [LOG_START_CHECKPOINT, ...REBUILDABLE_CHECKPOINTS];
+    for (const name of [...names.map((each) => `${each}.copy`), ...names]) {
       const path = joinPath(this.directory, name);
       const status = this.files.status(path);
       if (status === null) continue;
-      if (name === LOG_START_CHECKPOINT && status.size > EMPTY_CHECKPOINT_BYTES) continue;
+      if (name === LOG_START_CHECKPOINT && !isEmptyCheckpoint(this.files.readFile(path))) continue;
       if (this.held.hold(path)) return status.allocatedBytes;
     }
     return null;
