@@ -29,6 +29,8 @@ import { rm } from "node:fs/promises";
 import { constants as systemConstants, release } from "node:os";
 import { dirname, resolve } from "node:path";
 import { tryFallocate } from "./fallocate.ts";
+import { systemClock } from "../async/clock.ts";
+import { removeWhenClosed, renameWithOpenFiles, retryWhileBusy } from "./busy_files.ts";
 import { isSystemDescriptor } from "./file_descriptor.ts";
 import { releaseReplaced } from "./release_replaced.ts";
 import { canSyncRange, syncRange } from "./sync_range.ts";
@@ -471,7 +473,7 @@ export const systemFiles: FileSystem = {
     const temporary = `${path}.tmp`;
     replacements.delete(path);
     overwriteFile(temporary, content, sync !== false);
-    renameSync(temporary, path);
+    systemFiles.rename(temporary, path);
     if (sync === true) this.syncDirectory(dirname(path));
   },
   writeFile: (path, content) => overwriteFile(path, content, false),
@@ -483,7 +485,7 @@ export const systemFiles: FileSystem = {
       file.writeAt(content, 0);
       await file.syncData();
       if (replacements.get(path) !== file) return false;
-      const released = releaseReplaced(path, () => renameSync(temporary, path));
+      const released = releaseReplaced(path, () => systemFiles.rename(temporary, path));
       await Promise.all([released, this.syncDirectoryInBackground(dirname(path))]);
       return true;
     } catch (error) {
@@ -525,11 +527,15 @@ export const systemFiles: FileSystem = {
       directory.close();
     }
   },
-  rename: (from, to) => renameSync(from, to),
+  rename: (from, to) => renameWithOpenFiles(systemFiles, renameSync, from, to),
   link: (from, to) => linkSync(from, to),
   setModified: (path, modifiedMs) => utimesSync(path, modifiedMs / 1000, modifiedMs / 1000),
-  remove: (path) => rmSync(path, { recursive: true, force: true }),
-  removeInBackground: (path) => removals.run(() => rm(path, { recursive: true, force: true })),
+  remove: (path) => retryWhileBusy(() => rmSync(path, { recursive: true, force: true })),
+  removeInBackground: (path) =>
+    removeWhenClosed(
+      systemClock,
+      () => removals.run(() => rm(path, { recursive: true, force: true })),
+    ),
 };
 
 /** Joins a directory and a name. */
