@@ -1,5 +1,6 @@
 /** Assembles the `Services` that request handlers use. */
 import type { DiskPressure } from "../cluster/disk_pressure/disk_pressure.ts";
+import { storageReport } from "./monitoring/storage_report.ts";
 import type { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
 import type { Pacer } from "../lib/async/pacer.ts";
@@ -72,7 +73,7 @@ export function nodeServices(parts: NodeComponents): Services {
   const validatedTopics = new ValidatedTopics({ config, clock, pacer, batchPool, open });
   loader.onImage((image, changes) => validatedTopics.onImage(image, changes));
   const services: Services = {
-    reports: nodeReports(parts),
+    reports: nodeReports(parts, () => services),
     nodeId,
     clusterId,
     config,
@@ -127,12 +128,17 @@ export function nodeServices(parts: NodeComponents): Services {
   return services;
 }
 
-function nodeReports({ connect, serviceHost }: NodeComponents): Services["reports"] {
+function nodeReports(
+  { connect, serviceHost }: NodeComponents,
+  services: () => Services,
+): Services["reports"] {
   return {
-    // A node runs tasks even if it has no HTTP listener.
+    // A node runs tasks and stores data even if it has no HTTP listener.
     localReport: async (kind) =>
       kind === "connect"
         ? connect().localTasks()
+        : kind === "storage"
+        ? storageReport(services())
         : await serviceHost().reportCollector?.localReport(kind) ?? null,
   };
 }
