@@ -48,7 +48,7 @@ export class PromptRetention {
     const { clock, disks } = this.options;
     const nowMs = clock.monotonic();
     const isChanged = nowMs - this.configChangedMs < CONFIG_CHANGE_MS;
-    const isUrgent = isChanged || disks.all.some(({ space }) => space.isFull);
+    const isUrgent = isChanged || disks.all.some(({ space }) => space.wasRecentlyFull);
     if (nowMs - this.lastScanMs < (isUrgent ? URGENT_SCAN_MS : ROUTINE_SCAN_MS)) return;
     this.lastScanMs = nowMs;
     this.scans.run("prompt retention", (partition) => this.visit(partition, isChanged));
@@ -62,14 +62,14 @@ export class PromptRetention {
       // Coordinators append without this check.
       limitSegment(log, space);
       // The log start offset alone never deletes the active segment.
-      if (space.isFull && log.logStartOffset === log.logEndOffset) log.roll();
+      if (space.wasRecentlyFull && log.logStartOffset === log.logEndOffset) log.roll();
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
       this.warning.log({ log: log.name, error: error.message });
     }
     // A follower that has left the ISR because it is full deletes only what its leader has deleted.
     const isAwaited = isChanged && partition.isLeader && partition.isrSize < partition.replicaCount;
-    if ((space.isFull || isAwaited) && !log.config.compact) this.retention.enforceOn(log);
+    if ((space.wasRecentlyFull || isAwaited) && !log.config.compact) this.retention.enforceOn(log);
   }
 
   stop(): void {

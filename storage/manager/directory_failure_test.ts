@@ -104,7 +104,7 @@ const FAILURES: Record<string, Failure> = {
   "recording a leader epoch": {
     operation: "write",
     pathPart: "/a-0/leader-epoch",
-    code: "EDQUOT",
+    code: "EIO",
     config: SMALL,
     work: async (node) => {
       node.a.appendAsLeader(textBatch(["x"]), 5, "client");

@@ -25,6 +25,13 @@ const UNMEASURED_BYTES_MIN = 4 * BLOCK_BYTES;
 /** A full directory accepts records again above this multiple of the reserve. */
 const RESUME_FACTOR = 1.25;
 
+/** Followers pause below the first share of the reserve, and no batch may go below the second. */
+const FOLLOWER_FACTOR = 1 / 2;
+const FOLLOWER_FACTOR_MIN = 1 / 8;
+
+/** Deletions stay prompt for this long after the directory was full, so that a cleanup completes. */
+const CLEANUP_MS = 60_000;
+
 /** A full directory stays full this long, so that a pipelined batch cannot overtake a rejected one. */
 const FULL_MS_MIN = 1000;
 
@@ -65,6 +72,7 @@ export class DirectorySpace {
   rejectedBatches = 0;
   private isStopped = false;
   private fullUntilMs = -Infinity;
+  private resumedMs = -Infinity;
   private exhaustedUntilMs = -Infinity;
   private metadataBlockedUntilMs = -Infinity;
   /** The size of the batch that made the directory full, which must fit before it resumes. */
@@ -110,6 +118,10 @@ export class DirectorySpace {
   /** Whether the directory is full because of a quota or for lack of inodes. */
   get hasUnusableBlocks(): boolean {
     return this.isFull && (this.spare.quotaBytes < Infinity || this.lacksInodes(RESUME_FACTOR));
+  }
+
+  get wasRecentlyFull(): boolean {
+    return this.isFull || this.options.clock.monotonic() - this.resumedMs < CLEANUP_MS;
   }
 
   /** Whether a write has recently failed although all spare space was released. */
@@ -173,7 +185,9 @@ export class DirectorySpace {
 
   /** `isNeeded` is true if the records cannot be committed without this follower. */
   admitFetched(bytes: number, isNeeded: boolean): boolean {
-    if (this.fits(bytes, 1 / 2)) return true;
+    // On a small disk, one batch can be a large part of the reserve.
+    const fits = this.fits(bytes, FOLLOWER_FACTOR_MIN);
+    if (fits && (isNeeded || this.fits(0, FOLLOWER_FACTOR))) return true;
     if (!this.isFull) this.markFull();
     const overdraftMax = this.spare.ballast.peakBytes * OVERDRAFT_SHARE;
     if (!isNeeded || this.overdraftBytes + bytes > overdraftMax) return false;
@@ -240,7 +254,7 @@ export class DirectorySpace {
     this.spare.scavenger.rewind();
     this.measure();
     if (!this.isFull && this.isBelowReserve(1, 0)) this.markFull();
-    if (this.isFull || this.isBelowReserve(2, 0)) this.hastenRemovals();
+    if (this.wasRecentlyFull || this.isBelowReserve(2, 0)) this.hastenRemovals();
     this.attempt(() => {
       if (this.growth === null) this.adjustBallast();
       if (this.isFull) this.tryResume();
@@ -296,6 +310,7 @@ export class DirectorySpace {
     }
     if (this.isBelowReserve(RESUME_FACTOR, this.neededBytes + spare.essentialBytes)) return;
     this.isFull = false;
+    this.resumedMs = clock.monotonic();
     this.neededBytes = this.overdraftBytes = 0;
     const { freeBytes } = spare;
     logger.info("log directory has free space again", { directory: this.path, freeBytes });

@@ -194,9 +194,13 @@ export class GuardedFiles implements FileSystem {
     if (space === undefined) return create();
     const topic = parsePartitionDirectoryName(nameOf(path))?.topic ?? "";
     if (space.isFull && topic !== CLUSTER_METADATA_TOPIC && !this.files.exists(path)) {
-      // New partitions must leave space for offset commits.
-      const retained = isInternalTopic(topic) ? 0 : 2 * space.spare.essentialBytes;
-      requireSpare(space, { path, bytes: BLOCK_BYTES + retained, priority: "records" });
+      if (isInternalTopic(topic)) {
+        space.spare.scavenger.restart(); // The previous partition's topic ID file can be shared.
+        requireSpare(space, { path, bytes: BLOCK_BYTES, priority: "records" });
+      } else {
+        // Other new partitions must leave space for offset commits.
+        requireSpare(space, { path, bytes: 2 * space.spare.essentialBytes, priority: "optional" });
+      }
     }
     writeWithRetries(space, { path, bytes: 0, priority: "records" }, create);
   }

@@ -51,6 +51,11 @@ export class Scavenger {
     for (const [key, pass] of this.passes) if (pass === null) this.passes.delete(key);
   }
 
+  /** Makes the next pass include the directories that were created since the current one started. */
+  restart(): void {
+    this.passes.clear();
+  }
+
   /** Frees one file of a partition. Returns the bytes freed, or null if there is no such file. */
   freePartitionFile(needsInode: boolean): number | null {
     if (!this.passes.has(needsInode)) this.passes.set(needsInode, this.pass(needsInode));
