@@ -10,6 +10,7 @@ import { SnapshotFooterRecord } from "../../protocol/control_records/snapshot_fo
 import { SnapshotHeaderRecord } from "../../protocol/control_records/snapshot_header.ts";
 import { VotersRecord } from "../../protocol/control_records/voters.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
+import { int64, message } from "../../protocol/schema/schema.ts";
 import type { VoterConfiguration } from "./voter_history.ts";
 
 export interface ControlBatchHeader {
@@ -86,7 +87,19 @@ export function snapshotHeaderBatch(
   return controlBatch(records, batchHeader);
 }
 
-export function snapshotFooterBatch(batchHeader: ControlBatchHeader): Uint8Array {
-  const value = encodeBytes(SnapshotFooterRecord, 0, { version: 0 });
+/**
+ * Kafka stores a snapshot's end offset only in its file name, so an older snapshot could pass for a
+ * newer one. Kafka and earlier versions skip the tagged field that prevents this.
+ */
+export const TaggedSnapshotFooter = message("SnapshotFooterRecord", {
+  versions: "0",
+  flexible: "0+",
+}, {
+  ...SnapshotFooterRecord.fields,
+  endOffset: int64("0+", { tag: 10_000, tagged: "0+", default: -1 }),
+});
+
+export function snapshotFooterBatch(batchHeader: ControlBatchHeader, endOffset = -1): Uint8Array {
+  const value = encodeBytes(TaggedSnapshotFooter, 0, { version: 0, endOffset });
   return controlBatch([[ControlType.SNAPSHOT_FOOTER, value]], batchHeader);
 }

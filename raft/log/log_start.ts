@@ -171,7 +171,7 @@ export class LogInspection {
     for (const id of this.snapshotIds.toReversed()) {
       const path = snapshotPath(directory, id);
       try {
-        this.snapshot = { id, ...readSnapshot(files, path) };
+        this.snapshot = { id, ...readSnapshot(files, path, id) };
         return;
       } catch (error) {
         if (error instanceof MalformedFileError) this.corrupt.push({ id, reason: error.message });

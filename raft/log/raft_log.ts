@@ -61,13 +61,19 @@ export interface FileDamage {
   readonly reason: string;
 }
 
-/** What the files must contain. A segment's `endOffset` is that of its fsynced records. */
+export interface SegmentLayout {
+  /** The segment, its offset index and its time index. */
+  readonly paths: readonly string[];
+  readonly baseOffset: number;
+  /** The end of its fsynced records. */
+  readonly endOffset: number;
+  /** Whether no records can follow those. */
+  readonly isComplete: boolean;
+}
+
+/** What the files must contain. */
 export interface LogLayout {
-  readonly segments: readonly {
-    readonly paths: readonly string[];
-    readonly baseOffset: number;
-    readonly endOffset: number;
-  }[];
+  readonly segments: readonly SegmentLayout[];
   readonly snapshots: readonly SnapshotId[];
   readonly epochs: readonly EpochEntry[];
 }
@@ -337,6 +343,7 @@ export class RaftLog {
         paths: paths.slice(0, 3),
         baseOffset,
         endOffset: Math.min(nextBase, this.syncedOffset),
+        isComplete: nextBase <= this.syncedOffset,
       };
     });
     return { segments, snapshots: this.snapshots, epochs: leaderEpochs.all };

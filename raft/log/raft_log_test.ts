@@ -148,6 +148,8 @@ Deno.test("a gap between the snapshot and the log fails startup", async () => {
   );
   const older = snapshotPath(DIRECTORY, { endOffset: 5, epoch: 1 });
   files.put(older, content);
+  assertThrows(() => new TestVoter(files), MalformedFileError, "contains the snapshot of offset 7");
+  files.put(older, (await stopped(2)).files.readFile(older));
   assertThrows(() => new TestVoter(files), MalformedFileError, `the latest snapshot is ${older}`);
 });
 

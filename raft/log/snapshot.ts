@@ -6,13 +6,13 @@ import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { decodeBytes } from "../../protocol/codec/codec.ts";
 import { ControlType } from "../../protocol/control_records/mod.ts";
 import { SnapshotHeaderRecord } from "../../protocol/control_records/snapshot_header.ts";
-import type { BatchView } from "../../protocol/records/batch.ts";
+import { type BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
 import { buildBatch } from "../../protocol/records/builder.ts";
 import { batchesOf, readRecords } from "../../protocol/records/read.ts";
 import type { BackedUpFile } from "../../storage/backed_up_file.ts";
 import { MalformedFileError } from "../../storage/text_formats.ts";
 import { scanBatches } from "../../storage/segment/segment_scan.ts";
-import { snapshotFooterBatch, snapshotHeaderBatch } from "./control_batch.ts";
+import { snapshotFooterBatch, snapshotHeaderBatch, TaggedSnapshotFooter } from "./control_batch.ts";
 import { type VoterConfiguration, VoterHistory } from "./voter_history.ts";
 
 export const BOOTSTRAP_FILE = "bootstrap.checkpoint";
@@ -63,10 +63,14 @@ export function snapshotPath(directory: string, { endOffset, epoch }: SnapshotId
 
 /**
  * Reads a snapshot. Throws `MalformedFileError` if a batch is corrupt or the header or footer is
- * missing.
+ * missing, or if the file is another snapshot than `id`.
  */
-export function readSnapshot(files: FileSystem, path: string): Snapshot {
-  return decodeSnapshot(files.readFile(path), path);
+export function readSnapshot(
+  files: FileSystem,
+  path: string,
+  id: SnapshotId | null = null,
+): Snapshot {
+  return decodeSnapshot(files.readFile(path), path, id);
 }
 
 export const BOOTSTRAP_SNAPSHOT: BackedUpFile<Snapshot> = {
@@ -75,24 +79,35 @@ export const BOOTSTRAP_SNAPSHOT: BackedUpFile<Snapshot> = {
     decodeSnapshot(
       bytes,
       path,
+      null,
       "; restore the file, or remove it if the cluster has started before",
     ),
 };
 
-export function isSnapshotFooter(batch: BatchView): boolean {
-  return batch.isControl && readRecords(batch)[0].key?.[3] === ControlType.SNAPSHOT_FOOTER;
+/** Throws `CorruptBatchError` if the batch is the footer of another snapshot than `id`. */
+export function isSnapshotFooter(batch: BatchView, id: SnapshotId | null): boolean {
+  const record = batch.isControl ? readRecords(batch).at(-1) : undefined;
+  if (record?.key?.[3] !== ControlType.SNAPSHOT_FOOTER) return false;
+  const { endOffset } = decodeBytes(TaggedSnapshotFooter, 0, record.value!);
+  if (id === null || endOffset < 0 || endOffset === id.endOffset) return true;
+  throw new CorruptBatchError(`the file contains the snapshot of offset ${endOffset}`);
 }
 
-function decodeSnapshot(bytes: Uint8Array, path: string, remedy = ""): Snapshot {
+function decodeSnapshot(
+  bytes: Uint8Array,
+  path: string,
+  id: SnapshotId | null,
+  remedy = "",
+): Snapshot {
   try {
-    return parseSnapshot(bytes);
+    return parseSnapshot(bytes, id);
   } catch (error) {
     // The repair is the same for every kind of parse error.
     throw new MalformedFileError(`Cannot read ${path}: ${(error as Error).message}${remedy}`);
   }
 }
 
-function parseSnapshot(bytes: Uint8Array): Snapshot {
+function parseSnapshot(bytes: Uint8Array, id: SnapshotId | null): Snapshot {
   const values: Uint8Array[] = [];
   const history = new VoterHistory();
   let complete = false;
@@ -107,7 +122,7 @@ function parseSnapshot(bytes: Uint8Array): Snapshot {
         continue;
       }
       const type = key![3];
-      if (type === ControlType.SNAPSHOT_FOOTER) complete = true;
+      if (type === ControlType.SNAPSHOT_FOOTER) complete = isSnapshotFooter(batch, id);
       else history.applyControlRecord(0, type, value!);
     }
   }

@@ -86,7 +86,7 @@ export class SnapshotWriter {
   /** Completes the snapshot. Resolves once it is fsynced and renamed. */
   async freeze(): Promise<void> {
     this.finishBatch();
-    this.write(snapshotFooterBatch(this.batchHeader));
+    this.write(snapshotFooterBatch(this.batchHeader, this.id.endOffset));
     await this.file.syncData();
     this.isOpen = false;
     this.file.close();

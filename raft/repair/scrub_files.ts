@@ -1,11 +1,10 @@
 /** Verifies the segments and snapshots of an open metadata log, reading off the event loop. */
 import { dropFromPageCache } from "../../lib/fs/drop_cache.ts";
-import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { errorCodeOf, type FileSystem } from "../../lib/fs/files.ts";
 import { BatchView, CorruptBatchError, LOG_OVERHEAD_BYTES } from "../../protocol/records/batch.ts";
 import { batchesOf } from "../../protocol/records/read.ts";
-import { isUnreadable, tryReadInBackground } from "../../storage/checked_file.ts";
-import { LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA } from "../../storage/text_formats.ts";
-import { isPartitionMetadata } from "../log/derived_files.ts";
+import { isUnreadable } from "../../storage/checked_file.ts";
+import { IndexCheck, scrubSmallFiles } from "./scrub_derived.ts";
 import type { FileDamage, LogLayout } from "../log/raft_log.ts";
 import { isSnapshotFooter, snapshotPath } from "../log/snapshot.ts";
 import { verifyBatch } from "../log/verified_read.ts";
@@ -26,7 +25,7 @@ export interface ScrubDisk {
 async function scan(
   { files, bypassesCache }: ScrubDisk,
   path: string,
-  isLast: (batch: BatchView) => boolean,
+  isLast: (batch: BatchView, position: number) => boolean,
 ): Promise<void> {
   // The log's own handle would still read a file that was deleted or replaced.
   const file = files.openRead(path);
@@ -39,7 +38,7 @@ async function scan(
       const bytes = buffer.subarray(0, await file.readInBackground(buffer, position));
       const start = position;
       for (const batch of batchesOf(bytes)) {
-        if (isLast(batch)) return;
+        if (isLast(batch, position)) return;
         position += batch.size;
       }
       if (position > start) continue;
@@ -57,7 +56,7 @@ async function scan(
 async function check(
   disk: ScrubDisk,
   path: string,
-  isLast: (batch: BatchView) => boolean,
+  isLast: (batch: BatchView, position: number) => boolean,
 ): Promise<FileDamage | null> {
   try {
     await scan(disk, path, isLast);
@@ -77,31 +76,27 @@ export async function scrubFiles(
   { segments, snapshots, epochs }: LogLayout,
 ): Promise<FileDamage | null> {
   const { files } = disk;
-  const required = [
-    ...segments.flatMap(({ paths }) => paths),
-    joinPath(directory, LEADER_EPOCH_CHECKPOINT),
-  ];
-  const missing = required.find((path) => !files.exists(path));
+  const missing = segments.flatMap(({ paths }) => paths).find((path) => !files.exists(path));
   if (missing !== undefined) return { path: missing, reason: "the file is missing" };
   for (const id of snapshots) {
     const damage = await check(disk, snapshotPath(directory, id), (batch) => {
       verifyBatch(batch, batch.baseOffset, []);
-      return isSnapshotFooter(batch);
+      return isSnapshotFooter(batch, id);
     });
     if (damage !== null) return damage;
   }
-  for (const { paths: [path], baseOffset, endOffset } of segments) {
+  for (const segment of segments) {
+    const { paths: [path], baseOffset, endOffset } = segment;
     if (endOffset <= baseOffset) continue;
+    const indexes = await IndexCheck.load(files, segment);
     let offset = baseOffset;
-    const damage = await check(disk, path, (batch) => {
+    const damage = await check(disk, path, (batch, position) => {
       verifyBatch(batch, offset, epochs);
+      for (const index of indexes) index.onBatch(batch, position);
       offset = batch.nextOffset;
       return offset >= endOffset;
-    });
+    }) ?? indexes[0].damage ?? indexes[1].damage;
     if (damage !== null) return damage;
   }
-  const path = joinPath(directory, PARTITION_METADATA);
-  return isPartitionMetadata(await tryReadInBackground(files, path))
-    ? null
-    : { path, reason: "the topic ID is missing or invalid" };
+  return await scrubSmallFiles(files, directory);
 }

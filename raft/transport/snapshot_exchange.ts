@@ -56,7 +56,7 @@ export async function copySnapshot(
   files.remove(partial);
   try {
     await download(source, files.openWrite(partial), onChunk);
-    const snapshot = { id, ...readSnapshot(files, partial) };
+    const snapshot = { id, ...readSnapshot(files, partial, id) };
     const install = async () => {
       files.rename(partial, path);
       await files.syncDirectoryInBackground(directory);
