@@ -67,8 +67,8 @@ export interface SegmentLayout {
   readonly baseOffset: number;
   /** The end of its fsynced records. */
   readonly endOffset: number;
-  /** Whether no records can follow those. */
-  readonly isComplete: boolean;
+  /** The current end of all its records, which grows in the active segment. */
+  offsetLimit(): number;
 }
 
 /** What the files must contain. */
@@ -343,7 +343,7 @@ export class RaftLog {
         paths: paths.slice(0, 3),
         baseOffset,
         endOffset: Math.min(nextBase, this.syncedOffset),
-        isComplete: nextBase <= this.syncedOffset,
+        offsetLimit: () => Math.min(nextBase, this.endOffset),
       };
     });
     return { segments, snapshots: this.snapshots, epochs: leaderEpochs.all };

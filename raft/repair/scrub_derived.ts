@@ -65,7 +65,9 @@ export class IndexCheck {
 
   /** The result after the last batch. */
   get damage(): FileDamage | null {
-    const hasExtraEntries = this.segment.isComplete && this.at < this.entries.byteLength;
+    const { entries, format, segment, at } = this;
+    const hasExtraEntries = this.isValid && at < entries.byteLength &&
+      segment.baseOffset + entries.getInt32(at + format.offsetAt) >= segment.offsetLimit();
     return this.isValid && !hasExtraEntries ? null : { path: this.path, reason: INVALID };
   }
 }
