@@ -83,7 +83,8 @@ class DamageScan {
   private visit(batch: BatchView, position: number): boolean {
     const { nextOffset: firstOffset, expected } = this;
     const end = position + batch.size;
-    const kind = faultOf(batch, firstOffset, expected);
+    const kind = faultOf(batch, firstOffset, expected) ??
+      (position < this.digestFrom && this.hasCorruptEpoch(batch) ? "epoch" : null);
     if (kind !== null) {
       this.fault = { kind, position, end };
       return false;
@@ -97,6 +98,15 @@ class DamageScan {
     else this.digest = addToDigest(this.digest, batch);
     if (batch.isTransactional) this.trackTransaction(batch);
     return true;
+  }
+
+  /** Without a digest, the leader epoch cache decides, for batches that this version has written. */
+  private hasCorruptEpoch(batch: BatchView): boolean {
+    const { segments, leaderEpochs: { earliest } } = this.reader.parts;
+    const { baseOffset, lastOffset, leaderEpoch } = batch;
+    if (baseOffset < segments.contiguousFrom || earliest === undefined) return false;
+    if (lastOffset >= earliest.startOffset) return hasOtherEpoch(batch, this.expected);
+    return leaderEpoch < 0 || leaderEpoch > earliest.epoch;
   }
 
   private trackTransaction(batch: BatchView): void {
@@ -126,7 +136,8 @@ class DamageScan {
     const end = next?.position ?? this.size;
     this.nextOffset = next?.baseOffset ?? this.expected.offsetLimit;
     this.jump = null;
-    addRange(this.damage, { ...start, end, nextOffset: this.nextOffset });
+    const range = { ...start, end, nextOffset: this.nextOffset };
+    addRange(this.damage, fault.kind === "epoch" ? { ...range, isHidden: true } : range);
     return end;
   }
 

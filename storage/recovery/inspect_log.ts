@@ -78,8 +78,12 @@ export function inspectLog(files: FileSystem, directory: string): LogInspection 
       ...ranges(bytes, baseOffset, bases[i + 1], epochs, inventory?.contiguousFrom),
     }));
     const entry = inventory?.segments.find((each) => each.baseOffset === baseOffset);
-    const isHidden = segment.corrupt.length === 0 && segment.digest !== entry?.digest;
-    return entry?.lost !== undefined && isHidden ? withDamage(segment, entry.lost) : segment;
+    // The file may have been restored, or be readable again, since the node reported it.
+    const hasChanged = segment.digest !== (entry?.digest ?? segment.digest);
+    const hidden = entry?.lost?.filter(({ isHidden }) => isHidden || hasChanged) ?? [];
+    return segment.corrupt.length === 0 && hidden.length > 0
+      ? withDamage(segment, hidden)
+      : segment;
   });
   return { directory, segments, epochs, inventory, files: corruptFiles(files, directory) };
 }

@@ -8,6 +8,8 @@ export interface DamagedRange {
   readonly firstOffset: number;
   /** Exclusive. Equals `firstOffset` if no record is affected. */
   readonly nextOffset: number;
+  /** Set if only a leader epoch is corrupt, which the segment alone does not show. */
+  readonly isHidden?: true;
 }
 
 export const NO_DAMAGE: readonly DamagedRange[] = [];

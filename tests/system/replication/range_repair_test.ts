@@ -1,5 +1,10 @@
 /** Repairs that involve more than one fault, or that must restore more than the records. */
-import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
+import {
+  assert,
+  assertEquals,
+  assertStringIncludes,
+  assertThrows,
+} from "../../../lib/testing/assert.ts";
 import { errorName } from "../../../protocol/errors.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { endTxnMarkerBatch } from "../../../protocol/records/end_txn_marker.ts";
@@ -140,6 +145,7 @@ repairTest("the first batch of a leader epoch is damaged on killed nodes", async
   await cluster.createTopic("t");
   for (const [at, replicas] of [[2, 3, 1], [3, 1, 2], [1, 2, 3]].entries()) {
     await cluster.elect("t", replicas);
+    await cluster.until("the old leader knows", () => cluster.leaderOf("t") === replicas[0]);
     await cluster.produce("t", VALUES.slice(4 * at, 4 * at + 4));
   }
   const epochsOn = (id: number) => cluster.replicaOn(id, "t")!.log.leaderEpochs.all.slice(0, 3);
@@ -224,6 +230,19 @@ repairTest("the only replica recovers when its segment is restored", async (clus
   await cluster.start(1);
   await untilIntact(cluster, [1]);
   assertEquals(cluster.valuesOn(1, "t"), VALUES);
+});
+
+repairTest("a segment that is unreadable after each repair fails its disk", async (cluster) => {
+  await fill(cluster);
+  const { log } = cluster.replicaOn(2, "t")!;
+  cluster.node(2).mayExit = true;
+  for (let repairs = 0; repairs <= 3; repairs++) {
+    await cluster.until("repaired", () => statusOf(cluster, 2).repaired === repairs);
+    log.flush(false);
+    cluster.node(2).disk.addBadSector(log.segments.first.logPath);
+    assertThrows(() => log.read(0, 1, 1, true));
+  }
+  assert(log.isOffline);
 });
 
 repairTest("transactions and producers that recovery skipped are rebuilt", async (cluster) => {

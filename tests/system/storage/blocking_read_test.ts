@@ -313,12 +313,13 @@ Deno.test("deleting a topic during a load fails its fetch, but not the log direc
     assertEquals(directories.map(({ isOffline }) => isOffline), [false, false]);
   }));
 
-Deno.test("I/O errors of loads take the log offline if repairs do not help", () =>
+Deno.test("an I/O error of a load is damage of that log, not a failed disk", () =>
   Scenario.run(true, async (scenario) => {
     const { cluster } = scenario;
     await scenario.fill("t");
     const { log } = cluster.replicaOn(1, "t")!;
-    cluster.node(1).isExpectedError = (line) => /directory is offline|log is corrupt/.test(line);
+    scenario.evict(1, "/t-0/");
+    cluster.node(1).isExpectedError = (line) => line.includes("log is corrupt");
     const { disk } = cluster.node(1);
     const { readDelay } = disk;
     disk.readDelay = (path) =>
@@ -326,13 +327,9 @@ Deno.test("I/O errors of loads take the log offline if repairs do not help", () 
         throw new FileSystemError("EIO", path);
       });
     using client = await cluster.connect(1);
-    await cluster.until("the log is offline", async () => {
-      if (log.isUnderRepair) return false;
-      scenario.evict(1, "/t-0/");
-      const [{ errorCode }] = await fetchPartitions(client, [{ topic: "t" }]);
-      assertEquals(errorName(errorCode), "KAFKA_STORAGE_ERROR");
-      return log.isOffline;
-    });
+    const [{ errorCode }] = await fetchPartitions(client, [{ topic: "t" }]);
+    assertEquals(errorName(errorCode), "KAFKA_STORAGE_ERROR");
+    assert(log.isUnderRepair && !log.isOffline);
   }));
 
 Deno.test("a new coordinator loads uncached offsets without blocking", () =>
