@@ -211,6 +211,7 @@ export class Broker {
       control: this.control,
       peers: this.peers,
       replicas: () => this.replicas,
+      coordinators: () => this.coordinators,
     });
   }
 
@@ -552,10 +553,10 @@ export class Broker {
     this.quotas.close();
     this.waitingFetches.stop();
     this.services.shareLeader.stop();
+    this.nodeDisks.stop();
     await this.coordinators.close();
     await this.server.drain("broker");
     this.tiering?.stop();
-    this.nodeDisks.stop();
     this.replicas.close();
     this.services.batchPool.close();
     if (isAlone) await this.control.lifecycle.shutDown(true);

@@ -2,6 +2,8 @@
 import { DeletedTopics } from "../cluster/disk_pressure/deleted_topics.ts";
 import { DiskPressure } from "../cluster/disk_pressure/disk_pressure.ts";
 import { PeerSpace } from "../cluster/disk_pressure/peer_space.ts";
+import { PostponedReplicas } from "../cluster/disk_pressure/postponed_replicas.ts";
+import { compareImages } from "../cluster/image/compare.ts";
 import { PromptRetention } from "../cluster/disk_pressure/prompt_retention.ts";
 import { IsrRemoval } from "../cluster/isr_removal.ts";
 import type { Partition } from "../cluster/replicas/partition.ts";
@@ -13,9 +15,16 @@ import type { LogManager } from "../storage/manager/log_manager.ts";
 import { CHECK_INTERVAL_MS, type Disks } from "../storage/space/disks.ts";
 import type { Environment } from "./environment.ts";
 import type { NodeControl } from "./node_control.ts";
+import type { NodeCoordinators } from "./node_coordinators.ts";
 import type { NodeMetadata } from "./node_metadata.ts";
 import type { NodePeers } from "./node_peers.ts";
 import type { OpenDirectories } from "./open_directories.ts";
+
+/**
+ * An active controller with a stuck disk first commits its ISR removals through the other voters. Once
+ * it has resigned, it cannot store the new leader's epoch, and so cannot reach that leader.
+ */
+const RESIGN_DELAY_MS = 1500;
 
 /** How long a graceful shutdown waits for disk space. */
 const SHUTDOWN_WAIT_MS_MAX = 5000;
@@ -30,14 +39,17 @@ export interface NodeDisksOptions {
   readonly control: NodeControl;
   readonly peers: NodePeers;
   readonly replicas: () => ReplicaManager;
+  readonly coordinators: () => NodeCoordinators;
 }
 
 export class NodeDisks {
   readonly pressure: DiskPressure;
   private readonly retention: PromptRetention;
   private readonly deletedTopics: DeletedTopics;
+  private readonly postponed: PostponedReplicas;
   private readonly removals: IsrRemovals;
   private isServing = false;
+  private metadataStuckMs = 0;
 
   constructor(private readonly options: NodeDisksOptions) {
     const { disks, pacer, logs, control, environment: { clock, areas } } = options;
@@ -59,9 +71,22 @@ export class NodeDisks {
       }),
       leaveIsr: (partition) => this.removals.request(partition, IsrRemoval.UNWRITABLE),
     });
+    const { loader } = options.metadata;
+    this.postponed = new PostponedReplicas({
+      ...shared,
+      spaces: () =>
+        logs.directories.flatMap(({ path, isOffline }) =>
+          isOffline ? [] : disks.at(path)?.space ?? []
+        ),
+      replicas: options.replicas,
+      image: () => loader.image,
+      leaveIsr: (replica) => this.removals.request(replica, IsrRemoval.UNWRITABLE),
+      onCreated: () =>
+        options.coordinators().onImage(loader.image, compareImages(loader.image, loader.image)),
+    });
     this.retention = new PromptRetention(shared);
     this.deletedTopics = new DeletedTopics(logs.partitionDirectories, logger);
-    options.metadata.loader.onImage((image, changes, before) => {
+    loader.onImage((image, changes, before) => {
       this.deletedTopics.onImage(image, changes, before);
       const altersConfigs = changes.configs.size > 0 && changes.topics.size === 0;
       if (this.isServing && altersConfigs) this.retention.onConfigChanged();
@@ -81,16 +106,17 @@ export class NodeDisks {
   }
 
   private check(): void {
-    const { disks, directories, metadata, control, pacer, replicas } = this.options;
+    const { disks, directories, metadata, control, pacer } = this.options;
     const disk = disks.at(directories.metadataLog);
     const isMetadataStuck = disk !== undefined &&
       (disk.watchdog.isTimedOut || disk.space.isMetadataBlocked);
-    if (isMetadataStuck) metadata.raft.resignIfLeader();
+    this.metadataStuckMs = isMetadataStuck ? this.metadataStuckMs + CHECK_INTERVAL_MS : 0;
+    if (this.metadataStuckMs > RESIGN_DELAY_MS) metadata.raft.resignIfLeader();
     if (!this.isServing) return;
     this.pressure.check();
     this.retention.check();
     control.lifecycle.setStalled(isMetadataStuck && this.isDispensable());
-    if (disks.all.some(({ space }) => !space.isFull)) replicas().retryNewLogs();
+    this.postponed.check();
     if (!this.deletedTopics.isEmpty) {
       void pacer.run(this.deletedTopics.discard(metadata.loader.image, ["stray"]));
     }
@@ -124,6 +150,7 @@ export class NodeDisks {
     this.isServing = false;
     this.pressure.stop();
     this.retention.stop();
+    this.postponed.stop();
     this.removals.stop();
   }
 }

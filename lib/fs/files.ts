@@ -557,7 +557,9 @@ const ERROR_NAMES = new Map(
  * error.
  */
 export function errorCodeOf(error: unknown): string {
-  const { code, message } = error as { code?: unknown; message?: unknown };
+  const { code, message, errno } = error as { code?: unknown; message?: unknown; errno?: unknown };
+  // `openSync` has no name for EDQUOT.
+  if (code === "UNKNOWN" && typeof errno === "number") return ERROR_NAMES.get(-errno) ?? "";
   if (typeof code === "string") return /^E[A-Z0-9]+$|^os error/.test(code) ? code : "";
   // Deno sets no code for rarer errors (EFBIG, EDQUOT).
   const number = typeof message === "string" ? /\(os error (\d+)\)/.exec(message)?.[1] : undefined;

@@ -273,6 +273,7 @@ Deno.test("errorCodeOf() is empty for errors that are not file system errors", (
   assertEquals(errorCodeOf(new Error("no")), "");
   assertEquals(errorCodeOf({ code: 5 }), "");
   assertEquals(errorCodeOf(new FileSystemError("ENOSPC", "/a")), "ENOSPC");
+  assertEquals(errorCodeOf({ code: "UNKNOWN", errno: -28 }), "ENOSPC");
   assertEquals(errorCodeOf(Object.assign(new Error(), { code: "ERR_OUT_OF_RANGE" })), "");
 });
 

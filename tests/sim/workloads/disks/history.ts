@@ -139,6 +139,7 @@ class DiskHistory {
       this.exhaust(machine, "blocks");
     }
     await this.start(this.machines);
+    await this.workload.createTopic(`${this.bulk}-new`);
     await this.freeSpace();
   }
 
