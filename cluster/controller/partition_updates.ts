@@ -107,7 +107,7 @@ export function* partitionUpdates(
       const target: PartitionTarget = {
         isr: partition.isr.filter((replica) => replica !== removed && replica !== unclean),
         election,
-        awaitsFenced: added !== NO_LEADER,
+        awaitsFenced: true,
         uncleanShutdownReplicas: unclean === NO_LEADER ? [] : [unclean],
         emptiedReplica: transition.hasLost?.(partition) ? unclean : undefined,
       };
