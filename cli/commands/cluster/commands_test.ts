@@ -291,3 +291,23 @@ Deno.test("cluster unregister: rejects a running broker", async () => {
   assertStringIncludes(running.err, "broker 2 is running and would register again; stop it first");
   assertEquals(fixture.broker.requestsOf(UnregisterBroker).length, 2);
 });
+
+Deno.test("cluster elect-leaders --unclean: elects only offline partitions, and says what may be lost", async () => {
+  await using fixture = fakeCluster(3, [{ replicas: [1, 2, 3], leader: -1 }, {
+    replicas: [1, 2],
+    leader: 2,
+  }], [3]);
+  const elect = (...options: string[]) => fixture.cluster("elect-leaders", "--unclean", ...options);
+  assertEquals(lines((await elect("--dry-run")).out), [
+    "t-0  most complete replica of 1, 2; acknowledged records that only broker 3 has may be lost",
+    "Would elect 1 leader by unclean election.",
+  ]);
+  assertStringIncludes((await elect("--topic", "u")).err, "topic u not found");
+  assertEquals(JSON.parse((await elect("--topic", "t", "--json")).out).elected, 1);
+  assertEquals(
+    fixture.broker.requestsOf(ElectLeaders).map((
+      each,
+    ) => [each.electionType, each.topicPartitions![0].partitions]),
+    [[1, [0]]],
+  );
+});
