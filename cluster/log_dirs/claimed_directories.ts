@@ -29,6 +29,8 @@ export interface ClaimedDirectories {
   readonly promoted: ReadonlySet<string>;
   /** Partitions with only a future log, whose source may be in an offline directory. */
   readonly unreachable: ReadonlySet<string>;
+  /** Partitions that a checkpoint lists but that have no directory of any kind, with their ends. */
+  readonly vanished: ReadonlyMap<string, number>;
 }
 
 export interface ClaimOptions {
@@ -53,6 +55,7 @@ class Claim {
     for (const partitionDir of partitionDirectories.ofKind("unknown")) {
       this.warnUnknown(partitionDir);
     }
+    const vanished = this.findVanished();
     const current = new Map<string, PartitionDirectory>();
     const future = new Map<string, PartitionDirectory>();
     for (const partitionDir of partitionDirectories.current()) {
@@ -80,7 +83,27 @@ class Claim {
         this.markStray(partitionDir, "future log has no current log");
       }
     }
-    return { current, future, promoted, unreachable };
+    return { current, future, promoted, unreachable, vanished };
+  }
+
+  private findVanished(): Map<string, number> {
+    const { partitionDirectories, directories } = this.options;
+    const vanished = new Map<string, number>();
+    for (const { state, id } of directories.filter(({ isOffline }) => !isOffline)) {
+      for (const [name, { offset }] of state.highWatermarks) {
+        if (offset > 0 && this.directoryOf(name) === id) vanished.set(name, offset);
+      }
+    }
+    for (const { name } of partitionDirectories.current()) vanished.delete(name);
+    if (vanished.size === 0) return vanished;
+    // The checkpoint may be that of an earlier topic with this name, or of a log that was moved.
+    const renamed = [
+      ...partitionDirectories.ofKind("delete"),
+      ...partitionDirectories.ofKind("stray"),
+      ...partitionDirectories.future(),
+    ];
+    for (const { name } of renamed) vanished.delete(name.slice(0, name.lastIndexOf(".")));
+    return vanished;
   }
 
   /** Returns the ID of the log directory that the controller has recorded for the local replica. */

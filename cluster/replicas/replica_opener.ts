@@ -58,9 +58,16 @@ export class ReplicaOpener {
     const isChecked = startup !== null && state.replicas.length > 1;
     const recovered = startup?.resultOf(name);
     const expectedEnd = isChecked ? startup.expectedEndOf(name, state) : 0;
+    const found = startup?.partitionDirs.current.get(name)?.directory.state;
+    const fsyncedEnd = found?.recoveryPoints.get(name)?.offset ?? 0;
     let replica: Replica;
     try {
       const log = this.openLog(topic, index, startup);
+      if (startup !== null && !isChecked) {
+        // A log without an inventory may have been restored or repaired on purpose.
+        const knownEnd = log.integrity?.fileName ? fsyncedEnd : 0;
+        this.reportLostEnd(log, startup.partitionDirs.vanished.get(name) ?? knownEnd);
+      }
       const counts = traffic?.of(topic.name);
       replica = new Partition(topic.name, topic.id, index, log, replication, counts);
       if (!isChecked) return replica;
@@ -91,6 +98,12 @@ export class ReplicaOpener {
     const log = logs.open(topicPartition, topic.id, configOf(topic.name), directory);
     placement.logOpened(name);
     return log;
+  }
+
+  /** The only replica must not hide a loss or reuse offsets. A tiered log continues from its store. */
+  private reportLostEnd(log: PartitionLog, expectedEnd: number): void {
+    if (log.logEndOffset >= expectedEnd || log.isTiered) return;
+    this.withDiskErrorHandling(log, () => log.integrity?.markEndLost(expectedEnd));
   }
 
   /** Returns whether the log ends before an offset that it once reached. */

@@ -4,10 +4,10 @@
  * An inventory that is out of date would report damage where there is none, so three things rule
  * that out. Its name ends in `.deleted`, so Kafka and earlier versions remove it when they open the
  * log. Its name contains the checksum of its content, so a torn or older content is ignored. And it
- * is removed before any change that contradicts it. Without an inventory, nothing is assumed.
+ * is replaced before any change that contradicts it. Without an inventory, nothing is assumed.
  */
 import { crc32c } from "../../lib/crypto/crc32c.ts";
-import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { type FileSystem, isOutOfResources, joinPath } from "../../lib/fs/files.ts";
 import { isBadSector } from "../segment/bad_sectors.ts";
 import type { IndexSummary } from "../segment/index_entries.ts";
 import type { DamagedRange } from "../segment/segment_integrity.ts";
@@ -31,7 +31,14 @@ export interface InventoriedSegment {
   readonly lost?: readonly DamagedRange[];
 }
 
+/** The value of `contiguousFrom` while gaps are being written. JSON has no infinity. */
+export const ANY_GAPS = Number.MAX_SAFE_INTEGER;
+
 export interface Inventory {
+  /** A crash can leave two inventories, of which the later one applies. */
+  readonly generation: number;
+  /** Set while the log is being changed. Only the segments that need a repair are then listed. */
+  readonly isPartial?: true;
   readonly topicId: string;
   /** All records below this offset were fsynced. */
   readonly fsyncedOffset: number;
@@ -63,17 +70,43 @@ export function inventoriesAmong(names: Iterable<string>): string[] {
   return [...names].filter((name) => NAME.test(name));
 }
 
-/** Returns null unless the directory has exactly one inventory, and that is intact. */
+/** Returns the latest intact inventory of a directory, or null. */
 export function readInventory(
   files: FileSystem,
   directory: string,
   names: Iterable<string> = namesIn(files, directory),
 ): Inventory | null {
-  const found = inventoriesAmong(names);
-  if (found.length !== 1) return null;
+  return inventoriesAmong(names).flatMap((name) => readIntact(files, directory, name) ?? [])
+    .sort((a, b) => b.generation - a.generation).at(0) ?? null;
+}
+
+/**
+ * Writes an inventory, and then removes the earlier ones among `names`. Returns its name, or null if
+ * it did not fit, in which case the directory has none.
+ */
+export function replaceInventory(
+  files: FileSystem,
+  directory: string,
+  inventory: Inventory,
+  names: readonly string[] = namesIn(files, directory),
+): string | null {
+  const bytes = inventoryBytes(inventory);
+  const name = inventoryName(bytes);
   try {
-    const bytes = files.readFile(joinPath(directory, found[0]));
-    if (bytes.length === 0 || inventoryName(bytes) !== found[0]) return null;
+    files.writeFile(joinPath(directory, name), bytes);
+  } catch (error) {
+    if (!isOutOfResources(error)) throw error;
+    removeInventory(files, directory, [...names, name]);
+    return null;
+  }
+  removeInventory(files, directory, names.filter((each) => each !== name));
+  return name;
+}
+
+function readIntact(files: FileSystem, directory: string, name: string): Inventory | null {
+  try {
+    const bytes = files.readFile(joinPath(directory, name));
+    if (bytes.length === 0 || inventoryName(bytes) !== name) return null;
     const { version, ...inventory } = JSON.parse(new TextDecoder().decode(bytes));
     return version === VERSION ? inventory : null;
   } catch (error) {

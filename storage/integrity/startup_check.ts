@@ -40,20 +40,20 @@ export interface Shortfall {
 export function findShortfalls(
   files: FileSystem,
   directory: string,
-  { segments, fsyncedOffset }: Inventory,
+  { segments, fsyncedOffset, isPartial }: Inventory,
 ): Shortfall[] {
   return segments.flatMap(({ baseOffset, size: recorded }, at) => {
     const path = joinPath(directory, offsetFileName(baseOffset, LOG_SUFFIX));
     const size = files.status(path)?.size;
     if (size !== undefined && size >= (recorded ?? 0)) return [];
-    const next = segments.at(at + 1);
+    const next = isPartial ? undefined : segments.at(at + 1);
     return [{
       baseOffset,
       path,
       size: size ?? 0,
       expectedSize: recorded ?? BATCH_HEADER_BYTES,
       endOffset: next?.baseOffset ?? (recorded === undefined ? null : fsyncedOffset),
-      isActive: next === undefined,
+      isActive: next === undefined && !isPartial,
     }];
   });
 }

@@ -3,7 +3,14 @@ import { crc32cAppend } from "../../lib/crypto/crc32c.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { readProducerSnapshot } from "../producer/producer_snapshot.ts";
-import { PRODUCER_SNAPSHOT_SUFFIX } from "../segment/file_names.ts";
+import { SAVED_FILE_PREFIX } from "../recovery/corruption.ts";
+import {
+  LOG_SUFFIX,
+  offsetFileName,
+  PRODUCER_SNAPSHOT_SUFFIX,
+  segmentBaseOffsets,
+  segmentPaths,
+} from "../segment/file_names.ts";
 import type { IndexEntries } from "../segment/index_entries.ts";
 import { NO_DAMAGE } from "../segment/segment_integrity.ts";
 import { syncFile } from "../segment/sync_file.ts";
@@ -15,7 +22,7 @@ import {
 import { findDamage } from "./find_damage.ts";
 import { inventoryName } from "./inventory.ts";
 import { CHUNK_BYTES, type Pause, SegmentReader } from "./segment_reader.ts";
-import { hasEpochs, hasTopicId, readIfIntact } from "./startup_check.ts";
+import { hasEpochs, hasTopicId, padFile, readIfIntact } from "./startup_check.ts";
 
 /** Larger producer snapshots and inventories are verified only when they are used. */
 const SMALL_FILE_BYTES_MAX = 1024 * 1024;
@@ -23,6 +30,7 @@ const SMALL_FILE_BYTES_MAX = 1024 * 1024;
 /** Verifies a segment and its indexes. Throws `JobAbortedError` if it changes meanwhile. */
 export async function verifySegment(reader: SegmentReader): Promise<void> {
   const { segment, segment: { integrity, transactionIndex }, parts } = reader;
+  const { files } = parts.environment;
   const { suspicion, digestFrom } = integrity;
   const findings = await findDamage(reader);
   const areIntact: boolean[] = [];
@@ -35,6 +43,7 @@ export async function verifySegment(reader: SegmentReader): Promise<void> {
   if (findings === null) return;
   const isIntact = findings.damage.length === 0;
   integrity.damage = isIntact ? NO_DAMAGE : findings.damage;
+  if (!isIntact && !reader.isDetached) padFile(files, segment.logPath, segment.writtenSize);
   integrity.isLost &&= !isIntact;
   integrity.matchesEpochs = findings.matchesEpochs;
   if (isIntact && digestFrom === integrity.digestFrom) {
@@ -43,7 +52,7 @@ export async function verifySegment(reader: SegmentReader): Promise<void> {
   // If a read failed although the batches are intact, an index misled it or a sector is failing.
   const isUnexplained = suspicion !== null && isIntact && !integrity.isRewritten;
   integrity.needsRewrite ||= !areIntact[0] || !areIntact[1] || isUnexplained ||
-    reader.isDetached || !parts.environment.files.exists(segment.logPath);
+    reader.isDetached || !files.exists(segment.logPath);
   integrity.needsTransactions ||= !areIntact[2] ||
     (isIntact && transactionIndex.count < findings.aborts);
   if (integrity.needsRepair) parts.integrity!.onSuspect();
@@ -97,7 +106,22 @@ export async function restoreSmallFiles(log: PartitionLog, pause: Pause): Promis
     restored.push(fileName!);
     integrity.invalidate();
   }
-  return [...restored, ...await removeCorruptSnapshots(reader)];
+  return [...restored, ...await removeCorruptSnapshots(reader), ...setAsideUnknownSegments(reader)];
+}
+
+/** A segment that has reappeared would overlap the log's own ones at the next start. */
+function setAsideUnknownSegments(reader: SegmentReader): string[] {
+  const { segments: { directory, baseOffsets }, environment: { files } } = reader.parts;
+  reader.requireCurrent();
+  const known = new Set(baseOffsets);
+  const unknown = segmentBaseOffsets(files.list(directory).map(({ name }) => name))
+    .filter((baseOffset) => !known.has(baseOffset));
+  return unknown.map((baseOffset) => {
+    const [log, ...indexes] = segmentPaths(directory, baseOffset);
+    for (const path of indexes) files.remove(path);
+    files.rename(log, joinPath(directory, SAVED_FILE_PREFIX + offsetFileName(baseOffset, "")));
+    return offsetFileName(baseOffset, LOG_SUFFIX);
+  });
 }
 
 /** A producer snapshot only shortens a replay, which can also start at an earlier one. */

@@ -547,6 +547,7 @@ export class PartitionLog {
     parts.progress.markClosed(this.logEndOffset);
     this.health.guard(() => parts.integrity?.save());
     parts.isReleased = true;
+    parts.integrity?.release();
     parts.segments.close();
   }
 
@@ -576,6 +577,7 @@ export class PartitionLog {
 
   private release(): void {
     this.parts.isReleased = true;
+    this.integrity?.release();
     this.leaderEpochs.abandon();
   }
 }

@@ -1,5 +1,6 @@
 /** The dependencies, initial state and append result of a `PartitionLog`. */
 import type { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
+import type { Inventory } from "../integrity/inventory.ts";
 import type { LeaderEpochCache } from "./leader_epoch_cache.ts";
 import type { PartitionLog } from "./log.ts";
 import type { LogSegments, SegmentEnvironment } from "../segment/log_segments.ts";
@@ -47,6 +48,7 @@ export interface LogState {
   /** The names of the marker files in the log's directory (`remote_markers.ts`), if it has any. */
   readonly markers?: readonly string[];
   /** See `LogIntegrity`. */
+  readonly inventory?: Inventory | null;
   readonly inventoryName?: string;
   readonly staleProducersFrom?: number | null;
 }

@@ -1,10 +1,14 @@
 /** Keeps the inventory of an open log up to date, and reports suspected corruption (ADR 37). */
-import { isOutOfResources, joinPath } from "../../lib/fs/files.ts";
+import type { Timer } from "../../lib/async/clock.ts";
+import { joinPath } from "../../lib/fs/files.ts";
+import { BATCH_HEADER_BYTES } from "../../protocol/records/batch.ts";
 import {
+  ANY_GAPS,
   type InventoriedSegment,
   type Inventory,
   inventoryBytes,
   inventoryName,
+  replaceInventory,
 } from "../integrity/inventory.ts";
 import { checksumOfSnapshot } from "../integrity/startup_check.ts";
 import type { SegmentOwner } from "../segment/log_segments.ts";
@@ -15,6 +19,10 @@ import { epochAt } from "./leader_epoch_cache.ts";
 import type { LogState } from "./log_environment.ts";
 import type { LogParts } from "./log_parts.ts";
 
+/** The inventory of a log with more segments is saved after a delay that grows with their number. */
+const PROMPT_SEGMENTS_MAX = 100;
+const SAVE_DELAY_MS_PER_SEGMENT = 1;
+
 export class LogIntegrity implements SegmentOwner {
   /** The name of the inventory on disk, if there is one. */
   fileName: string | null;
@@ -22,7 +30,13 @@ export class LogIntegrity implements SegmentOwner {
   staleProducersFrom: number | null;
   /** Whether a verification or repair is pending. */
   isUnderRepair = false;
+  private generation: number;
+  /** The inventory on disk, if this process has written it and it is partial. */
+  private partial: Inventory | null = null;
+  /** Whether the inventory that the log was opened with says less than it could. */
+  private readonly wasIncomplete: boolean;
   private isSaveQueued = false;
+  private saveTimer: Timer | null = null;
   /** Whether the inventory must be saved with the next append. */
   private awaitsAppend = true;
 
@@ -33,7 +47,10 @@ export class LogIntegrity implements SegmentOwner {
     state: LogState,
     readonly requestCheck: () => void,
   ) {
+    const { inventory } = state;
     this.fileName = state.inventoryName ?? null;
+    this.generation = inventory?.generation ?? 0;
+    this.wasIncomplete = inventory?.isPartial ?? inventory?.contiguousFrom === ANY_GAPS;
     this.staleProducersFrom = state.staleProducersFrom ?? null;
   }
 
@@ -64,9 +81,21 @@ export class LogIntegrity implements SegmentOwner {
     active.integrity.needsRewrite = false;
   }
 
-  /** Recovery, Kafka or an earlier version may have removed the inventory. */
+  /** Completes the inventory after a crash, or after Kafka or an earlier version has removed it. */
   onOpened(): void {
-    if (this.fileName === null) this.saveSoon();
+    const { syncs, progress, segments } = this.parts;
+    if (progress.recoveryPoint < segments.active.baseOffset) syncs.scheduleClosedSegmentsSync();
+    else if (this.fileName === null || this.wasIncomplete) this.saveSoon();
+  }
+
+  /** Marks the records up to `endOffset` as damaged, because the log has once reached it. */
+  markEndLost(endOffset: number): void {
+    const { parts, parts: { segments: { active }, offsets } } = this;
+    active.append(new Uint8Array(BATCH_HEADER_BYTES));
+    offsets.setEnd(endOffset);
+    parts.progress.markTouched();
+    parts.roll(endOffset);
+    active.suspect(`${parts.segments.directory} has lost its last records`);
   }
 
   /** Saves the checksums that a verification has computed, and retries a failed save. */
@@ -122,42 +151,64 @@ export class LogIntegrity implements SegmentOwner {
     if (this.fileName === null || segments.active.integrity.uncheckedEnd === 0) this.saveSoon();
   }
 
-  invalidate(): void {
-    this.remove();
+  invalidate({ addsGaps, deletes }: Parameters<SegmentOwner["invalidate"]>[0] = {}): void {
     this.saveSoon();
-  }
-
-  private remove(): void {
-    const { environment: { files }, segments } = this.parts;
-    if (this.fileName !== null) files.remove(joinPath(segments.directory, this.fileName));
-    this.fileName = null;
+    if (this.fileName === null) return;
+    const before = this.partial ?? this.partialInventory();
+    const segments = before.segments.filter(({ baseOffset }) => baseOffset !== deletes?.baseOffset);
+    const contiguousFrom = addsGaps ? ANY_GAPS : before.contiguousFrom;
+    const isSaved = before === this.partial && contiguousFrom === before.contiguousFrom &&
+      segments.length === before.segments.length;
+    if (!isSaved) this.write({ ...before, contiguousFrom, segments });
   }
 
   /** Saves the inventory once the current operation is complete. */
   saveSoon(): void {
-    if (this.isSaveQueued) return;
+    const { segments: { count }, environment: { clock }, onFailure, isReleased } = this.parts;
+    if (this.isSaveQueued || isReleased) return;
     this.isSaveQueued = true;
-    Promise.resolve().then(() => {
+    new Promise<void>((resolve) => {
+      if (count <= PROMPT_SEGMENTS_MAX) resolve();
+      else this.saveTimer = clock.schedule(count * SAVE_DELAY_MS_PER_SEGMENT, resolve);
+    }).then(() => {
       this.isSaveQueued = false;
       this.save();
-    }).catch(this.parts.onFailure);
+    }).catch(onFailure);
   }
 
   /** Writes the inventory if it has changed. It needs no fsync, because a torn one is ignored. */
   save(): void {
-    const { environment: { files }, segments, offsets, isReleased } = this.parts;
-    if (isReleased || offsets.logEndOffset === 0) return;
-    const bytes = inventoryBytes(this.inventory());
-    const name = inventoryName(bytes);
-    if (name === this.fileName) return;
-    this.remove();
-    this.fileName = name;
-    try {
-      files.writeFile(joinPath(segments.directory, name), bytes);
-    } catch (error) {
-      if (!isOutOfResources(error)) throw error;
-      this.remove(); // The scrubber retries.
-    }
+    const { offsets, isReleased } = this.parts;
+    if (isReleased || (offsets.logEndOffset === 0 && this.fileName === null)) return;
+    const inventory = this.inventory();
+    if (inventoryName(inventoryBytes(inventory)) !== this.fileName) this.write(inventory);
+  }
+
+  /** Called when the log is closed or deleted. */
+  release(): void {
+    this.saveTimer?.cancel();
+  }
+
+  private write(inventory: Inventory): void {
+    const { environment: { files }, segments: { directory } } = this.parts;
+    const next = { ...inventory, generation: ++this.generation };
+    this.fileName = replaceInventory(files, directory, next, this.fileName ? [this.fileName] : []);
+    this.partial = inventory.isPartial ? inventory : null;
+  }
+
+  private partialInventory(): Inventory {
+    const { generation, topicId, staleProducersFrom, parts: { segments } } = this;
+    const damaged = [...segments].filter(({ integrity }) => integrity.needsRepair);
+    return {
+      generation,
+      isPartial: true,
+      topicId,
+      fsyncedOffset: 0,
+      contiguousFrom: segments.contiguousFrom,
+      staleProducersFrom,
+      epochs: [],
+      segments: damaged.map((segment) => entryOf(segment, false)),
+    };
   }
 
   private inventory(): Inventory {
@@ -165,6 +216,7 @@ export class LogIntegrity implements SegmentOwner {
     const { isClosing, producerState, environment: { files } } = this.parts;
     const all = [...segments];
     return {
+      generation: this.generation,
       topicId: this.topicId,
       fsyncedOffset: recoveryPoint,
       contiguousFrom: segments.contiguousFrom,

@@ -12,6 +12,8 @@ import { CorruptIndexError } from "../segment/index_entries.ts";
 import {
   inventoriesAmong,
   type Inventory,
+  inventoryBytes,
+  inventoryName,
   readInventory,
   removeInventory,
 } from "../integrity/inventory.ts";
@@ -108,16 +110,21 @@ export function tryLoadLog(
   return openLog(environment, options, state);
 }
 
-/** Returns the log's inventory. Removes one that is invalid or would not be kept up to date. */
+/** Returns the log's inventory. Removes those that are invalid or would not be kept up to date. */
 function usableInventory(
   { files, repairs }: LogEnvironment,
   { directory, topicId }: LoadOptions,
-  names: ReadonlySet<string>,
+  names: Set<string>,
 ): Inventory | null {
-  const inventory = repairs === undefined ? null : readInventory(files, directory, names);
-  if (inventory?.topicId === topicId) return inventory;
-  removeInventory(files, directory, names);
-  return null;
+  const latest = repairs === undefined ? null : readInventory(files, directory, names);
+  const inventory = latest?.topicId === topicId ? latest : null;
+  const found = inventoriesAmong(names);
+  if (inventory !== null && found.length === 1) return inventory;
+  const kept = inventory && inventoryName(inventoryBytes(inventory));
+  const unusable = found.filter((name) => name !== kept);
+  removeInventory(files, directory, unusable);
+  for (const name of unusable) names.delete(name);
+  return inventory;
 }
 
 /** Loads a log after its recovery job has run. Throws `CorruptLogError` if recovery failed. */
@@ -451,6 +458,7 @@ function completeState(
     producerState,
     hasLostEpochs,
     inventoryName,
+    inventory,
     staleProducersFrom: inventory?.staleProducersFrom ?? null,
     isTopicIdDurable: hadTopicId &&
       (options.clean || options.recoveryPoint > segments.first.baseOffset),

@@ -1,7 +1,7 @@
 /** Decides which corruption recovery leaves for the open log to repair, and records it (ADR 37). */
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { type BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
-import { type Inventory, removeInventory } from "../integrity/inventory.ts";
+import { ANY_GAPS, type Inventory, replaceInventory } from "../integrity/inventory.ts";
 import type { Segment } from "../segment/segment.ts";
 import { checkBatches, type CheckedBatches } from "./batch_check.ts";
 import { segmentCheckStart } from "./lost_ranges.ts";
@@ -90,23 +90,30 @@ export class RecoveryDamage {
     const nextBase = this.segments.at(at + 1)?.baseOffset ?? nextOffset;
     if (inventory === null || nextOffset < this.fsyncedOffset) return;
     if (nextBase <= Math.max(nextOffset, inventory.contiguousFrom)) return;
-    removeInventory(this.files, this.job.directory);
-    this.inventory = { ...inventory, contiguousFrom: nextBase };
+    this.weaken({ ...inventory, contiguousFrom: nextBase });
+  }
+
+  private weaken(inventory: Inventory): void {
+    this.inventory = { ...inventory, generation: inventory.generation + 1 };
+    replaceInventory(this.files, this.job.directory, this.inventory);
   }
 
   /** Call it before batches are removed from segment `at` or later ones. */
   beforeDropping(at: number, leavesGaps: boolean): void {
     const { inventory } = this;
     if (inventory === null) return;
-    removeInventory(this.files, this.job.directory);
     const { baseOffset } = this.segments[at];
     this.intactTransactions.delete(baseOffset);
     const unchanged = inventory.segments.filter((each) => each.baseOffset < baseOffset);
-    this.inventory = {
+    const fsyncedOffset = Math.min(inventory.fsyncedOffset, baseOffset);
+    this.weaken({
       ...inventory,
-      contiguousFrom: leavesGaps ? Infinity : inventory.contiguousFrom,
+      fsyncedOffset,
+      snapshotChecksum: undefined,
+      epochs: inventory.epochs.filter(({ startOffset }) => startOffset < fsyncedOffset),
+      contiguousFrom: leavesGaps ? ANY_GAPS : inventory.contiguousFrom,
       segments: [...unchanged, { baseOffset }],
-    };
+    });
   }
 
   /** A producer snapshot may list a transaction as open whose marker compaction has removed. */

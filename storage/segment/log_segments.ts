@@ -56,7 +56,7 @@ export interface SegmentOwner {
   /** Called after a segment was marked for verification or repair. */
   onSuspect(): void;
   /** Called before a change that contradicts the inventory. */
-  invalidate(): void;
+  invalidate(change?: { readonly addsGaps?: true; readonly deletes?: Segment }): void;
   /** Returns the leader epoch of an offset, or -1 if it is unknown. */
   epochAt(offset: number): number;
 }
@@ -177,7 +177,7 @@ export class LogSegments {
   /** Records that offsets below `offset` may be absent. Call it before the gap is written. */
   allowGapsBefore(offset: number): void {
     if (offset <= this.contiguousFrom) return;
-    this.owner?.invalidate();
+    this.owner?.invalidate({ addsGaps: true });
     this.contiguousFrom = offset;
   }
 
@@ -462,7 +462,7 @@ export class LogSegments {
   /** Renames a segment's files immediately and removes them after `file.delete.delay.ms`. */
   private delete(segment: Segment): void {
     const { files, clock, scheduleRemoval } = this.environment;
-    this.owner?.invalidate();
+    this.owner?.invalidate({ deletes: segment });
     segment.retire();
     for (const path of segment.paths) {
       if (files.exists(path)) files.rename(path, path + DELETED_SUFFIX);

@@ -219,6 +219,36 @@ repairTest(
   8,
 );
 
+repairTest(
+  "the only replica reports a deleted directory, and reuses no offset",
+  async (cluster) => {
+    await fill(cluster, [1]);
+    await cluster.stop(1);
+    cluster.node(1).disk.remove(DIRECTORY);
+    await cluster.start(1);
+    await untilState(cluster, 1, "lost");
+    assertEquals(statusOf(cluster, 1).damaged[0].offsets, "offsets 0 to 39");
+    await cluster.produce("t", ["later"]);
+    await runLogRepair(cluster, 1);
+    await untilIntact(cluster, [1]);
+    assertEquals(storedValues(cluster, 1), ["later"]);
+    assertEquals(cluster.replicaOn(1, "t")!.log.logEndOffset, VALUES.length + 1);
+  },
+);
+
+repairTest("a kill at any write of a repair loses nothing", async (cluster) => {
+  await fill(cluster);
+  const node = cluster.node(2);
+  await cluster.stop(2);
+  await cluster.start(2);
+  await cluster.inSync("t");
+  node.disk.remove(segmentsOn(cluster, 2)[0]);
+  await node.killAtDiskWrite(cluster.sim.seed, cluster.sim.sleep(1000));
+  await cluster.start(2);
+  await untilIntact(cluster);
+  assertEquals(storedValues(cluster, 2), VALUES);
+}, 30);
+
 repairTest("the only replica recovers when its segment is restored", async (cluster) => {
   await fill(cluster, [1]);
   const path = segmentsOn(cluster, 1)[1];
