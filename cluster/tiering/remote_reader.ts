@@ -223,7 +223,14 @@ export class RemoteReader {
       return read(slot.content!);
     } catch (error) {
       if (errorCodeOf(error) === "" && !(error instanceof CorruptBatchError)) throw error;
-      this.context.cache.fail(slot, error as Error);
+      const { cache } = this.context;
+      // Only a repeated failure backs off, so that a bad disk cannot cause a loop of downloads.
+      if (slot.isReplacement) cache.fail(slot, error as Error);
+      else {
+        cache.evict(slot);
+        const replacement = cache.require(slot.request);
+        if (replacement !== null) replacement.isReplacement = true;
+      }
       throw new StoreError("unavailable", `failed to read a cached chunk: ${error}`);
     }
   }

@@ -49,6 +49,8 @@ export class CacheSlot {
   /** The file position of the latest read, or -1. */
   readPosition = -1;
   loadedMs = 0;
+  /** Whether it replaces a file that could not be read. */
+  isReplacement = false;
   /** Resolves once the download has ended or was dropped. */
   readonly settled = Promise.withResolvers<void>();
 
@@ -187,7 +189,8 @@ export class ChunkCache {
     if (!this.isClosed) this.clock.schedule(FAILURE_MS, () => this.slots.delete(slot.id));
   }
 
-  private evict(slot: CacheSlot): void {
+  /** The slot must have its content. */
+  evict(slot: CacheSlot): void {
     this.slots.delete(slot.id);
     this.bytes -= slot.request.chunk.logBytes;
     this.files.discard(slot.content!.file);

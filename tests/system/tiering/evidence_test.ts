@@ -67,16 +67,17 @@ for (const [name, damage] of Object.entries(DAMAGES)) {
   }
 
   TieredCluster.test(
-    `a cached chunk with ${name} is downloaded again`,
+    `a cached chunk with ${name} is replaced`,
     { config },
     async (cluster) => {
       const topic = await cluster.topic("t");
       await topic.writeAndEvict(6);
-      const { records } = await topic.fetch(0, { maxWaitMs: 3000 });
-      const [{ disk }, cache] = [cluster.node(1), "/data/remote-log-index-cache"];
-      damage(disk, `${cache}/${disk.list(cache)[0].name}`);
       await topic.assertReadable();
-      assertEquals((await topic.fetch(0)).records, records);
+      const [{ disk }, cache] = [cluster.node(1), "/data/remote-log-index-cache"];
+      const path = `${cache}/${disk.list(cache)[0].name}`;
+      damage(disk, path);
+      await topic.assertReadable();
+      assertEquals(disk.exists(path), false);
     },
   );
 }
