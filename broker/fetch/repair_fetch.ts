@@ -26,7 +26,12 @@ export async function fetchForRepair(
 function readVerified(log: PartitionLog, offset: number): PartitionData {
   if (!log.isInUse) throw new KafkaError("KAFKA_STORAGE_ERROR");
   const { localStartOffset, logEndOffset, highWatermark } = log;
-  const data = { partitionIndex: log.partition.partition, highWatermark, records: NO_RECORDS };
+  const data = {
+    partitionIndex: log.partition.partition,
+    highWatermark,
+    logStartOffset: log.isUnderRepair ? -1 : log.logStartOffset,
+    records: NO_RECORDS,
+  };
   if (offset < localStartOffset) return { ...data, lastStableOffset: localStartOffset };
   const damage = log.segments.locate(offset).segment.integrity.damageAt(offset);
   if (damage !== undefined) return { ...data, lastStableOffset: damage.nextOffset };

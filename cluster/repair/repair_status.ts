@@ -33,7 +33,11 @@ export interface RepairStatus {
 }
 
 /** @param obstacle Why the last attempt did not complete the repair, if there was one. */
-export function describeDamage(log: PartitionLog, obstacle: string | null): DamagedReplica {
+export function describeDamage(
+  log: PartitionLog,
+  isReplicated: boolean,
+  obstacle: string | null,
+): DamagedReplica {
   const affected = [...log.segments.closed, log.segments.active]
     .filter(({ integrity }) => integrity.needsRepair);
   const lost = affected.filter(({ integrity }) => integrity.isLost);
@@ -47,8 +51,10 @@ export function describeDamage(log: PartitionLog, obstacle: string | null): Dama
   const remedies: Record<RepairState, string> = {
     repairing: "The node repairs the log if an intact copy exists. Check the disk.",
     waiting: `The repair is retried automatically: ${obstacle}.`,
-    lost: "Stop the node and restore the partition from a snapshot, or accept the loss with " +
-      `\`takhin log repair ${log.directory} --apply\`.`,
+    lost: `Stop the node and accept the loss with \`takhin log repair ${log.directory} --apply\`` +
+      (isReplicated
+        ? "; the other replicas follow."
+        : ", or restore the partition from a snapshot."),
   };
   const file = listed.at(0)?.logPath ?? log.directory;
   return { ...log.partition, state, file, offsets: offsets.join(", "), remedy: remedies[state] };

@@ -22,6 +22,9 @@ import { ReplicaCopies } from "./replica_copies.ts";
 /** Each holds a few MiB of buffers, and a copy of one segment on disk. */
 const CONCURRENT_REPAIRS_MAX = 4;
 
+/** After a failed attempt, so that leadership does not circle among damaged replicas. */
+const RESIGNATION_INTERVAL_MS = 30_000;
+
 const BACKOFF_MS_MIN = 100;
 const BACKOFF_MS_MAX = 5000;
 
@@ -46,18 +49,22 @@ interface Repair {
   backoffMs: number;
   /** The damage as last logged, or null if none is confirmed. */
   reported: DamagedReplica | null;
-  hasResigned: boolean;
+  /** When this replica last gave up leadership, on the monotonic clock. */
+  resignedMs: number | null;
 }
 
 export class ReplicaRepairs {
   private readonly repairs = new Map<PartitionLog, Repair>();
-  private readonly limit: ConcurrencyLimit;
+  /** Separate, so that long repairs do not delay the report of further damage. */
+  private readonly verifications: ConcurrencyLimit;
+  private readonly replacements: ConcurrencyLimit;
   private scrubbers: readonly Scrubber[] = [];
   private readonly counts = { detected: 0, repaired: 0, fetchedBytes: 0 };
   private isRunning = false;
 
   constructor(private readonly options: ReplicaRepairsOptions) {
-    this.limit = new ConcurrencyLimit(CONCURRENT_REPAIRS_MAX, options.clock);
+    this.verifications = new ConcurrencyLimit(CONCURRENT_REPAIRS_MAX, options.clock);
+    this.replacements = new ConcurrencyLimit(CONCURRENT_REPAIRS_MAX, options.clock);
   }
 
   start(): void {
@@ -107,7 +114,7 @@ export class ReplicaRepairs {
   /** See `RepairService.check`. */
   check(log: PartitionLog): void {
     if (!this.isRunning || this.repairs.has(log)) return;
-    const repair: Repair = { log, timer: null, backoffMs: 0, reported: null, hasResigned: false };
+    const repair: Repair = { log, timer: null, backoffMs: 0, reported: null, resignedMs: null };
     this.repairs.set(log, repair);
     this.schedule(repair);
   }
@@ -119,7 +126,7 @@ export class ReplicaRepairs {
   }
 
   private schedule(repair: Repair): void {
-    const run = () => void this.limit.run(() => this.run(repair));
+    const run = () => void this.run(repair);
     repair.timer = this.options.clock.schedule(repair.backoffMs, run);
     repair.backoffMs = Math.min(BACKOFF_MS_MAX, Math.max(BACKOFF_MS_MIN, 2 * repair.backoffMs));
   }
@@ -164,24 +171,45 @@ export class ReplicaRepairs {
     for (const segment of [...integrity.parts.segments]) {
       const { suspicion, isNew } = segment.integrity;
       if (suspicion === null && !isNew) continue;
-      await verifySegment(new SegmentReader(integrity.parts, segment, this.pause));
+      await this.verifications.run(() =>
+        verifySegment(new SegmentReader(integrity.parts, segment, this.pause))
+      );
     }
+    await this.checkGaps(partition);
     if (!integrity.needsRepair) return;
     if (repair.reported === null) this.report(repair, null);
     this.resign(repair, partition);
     const active = log.segments.active.integrity;
-    if ((active.isDamaged || active.needsRewrite) && partition.truncation === null) {
+    if (
+      (active.isDamaged || active.needsRewrite || active.needsCopy) && partition.truncation === null
+    ) {
       integrity.closeActiveSegment();
     }
     await integrity.saveDurably();
-    const obstacle = await this.replaceSegments(partition);
-    await repairTransactions(log, this.pause);
+    const obstacle = await this.replacements.run(() => this.replaceSegments(partition));
+    await this.replacements.run(() => repairTransactions(log, this.pause));
     if (integrity.needsRepair) this.report(repair, obstacle);
+  }
+
+  /** A gap that is older than the inventory is damage only if another replica has records there. */
+  private async checkGaps(partition: Partition): Promise<void> {
+    const { log } = partition;
+    const copies = new ReplicaCopies(partition, this.options.nodeId, this.options.brokers);
+    for (const { integrity } of log.segments.closed) {
+      const { olderGap, version } = integrity;
+      if (olderGap === null) continue;
+      integrity.olderGap = null;
+      const { batches } = await copies.fetch(olderGap.firstOffset, olderGap.nextOffset);
+      if (!batches?.length || integrity.isDamaged || integrity.version !== version) continue;
+      integrity.damage = [olderGap];
+      log.integrity!.onSuspect();
+    }
   }
 
   /** Returns what prevents the repair, if anything is known to. */
   private async replaceSegments(partition: Partition): Promise<string | null> {
     const { nodeId, brokers, logs, logger } = this.options;
+    await this.pause();
     const { log } = partition;
     const { parts } = log.integrity!;
     const copies = new ReplicaCopies(partition, nodeId, brokers);
@@ -189,8 +217,9 @@ export class ReplicaRepairs {
     for (const segment of log.segments.closed) {
       const { suspicion, isDamaged, needsRewrite, needsCopy } = segment.integrity;
       if (suspicion !== null || !(isDamaged || needsRewrite || needsCopy)) continue;
-      const replace = isDamaged || needsRewrite ? repairSegment : copySegment;
-      await replace(new SegmentReader(parts, segment, this.pause), copies.fetch);
+      const reader = new SegmentReader(parts, segment, this.pause);
+      if (isDamaged || needsRewrite) await repairSegment(reader, copies.fetch);
+      else await copySegment(reader, copies.fetchConsistent);
     }
     this.counts.fetchedBytes += copies.bytes;
     if (copies.acceptedLossAt !== null) {
@@ -200,21 +229,29 @@ export class ReplicaRepairs {
       });
     }
     const failures = Array.from(copies.failures, ([id, error]) => `broker ${id} (${error})`);
-    return failures.length === 0 ? null : `cannot fetch from ${failures.join(" or ")}`;
+    if (failures.length === 0) return null;
+    return `cannot fetch from ${failures.join(" or ")}; start it, or reassign the partition if ` +
+      "it will not return";
   }
 
-  /** Once a repair has failed, the other replicas are no better leaders, so leadership stays. */
+  /** If the records are lost, the other replicas are no better leaders. */
   private resign(repair: Repair, partition: Partition): void {
-    const { log, reported, hasResigned } = repair;
+    const { log, reported, resignedMs } = repair;
     if (!partition.isLeader || partition.isrSize < 2 || !log.integrity!.rejectsReads) return;
-    if (hasResigned && reported?.state !== "repairing") return;
-    void this.options.resign(partition).then((hasMoved) => repair.hasResigned ||= hasMoved);
+    const nowMs = this.options.clock.monotonic();
+    const intervals = { repairing: 0, waiting: RESIGNATION_INTERVAL_MS, lost: Infinity };
+    if (resignedMs !== null && nowMs - resignedMs < intervals[reported!.state]) return;
+    void this.options.resign(partition).then((hasMoved) => {
+      if (hasMoved) repair.resignedMs = nowMs;
+    });
   }
 
   /** Updates the status, and logs it if it has changed. */
   private report(repair: Repair, obstacle: string | null): void {
     const { log, reported: before } = repair;
-    const { state, file, offsets, remedy } = repair.reported = describeDamage(log, obstacle);
+    const isReplicated = (this.options.partitionOf(log)?.replicaCount ?? 1) > 1;
+    repair.reported = describeDamage(log, isReplicated, obstacle);
+    const { state, file, offsets, remedy } = repair.reported;
     if (before === null) this.counts.detected++;
     else if (state === "repairing" || (state === before.state && offsets === before.offsets)) {
       return;

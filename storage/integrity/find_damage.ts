@@ -7,8 +7,9 @@ import { type ExpectedBatches, hasOtherEpoch } from "../segment/read_checks.ts";
 import { addToDigest, type DamagedRange } from "../segment/segment_integrity.ts";
 import type { SegmentReader } from "./segment_reader.ts";
 
-/** The search for the next valid batch finds those of up to half this size. */
-const SEARCH_BYTES = 4 * 1024 * 1024;
+/** The search for the next valid batch finds those of up to half the size of its window. */
+const SEARCH_BYTES_MIN = 4 * 1024 * 1024;
+const SEARCH_BYTES_MAX = 256 * 1024 * 1024;
 
 /** Further ranges of a segment are merged into the last one. */
 const RANGES_MAX = 1024;
@@ -17,6 +18,8 @@ export interface Findings {
   readonly damage: readonly DamagedRange[];
   /** The digest of the batches that the segment's digest does not cover yet. */
   readonly earlierDigest: number;
+  /** The offsets between the last batch and the next segment, if there are any. */
+  readonly gap: DamagedRange | null;
   readonly matchesEpochs: boolean;
   /** The number of aborted transactions that have both records and their marker in the segment. */
   readonly aborts: number;
@@ -72,12 +75,19 @@ class DamageScan {
       if (position < size) position = await this.skipFault(position);
     }
     const { nextOffset: firstOffset, earlierDigest, aborts, doubtful } = this;
-    if (offsetLimit > Math.max(firstOffset, contiguousFrom)) {
-      addRange(this.damage, { position: size, end: size, firstOffset, nextOffset: offsetLimit });
-    }
+    const gap = firstOffset < offsetLimit
+      ? { position: size, end: size, firstOffset, nextOffset: offsetLimit }
+      : null;
+    if (gap !== null && offsetLimit > contiguousFrom) addRange(this.damage, gap);
     const isUnchanged = this.digest === this.expectedDigest;
     const damage = isUnchanged ? this.damage : this.explainDigest();
-    return { damage, earlierDigest, aborts, matchesEpochs: !isUnchanged || doubtful.length === 0 };
+    return {
+      damage,
+      gap,
+      earlierDigest,
+      aborts,
+      matchesEpochs: !isUnchanged || doubtful.length === 0,
+    };
   }
 
   private visit(batch: BatchView, position: number): boolean {
@@ -110,6 +120,7 @@ class DamageScan {
   }
 
   private trackTransaction(batch: BatchView): void {
+    if (batch.lastOffset < this.reader.parts.offsets.logStartOffset) return;
     if (batch.isControl) {
       const hasRecords = this.inTransaction.delete(batch.producerId);
       if (hasRecords && endTxnMarkerOf(batch)?.committed === false) this.aborts++;
@@ -132,7 +143,8 @@ class DamageScan {
       : { kind: "header", position, end: null };
     const start = (fault.kind === "offset" ? this.jump : null) ??
       { position, firstOffset: this.nextOffset };
-    const next = await this.findNext(fault, start.firstOffset);
+    const next = await this.batchAt(fault.end, start.firstOffset) ??
+      await this.findNext(fault, start.firstOffset);
     const end = next?.position ?? this.size;
     this.nextOffset = next?.baseOffset ?? this.expected.offsetLimit;
     this.jump = null;
@@ -141,10 +153,28 @@ class DamageScan {
     return end;
   }
 
+  /** Usually the corrupt batch's length is intact, and no search is necessary. */
+  private async batchAt(position: number | null, nextOffset: number): Promise<FoundBatch | null> {
+    let found: FoundBatch | null = null;
+    if (position === null) return found;
+    await this.reader.scan(position, this.size, (batch) => {
+      const isValid =
+        faultOf(batch, nextOffset, { offsetLimit: this.expected.offsetLimit }) === null;
+      if (isValid) found = { position, baseOffset: batch.baseOffset };
+      return false;
+    });
+    return found;
+  }
+
   private async findNext(fault: BatchFault, nextOffset: number): Promise<FoundBatch | null> {
     const limits = { nextOffset, offsetLimit: this.expected.offsetLimit, onProgress() {} };
-    for (let from = fault.position; from < this.size; from += SEARCH_BYTES / 2) {
-      const bytes = await this.reader.read(from, Math.min(SEARCH_BYTES, this.size - from));
+    const wanted = Math.max(
+      SEARCH_BYTES_MIN,
+      3 * this.reader.parts.segments.config.maxMessageBytes,
+    );
+    const stepBytes = Math.ceil(Math.min(wanted, SEARCH_BYTES_MAX) / 2);
+    for (let from = fault.position; from < this.size; from += stepBytes) {
+      const bytes = await this.reader.read(from, Math.min(2 * stepBytes, this.size - from));
       const window = {
         size: from + bytes.length,
         readInto(target: Uint8Array, position: number): number {
@@ -168,6 +198,6 @@ class DamageScan {
     for (const range of found) addRange(ranges, range);
     if (ranges.length > 0) return ranges;
     const { segment: { baseOffset: firstOffset }, endOffset: nextOffset } = this.reader;
-    return [{ position: 0, end: this.size, firstOffset, nextOffset }];
+    return [{ position: 0, end: this.size, firstOffset, nextOffset, isUnlocated: true }];
   }
 }

@@ -25,7 +25,8 @@ export type FetchCopy = (offset: number, endOffset: number) => Promise<Copy>;
 export async function repairSegment(reader: SegmentReader, fetch: FetchCopy): Promise<void> {
   const { parts, segment, segment: { integrity }, endOffset } = reader;
   const { damage, knownDigest } = integrity;
-  if (!integrity.needsRewrite && !await isAnyAvailable(reader, fetch)) return;
+  // An unreadable range may become readable again, so it is replaced only by something better.
+  if (damage.length > 0 && !reader.isDetached && !await isAnyAvailable(reader, fetch)) return;
   const writer = new SegmentWriter(parts, segment);
   const copyLocal = (from: number, to: number) =>
     reader.scanIntact(from, to, (batch) => writer.append(batch), () => writer.flush());
@@ -42,20 +43,26 @@ export async function repairSegment(reader: SegmentReader, fetch: FetchCopy): Pr
     await copyLocal(position, segment.size);
     await writer.finish(endOffset, await abortedIn(reader));
     reader.requireCurrent();
-    const isOriginal = isUncompacted || writer.digest === knownDigest;
+    const isSame = knownDigest === null
+      ? writer.size === segment.size
+      : writer.digest === knownDigest;
+    if (parts.segments.config.compact && !isUncompacted && !isSame) await requireCopy(reader);
     writer.swap();
-    if (isOriginal || !parts.segments.config.compact) return;
-    // One replica may have removed a tombstone or marker that the other one's records still need.
-    const compactedEnd = Math.max(endOffset, parts.segments.contiguousFrom);
-    for (const each of parts.segments.closed) {
-      each.integrity.needsCopy ||= each.baseOffset < compactedEnd;
-    }
   } finally {
     await writer.discard();
   }
 }
 
-/** Replaces an intact segment with another replica's version, or keeps it if none is complete. */
+/** One replica may have removed a tombstone or marker that another one's records still need. */
+async function requireCopy(reader: SegmentReader): Promise<void> {
+  const { segments, integrity } = reader.parts;
+  const compactedEnd = Math.max(reader.endOffset, segments.contiguousFrom);
+  for (const each of segments.closed) each.integrity.needsCopy ||= each.baseOffset < compactedEnd;
+  await integrity!.saveDurably();
+  reader.requireCurrent();
+}
+
+/** Replaces an intact segment with the other replicas' version, or keeps it if none is complete. */
 export async function copySegment(reader: SegmentReader, fetch: FetchCopy): Promise<void> {
   const { parts, segment, endOffset } = reader;
   const writer = new SegmentWriter(parts, segment);

@@ -36,6 +36,10 @@ export class SegmentWriter {
     return segment.create(0);
   }
 
+  get size(): number {
+    return this.outputs.reduce((sum, { size }) => sum + size, 0);
+  }
+
   get digest(): number {
     return this.outputs.reduce((sum, { integrity }) => (sum + integrity.digest) | 0, 0);
   }
@@ -105,7 +109,8 @@ export class SegmentWriter {
     }
     for (const [at, output] of this.outputs.splice(0).entries()) {
       const { integrity, indexFiles } = repaired[at];
-      integrity.setDigest(output.integrity.digest);
+      // The operator may still restore the original of an incomplete segment.
+      if (!output.integrity.isDamaged) integrity.setDigest(output.integrity.digest);
       integrity.uncheckedEnd = 0;
       integrity.rewrites = old.integrity.rewrites + 1;
       integrity.damage = output.integrity.damage;

@@ -31,11 +31,12 @@ const SMALL_FILE_BYTES_MAX = 1024 * 1024;
 export async function verifySegment(reader: SegmentReader): Promise<void> {
   const { segment, segment: { integrity, transactionIndex }, parts } = reader;
   const { files } = parts.environment;
-  const { suspicion, digestFrom } = integrity;
+  const { suspicion, digestFrom, damage } = integrity;
   const findings = await findDamage(reader);
   const areIntact: boolean[] = [];
   for (const index of segment.indexFiles) areIntact.push(await verifyIndex(reader, index));
   reader.requireCurrent();
+  if (integrity.damage !== damage) return; // A faster verification has newer findings.
   // A read that failed during the scan may have found newer damage.
   if (suspicion !== null) integrity.suspicion = null;
   integrity.isNew = false;
@@ -55,7 +56,9 @@ export async function verifySegment(reader: SegmentReader): Promise<void> {
     reader.isDetached || !files.exists(segment.logPath);
   integrity.needsTransactions ||= !areIntact[2] ||
     (isIntact && transactionIndex.count < findings.aborts);
+  integrity.olderGap = isIntact && !parts.segments.config.compact ? findings.gap : null;
   if (integrity.needsRepair) parts.integrity!.onSuspect();
+  else if (integrity.olderGap !== null) parts.integrity!.requestCheck();
 }
 
 /** Compares an index file with its checksum, or records the checksum if it is unknown. */

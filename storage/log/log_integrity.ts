@@ -69,7 +69,7 @@ export class LogIntegrity implements SegmentOwner {
   /** Whether the log combines the results of two replicas' compactions, which can revive a key. */
   get isMixed(): boolean {
     return this.isUnderRepair &&
-      this.parts.segments.closed.some((each) => each.integrity.needsCopy);
+      this.parts.segments.closed.some(({ integrity }) => integrity.needsCopy && !integrity.isLost);
   }
 
   /** Only a closed segment can be replaced. An empty one just gets its files back. */
@@ -78,7 +78,7 @@ export class LogIntegrity implements SegmentOwner {
     if (parts.offsets.logEndOffset > active.baseOffset) return parts.roll(0);
     parts.environment.openFiles.close(active);
     active.create(0);
-    active.integrity.needsRewrite = false;
+    active.integrity.needsRewrite = active.integrity.needsCopy = false;
   }
 
   /** Completes the inventory after a crash, or after Kafka or an earlier version has removed it. */

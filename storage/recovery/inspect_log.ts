@@ -8,7 +8,12 @@ import {
   readLeaderEpochs,
   readPartitionMetadata,
 } from "../text_formats.ts";
-import { type Inventory, readInventory } from "../integrity/inventory.ts";
+import {
+  type Inventory,
+  inventoryBytes,
+  inventoryName,
+  readInventory,
+} from "../integrity/inventory.ts";
 import { findShortfalls, type Shortfall } from "../integrity/startup_check.ts";
 import { readAround } from "../segment/bad_sectors.ts";
 import { addToDigest, type DamagedRange } from "../segment/segment_integrity.ts";
@@ -68,6 +73,7 @@ export function inspectLog(files: FileSystem, directory: string): LogInspection 
   const bases = [...new Set([...present, ...shortfalls.map(({ baseOffset }) => baseOffset)])]
     .sort((a, b) => a - b);
   const epochs: EpochEntry[] = [];
+  const problems = corruptFiles(files, directory);
   const segments = bases.map((baseOffset, i) => {
     const [path] = segmentPaths(directory, baseOffset);
     const shortfall = shortfalls.find((each) => each.baseOffset === baseOffset);
@@ -81,11 +87,16 @@ export function inspectLog(files: FileSystem, directory: string): LogInspection 
     // The file may have been restored, or be readable again, since the node reported it.
     const hasChanged = segment.digest !== (entry?.digest ?? segment.digest);
     const hidden = entry?.lost?.filter(({ isHidden }) => isHidden || hasChanged) ?? [];
-    return segment.corrupt.length === 0 && hidden.length > 0
-      ? withDamage(segment, hidden)
-      : segment;
+    if (segment.corrupt.length > 0 || hidden.length === 0) return segment;
+    if (!hidden[0].isUnlocated) return withDamage(segment, hidden);
+    problems.push({
+      name: inventoryName(inventoryBytes(inventory!)),
+      problem: `${path}: all batches are valid, but an offset or leader epoch has changed, or ` +
+        "the file is an older version; a repair keeps it as it is",
+    });
+    return segment;
   });
-  return { directory, segments, epochs, inventory, files: corruptFiles(files, directory) };
+  return { directory, segments, epochs, inventory, files: problems };
 }
 
 /** Runs `inspect` on a segment file, whose missing end reads as zeros. */

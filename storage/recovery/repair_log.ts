@@ -93,6 +93,7 @@ export function repairLog(
   }
   if (inventory !== null) resetTransactions(files, directory, inventory);
   for (const { name } of inspection.files) {
+    if (!files.exists(joinPath(directory, name))) continue; // The inventory is already removed.
     const savedPath = unusedPath(files, joinPath(directory, SAVED_FILE_PREFIX + name));
     files.writeFileAtomic(savedPath, files.readFile(joinPath(directory, name)), true);
     saved.push(savedPath);

@@ -10,6 +10,8 @@ export interface DamagedRange {
   readonly nextOffset: number;
   /** Set if only a leader epoch is corrupt, which the segment alone does not show. */
   readonly isHidden?: true;
+  /** Set if all batches are valid, and only the digest shows that one of them has changed. */
+  readonly isUnlocated?: true;
 }
 
 export const NO_DAMAGE: readonly DamagedRange[] = [];
@@ -55,6 +57,8 @@ export class SegmentIntegrity {
   isNew = false;
   /** In ascending order. */
   damage = NO_DAMAGE;
+  /** A gap after the last batch that predates the inventory, until it is compared with replicas. */
+  olderGap: DamagedRange | null = null;
   /** Whether no replica has an intact copy of the damaged ranges. */
   isLost = false;
   /** Whether an index is corrupt, or the log file was deleted or replaced while it was open. */
@@ -101,6 +105,7 @@ export class SegmentIntegrity {
   /** Records that the segment now ends at `position` and `offset`. */
   onTruncated(position: number, offset: number): void {
     this.version++;
+    this.olderGap = null;
     this.digest = this.readFrom = this.readEnd = 0;
     this.digestFrom = position;
     this.uncheckedEnd = Math.min(this.uncheckedEnd, position);

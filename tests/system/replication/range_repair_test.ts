@@ -9,6 +9,7 @@ import { errorName } from "../../../protocol/errors.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
 import { endTxnMarkerBatch } from "../../../protocol/records/end_txn_marker.ts";
 import { batchesOf, readRecords } from "../../../protocol/records/read.ts";
+import { removeInventory } from "../../../storage/integrity/inventory.ts";
 import { inspectLog } from "../../../storage/recovery/inspect_log.ts";
 import { repairLog } from "../../../storage/recovery/repair_log.ts";
 import { textBatch, textRecord } from "../../../storage/testing/batches.ts";
@@ -236,6 +237,57 @@ repairTest(
   },
 );
 
+repairTest("a gap that one replica never noticed is filled, not copied", async (cluster) => {
+  await fill(cluster);
+  await cluster.stop(...NODE_IDS);
+  for (const id of NODE_IDS) removeInventory(cluster.node(id).disk, DIRECTORY);
+  const { disk } = cluster.node(cluster.sim.seed % 2 === 0 ? 1 : 3);
+  for (const path of disk.paths.filter((each) => /t-0.0+10\./.test(each))) disk.remove(path);
+  flip(cluster, 2, 15);
+  await cluster.start(...NODE_IDS);
+  await untilIntact(cluster);
+  for (const id of NODE_IDS) assertEquals(storedValues(cluster, id), VALUES);
+}, 4);
+
+repairTest("the only replica survives read errors that pass", async (cluster) => {
+  await fill(cluster, [1]);
+  const { disk } = cluster.node(1);
+  const paths = disk.paths.filter((each) => /t-0.0+10\.(log|timeindex)/.test(each));
+  const contents = paths.map((path) => disk.readFile(path));
+  const handles = paths.map((path) => disk.openExisting(path));
+  for (const path of paths) disk.addBadSector(path);
+  await untilState(cluster, 1, "lost");
+  for (const [at, file] of handles.entries()) {
+    file.truncate(0);
+    file.writeAt(contents[at], 0);
+    file.close();
+  }
+  await untilIntact(cluster, [1]);
+  assertEquals(storedValues(cluster, 1), VALUES);
+});
+
+repairTest("`log repair` on one replica also settles a lost last batch", async (cluster) => {
+  await fill(cluster);
+  for (const id of NODE_IDS) flip(cluster, id, VALUES.length - 1);
+  for (const id of NODE_IDS) await untilState(cluster, id, "lost");
+  await runLogRepair(cluster, 2);
+  await untilIntact(cluster);
+  for (const id of NODE_IDS) assertEquals(storedValues(cluster, id), VALUES.slice(0, -1));
+});
+
+repairTest("batches of several MiB are repaired one by one", async (cluster) => {
+  const values = ["a", "b", "c", "d"].map((letter) => letter.repeat(4_300_000));
+  await cluster.createTopic("t", NODE_IDS, { "max.message.bytes": "5000000" });
+  await cluster.produce("t", values);
+  await cluster.stop(...NODE_IDS);
+  for (const id of NODE_IDS) flip(cluster, id, id - 1, id === 2 ? 8 : undefined);
+  await cluster.start(...NODE_IDS);
+  for (const id of NODE_IDS) {
+    await cluster.until(`${id} is repaired`, () => statusOf(cluster, id).repaired > 0);
+    assert(storedValues(cluster, id).join() === values.join());
+  }
+});
+
 repairTest("a kill at any write of a repair loses nothing", async (cluster) => {
   await fill(cluster);
   const node = cluster.node(2);
@@ -299,7 +351,7 @@ repairTest("transactions and producers that recovery skipped are rebuilt", async
 }, 2);
 
 repairTest("replicas that compacted differently do not revive a deleted key", async (cluster) => {
-  const compacting = cluster.sim.seed === 1 ? [1, 3] : [2];
+  const compacting = [[1, 3], [2], [3]][cluster.sim.seed - 1];
   for (const id of compacting) {
     await cluster.stop(id);
     const cleaner = { "log.cleaner.enable": "true", "log.cleaner.backoff.ms": "50" };
@@ -319,8 +371,9 @@ repairTest("replicas that compacted differently do not revive a deleted key", as
   }
   assertEquals(storedRecords(cluster, compacting[0]).map(([key]) => key), ["b", "c", "d"]);
   // Either the tombstone is damaged, or a range in which the other replicas still have the key.
+  if (compacting[0] === 3) flip(cluster, 1, 2);
   flip(cluster, 2, compacting.includes(2) ? 1 : 2);
   await untilIntact(cluster);
   const live = [...new Map(storedRecords(cluster, 2))].filter(([, value]) => value !== "");
   assertEquals(live.map(([key]) => key), ["b", "c", "d"]);
-}, 2);
+}, 3);
