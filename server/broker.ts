@@ -292,7 +292,7 @@ export class Broker {
       mayPipeline: () => !this.quotas.managers.areEnabled,
       noResponseTimes: this.monitoring.counts.requests.produce,
       descriptors,
-      process,
+      process: this.nodeDisks.withStalenessCheck(process),
       security: this.security,
       listen,
     });

@@ -1,4 +1,5 @@
 /** Connects the state of a node's disks to its replicas, its Raft member and its heartbeats. */
+import { CloseConnectionError, type RequestProcessor } from "../broker/network/connection.ts";
 import { DeletedTopics } from "../cluster/disk_pressure/deleted_topics.ts";
 import { DiskPressure } from "../cluster/disk_pressure/disk_pressure.ts";
 import { PeerSpace } from "../cluster/disk_pressure/peer_space.ts";
@@ -10,6 +11,8 @@ import type { Partition } from "../cluster/replicas/partition.ts";
 import type { ReplicaManager } from "../cluster/replicas/replica_manager.ts";
 import { IsrRemovals } from "../cluster/replication/isr_removals.ts";
 import type { Pacer } from "../lib/async/pacer.ts";
+import { Metadata } from "../protocol/messages/03_metadata.ts";
+import { FindCoordinator } from "../protocol/messages/10_find_coordinator.ts";
 import { AlterPartition } from "../protocol/messages/56_alter_partition.ts";
 import type { LogManager } from "../storage/manager/log_manager.ts";
 import { CHECK_INTERVAL_MS, type Disks } from "../storage/space/disks.ts";
@@ -50,6 +53,9 @@ export class NodeDisks {
   private readonly removals: IsrRemovals;
   private isServing = false;
   private metadataStuckMs = 0;
+  private isMetadataStale = false;
+  /** Set only if fencing this broker makes no partition unavailable. */
+  private wantsFence = false;
 
   constructor(private readonly options: NodeDisksOptions) {
     const { disks, pacer, logs, control, environment: { clock, areas } } = options;
@@ -106,7 +112,7 @@ export class NodeDisks {
   }
 
   private check(): void {
-    const { disks, directories, metadata, control, pacer } = this.options;
+    const { disks, directories, metadata, pacer } = this.options;
     const disk = disks.at(directories.metadataLog);
     const isMetadataStuck = disk !== undefined &&
       (disk.watchdog.isTimedOut || disk.space.isMetadataBlocked);
@@ -115,7 +121,7 @@ export class NodeDisks {
     if (!this.isServing) return;
     this.pressure.check();
     this.retention.check();
-    control.lifecycle.setStalled(isMetadataStuck && this.isDispensable());
+    this.updateStaleness(isMetadataStuck);
     this.postponed.check();
     if (!this.deletedTopics.isEmpty) {
       void pacer.run(this.deletedTopics.discard(metadata.loader.image, ["stray"]));
@@ -123,13 +129,29 @@ export class NodeDisks {
   }
 
   /**
-   * Whether fencing this broker makes no partition unavailable. A suspended replica proves that the
-   * controller has committed a change during the stall, so the other nodes' disks are working.
+   * A suspended replica proves that the controller has committed a change that this node cannot store,
+   * and so that the other nodes' disks are working.
    */
-  private isDispensable(): boolean {
-    const partitions = [...this.options.replicas().openPartitions];
-    return partitions.some((each) => this.pressure.isSuspended(each)) &&
+  private updateStaleness(isMetadataStuck: boolean): void {
+    const { replicas, control } = this.options;
+    const partitions = isMetadataStuck ? [...replicas().openPartitions] : [];
+    this.isMetadataStale = partitions.some((each) => this.pressure.isSuspended(each));
+    this.wantsFence = this.isMetadataStale &&
       !partitions.some((each) => this.pressure.isNeeded(each));
+    control.lifecycle.setStalled(this.wantsFence);
+  }
+
+  /** Disconnects clients that would get stale metadata, because librdkafka keeps querying one broker. */
+  withStalenessCheck(process: RequestProcessor): RequestProcessor {
+    return (frame, start, end, client) => {
+      if (this.isMetadataStale && client.role === "broker") {
+        const apiKey = (frame[start] << 8) | frame[start + 1];
+        if (this.wantsFence || apiKey === Metadata.key || apiKey === FindCoordinator.key) {
+          throw new CloseConnectionError("this broker cannot store metadata changes");
+        }
+      }
+      return process(frame, start, end, client);
+    };
   }
 
   /** Resolves if writes keep failing for lack of space, so that a graceful shutdown cannot finish. */

@@ -276,15 +276,20 @@ export class DirectorySpace {
     if (!this.isWritable()) return;
     if (ballast.bytes > target) return this.limitBallast(target);
     if (ballast.bytes > 0 && !ballast.exists) ballast.refresh();
-    const bytes = Math.min(target - ballast.bytes, STEP_BYTES_MAX);
-    if (bytes === 0) return;
+    if (ballast.bytes === target) return;
     this.measure();
     const { usableBytes, freeInodes } = spare.measured;
-    if (usableBytes < 2 * bytes + spare.essentialBytes || freeInodes === 0) return;
+    const step = Math.min(target - ballast.bytes, STEP_BYTES_MAX);
+    const hasSpace = usableBytes >= 2 * step + spare.essentialBytes;
+    // Even on a full disk, the blocks for essential files are taken before another process gets them.
+    const bytes = hasSpace
+      ? step
+      : Math.min(step, usableBytes, spare.essentialBytes - ballast.bytes);
+    if (bytes <= 0 || freeInodes === 0) return;
     if (ballast.grow(bytes)) {
       spare.recordWrite(bytes);
       this.growth = this.options.clock.schedule(0, () => this.attempt(() => this.adjustBallast()));
-    } else this.fitBallastToQuota();
+    } else if (hasSpace && usableBytes > STEP_BYTES_MAX) this.fitBallastToQuota();
   }
 
   /** The ballast could not grow on a disk with free space, so the directory has reached a quota. */

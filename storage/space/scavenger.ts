@@ -11,6 +11,7 @@ import {
   priorityOf,
   REBUILDABLE_CHECKPOINTS,
 } from "./file_priority.ts";
+import { CLUSTER_METADATA_TOPIC } from "../topic_partition.ts";
 import type { HeldFiles } from "./held_files.ts";
 import { BLOCK_BYTES } from "./limits.ts";
 
@@ -67,7 +68,10 @@ export class Scavenger {
   /** Like `freePartitionFile`, for the checkpoints, whose absence slows down the next startup. */
   freeCheckpoint(): number | null {
     const names = [LOG_START_CHECKPOINT, ...REBUILDABLE_CHECKPOINTS];
-    for (const name of [...names.map((each) => `${each}.copy`), ...names]) {
+    const copies = names.map((each) => `${each}.copy`);
+    // The loader restores the metadata log's topic ID.
+    const topicId = joinPath(`${CLUSTER_METADATA_TOPIC}-0`, PARTITION_METADATA);
+    for (const name of [...copies, ...names, topicId]) {
       const path = joinPath(this.directory, name);
       const status = this.files.status(path);
       if (status === null) continue;

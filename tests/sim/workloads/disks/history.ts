@@ -161,6 +161,7 @@ class DiskHistory {
     await workload.require("the stall is reported", () => diskOf(machine).watchdog.isStalled);
     await workload.requireWrites();
     await workload.requireReadsAndCommits();
+    await workload.requireNoStaleLeaders(machine.id);
     resume();
   }
 

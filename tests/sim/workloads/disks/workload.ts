@@ -2,6 +2,7 @@
 import { awaitWithTimeout } from "../../../../lib/async/clock.ts";
 import { ErrorCode, errorName, isRetriable } from "../../../../protocol/errors.ts";
 import { Produce } from "../../../../protocol/messages/00_produce.ts";
+import { Metadata } from "../../../../protocol/messages/03_metadata.ts";
 import { OffsetCommit } from "../../../../protocol/messages/08_offset_commit.ts";
 import { CreateTopics } from "../../../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../../../protocol/messages/20_delete_topics.ts";
@@ -95,6 +96,15 @@ export class DiskWorkload {
       "no transaction is open",
       async () => await endOf(false) <= await endOf(true),
     );
+  }
+
+  /** A client that queries only this node must learn the new leaders, or be disconnected. */
+  requireNoStaleLeaders(node: number): Promise<void> {
+    return this.require(`node ${node} reports no stale leader`, async () => {
+      const [response] = await this.client.send(node, Metadata, 9, [{ topics: [{ name: "a" }] }]);
+      return response === null ||
+        response.topics[0].partitions.every(({ leaderId }) => leaderId >= 0 && leaderId !== node);
+    });
   }
 
   private get anyNode(): number {
