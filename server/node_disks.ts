@@ -116,7 +116,10 @@ export class NodeDisks {
     const disk = disks.at(directories.metadataLog);
     const isMetadataStuck = disk !== undefined &&
       (disk.watchdog.isTimedOut || disk.space.isMetadataBlocked);
-    this.metadataStuckMs = isMetadataStuck ? this.metadataStuckMs + CHECK_INTERVAL_MS : 0;
+    // After a stall of all disks, the first new leader must not resign again.
+    const isStillStuck = isMetadataStuck &&
+      (disk.watchdog.isStalled || disk.space.isMetadataBlocked);
+    this.metadataStuckMs = isStillStuck ? this.metadataStuckMs + CHECK_INTERVAL_MS : 0;
     if (this.metadataStuckMs > RESIGN_DELAY_MS) metadata.raft.resignIfLeader();
     if (!this.isServing) return;
     this.pressure.check();

@@ -188,7 +188,8 @@ export class DiskPressure implements FollowerDisks {
     const isBlocked = watchdog.isTimedOut || (space.isExhausted && !partition.isFlushed);
     const untilMs = this.suspended.get(partition);
     if (untilMs === undefined) {
-      if (isBlocked) void this.tryLeaveIsr(partition, !watchdog.isTimedOut);
+      const hasResumed = watchdog.isTimedOut && !watchdog.isStalled;
+      if (isBlocked && !hasResumed) void this.tryLeaveIsr(partition, !watchdog.isTimedOut);
       return;
     }
     const staysOut = isBlocked && !this.isNeeded(partition);

@@ -69,7 +69,7 @@ class DiskHistory {
       await workload.createTopic(this.bulk = `bulk${round}`);
       await workload.require(
         "the topic has records",
-        () => workload.produce(this.bulk, BATCH_BYTES[1], 20),
+        () => workload.produce(this.bulk, BATCH_BYTES[1], 24),
       );
       sim.log(`fault: ${fault}`);
       await this[fault](sim.pick(this.machines));
