@@ -106,15 +106,8 @@ export class LogManager {
       onFailure: takeOffline,
       onRetry: handleError,
     });
-    const { syncLimitOf, writebackAt, onCreate, scheduleRemoval } = io;
-    const environment = {
-      ...this.environment,
-      syncLimitOf,
-      writebackAt,
-      onCreate,
-      scheduleRemoval,
-    };
-    this.opener = new LogOpener(environment, options.recovery, options.logger);
+    const { scheduleRemoval } = io;
+    this.opener = this.createOpener();
     this.partitionDirectories = new PartitionDirectories(
       options.files,
       random,
@@ -173,6 +166,13 @@ export class LogManager {
       onFailure: (log, error) => this.failures.logFailed(log, error),
       report: (message) => options.logger.warn(message),
     };
+  }
+
+  private createOpener(): LogOpener {
+    const { syncLimitOf, writebackAt, onCreate, scheduleRemoval } = this.io;
+    const perDirectory = { syncLimitOf, writebackAt, onCreate, scheduleRemoval };
+    const { recovery, logger } = this.options;
+    return new LogOpener({ ...this.environment, ...perDirectory }, recovery, logger);
   }
 
   private createCleaner(cleaner: CleanerOptions): LogCleaner {
