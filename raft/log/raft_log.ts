@@ -64,6 +64,8 @@ export interface FileDamage {
 export interface SegmentLayout {
   /** The segment, its offset index and its time index. */
   readonly paths: readonly string[];
+  /** The size of each index's entries. After a truncation, its file is longer until the next write. */
+  readonly indexBytes: readonly number[];
   readonly baseOffset: number;
   /** The end of its fsynced records. */
   readonly endOffset: number;
@@ -335,12 +337,13 @@ export class RaftLog {
 
   get layout(): LogLayout {
     const { segments: { closed, active }, leaderEpochs, logStartOffset } = this.log;
-    const segments = [...closed, active].flatMap(({ paths, baseOffset }, i, all) => {
+    const segments = [...closed, active].flatMap(({ paths, baseOffset, indexes }, i, all) => {
       const nextBase = all[i + 1]?.baseOffset ?? Infinity;
       // Retention deletes the segments below the log start offset in the background.
       if (nextBase <= logStartOffset) return [];
       return {
         paths: paths.slice(0, 3),
+        indexBytes: [indexes.offsets.fileBytes, indexes.times.fileBytes],
         baseOffset,
         endOffset: Math.min(nextBase, this.syncedOffset),
         offsetLimit: () => Math.min(nextBase, this.endOffset),

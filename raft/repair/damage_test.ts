@@ -314,3 +314,19 @@ Deno.test("resignIfLeader lets another voter take over although no fsync complet
   stalled.node!.resignIfLeader();
   assert(await quorum.elected() !== stalled);
 });
+
+Deno.test("index entries of truncated records are not damage", async () => {
+  using quorum = await quorumWithValues(1);
+  const deposed = quorum.leader!;
+  const others = quorum.members.filter((member) => member !== deposed);
+  for (const member of others) quorum.crash(member);
+  await quorum.run(10);
+  void quorum.write(deposed, "uncommitted");
+  await deposed.node!.close();
+  for (const member of others) await quorum.start(member);
+  await quorum.until("another voter leads", () => others.some(({ isLeader }) => isLeader));
+  await quorum.start(deposed);
+  await assertRepaired(quorum, VALUES);
+  await quorum.run(SCRUB_INTERVAL_MS);
+  assertEquals(deposed.node!.integrity.repairs, 0);
+});

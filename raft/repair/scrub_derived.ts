@@ -49,7 +49,8 @@ export class IndexCheck {
   static load(files: FileSystem, segment: SegmentLayout): Promise<IndexCheck[]> {
     return Promise.all(FORMATS.map(async (format, i) => {
       const path = segment.paths[i + 1];
-      return new IndexCheck(segment, path, format, await tryReadInBackground(files, path));
+      const bytes = (await tryReadInBackground(files, path))?.subarray(0, segment.indexBytes[i]);
+      return new IndexCheck(segment, path, format, bytes ?? null);
     }));
   }
 
