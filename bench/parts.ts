@@ -3,6 +3,7 @@ import { compactionResults } from "./compaction.ts";
 import { connect } from "./connect/connect.ts";
 import { slowReads } from "./disk/reads.ts";
 import { slowWrites } from "./disk/writes.ts";
+import { FAULT_RUN_MINUTES, faultResults } from "./faults/fault_run.ts";
 import { consolePart } from "./http/console.ts";
 import { isolation } from "./http/isolation.ts";
 import { schemas } from "./http/schemas.ts";
@@ -19,6 +20,7 @@ import { memory } from "./parts/memory.ts";
 import type { Part } from "./parts/part.ts";
 import { produce } from "./parts/produce.ts";
 import { responsiveness } from "./parts/responsiveness.ts";
+import { scrub } from "./parts/scrub.ts";
 import { soak } from "./parts/soak.ts";
 import { startup } from "./parts/startup.ts";
 import { throughput } from "./parts/throughput.ts";
@@ -42,12 +44,14 @@ import { tiered } from "./tiered/tiered.ts";
 export type StandalonePart = (
   rounds: number,
   directory: string,
-  options: { readonly partitions: number; readonly only: string },
+  options: { readonly partitions: number; readonly only: string; readonly scale: number },
 ) => Promise<Results | TextSection>;
 
 export interface PartEntry {
   readonly summary: string;
   readonly run: { readonly comparison: Part } | { readonly standalone: StandalonePart };
+  /** The duration of a part that runs for a fixed time, whatever the number of rounds. */
+  readonly minutes?: number;
   /** Set if the part is included in a quick run. */
   readonly essential?: true;
   /** Set if the part runs only when it is named, and not in a full run. */
@@ -58,7 +62,7 @@ export interface PartEntry {
   readonly comparesCheckouts?: true;
 }
 
-type Flag = Exclude<keyof PartEntry, "summary" | "run">;
+type Flag = Exclude<keyof PartEntry, "summary" | "run" | "minutes">;
 
 const entry = (summary: string, run: PartEntry["run"], flags: readonly Flag[]): PartEntry => ({
   summary,
@@ -109,6 +113,7 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   schemas: part("the schema registry and the REST proxy", schemas),
   console: part("metrics and pages with 5,000 topics", consolePart),
   soak: part("memory growth and latency drift at half load", soak),
+  scrub: part("produce throughput and latency with and without scrubbing", scrub, "extra"),
   micro: standalone("microbenchmarks", microResults),
   scale: standalone(
     "three nodes with 10,000 partitions: latency, failover, restarts",
@@ -125,6 +130,14 @@ export const PARTS: Readonly<Record<string, PartEntry>> = {
   tiered: part("tiered storage on MinIO: produce, read, memory, idle", tiered, "extra"),
   connect: part("PostgreSQL CDC compared with Debezium; the sink", connect, "extra"),
   streams: part("takhin/streams compared with Kafka Streams", streams, "extra"),
+  faults: {
+    ...standalone(
+      "three nodes with disk faults, clock steps and kills (30 minutes; needs root)",
+      (_rounds, directory, options) => faultResults(directory, options),
+      "extra",
+    ),
+    minutes: FAULT_RUN_MINUTES,
+  },
   compaction: standalone(
     "log compaction under load",
     (_rounds, directory) => compactionResults(directory),

@@ -63,7 +63,7 @@ export class Runner implements AsyncDisposable {
     const entry = PARTS[name];
     if (!entry.sharesBrokers) await this.killBrokers();
     const directory = await Deno.makeTempDir({ dir: this.directory });
-    const minutesMax = ROUND_MINUTES_MAX * plan.rounds + plan.soakMinutes;
+    const minutesMax = ROUND_MINUTES_MAX * plan.rounds + (entry.minutes ?? plan.soakMinutes);
     const watchdog = setTimeout(() => {
       console.error(`bench: ${name} did not finish within ${minutesMax} minutes`);
       Broker.killAll();
