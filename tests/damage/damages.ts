@@ -75,8 +75,8 @@ function pathsOf({ path, isSet }: Target, disk: MemoryFiles): string[] {
 type Version = ReadonlyMap<string, Uint8Array>;
 
 /**
- * A file with a checksum in its name had other names before. The older version of a file that never
- * changes, such as a snapshot, is its predecessor.
+ * A file with a checksum in its name had other names before. Snapshots never change, but the
+ * newest one supersedes its predecessor.
  */
 function olderVersions(target: Target, { disk, history }: DamagedDisk): Version[] {
   const differs = (version: Version) =>
@@ -95,6 +95,6 @@ function olderVersions(target: Target, { disk, history }: DamagedDisk): Version[
   ).filter(differs);
   if (renamed.length > 0) return renamed;
   const previous = disk.paths.findLast((path) => path < target.path && patternOf(path) === pattern);
-  if (previous === undefined) return [];
+  if (previous === undefined || !target.kind.startsWith("active")) return [];
   return [new Map([[target.path, disk.readFile(previous)]])].filter(differs);
 }

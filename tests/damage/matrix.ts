@@ -5,9 +5,7 @@ import { type DamagedDisk, type DamageName, DAMAGES } from "./damages.ts";
 import { type Fixture, prepareFixture } from "./fixture.ts";
 import { listTargets } from "./listing.ts";
 import { DATA_DIRECTORY, MatrixCluster } from "./matrix_cluster.ts";
-import { type Cell, type Placement, randomFor, Trial } from "./trial.ts";
-import { isUndetectable } from "./undetectable.ts";
-import { type Topic, TOPICS } from "./workload.ts";
+import { type Cell, type Placement, randomFor, topicOf, Trial } from "./trial.ts";
 
 const PLACEMENTS: readonly Placement[] = (["leader", "follower", "single"] as const)
   .flatMap((role) => (["running", "stopped"] as const).map((state) => ({ role, state })));
@@ -25,8 +23,6 @@ export interface CellResult {
   /** The problem, if any, and the injected change. */
   readonly detail: string;
 }
-
-const topicOf = ({ target }: Cell): Topic | undefined => TOPICS.find((it) => it === target.scope);
 
 export class Matrix {
   private readonly fixtures = new Map<number, Fixture>();
@@ -82,12 +78,16 @@ export class Matrix {
       const topic = topicOf(cell);
       const change = trial.changes.get(cell);
       const problem = (topic && trial.problems.get(topic)) ?? failure ?? collateral;
-      if (problem === undefined) {
-        const isReported = topic ? trial.reported.has(topic) : trial.reported.size > 0;
-        return { name, outcome: isReported ? "reported" : "correct", detail: `[${change}]` };
+      if (problem !== undefined) {
+        return { name, outcome: "failed", detail: `${problem} [${change}]` };
       }
-      const detail = `${problem} [${change}]`;
-      return { name, outcome: isUndetectable(name, detail) ? "undetectable" : "failed", detail };
+      const isIn = (logs: ReadonlySet<string>) => topic ? logs.has(topic) : logs.size > 0;
+      const outcome = isIn(trial.reported) ? "reported" : "correct";
+      return {
+        name,
+        outcome: isIn(trial.excused) ? "undetectable" : outcome,
+        detail: `[${change}]`,
+      };
     });
   }
 

@@ -32,8 +32,8 @@ const CONFIG = {
 const CLIENT_ADDRESS = 101;
 const POLL_MS_MAX = 1000;
 
-/** The virtual time within which the cluster must reach an expected state. */
-const WAIT_MS_MAX = 10_000;
+/** The virtual time within which the cluster must reach an expected state. It covers a metadata scrub. */
+const WAIT_MS_MAX = 15_000;
 
 /** The durable state of a stopped cluster. */
 export interface StoredCluster {

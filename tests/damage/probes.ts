@@ -37,6 +37,9 @@ const EARLIEST_TIMESTAMP = -2;
 const FETCH_BYTES_MAX = 6000;
 const FETCH_WAIT_MS = 300;
 
+/** A fetch may return nothing while the broker downloads the records. */
+const EMPTY_FETCHES_MAX = 5;
+
 /** One in this many records is looked up by its timestamp. */
 const LOOKUP_PERIOD = 11;
 
@@ -81,9 +84,11 @@ class TopicProbes {
   /** Checks each response by itself, so that a later error does not excuse a skipped record. */
   async checkRecords(): Promise<void> {
     const epochStarts = new Map<number, number>();
+    let emptyFetches = 0;
     for (let position = this.written.startOffset; position <= this.retained.at(-1)!.offset;) {
       const { records: bytes, abortedTransactions } = await this.fetch(position);
       const { records, next } = visibleRecords(bytes, position, abortedTransactions ?? []);
+      if (next <= position && emptyFetches++ < EMPTY_FETCHES_MAX) continue;
       if (next <= position) throw new WrongResultError(`the consumer is stuck at ${position}`);
       this.compare(records, position, next);
       for (const { leaderEpoch, baseOffset } of batchesOf(bytes!)) {

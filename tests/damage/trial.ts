@@ -4,11 +4,13 @@
  */
 import { ConnectionError } from "../../client/cluster.ts";
 import { crc32c } from "../../lib/crypto/crc32c.ts";
+import type { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { CORRUPTION_REPORT } from "../sim/checks/false_alarms.ts";
 import { healthProblems } from "../sim/checks/health.ts";
+import { isSameBytes } from "../sim/core/internals.ts";
 import type { Machine } from "../sim/core/machine.ts";
 import { type DamagedDisk, type DamageName, DAMAGES } from "./damages.ts";
 import type { Fixture } from "./fixture.ts";
@@ -16,6 +18,7 @@ import type { Target } from "./listing.ts";
 import { DATA_DIRECTORY, type MatrixCluster, SCRUB_INTERVAL_MS } from "./matrix_cluster.ts";
 import { probesOf, WrongResultError } from "./probes.ts";
 import { type LogName, verifyReplica } from "./replica_files.ts";
+import { isUndetectable } from "./undetectable.ts";
 import { type Topic, TOPICS, writeRound, type Written } from "./workload.ts";
 
 export interface Placement {
@@ -43,6 +46,10 @@ const RETRY_MS = 300;
 /** A scrub pass starts and ends within this time. */
 const SCRUB_MS = 1.5 * SCRUB_INTERVAL_MS;
 
+export function topicOf({ target }: Cell): Topic | undefined {
+  return TOPICS.find((topic) => topic === target.scope);
+}
+
 export function randomFor(seed: number, name: string): SeededRandom {
   return new SeededRandom(Math.imul(crc32c(new TextEncoder().encode(name)) + seed, 0x9e3779b1));
 }
@@ -52,6 +59,8 @@ export class Trial {
   readonly problems = new Map<LogName, string>();
   /** The topics for which a single node returned an error and named the damage. */
   readonly reported = new Set<Topic>();
+  /** The topics with a problem that `UNDETECTABLE` explains. Their other checks continue. */
+  readonly excused = new Set<LogName>();
   readonly changes = new Map<Cell, string>();
   private readonly written: Written;
   /** The victim's error lines and exit errors. */
@@ -86,13 +95,27 @@ export class Trial {
     const leader = cluster.activeController;
     const victim = this.victim = role === "follower" ? this.peerOf(leader) : leader;
     await this.elect(leader);
+    // Until its first scrub, a node checks reads more closely than it does later.
+    if (state === "running") await sim.sleep(SCRUB_MS);
     await writeRound(client, this.written);
     await sim.sleep(SETTLE_MS);
     // This read creates the cache files of tiered storage.
     await client.withRetries(probesOf(client, this.written, "tiered")[0]);
-    if (state === "stopped") await victim.stop();
+    if (state === "stopped") await this.stopVictim();
     const history = this.fixture.histories[machines.indexOf(victim)];
     return { disk: victim.disk, history };
+  }
+
+  /** Consecutive seeds cycle through a graceful shutdown, a kill, and a shutdown of all nodes. */
+  private async stopVictim(): Promise<void> {
+    const { victim, cluster: { sim, machines, isSingleNode } } = this;
+    // A single node cannot tell damage after its recovery point from a torn write (ADR 6).
+    if (isSingleNode || sim.seed % 3 === 1) return await victim.stop();
+    if (sim.seed % 3 === 2) return victim.crash("killed");
+    // The node that stops last remains the leader.
+    const order = [victim, ...machines.filter((each) => each !== victim)];
+    if (this.placement.role === "leader") order.reverse();
+    for (const machine of order) await machine.stop();
   }
 
   private peerOf(machine: Machine): Machine {
@@ -107,15 +130,18 @@ export class Trial {
       this.changes.set(cell, `${target.path}: ${change}`);
       sim.log(`DAMAGE on node ${victim.id}: ${target.path}: ${change}`);
     }
+    const damaged = disk.disk.copy();
     disk.disk.evict();
     victim.mayExit = cells.length > 0;
     for (const machine of machines) machine.isExpectedError = () => cells.length > 0;
     const check = () => isSingleNode ? this.checkSingleNode() : this.checkRepaired();
     this.enter("immediately");
+    for (const machine of machines) machine.start();
     await this.startVictim();
-    // Otherwise the scrubber must find the damage without a client's help.
+    // Before the repair, clients may get errors, but no incorrect results. In half of the trials,
+    // the scrubber must find the damage without a client's help.
     const variant = randomFor(sim.seed, `${cells[0]?.target.kind} ${cells[0]?.damage}`);
-    if (variant.below(2) === 0) await this.readImmediately();
+    if (variant.below(2) === 0) await this.probe(0);
     this.enter("after a scrub");
     await sim.sleep(SCRUB_MS);
     await check();
@@ -125,6 +151,18 @@ export class Trial {
     await this.startVictim();
     if (isSingleNode) await sim.sleep(SCRUB_MS);
     await check();
+    if (!isSingleNode) this.checkReplaced(damaged);
+  }
+
+  /** Covers the files whose format the matrix does not know: none may keep its damaged content. */
+  private checkReplaced(damaged: MemoryFiles): void {
+    const { disk } = this.victim;
+    for (const { target: { path, isSet }, damage } of this.cells) {
+      if (isSet || damage === "deleted" || !damaged.exists(path) || !disk.exists(path)) continue;
+      const content = disk.readFile(path);
+      if (damage === "eio" || !isSameBytes(content, damaged.readFile(path))) continue;
+      throw new Error(`${path} still has the damaged content`);
+    }
   }
 
   private enter(phase: string): void {
@@ -134,7 +172,13 @@ export class Trial {
 
   private fail(log: LogName, problem: string): void {
     this.cluster.sim.log(`PROBLEM: ${log}: ${problem}`);
-    if (!this.problems.has(log)) this.problems.set(log, `${this.phase}: ${problem}`);
+    const symptom = `${this.phase}: ${problem}`;
+    const isExcused = this.cells.some((cell) =>
+      (topicOf(cell) ?? log) === log &&
+      isUndetectable(cell.name, this.changes.get(cell) ?? "", symptom)
+    );
+    if (isExcused) this.excused.add(log);
+    else if (!this.problems.has(log)) this.problems.set(log, symptom);
   }
 
   /** The topics without a problem so far. */
@@ -156,6 +200,9 @@ export class Trial {
     const { victim, victim: { exitError }, cluster } = this;
     if (exitError !== null) {
       this.errors.push(exitError.message);
+      if (this.cells.some((cell) => topicOf(cell) && cell.target.kind !== "directory")) {
+        throw new Error(`${this.phase}: a partition's file stopped the node: ${exitError.message}`);
+      }
       if (this.restarts++ >= RESTARTS_MAX) {
         if (cluster.isSingleNode) return;
         throw new Error(`${this.phase}: the node keeps exiting: ${exitError.message}`);
@@ -186,11 +233,6 @@ export class Trial {
       }
     }));
     return errors;
-  }
-
-  /** Before the repair, clients may get errors, but no incorrect results. */
-  private async readImmediately(): Promise<void> {
-    await this.probe(0);
   }
 
   private async checkRepaired(): Promise<void> {
