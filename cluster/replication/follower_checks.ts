@@ -13,7 +13,7 @@ export interface FollowerChecksOptions extends IsrProposalsOptions {
   readonly config: BrokerConfig;
 }
 
-/** A request to depose a leader that lacks committed records. */
+/** A request to remove a replica that lacks committed records. */
 interface Objection {
   readonly leaderEpoch: number;
   /** When the controller first rejected it, on the monotonic clock. */
@@ -25,6 +25,8 @@ export class FollowerChecks {
   private readonly verifiedStarts = new WeakSet<Partition>();
   /** The objections since the log last matched a leader's, by the leader's ID. */
   private readonly objections = new WeakMap<Partition, Map<number, Objection>>();
+  /** The first rejection of a request to leave the ISR and the ELR, in its leader epoch. */
+  private readonly rejections = new WeakMap<Partition, Objection>();
 
   constructor(private readonly options: FollowerChecksOptions) {
     this.removals = new IsrRemovals(options);
@@ -47,8 +49,32 @@ export class FollowerChecks {
   /** Returns true if the replica cannot be elected. Otherwise it starts to leave the ISR and the ELR. */
   tryBecomeIneligible(partition: Partition): boolean {
     if (!this.isEligible(partition)) return true;
-    void this.removals.request(partition, IsrRemoval.DAMAGED);
+    const { leaderEpoch } = partition;
+    this.removals.request(partition, IsrRemoval.DAMAGED).then((isRemoved) => {
+      if (!isRemoved) this.onRemovalRejected(partition, leaderEpoch);
+    });
     return false;
+  }
+
+  /**
+   * An older controller always rejects the removal. The follower then keeps its log, as earlier
+   * versions do, because a partition with an ELR accepts no `acks=all` writes until it rejoins.
+   */
+  private onRemovalRejected(partition: Partition, leaderEpoch: number): void {
+    const { clock, config, logger } = this.options;
+    const first = this.rejections.get(partition);
+    if (first?.leaderEpoch !== leaderEpoch) {
+      return void this.rejections.set(partition, { leaderEpoch, rejectedMs: clock.monotonic() });
+    }
+    const waitedMs = clock.monotonic() - first.rejectedMs;
+    if (waitedMs < config.number("broker.session.timeout.ms")) return;
+    // The leader removes a lagging follower from the ISR without the controller's support.
+    if (!partition.image!.elr.includes(this.options.nodeId)) return;
+    logger.warn(
+      "the log starts later than the leader's; upgrade the controllers, then restart this broker",
+      { log: partition.log.name },
+    );
+    this.trustStart(partition);
   }
 
   private isEligible({ image }: Partition): boolean {

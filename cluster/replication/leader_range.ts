@@ -25,8 +25,8 @@ export async function findRanges(
   all: readonly FollowedPartition[],
 ): Promise<Map<FollowedPartition, LeaderRange>> {
   const [ends, starts] = await Promise.all([
-    findOffsets(send, replicaId, all, LATEST),
-    findOffsets(send, replicaId, all, EARLIEST),
+    findOffsets(send, replicaId, all, () => LATEST),
+    findOffsets(send, replicaId, all, () => EARLIEST),
   ]);
   const ranges = new Map<FollowedPartition, LeaderRange>();
   for (const followed of all) {
@@ -44,24 +44,25 @@ export function findLocalStarts(
   replicaId: number,
   all: readonly FollowedPartition[],
 ): Promise<Map<string, number>> {
-  return findOffsets(send, replicaId, all, EARLIEST_LOCAL);
+  return findOffsets(send, replicaId, all, () => EARLIEST_LOCAL);
 }
 
-async function findOffsets(
+/** Returns the offsets by partition key, or -1 if no record is that recent. Omits errors. */
+export async function findOffsets(
   send: SendToLeader,
   replicaId: number,
   all: readonly FollowedPartition[],
-  timestamp: number,
+  timestampOf: (followed: FollowedPartition) => number,
 ): Promise<Map<string, number>> {
   const byName = Map.groupBy(all, ({ partition }) => partition.topic);
   const { topics } = await send(ListOffsets, {
     replicaId,
     topics: Array.from(byName, ([name, followed]) => ({
       name,
-      partitions: followed.map(({ partition, leaderEpoch }) => ({
-        partitionIndex: partition.index,
-        currentLeaderEpoch: leaderEpoch,
-        timestamp,
+      partitions: followed.map((each) => ({
+        partitionIndex: each.partition.index,
+        currentLeaderEpoch: each.leaderEpoch,
+        timestamp: timestampOf(each),
       })),
     })),
   });

@@ -7,7 +7,7 @@
  * immediately, which makes the leader complete the first.
  */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import type { Clock, Timer } from "../../lib/async/clock.ts";
+import { type Clock, expiryTime, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { forEachInSteps, type Pacer, type Steps } from "../../lib/async/pacer.ts";
@@ -27,6 +27,7 @@ import type { FollowerChecks } from "./follower_checks.ts";
 import type { FollowerDisks } from "./follower_disks.ts";
 import { FollowerSession } from "./follower_session.ts";
 import type { ReplicationThrottle } from "./replication_throttle.ts";
+import { findExpiredStarts } from "./late_start.ts";
 import { findLocalStarts, findRanges, type LeaderRange } from "./leader_range.ts";
 
 /** Maximum requests in flight: one delayed at the leader and one with new partitions. */
@@ -396,20 +397,39 @@ export class ReplicaFetcher implements PartitionWatcher {
   }
 
   /** Compares the log start offsets before the first fetch, which may add this broker to the ISR. */
-  private verifyStarts(): void {
-    void this.withRanges(this.unverifiedStarts.splice(0), (followed, range) => {
+  private async verifyStarts(): Promise<void> {
+    const { send, nodeId, logs } = this.options;
+    const late: FollowedPartition[] = [];
+    await this.withRanges(this.unverifiedStarts.splice(0), (followed, range) => {
       if (range === undefined) this.delay(followed);
-      else this.verifyStart(followed, range);
+      else if (followed.partition.log.logStartOffset > range.startOffset) late.push(followed);
+      else this.acceptStart(followed);
+    });
+    if (late.length === 0) return;
+    let expired: ReadonlyMap<FollowedPartition, boolean>;
+    try {
+      expired = await findExpiredStarts(send, nodeId, late, expiryTime(logs.logEnvironment.clock));
+    } catch (error) {
+      for (const followed of late) this.fail(followed, error);
+      return;
+    }
+    // The leader may have deleted the records in the meantime.
+    await this.withRanges(late, (followed, range) => {
+      if (range === undefined || !expired.has(followed)) return this.delay(followed);
+      const startMax = expired.get(followed) ? range.endOffset : range.startOffset;
+      if (followed.partition.log.logStartOffset <= startMax) this.acceptStart(followed);
+      else this.refetch(followed, range);
     });
   }
 
-  private verifyStart(followed: FollowedPartition, { startOffset, endOffset }: LeaderRange): void {
+  private acceptStart(followed: FollowedPartition): void {
+    this.options.checks.trustStart(followed.partition);
+    this.fetch(followed);
+  }
+
+  private refetch(followed: FollowedPartition, { startOffset, endOffset }: LeaderRange): void {
     const { checks, logs, logger } = this.options;
     const { partition, partition: { log } } = followed;
-    if (log.logStartOffset <= startOffset) {
-      checks.trustStart(partition);
-      return this.fetch(followed);
-    }
     const mayRefetch = checks.allowsTruncation(partition, endOffset, endOffset) &&
       checks.tryBecomeIneligible(partition);
     if (!mayRefetch) return this.delay(followed);
