@@ -21,7 +21,11 @@ const CONFIGS = {
 };
 
 function start(files: FileSystem, configs: Record<string, string> = {}): Promise<TestBroker> {
-  return TestBroker.start({ ...CONFIGS, ...configs }, { files, lock: () => ({ release() {} }) });
+  const lock = (path: string) => {
+    files.openWrite(path).close();
+    return { release() {} };
+  };
+  return TestBroker.start({ ...CONFIGS, ...configs }, { files, lock });
 }
 
 /** Returns the record's offset. */
