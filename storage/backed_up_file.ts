@@ -72,6 +72,19 @@ export function readBackedUp<T>(files: FileSystem, path: string, file: BackedUpF
   return files.exists(path) ? file.parse(files.readFile(path), path) : null;
 }
 
+/** Removes the backup if `isEdit` recognizes a deliberate change, however small it is. */
+export function acceptEdit<T>(
+  files: FileSystem,
+  path: string,
+  file: BackedUpFile<T>,
+  isEdit: (current: T, backup: T) => boolean,
+): void {
+  const bytes = tryReadFile(files, path);
+  const backup = decodeBackup(tryReadFile(files, path + BACKUP_SUFFIX));
+  if (bytes === null || backup === null || !isValid(file, bytes)) return;
+  if (isEdit(file.parse(bytes, path), file.parse(backup, path))) files.remove(path + BACKUP_SUFFIX);
+}
+
 /** Restores a damaged file, or else updates its backup. Resolves to whether the file was restored. */
 export async function restoreOrBackUp(
   files: FileSystem,

@@ -2,6 +2,7 @@ import { assertEquals } from "../lib/testing/assert.ts";
 import { MemoryFiles } from "../lib/testing/memory_files.ts";
 import { restoreOrBackUp } from "./backed_up_file.ts";
 import {
+  acceptConfiguredIds,
   META_PROPERTIES,
   readMetaProperties,
   writeMetaProperties,
@@ -47,4 +48,14 @@ Deno.test("a backup does not apply to a directory that was wiped or formatted ag
   const other = { ...PROPERTIES, directoryId: "wKNRWo4DhcPg8WH6I9Erew" };
   writeMetaProperties(files, "/data", other, 0);
   assertEquals([await repair(files), readMetaProperties(files, "/data")], [false, other]);
+});
+
+Deno.test("a node ID that differs in one bit is an edit only if the configuration has it", async () => {
+  for (const nodeId of [2, 3, null]) {
+    const files = await backedUp();
+    writeMetaProperties(files, "/data", { ...PROPERTIES, nodeId: 2 }, 0);
+    acceptConfiguredIds(files, "/data", { nodeId, clusterId: PROPERTIES.clusterId });
+    assertEquals(await repair(files), nodeId !== 2);
+    assertEquals(readMetaProperties(files, "/data")!.nodeId, nodeId ?? 3);
+  }
 });

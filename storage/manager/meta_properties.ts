@@ -4,7 +4,7 @@
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { formatProperties, parseProperties } from "../../lib/text/properties.ts";
-import { type BackedUpFile, readBackedUp } from "../backed_up_file.ts";
+import { acceptEdit, type BackedUpFile, readBackedUp } from "../backed_up_file.ts";
 import { MalformedFileError, parseSafeInteger } from "../text_formats.ts";
 
 const FILE = "meta.properties";
@@ -22,6 +22,19 @@ export interface MetaProperties {
  */
 export function readMetaProperties(files: FileSystem, directory: string): MetaProperties | null {
   return readBackedUp(files, joinPath(directory, FILE), META_PROPERTIES);
+}
+
+/** An edit from node 2 to node 3 changes one bit. The configuration shows that it is not damage. */
+export function acceptConfiguredIds(
+  files: FileSystem,
+  directory: string,
+  configured: { readonly nodeId: number | null; readonly clusterId: string | null },
+): void {
+  const isEdit = (current: MetaProperties, backup: MetaProperties): boolean =>
+    (["nodeId", "clusterId"] as const).some((key) =>
+      current[key] === configured[key] && backup[key] !== configured[key]
+    );
+  acceptEdit(files, joinPath(directory, FILE), META_PROPERTIES, isEdit);
 }
 
 export const META_PROPERTIES: BackedUpFile<MetaProperties> = { name: FILE, parse };
