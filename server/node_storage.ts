@@ -24,6 +24,9 @@ import type { Environment } from "./environment.ts";
  */
 const FLUSH_CHECK_MS_MAX = 1000;
 
+/** The share of the free space up to which compaction merges segments. */
+const CLEANING_SHARE_MAX = 1 / 4;
+
 export interface NodeStorageOptions {
   readonly nodeId: number;
   readonly config: BrokerConfig;
@@ -85,7 +88,7 @@ export function createLogManager(
     producerExpiryIntervalMs: config.number("producer.id.expiration.check.interval.ms"),
     cleaner: config.boolean("log.cleaner.enable")
       ? {
-        runner: cleaningRunner(environment),
+        runner: withinFreeSpace(cleaningRunner(environment), disks),
         settings: () => cleanerSettingsOf(config),
         logger: areas.of("cleaner"),
       }
@@ -100,6 +103,18 @@ export function createLogManager(
       onProgress: (directory, left) => void state.toRecover.set(directory, left),
     },
   });
+}
+
+/** Compaction copies a group of segments before it deletes them, so a group must fit on the disk. */
+function withinFreeSpace(runner: CleaningRunner, disks: Disks): CleaningRunner {
+  return {
+    run(job, onEvent) {
+      const freeBytes = disks.at(job.directory)?.space.spare.freeBytes ?? Infinity;
+      const segmentBytes = Math.min(job.segmentBytes, Math.max(1, freeBytes * CLEANING_SHARE_MAX));
+      return runner.run({ ...job, segmentBytes }, onEvent);
+    },
+    close: () => runner.close(),
+  };
 }
 
 /**

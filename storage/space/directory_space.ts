@@ -243,7 +243,7 @@ export class DirectorySpace {
       cancel();
       remove();
     };
-    this.removals.set(run, this.options.clock.schedule(delayMs, run));
+    this.removals.set(run, this.options.clock.schedule(this.isFull ? 0 : delayMs, run));
     return { cancel };
   }
 

@@ -131,7 +131,12 @@ Deno.test("disk space: startup on a full disk removes leftovers and nothing else
   }
   test.fill();
   test.start();
-  assertEquals(test.raw.paths, [METADATA, SEGMENT, ...kept.map((name) => `/d/${name}`)]);
+  assertEquals(test.raw.paths, [
+    "/d/.ballast",
+    METADATA,
+    SEGMENT,
+    ...kept.map((name) => `/d/${name}`),
+  ]);
 });
 
 Deno.test("disk space: an index is current or absent on a full disk, and is written back later", async () => {
