@@ -328,7 +328,7 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   },
   {
     name: "cluster elect-leaders",
-    summary: "Move leadership back to the preferred replicas",
+    summary: "Elect the preferred leaders, or run an unclean election",
     load: async () => (await import("./commands/cluster/rebalance.ts")).clusterElectLeaders,
   },
   {

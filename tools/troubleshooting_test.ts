@@ -17,6 +17,16 @@ const NODE_DIRECTORIES = [
   "storage",
 ];
 
+/** The page links to other pages for the codes of Connect and tiered storage. */
+const PROBLEM_SOURCES = [
+  "health_problems",
+  "clock_health",
+  "disk_health",
+  "memory_monitor",
+  "metadata_health",
+  "repair_health",
+];
+
 /** Marks a variable part of a message on the page. */
 const WILDCARD = "...";
 
@@ -66,10 +76,12 @@ Deno.test("docs/operate/troubleshooting.md: every quoted log message exists in t
 });
 
 Deno.test("docs/operate/troubleshooting.md: the problem codes are those of /health", async () => {
-  const source = await Deno.readTextFile(new URL("server/monitoring/health_problems.ts", ROOT));
+  const source = PROBLEM_SOURCES.map((name) =>
+    Deno.readTextFileSync(new URL(`server/monitoring/${name}.ts`, ROOT))
+  ).join();
   const codes = Array.from(source.matchAll(/code: "(\w+)"/g), ([, code]) => code);
   assert(codes.length > 0, "found no problem codes in the source");
-  assertEquals(quotedUnder("Problem code", PAGE).sort(), codes.sort());
+  assertEquals(quotedUnder("Problem code", PAGE).sort(), [...new Set(codes)].sort());
 });
 
 Deno.test("isQuotedFrom() matches split literals, but not comments or reworded messages", () => {

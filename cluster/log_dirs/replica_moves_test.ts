@@ -52,7 +52,8 @@ Deno.test("moves: update the checkpoints of both directories", async () => {
   move(node, "/b");
   await node.until(isMoved(node, "/b"));
   await node.runIteration();
-  const read = (path: string, file: string) => node.files.readText(`${path}/${file}`).split("\n");
+  const read = (path: string, file: string) =>
+    node.files.readText(`${path}/${file}`).split("\n").filter((line) => line.startsWith("t "));
   for (
     const [file, offset] of [
       ["recovery-point-offset-checkpoint", 0],
@@ -61,8 +62,8 @@ Deno.test("moves: update the checkpoints of both directories", async () => {
       ["cleaner-offset-checkpoint", 1],
     ] as const
   ) {
-    assertEquals(read("/a", file).slice(0, 2), ["0", "0"], file);
-    assertEquals(read("/b", file).slice(0, 3), ["0", "1", `t 0 ${offset}`], file);
+    assertEquals(read("/a", file), [], file);
+    assertEquals(read("/b", file), [`t 0 ${offset}`], file);
   }
 });
 

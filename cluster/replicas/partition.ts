@@ -207,7 +207,8 @@ export class Partition extends Watchable {
   onFlushed(endOffset: number): void {
     if (this.log.isOffline) return;
     const hasAdvanced = endOffset > this.flushedOffset;
-    if (hasAdvanced) this.flushedOffset = endOffset;
+    // During a truncation, the log can end before the offset that was last flushed.
+    if (hasAdvanced || this.truncation !== null) this.flushedOffset = endOffset;
     if (this.raiseHighWatermark() || hasAdvanced) this.notify();
   }
 

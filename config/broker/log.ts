@@ -184,18 +184,4 @@ export const LOG_CONFIGS = {
     min: 0,
     internal: true,
   }),
-  "takhin.log.scrub.bytes.per.second": long(8 * 1024 * 1024, {
-    doc: "Rate at which the scrubber verifies the logs of each log directory, in bytes per " +
-      "second. 0 disables scrubbing.",
-    min: 0,
-    update: "cluster-wide",
-    internal: true,
-  }),
-  "takhin.log.scrub.interval.ms": int(3_600_000, {
-    doc: "Time between the end of one pass of the scrubber and the start of the next, in " +
-      "milliseconds.",
-    min: 1,
-    update: "cluster-wide",
-    internal: true,
-  }),
 } as const satisfies ConfigKeys;

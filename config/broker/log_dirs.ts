@@ -23,21 +23,6 @@ export const LOG_DIR_CONFIGS = {
       "shuts down, in milliseconds.",
     min: 1,
   }),
-  "takhin.log.dir.reserve.bytes": long(-1, {
-    doc: "Free disk space below which a log directory rejects produce requests, in bytes. -1 uses " +
-      "0.1% of the disk, between 256 MiB and 8 GiB, but at most an eighth of it. 0 disables the " +
-      "reserve and the ballast file.",
-    min: -1,
-    update: "cluster-wide",
-    internal: true,
-  }),
-  "takhin.log.dir.io.timeout.ms": long(15_000, {
-    doc: "How long one fsync, writeback or read may take before the replicas on its disk leave " +
-      "the ISR, in milliseconds. The stall is reported after a third of this time.",
-    min: 1000,
-    update: "cluster-wide",
-    internal: true,
-  }),
   "num.recovery.threads.per.data.dir": int(2, {
     doc: "Number of workers per log directory for log recovery at startup.",
     min: 1,

@@ -14,6 +14,7 @@ import { CorruptIndexError } from "./index_entries.ts";
 import {
   type ExpectedBatches,
   firstBatchFrom,
+  isUnchecked,
   requireIntact,
   verifyUnchecked,
 } from "./read_checks.ts";
@@ -258,7 +259,7 @@ export class LogSegments {
       const length = Math.min(requestedBytes, limit - first.position);
       const continues = upperOffset > nextBase;
       if (length <= 0) return null;
-      if (first.position < integrity.uncheckedEnd && this.owner !== null) {
+      if (this.owner !== null && isUnchecked(segment, first.position, length)) {
         verifyUnchecked(segment, first.position, length, this.expectedBatches(nextBase));
       }
       return new LogSlice(segment, first.position, length, continues, this.fail);

@@ -9,6 +9,9 @@ import { type BatchPosition, translateOffset } from "./segment_scan.ts";
 /** The most that one read verifies on the event loop. It is the default size of a fetch. */
 export const VERIFIED_BYTES_MAX = 1024 * 1024;
 
+/** Verifying a read of up to this size costs little compared with its request. */
+const SMALL_READ_BYTES_MAX = 64 * 1024;
+
 let scratch = new Uint8Array(0);
 
 /** Throws `DamagedReadError` unless `offset`, or by default the whole segment, may be read. */
@@ -94,7 +97,15 @@ export function verifyRange(
   return verifyBytes(segment, segment.view(position, bytes, scratch), position, expected);
 }
 
-/** Verifies a range that was on disk before this process started, unless that has just been done. */
+/** Whether a read is small, or its bytes have come from the disk. Others stay zero-copy. */
+export function isUnchecked(segment: Segment, position: number, length: number): boolean {
+  const { readFrom, readEnd, uncheckedEnd } = segment.integrity;
+  if (segment.isInTail(position)) return false;
+  return length <= SMALL_READ_BYTES_MAX ||
+    (position < uncheckedEnd && (position < readFrom || position + length > readEnd));
+}
+
+/** Like `verifyRange`, and records it, because a waiting fetch repeats its read. */
 export function verifyUnchecked(
   segment: Segment,
   position: number,
@@ -104,7 +115,6 @@ export function verifyUnchecked(
   const { integrity } = segment;
   const { readFrom, readEnd } = integrity;
   const isAdjacent = readFrom <= position && position <= readEnd;
-  if (isAdjacent && position + length <= readEnd) return;
   const end = verifyRange(segment, position, length, expected);
   if (end === position) return;
   if (!isAdjacent) integrity.readFrom = position;

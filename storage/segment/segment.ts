@@ -400,8 +400,12 @@ export class Segment {
   isCached(position: number, length: number): boolean {
     const flushedBytes = Math.min(length, this.writtenSize - position);
     if (flushedBytes <= 0 || this.closed) return true;
-    return position >= (this.chunks[0]?.position ?? Infinity) ||
-      this.file().isCached(position, flushedBytes);
+    return this.isInTail(position) || this.file().isCached(position, flushedBytes);
+  }
+
+  /** Whether the tail cache has all bytes from `position`. */
+  isInTail(position: number): boolean {
+    return position >= (this.chunks[0]?.position ?? Infinity);
   }
 
   /** During a `NonblockingRead`, throws `UncachedError` if this range should be loaded first. */

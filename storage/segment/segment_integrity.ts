@@ -44,7 +44,7 @@ export class SegmentIntegrity {
   /** The digest of the batches from position `digestFrom` on. Verification adds the earlier ones. */
   digest = 0;
   digestFrom = 0;
-  /** This process has neither written nor verified the bytes before this position. */
+  /** The bytes before this position may have come from the disk without being verified. */
   uncheckedEnd = 0;
   /** The unchecked bytes that reads have verified most recently. */
   readFrom = 0;
@@ -94,6 +94,12 @@ export class SegmentIntegrity {
   setDigest(digest: number): void {
     this.digest = digest;
     this.digestFrom = 0;
+  }
+
+  /** Records that a range is read from the disk, where it may have changed. */
+  onLoad(position: number, end: number): void {
+    this.uncheckedEnd = Math.max(this.uncheckedEnd, end);
+    if (position < this.readEnd && end > this.readFrom) this.readFrom = this.readEnd = 0;
   }
 
   /** Returns the damaged range that may have held `offset`. */
