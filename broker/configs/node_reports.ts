@@ -7,6 +7,7 @@ import type {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
 } from "../../protocol/messages/32_describe_configs.ts";
+import { reportKey } from "../../protocol/node_report.ts";
 
 const REPORT_KINDS = ["clients", "traffic", "problems", "tiering", "connect", "storage"] as const;
 
@@ -20,10 +21,6 @@ export interface NodeReports {
 
 /** A config value holds at most 32,767 bytes, so a longer report is split over several entries. */
 const VALUE_CHARACTERS_MAX = 32_000;
-
-export function reportKey(kind: ReportKind): string {
-  return `takhin.report.${kind}`;
-}
 
 /** Returns the kind of report that the request names, or undefined for an ordinary request. */
 export function requestedReport({ resources }: DescribeConfigsRequest): ReportKind | undefined {

@@ -1,9 +1,9 @@
 /** The section of `cluster status` about damage, repairs, scrubbing and disks. */
+import { readNodeReport } from "../../../client/admin/node_report.ts";
 import type { ClusterNode } from "../../../client/admin/reassignment/layout.ts";
 import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import { type ClusterClient, ConnectionError } from "../../../client/cluster.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
-import { requestReport } from "../../../server/host/report_exchange.ts";
 import type { StorageReport } from "../../../server/monitoring/storage_report.ts";
 import { printLine } from "../../format/output.ts";
 import { table } from "../../format/table.ts";
@@ -22,7 +22,7 @@ export function readStorage(
   return Promise.all(nodes.map(async (node) => {
     const { id, isUp } = node;
     try {
-      const request = () => requestReport(cluster, node, "storage");
+      const request = () => readNodeReport<StorageReport>(cluster, node, "storage");
       return { id, report: isUp ? await monitor.read(node, request) : null };
     } catch (error) {
       if (!(error instanceof KafkaError || error instanceof ConnectionError)) throw error;
