@@ -28,6 +28,7 @@ import {
   LogDirectory,
 } from "../storage/manager/log_directory.ts";
 import {
+  acceptConfiguredIds,
   type MetaProperties,
   readMetaProperties,
   writeMetaProperties,
@@ -177,6 +178,7 @@ class DirectoryOpener {
     const { files, lock } = this.options;
     const held = lockDirectory(files, lock, path);
     this.locks.set(path, held);
+    acceptConfiguredIds(files, path, this.settings);
     return { path, found: readMetaProperties(files, path) };
   }
 
