@@ -94,8 +94,7 @@ export class NodeDisks {
     this.deletedTopics = new DeletedTopics(logs.partitionDirectories, logger);
     loader.onImage((image, changes, before) => {
       this.deletedTopics.onImage(image, changes, before);
-      const altersConfigs = changes.configs.size > 0 && changes.topics.size === 0;
-      if (this.isServing && altersConfigs) this.retention.onConfigChanged();
+      if (this.isServing) this.retention.onImage(image, changes, before);
     });
     disks.checked.add(() => this.check());
   }

@@ -6,6 +6,8 @@ import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { RetentionWork } from "../../storage/manager/retention_work.ts";
 import type { Disks } from "../../storage/space/disks.ts";
+import type { ImageChanges } from "../image/apply.ts";
+import type { MetadataImage } from "../image/metadata_image.ts";
 import type { Partition } from "../replicas/partition.ts";
 import { PartitionScans } from "../replication/partition_scans.ts";
 import { limitSegment } from "./disk_pressure.ts";
@@ -14,7 +16,7 @@ import { limitSegment } from "./disk_pressure.ts";
 const URGENT_SCAN_MS = 1000;
 const ROUTINE_SCAN_MS = 10_000;
 
-/** How long after a config change the leaders check whether a follower waits for their retention. */
+/** How long after a change of retention the leaders apply it promptly. */
 const CONFIG_CHANGE_MS = 60_000;
 
 export interface PromptRetentionOptions {
@@ -40,8 +42,17 @@ export class PromptRetention {
     this.lastScanMs = clock.monotonic();
   }
 
-  onConfigChanged(): void {
-    this.configChangedMs = this.options.clock.monotonic();
+  onImage(
+    image: MetadataImage,
+    { configs, topics, removedTopics }: ImageChanges,
+    before: MetadataImage,
+  ): void {
+    if (topics.size > 0 || removedTopics.size > 0) return; // These configs were not altered.
+    const retentionOf = ({ configs }: MetadataImage, key: string): string =>
+      [...configs.get(key) ?? []].filter(([name]) => name.includes("retention")).join();
+    if (configs.values().some((key) => retentionOf(image, key) !== retentionOf(before, key))) {
+      this.configChangedMs = this.options.clock.monotonic();
+    }
   }
 
   check(): void {
@@ -67,8 +78,8 @@ export class PromptRetention {
       if (!(error instanceof KafkaError)) throw error;
       this.warning.log({ log: log.name, error: error.message });
     }
-    // A follower that has left the ISR because it is full deletes only what its leader has deleted.
-    const isAwaited = isChanged && partition.isLeader && partition.isrSize < partition.replicaCount;
+    // A follower may be full, and it deletes only what its leader has deleted.
+    const isAwaited = isChanged && partition.isLeader && partition.replicaCount > 1;
     if ((space.wasRecentlyFull || isAwaited) && !log.config.compact) this.retention.enforceOn(log);
   }
 

@@ -95,7 +95,8 @@ class DiskHistory {
 
   private async producersFillOne(machine: Machine): Promise<void> {
     const { workload, bulk } = this;
-    this.capacities.get(machine)!.foreignBytes = DISK_BYTES / 2;
+    const capacity = this.capacities.get(machine)!;
+    capacity.foreignBytes = Math.min(DISK_BYTES / 2, machine.disk.space(DIRECTORY).usableBytes);
     const hasLeft = (): boolean =>
       internalsOf(machine.broker!).replicas.find(bulk, 0)?.image?.isr.includes(machine.id) ===
         false;
