@@ -54,7 +54,7 @@ export class NodeDisks {
   private isServing = false;
   private metadataStuckMs = 0;
   private isMetadataStale = false;
-  /** Set only if fencing this broker makes no partition unavailable. */
+  /** Set only if fencing this broker leaves no partition without a leader. */
   private wantsFence = false;
 
   constructor(private readonly options: NodeDisksOptions) {
@@ -139,7 +139,7 @@ export class NodeDisks {
     const partitions = isMetadataStuck ? [...replicas().openPartitions] : [];
     this.isMetadataStale = partitions.some((each) => this.pressure.isSuspended(each));
     this.wantsFence = this.isMetadataStale &&
-      !partitions.some((each) => this.pressure.isNeeded(each));
+      !partitions.some(({ isLeader, isrSize }) => isLeader && isrSize === 1);
     control.lifecycle.setStalled(this.wantsFence);
   }
 

@@ -125,7 +125,7 @@ export class DiskPressure implements FollowerDisks {
   }
 
   isStalled(partition: Partition): boolean {
-    return this.diskOf(partition)?.watchdog.isStalled === true;
+    return this.diskOf(partition)?.watchdog.isSlow === true;
   }
 
   isSuspended(partition: Partition): boolean {
@@ -141,7 +141,7 @@ export class DiskPressure implements FollowerDisks {
   }
 
   /** Whether the other in-sync replicas are too few to commit. */
-  isNeeded(partition: Partition): boolean {
+  private isNeeded(partition: Partition): boolean {
     return partition.isrSize - Number(this.isInIsr(partition)) < partition.minIsr;
   }
 
@@ -172,7 +172,7 @@ export class DiskPressure implements FollowerDisks {
       if (!partition.log.isInUse) this.suspended.delete(partition);
     }
     const isTroubled = this.options.disks.all.some((disk) =>
-      disk.watchdog.isStalled || isUnwritable(disk)
+      disk.watchdog.isSlow || isUnwritable(disk)
     );
     if (isTroubled || this.suspended.size > 0) {
       this.scans.run("disk pressure", (partition) => this.checkReplica(partition));
@@ -184,7 +184,7 @@ export class DiskPressure implements FollowerDisks {
     if (disk === undefined || !partition.log.isInUse) return;
     const { space, watchdog } = disk;
     // Its fetcher then stops waiting for it.
-    if (watchdog.isStalled && !partition.isFlushed) partition.notify();
+    if (watchdog.isSlow && !partition.isFlushed) partition.notify();
     const isBlocked = watchdog.isTimedOut || (space.isExhausted && !partition.isFlushed);
     const untilMs = this.suspended.get(partition);
     if (untilMs === undefined) {

@@ -225,6 +225,7 @@ export class DirectorySpace {
     this.fullUntilMs = clock.monotonic() + FULL_MS_MIN;
     if (this.isFull) return;
     this.isFull = true;
+    this.hastenRemovals();
     logger.warn(`log directory is full and rejects produce requests; ${FULL_DISK_REMEDY}`, {
       directory: this.path,
       freeBytes: this.spare.freeBytes,

@@ -7,6 +7,9 @@ import type { LogOutput } from "../../lib/logging/log_output.ts";
 /** A call is reported once it has taken this share of the timeout. */
 const REPORT_SHARE = 1 / 3;
 
+/** After this long, work that does not need the disk stops waiting for a call. */
+const SLOW_MS = 1000;
+
 interface PendingCall {
   readonly operation: string;
   readonly path: string;
@@ -33,6 +36,10 @@ export class IoWatchdog {
   /** How long the oldest pending call has taken. */
   get pendingMs(): number {
     return this.nowMs - (this.oldest?.startMs ?? this.nowMs);
+  }
+
+  get isSlow(): boolean {
+    return this.isStalled || this.pendingMs >= SLOW_MS;
   }
 
   watch<T>(operation: string, path: string, result: Promise<T>): Promise<T> {

@@ -15,6 +15,8 @@ import { DiskWorkload } from "./workload.ts";
 const DIRECTORY = "/data";
 const DISK_BYTES = 4 * 1024 * 1024;
 const BATCH_BYTES = [20_000, 50_000] as const;
+/** Deleting this many batches frees enough for the reserve and the ballast. */
+const INITIAL_BATCHES = 24;
 const IO_TIMEOUT_MS = 1500;
 const HISTORY_MS_MAX = 200_000;
 
@@ -67,22 +69,30 @@ class DiskHistory {
         ? DISK_FAULTS[(sim.seed - 1) % DISK_FAULTS.length]
         : sim.pick(DISK_FAULTS);
       await workload.createTopic(this.bulk = `bulk${round}`);
-      await workload.require(
-        "the topic has records",
-        () => workload.produce(this.bulk, BATCH_BYTES[1], 24),
-      );
+      for (let batch = 0; batch < INITIAL_BATCHES; batch++) {
+        await workload.require(
+          "a batch is accepted",
+          () => workload.produce(this.bulk, BATCH_BYTES[1], 1),
+        );
+      }
+      await this.untilNoneIsFull();
+      await cluster.untilHealthy();
       sim.log(`fault: ${fault}`);
       await this[fault](sim.pick(this.machines));
-      await workload.require(
-        "no disk is full",
-        () => !this.machines.some((each) => diskOf(each).space.isFull),
-      );
+      await this.untilNoneIsFull();
       await workload.requireWrites();
       await cluster.untilHealthy();
       await workload.deleteTopic(this.bulk);
       for (const capacity of this.capacities.values()) capacity.clear();
     }
     await workload.finish();
+  }
+
+  private untilNoneIsFull(): Promise<void> {
+    return this.workload.require(
+      "no disk is full",
+      () => !this.machines.some((each) => diskOf(each).space.isFull),
+    );
   }
 
   private async producersFillAll(): Promise<void> {
