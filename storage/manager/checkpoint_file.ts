@@ -188,7 +188,11 @@ export class CheckpointFile {
     this.needsCopy ||= (this.options.copiesAll && offsets.size > 0) ||
       (yield* isAnyLower(offsets, this.onDisk));
     this.hadOpenLogs = hasOpenLogs;
-    return checkpointBytes(yield* serialize(offsets), { sequence: ++this.sequence, hasOpenLogs });
+    return checkpointBytes(
+      yield* serialize(offsets),
+      { sequence: ++this.sequence, hasOpenLogs },
+      this.options.path,
+    );
   }
 }
 

@@ -16,8 +16,8 @@ import {
 export const COPY_SUFFIX = ".copy";
 
 const TRAILER_ENTRIES = 2;
-const TRAILER = /\ntakhin\+sequence ([01]) (\d+)\n(takhin\+crc32c 0 (\d+)\n)$/;
-const TRAILER_CHARS_MAX = 80;
+const TRAILER = /\ntakhin\+sequence(\S*) ([01]) (\d+)\n(takhin\+crc32c\1 0 (\d+)\n)$/;
+const TRAILER_CHARS_MAX = 100;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -41,11 +41,23 @@ export interface StoredCheckpoint extends Checkpoint {
   readonly problem: string | null;
 }
 
-/** Encodes the entries, each `TOPIC PARTITION OFFSET`, and the trailer. */
-export function checkpointBytes(entries: readonly string[], trailer: Trailer): Uint8Array {
-  const sequence = `${TRAILER_PREFIX}sequence ${Number(trailer.hasOpenLogs)} ${trailer.sequence}`;
+/**
+ * Encodes the entries, each `TOPIC PARTITION OFFSET`, and the trailer. The trailer's names depend on
+ * `path`, because Kafka's log cleaner exits if two log directories list the same partition.
+ */
+export function checkpointBytes(
+  entries: readonly string[],
+  trailer: Trailer,
+  path: string,
+): Uint8Array {
+  const tag = crc32c(encoder.encode(path)).toString(16);
+  const sequence = `${TRAILER_PREFIX}sequence+${tag} ${
+    Number(trailer.hasOpenLogs)
+  } ${trailer.sequence}`;
   const text = ["0", entries.length + TRAILER_ENTRIES, ...entries, sequence, ""].join("\n");
-  return encoder.encode(`${text}${TRAILER_PREFIX}crc32c 0 ${crc32c(encoder.encode(text))}\n`);
+  return encoder.encode(
+    `${text}${TRAILER_PREFIX}crc32c+${tag} 0 ${crc32c(encoder.encode(text))}\n`,
+  );
 }
 
 function parse(bytes: Uint8Array, path: string): Checkpoint {
@@ -53,9 +65,9 @@ function parse(bytes: Uint8Array, path: string): Checkpoint {
   const offsets = parseOffsetCheckpoint(text, path);
   const trailer = TRAILER.exec(text.slice(-TRAILER_CHARS_MAX));
   if (
-    trailer !== null && crc32c(bytes, 0, bytes.length - trailer[3].length) === Number(trailer[4])
+    trailer !== null && crc32c(bytes, 0, bytes.length - trailer[4].length) === Number(trailer[5])
   ) {
-    return { offsets, sequence: Number(trailer[2]), hasOpenLogs: trailer[1] === "1" };
+    return { offsets, sequence: Number(trailer[3]), hasOpenLogs: trailer[2] === "1" };
   }
   if (text.includes(TRAILER_PREFIX)) {
     throw new MalformedFileError(`Cannot read ${path}: checksum mismatch`);

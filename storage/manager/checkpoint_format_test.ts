@@ -9,7 +9,11 @@ const LOG_START = "/data/log-start-offset-checkpoint";
 const MARKER = "/data/.kafka_cleanshutdown";
 
 Deno.test("checkpoint: no flipped bit or truncation yields offsets or goes unreported", () => {
-  const bytes = checkpointBytes(["t 0 110", "u 12 7"], { sequence: 9, hasOpenLogs: false });
+  const bytes = checkpointBytes(
+    ["t 0 110", "u 12 7"],
+    { sequence: 9, hasOpenLogs: false },
+    LOG_START,
+  );
   const files = new MemoryFiles();
   files.createDirectory("/data");
   for (let at = 0; at < bytes.length; at++) {
@@ -20,6 +24,14 @@ Deno.test("checkpoint: no flipped bit or truncation yields offsets or goes unrep
       assert(offsets.size === 0 && problem !== null, files.readText(LOG_START));
     }
   }
+});
+
+Deno.test("checkpoint: two directories share no trailer entry, because Kafka's cleaner would exit", () => {
+  const topics = ["/a", "/b"].flatMap((directory) => {
+    const bytes = checkpointBytes([], { sequence: 1, hasOpenLogs: false }, directory + LOG_START);
+    return new TextDecoder().decode(bytes).match(/^\S+(?= )/gm)!;
+  });
+  assertEquals(new Set(topics).size, 4);
 });
 
 /** Writes `count` records, of which the last is uncommitted, and checkpoints the log. */
