@@ -179,10 +179,12 @@ const DIRECTORIES: Readonly<Record<string, DirectoryCorruption>> = {
   "partition.metadata garbage": {
     change: inPartition("partition.metadata", overwriteWithGarbage),
     kafka: "serves some",
+    takhin: "serves all",
   },
   "leader-epoch-checkpoint half written": {
     change: inPartition("leader-epoch-checkpoint", write(HALF_WRITTEN)),
     kafka: "serves some",
+    takhin: "serves all",
   },
 };
 
@@ -249,14 +251,14 @@ async function corruptPartitions({ logDirs, find }: Copy, isClean: boolean): Pro
 
 /**
  * Takhin must return the same results as for the intact topic, which Kafka does not always do. If
- * records were deleted, both brokers must return the same results.
+ * records were deleted, Takhin must return an error, whereas Kafka skips them.
  */
 function requireRead(theirs: QueryResults, ours: QueryResults): string {
   const intact = ours.get("none")!;
   requireSame(intact, theirs.get("none")!, "the intact topic");
   const kafkaErrors: string[] = [];
   for (const [topic, results] of ours) {
-    const expected = topic === RECORDS_LOST ? theirs.get(topic)! : intact;
+    const expected = topic === RECORDS_LOST ? "CORRUPT_MESSAGE" : intact;
     requireSame(results, expected, topic);
     if (theirs.get(topic) !== expected) kafkaErrors.push(topic);
   }
@@ -302,7 +304,14 @@ type QueryResults = ReadonlyMap<string, string>;
 
 async function inspect(client: ClusterClient): Promise<QueryResults> {
   const results = new Map<string, string>();
-  for (const topic of Object.keys(PARTITIONS)) results.set(topic, await queryTopic(client, topic));
+  for (const topic of Object.keys(PARTITIONS)) {
+    try {
+      results.set(topic, await queryTopic(client, topic));
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error;
+      results.set(topic, error.errorName);
+    }
+  }
   return results;
 }
 

@@ -2,7 +2,7 @@
  * `directories`: Takhin and Apache Kafka alternate on one node's two log directories, after a
  * graceful shutdown or `kill -9` of either. Each broker must show the same state as the previous
  * one, and then writes more. Between rounds, the directories must contain only files that Kafka
- * would create.
+ * would create. Takhin scrubs everything that Kafka has left, and must find no damage.
  */
 import { ClusterClient } from "../../../client/cluster.ts";
 import { EARLIEST, listOffset } from "../../../client/consumer/reader.ts";
@@ -15,6 +15,7 @@ import { type RunningNode, startKafka, startTakhin } from "../../support/process
 import { describeKafkaOnly, writeKafkaOnly } from "../directories/kafka_only.ts";
 import { KINDS_CONFIG, writeKinds } from "../directories/kinds.ts";
 import { requireDirectories, requireOnlyKafkaFiles } from "../directories/rules.ts";
+import { requireCleanScrub, waitForCleanup } from "../directories/scrub.ts";
 import { describeState } from "../directories/describe_state.ts";
 import type { KafkaTools } from "../kafka_tools.ts";
 import { copyDirectory, dataDirectory, emptyDirectory } from "../paths.ts";
@@ -105,6 +106,7 @@ class Handover {
   private state = "";
   private kafkaOnly = "";
   private before = "";
+  private readonly httpAddress = `${HOST}:${freePort()}`;
 
   constructor(
     private readonly name: string,
@@ -129,6 +131,8 @@ class Handover {
       ...KINDS_CONFIG,
       ...(name === DYNAMIC_QUORUM && dynamicQuorum),
       "log.dirs": logDirs.join(","),
+      "takhin.http.address": this.httpAddress,
+      "takhin.log.scrub.interval.ms": "1000",
     };
     const site = await createSite(joinPath(directory, name), settings, 1, { controllerPort });
     for (const [i, round] of rounds.entries()) {
@@ -149,6 +153,7 @@ class Handover {
   private async open(site: NodeSite, { by, start, end }: Round, round: number): Promise<string> {
     const { tools } = this;
     await using node = await start(site);
+    const startMs = Date.now();
     const client = new ClusterClient({ bootstrapServers: node.bootstrap, clientId: "directories" });
     if (round > 0) requireSame(await describeState(client), this.state, "client-visible state");
     if (by === "Kafka" && this.kafkaOnly !== "") {
@@ -158,7 +163,9 @@ class Handover {
         "Kafka-only state",
       );
     }
+    if (by === "Takhin" && round > 0) await requireCleanScrub(this.httpAddress, startMs);
     await writeKinds(node, client, tools, round);
+    await waitForCleanup(client, round);
     if (by === "Kafka") await writeKafkaOnly(node, client, tools);
     this.state = await describeState(client);
     if (by === "Kafka") this.kafkaOnly = await describeKafkaOnly(node, client, tools);
