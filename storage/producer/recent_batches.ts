@@ -14,7 +14,9 @@ import {
 import type { ProducerState } from "./producer_state.ts";
 import type { LogSegments } from "../segment/log_segments.ts";
 import { attempt, UncachedError } from "../segment/nonblocking_read.ts";
+import { requireIntact } from "../segment/read_checks.ts";
 import type { Segment } from "../segment/segment.ts";
+import { DamagedReadError } from "../segment/segment_integrity.ts";
 import { intactBatches, translateOffset } from "../segment/segment_scan.ts";
 
 /** How far to scan back from the oldest retained batch. The scan runs on the event loop. */
@@ -79,6 +81,7 @@ function batchesBefore(
   const found: ProducedBatch[] = [];
   try {
     for (const { segment, from } of rangesBefore(segments, offset)) {
+      if (!segment.integrity.isLost) requireIntact(segment);
       for (const { batch } of intactBatches(segment, from)) {
         if (batch.baseOffset >= offset) return found;
         const isSameProducer = batch.producerId === producerId && batch.producerEpoch === epoch;
@@ -87,7 +90,9 @@ function batchesBefore(
       }
     }
   } catch (error) {
-    // The batch is then rejected, as in Kafka. A fetch of that range reports the corruption.
+    // The producer retries, and finds its batches after the repair or on another leader.
+    if (error instanceof DamagedReadError) throw error;
+    // Without a repair, the batch is rejected, as in Kafka.
     if (!(error instanceof CorruptBatchError)) throw error;
   }
   return found;
