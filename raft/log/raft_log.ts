@@ -64,7 +64,7 @@ export interface FileDamage {
 export interface SegmentLayout {
   /** The segment, its offset index and its time index. */
   readonly paths: readonly string[];
-  /** The size of each index's entries. After a truncation, its file is longer until the next write. */
+  /** How much of each index to verify. After a truncation, its file is longer until the next write. */
   readonly indexBytes: readonly number[];
   readonly baseOffset: number;
   /** The end of its fsynced records. */
@@ -97,6 +97,8 @@ export class RaftLog {
   /** The batches that the listeners lack. A repair cannot read them from the disk. */
   private undelivered: BatchView[] = [];
   private syncedOffset = 0;
+  /** The base offset of the segment that was last truncated, or -1. */
+  private truncatedBaseOffset = -1;
   /** Describes the records that were missing at startup, until they are restored and fsynced. */
   loss: string | null = null;
   /** Damage to the open log, until `rebuildFrom` has repaired it. */
@@ -343,7 +345,9 @@ export class RaftLog {
       if (nextBase <= logStartOffset) return [];
       return {
         paths: paths.slice(0, 3),
-        indexBytes: [indexes.offsets.fileBytes, indexes.times.fileBytes],
+        indexBytes: [indexes.offsets, indexes.times].map((index) =>
+          baseOffset === this.truncatedBaseOffset ? index.fileBytes : Infinity
+        ),
         baseOffset,
         endOffset: Math.min(nextBase, this.syncedOffset),
         offsetLimit: () => Math.min(nextBase, this.endOffset),
@@ -439,6 +443,7 @@ export class RaftLog {
     this.undelivered = this.undelivered.filter(({ baseOffset }) => baseOffset < endOffset);
     this.syncedOffset = Math.min(this.syncedOffset, endOffset);
     await change();
+    this.truncatedBaseOffset = this.log.activeSegmentOffset;
     this.isChanging = false;
     this.version++;
   }
