@@ -352,6 +352,7 @@ export class MemoryFiles implements FileSystem {
   }
 
   writeFileAtomic(path: string, content: Uint8Array, sync: boolean | "content"): void {
+    this.replacements.delete(path);
     this.injectFailure("write", path);
     if (sync) this.injectFailure("sync", path);
     if (sync && !this.isInBackground) this.onBlockingSync(path);
@@ -362,7 +363,6 @@ export class MemoryFiles implements FileSystem {
     if (sync) file.sync();
     file.modifiedMs = this.nowMs();
     this.files.set(path, file);
-    this.replacements.delete(path);
     if (sync === true) this.syncDirectory(parentOf(path));
   }
 

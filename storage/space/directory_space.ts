@@ -102,6 +102,7 @@ export class DirectorySpace {
     const { ballast } = this.spare;
     this.attempt(() => {
       this.measure();
+      this.spare.verifyInodeCount();
       ballast.refresh();
       const isShort = this.isBelowReserve(2, 0) ||
         (this.ballastTarget > 0 && !ballast.probe(PROBE_BYTES));
@@ -309,6 +310,7 @@ export class DirectorySpace {
   private tryResume(): void {
     const { spare, options: { clock, logger } } = this;
     if (clock.monotonic() < this.fullUntilMs || this.growth !== null) return;
+    spare.verifyInodeCount();
     if (spare.quotaBytes < Infinity) {
       const bytes = Math.min(Math.max(this.reserveBytes, BLOCK_BYTES), 2 * STEP_BYTES_MAX);
       if (!spare.ballast.probe(bytes)) return;

@@ -1,9 +1,9 @@
 import { isOutOfSpace } from "../../lib/fs/files.ts";
-import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
 import { DiskCapacity } from "../../lib/testing/disk_capacity.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { ManualClock } from "../../lib/testing/manual_clock.ts";
-import { MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { FileSystemError, MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { inNextIteration } from "../../lib/async/clock.ts";
 import { CHECK_INTERVAL_MS, type Disk, Disks } from "./disks.ts";
@@ -108,6 +108,84 @@ Deno.test("disk space: a write that does not fit leaves no partial batch", () =>
   test.append(SEGMENT, 100);
   test.fill();
   assertEquals([test.append(SEGMENT, MIB), test.raw.status(SEGMENT)!.size], [false, 100]);
+});
+
+Deno.test("disk space: a write leaves no partial batch if the ballast cannot be opened", () => {
+  const test = new TestDisk();
+  test.start();
+  test.append(SEGMENT, 100);
+  test.fill();
+  test.capacity.foreignBytes -= 8 * KIB;
+  test.raw.failure = (operation, path) =>
+    operation === "open" && path.endsWith(".ballast") ? new FileSystemError("EMFILE", path) : null;
+  assertThrows(() => test.append(SEGMENT, MIB), Error, "EMFILE");
+  assertEquals(test.raw.status(SEGMENT)!.size, 100);
+});
+
+Deno.test("disk space: zero free inodes make a directory full only if no file can be created", async () => {
+  const [uncounted, exhausted] = [new TestDisk(), new TestDisk()];
+  const measure = uncounted.raw.space.bind(uncounted.raw);
+  uncounted.raw.space = (path) => ({ ...measure(path), freeInodes: 0 });
+  exhausted.capacity.foreignInodes = exhausted.capacity.inodes;
+  for (const test of [uncounted, exhausted]) {
+    const { space } = test.start();
+    await test.pass(2000);
+    assertEquals(space.admitProduced(KIB), test === uncounted);
+  }
+});
+
+Deno.test("disk space: a file system that reports no size is full only while writes fail", async () => {
+  const test = new TestDisk(64 * MIB);
+  test.raw.space = () => ({ totalBytes: 0, usableBytes: 0 });
+  const { space } = test.start();
+  await test.pass(2000);
+  assert(space.admitProduced(KIB));
+  test.fill();
+  assertEquals([test.append(SEGMENT, KIB), space.isFull], [true, true]);
+  test.capacity.clear();
+  await test.pass(3000);
+  assert(space.admitProduced(KIB));
+});
+
+Deno.test("disk space: a background write does not replace a newer checkpoint that is in memory", async () => {
+  const test = new TestDisk();
+  const { files } = test.disks;
+  const path = "/d/recovery-point-offset-checkpoint";
+  const { space } = test.start();
+  const { promise, resolve } = Promise.withResolvers<void>();
+  test.raw.diskDelay = promise;
+  const older = files.replaceInBackground(path, Uint8Array.of(1));
+  test.fill();
+  while (test.append(SEGMENT, 1000));
+  test.fill();
+  files.writeFileAtomic(path, Uint8Array.of(2), true);
+  assertEquals(space.spare.held.count, 1);
+  test.capacity.clear();
+  resolve();
+  await older;
+  assertEquals(files.readFile(path), Uint8Array.of(2));
+});
+
+Deno.test("disk space: an unreadable index does not fail the write that needs its space", () => {
+  const test = new TestDisk();
+  for (const name of ["0.index", "0.timeindex"]) test.raw.putText(`/d/t-0/${name}`, "x");
+  test.fill();
+  test.start();
+  test.raw.failure = (operation, path) =>
+    operation === "read" && path.endsWith(".index") ? new FileSystemError("EIO", path) : null;
+  assert(test.append(METADATA, 100));
+});
+
+Deno.test("disk space: an inventory gives up its space only after all indexes", () => {
+  const test = new TestDisk();
+  const paths = ["/d/t-0/segments-1.takhin.deleted", "/d/u-0/0.index"];
+  for (const path of paths) test.raw.putText(path, "x");
+  test.fill();
+  test.start();
+  for (const expected of [[true, false], [false, false]]) {
+    assert(test.append(METADATA, 4 * KIB));
+    assertEquals(paths.map((path) => test.raw.exists(path)), expected);
+  }
 });
 
 Deno.test("disk space: the ballast does not take all of a small quota on a large disk", async () => {

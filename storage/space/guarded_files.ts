@@ -33,6 +33,9 @@ import type { HeldFiles } from "./held_files.ts";
 import { BLOCK_BYTES, roundUpToBlocks } from "./limits.ts";
 
 export class GuardedFiles implements FileSystem {
+  /** The background replacements in progress. */
+  private readonly replacing = new Set<Write>();
+
   /** @param diskAt Returns undefined for a path outside the node's directories. */
   constructor(
     private readonly files: FileSystem,
@@ -105,7 +108,9 @@ export class GuardedFiles implements FileSystem {
     const isDispensable = (name === LOG_START_CHECKPOINT && isEmptyCheckpoint(content)) ||
       (name === LEADER_EPOCH_CHECKPOINT && space.isFull && !this.files.status(path)?.size);
     const priority = isDispensable ? "rebuildable" : priorityOf(path);
-    return { path, bytes: roundUpToBlocks(content.length), priority };
+    // Only a write that reaches the file system cancels an older one, whose blocks it then reuses.
+    const supersedes = space.isFull && this.replacing.values().some((each) => each.path === path);
+    return { path, bytes: supersedes ? 0 : roundUpToBlocks(content.length), priority };
   }
 
   /** Returns false if the file is held in memory. `partial` is the file that a failure leaves. */
@@ -170,6 +175,7 @@ export class GuardedFiles implements FileSystem {
     const { path } = write;
     requireSpare(space, write);
     for (let attempt = 0;; attempt++) {
+      this.replacing.add(write);
       try {
         const replaced = files.replaceInBackground(path, content);
         if (!await watchdog.watch("fsync", path, replaced)) return false;
@@ -179,6 +185,8 @@ export class GuardedFiles implements FileSystem {
         return true;
       } catch (error) {
         releaseOrThrow(space, write, attempt, error);
+      } finally {
+        this.replacing.delete(write);
       }
     }
   }

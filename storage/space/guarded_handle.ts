@@ -1,5 +1,5 @@
 /** Writes that survive a full disk, and background calls that are watched for stalls. */
-import { type FileHandle, isOutOfSpace } from "../../lib/fs/files.ts";
+import { type FileHandle, isOutOfResources, isOutOfSpace } from "../../lib/fs/files.ts";
 import type { DirectorySpace } from "./directory_space.ts";
 import { type FilePriority, priorityOf } from "./file_priority.ts";
 import type { IoWatchdog } from "./io_watchdog.ts";
@@ -99,8 +99,9 @@ export class GuardedHandle implements FileHandle {
     try {
       writeWithRetries(space, write, () => this.file.writeAt(bytes, position));
     } catch (error) {
-      if (!isOutOfSpace(error)) throw error;
-      if (priority === "rebuildable" && space.spare.held.hold(path)) {
+      // Releasing space needs a file descriptor, so EMFILE can follow a partial write too.
+      if (!isOutOfResources(error)) throw error;
+      if (priority === "rebuildable" && isOutOfSpace(error) && space.spare.held.hold(path)) {
         this.file.close();
         this.file = space.spare.held.open(path);
         return this.file.writeAt(bytes, position);

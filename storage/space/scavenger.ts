@@ -4,6 +4,7 @@
  * a failed write.
  */
 import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { isBadSector } from "../segment/bad_sectors.ts";
 import { LOG_START_CHECKPOINT, PARTITION_METADATA } from "../text_formats.ts";
 import {
   isEmptyCheckpoint,
@@ -34,6 +35,16 @@ function removeLeftoverFiles(files: FileSystem, directory: string): void {
     const isLeftover = /(?<!\.takhin)\.deleted$|\.tmp$|\.checkpoint\.part$/.test(name) ||
       (name.endsWith(".cleaned") && !hasSwap);
     if (isLeftover) files.remove(joinPath(directory, name));
+  }
+}
+
+/** A bad sector is left to the scrubber. It must not fail the write of another log. */
+function ifReadable(free: () => boolean): boolean {
+  try {
+    return free();
+  } catch (error) {
+    if (!isBadSector(error)) throw error;
+    return false;
   }
 }
 
@@ -84,6 +95,7 @@ export class Scavenger {
   private *pass(needsInode: boolean): Generator<number, void> {
     const { files } = this;
     const firstOfTopic = new Map<string, string>();
+    const inventories: string[] = [];
     for (const { name, isDirectory } of files.list(this.directory)) {
       const topic = /^(.+)-\d+$/.exec(name)?.[1];
       const directory = joinPath(this.directory, name);
@@ -92,14 +104,24 @@ export class Scavenger {
         const path = joinPath(directory, file.name);
         // An existing producer snapshot may describe batches that the log no longer has.
         const isNeeded = path.endsWith(".snapshot") && !isInMetadataLog(path);
-        const status = priorityOf(path) === "rebuildable" && !isNeeded ? files.status(path) : null;
-        if (status === null || (status.size === 0 && !needsInode)) continue;
-        if (this.held.hold(path)) yield status.allocatedBytes;
+        if (priorityOf(path) !== "rebuildable" || isNeeded) continue;
+        if (path.endsWith(".takhin.deleted")) inventories.push(path);
+        else yield* this.hold(path, needsInode);
       }
       const path = joinPath(directory, PARTITION_METADATA);
       if (!firstOfTopic.has(topic)) firstOfTopic.set(topic, path);
-      else if (this.linkIfEqual(firstOfTopic.get(topic)!, path)) yield BLOCK_BYTES;
+      else if (ifReadable(() => this.linkIfEqual(firstOfTopic.get(topic)!, path))) {
+        yield BLOCK_BYTES;
+      }
     }
+    // Without its inventory, the next startup cannot detect that a log has lost segments.
+    for (const path of inventories) yield* this.hold(path, needsInode);
+  }
+
+  private *hold(path: string, needsInode: boolean): Generator<number, void> {
+    const status = this.files.status(path);
+    if (status === null || (status.size === 0 && !needsInode)) return;
+    if (ifReadable(() => this.held.hold(path))) yield status.allocatedBytes;
   }
 
   /** The topic ID file is immutable and the same in all partitions of a topic, so they can share it. */

@@ -29,6 +29,7 @@ export class SpareSpace {
   writtenBytes = 0;
   /** The estimated space under a limit that statfs does not show, or infinity if none was hit. */
   quotaBytes = Infinity;
+  private countsInodes = true;
 
   constructor(private readonly files: FileSystem, private readonly path: string) {
     this.ballast = new Ballast(files, path);
@@ -48,11 +49,21 @@ export class SpareSpace {
     this.writtenBytes = 0;
     try {
       const space = this.files.space(this.path);
-      this.measured = space.totalBytes > 0 ? space : UNKNOWN_SPACE;
+      const { totalBytes, usableBytes } = space;
+      const trusted = this.countsInodes ? space : { totalBytes, usableBytes };
+      this.measured = totalBytes > 0 ? trusted : UNKNOWN_SPACE;
     } catch (error) {
       if (errorCodeOf(error) === "") throw error;
       this.measured = UNKNOWN_SPACE; // The next write detects a failed or full disk.
     }
+  }
+
+  /** Some FUSE and network file systems count their files, but always report zero free inodes. */
+  verifyInodeCount(): void {
+    if (this.measured.freeInodes !== 0 || !this.ballast.probe(1)) return;
+    this.measure(); // An inode may have been freed before the probe.
+    this.countsInodes = this.measured.freeInodes !== 0;
+    this.measure();
   }
 
   recordWrite(bytes: number): void {
