@@ -132,9 +132,14 @@ export class Leadership {
     return committed;
   }
 
+  /**
+   * The wait is short, because a follower may stop just before it joins, as on a full disk. Its
+   * caught-up time is up to two fetches old.
+   */
   private mayJoinSoon(follower: Follower, leaderEndOffset: number): boolean {
     const { host } = this;
-    return follower.isCaughtUp(leaderEndOffset, host.nowMs(), host.lagMsMax()) &&
+    const waitMsMax = Math.min(host.lagMsMax(), 2 * host.failureTimeoutMs());
+    return follower.isCaughtUp(leaderEndOffset, host.nowMs(), waitMsMax) &&
       this.isEligible(follower);
   }
 

@@ -81,7 +81,7 @@ Deno.test("Leadership: a follower outside the ISR counts only while it is about 
   leader.host.fenced.add(3);
   assertEquals(leader.committed, 11, "3 is fenced and cannot join (KAFKA-15021)");
   leader.host.fenced.delete(3);
-  leader.nowMs += LAG_MS_MAX + 1;
+  leader.nowMs += 2 * leader.host.failureTimeoutMs() + 1;
   leader.fetch(2, 11);
   assertEquals(leader.committed, 11, "3 has lagged for too long");
 });
