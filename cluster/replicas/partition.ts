@@ -290,7 +290,9 @@ export class Partition extends Watchable {
     const hasProgressed = leadership.onFetch(follower, fetch, log.logEndOffset);
     const expanded = leadership.expandedIsr(follower, log);
     if (expanded !== null) this.propose(expanded);
-    const isRaised = hasProgressed && this.raiseHighWatermark();
+    // A follower outside the ISR that makes no progress stops limiting the high watermark.
+    const isBehind = fetch.offset < log.logEndOffset;
+    const isRaised = (hasProgressed || isBehind) && this.raiseHighWatermark();
     if (isRaised || hasSession || fetch.logStartOffset > logStartOffset) this.notify();
   }
 
@@ -326,6 +328,8 @@ export class Partition extends Watchable {
 
   /** Proposes an ISR without the followers that have lagged for too long. */
   maybeShrinkIsr(): void {
+    // No event marks the end of the wait for a follower that was about to join.
+    if (this.leadership !== null && this.log.isInUse && this.raiseHighWatermark()) this.notify();
     const shrunk = this.leadership?.shrunkIsr(this.log.logEndOffset) ?? null;
     if (shrunk !== null && !this.log.isOffline) this.propose(shrunk);
   }

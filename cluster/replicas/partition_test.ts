@@ -393,3 +393,21 @@ Deno.test("Partition: rejects all requests after a disk failure", () => {
   assertEquals(errorName(partition.replicationResult(2)!), "KAFKA_STORAGE_ERROR");
   assertEquals(test.log.highWatermark, 1);
 });
+
+Deno.test("partition: a follower that stops just before it joins the ISR delays commits only briefly", () => {
+  for (const keepsFetching of [true, false]) {
+    const leader = new TestPartition(imageOf({ replicas: [1, 2], isr: [1] }));
+    const fetch = (offset: number): void =>
+      leader.partition.followerFetched(2, { offset, logStartOffset: 0, brokerEpoch: -1 });
+    for (const offset of [0, 1]) {
+      leader.appendAndFlush("a");
+      fetch(offset);
+    }
+    leader.appendAndFlush("b");
+    assertEquals(leader.log.highWatermark, 2);
+    leader.test.clock.advance(2 * leader.host.failureTimeoutMs() + 1);
+    if (keepsFetching) fetch(1);
+    else leader.partition.maybeShrinkIsr();
+    assertEquals(leader.log.highWatermark, 3);
+  }
+});
