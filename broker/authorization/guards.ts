@@ -44,6 +44,7 @@ import { ErrorCode } from "../../protocol/errors.ts";
 import type { Decoded, Draft, Fields, Message } from "../../protocol/schema/schema.ts";
 import type { ApiHandler } from "../dispatch/api_handler.ts";
 import { inSteps, inStepsThen } from "../dispatch/incremental.ts";
+import { nodeClientId } from "../lifecycle/node_client_id.ts";
 import { Access } from "./access.ts";
 import { ADMINISTRATION_GUARDS } from "./administration_guards.ts";
 import { GROUP_GUARDS } from "./group_guards.ts";
@@ -115,6 +116,15 @@ const fetch = guard(Fetch, (request, access) => {
   return isRelayed ? authorizeRemoteFetch(request, access) : { request };
 });
 
+/** A leader with a full disk queries its followers, and Kafka's brokers need only ClusterAction. */
+const describeLogDirs = guard(DescribeLogDirs, (request, access) => {
+  const clientId = access.context.clientId ?? "";
+  const isNode = clientId === nodeClientId(Number(/\d{1,10}$/.exec(clientId)?.[0] ?? 0)) &&
+    access.permitsQuietly("CLUSTER_ACTION", "CLUSTER");
+  if (!isNode) access.require("DESCRIBE", "CLUSTER");
+  return { request };
+});
+
 function* authorizeRemoteFetch(
   request: FetchRequest,
   access: Access,
@@ -163,7 +173,7 @@ const GUARDS: readonly Guard[] = [
   onCluster(CreateAcls, "ALTER"),
   onCluster(DeleteAcls, "ALTER"),
   onCluster(AlterReplicaLogDirs, "ALTER"),
-  onCluster(DescribeLogDirs, "DESCRIBE"),
+  describeLogDirs,
   onCluster(ElectLeaders, "ALTER"),
   onCluster(AlterPartitionReassignments, "ALTER"),
   onCluster(ListPartitionReassignments, "DESCRIBE"),

@@ -310,7 +310,7 @@ function appendPartition(
     if (verification !== undefined && "error" in verification) throw verification.error;
     const transaction = verification && { guard: verification.guard, markerVersion: 0 };
     const pressure = ADMIN_TOPICS.has(topic) ? undefined : services.diskPressure;
-    const space = pressure?.admitProduced(partition, records.length);
+    const space = pressure?.admitProduced(partition, new BatchView(records).size);
     const { unwrittenBytes } = partition.log;
     const info = partition.append(records, "client", acks, transaction, prepared);
     space?.recordAppend(partition.log.unwrittenBytes - unwrittenBytes);

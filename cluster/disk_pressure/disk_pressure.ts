@@ -86,7 +86,8 @@ export class DiskPressure implements FollowerDisks {
   admitProduced(partition: Partition, bytes: number): DirectorySpace | undefined {
     const space = this.diskOf(partition)?.space;
     if (space === undefined || !partition.isLeader || partition.isHeld) return;
-    if (partition.imported !== null) return;
+    // The append rejects these batches permanently, so the directory must not wait for their space.
+    if (partition.imported !== null || bytes > partition.log.config.maxMessageBytes) return;
     // The election may be stuck behind the same disk, in the local metadata log.
     if (this.isSuspended(partition) && this.diskOf(partition)!.watchdog.isTimedOut) {
       throw new KafkaError("NOT_LEADER_OR_FOLLOWER");
