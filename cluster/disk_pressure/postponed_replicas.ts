@@ -30,6 +30,7 @@ export class PostponedReplicas {
     if (replicas.countReplicas().offline === 0) return;
     if (spaces.some(({ isFull }) => !isFull)) {
       replicas.retryNewLogs();
+      replicas.retryRecovery();
       onCreated();
     } else if (!this.isScanning) void pacer.run(this.leaveIsrs());
   }

@@ -220,6 +220,23 @@ export class ReplicaManager {
     this.newReplicas.createInSteps(this.options.pacer);
   }
 
+  /** Retries one recovery that ran out of space. It blocks, so each log gets a single retry. */
+  retryRecovery(): void {
+    if (this.isStopped || this.startup !== null) return;
+    for (const [name, { topic, partition, startup }] of this.opener.awaitingRecovery) {
+      if (!startup.recoverAgain(name, this.image)) continue;
+      const image = this.image.topicsByName.get(topic)!;
+      const replica = this.replicas.get(topic)![partition] = this.open(image, partition, startup);
+      this.opener.awaitingRecovery.delete(name);
+      this.applyTopic(image);
+      if (replica instanceof Partition) {
+        if (replica.log.isUnderRepair) this.repairs.check(replica.log);
+        replica.log.integrity?.onOpened();
+      }
+      return this.newReplicas.createInSteps(this.options.pacer);
+    }
+  }
+
   private applyTopic(topic: TopicImage): void {
     const { nodeId } = this.options;
     const slots = this.replicas.get(topic.name) ?? [];
@@ -292,6 +309,7 @@ export class ReplicaManager {
     slots[index] = undefined;
     if (replica === undefined || replica === PENDING) return;
     this.pendingDeletions.add({ topic, partition: index });
+    this.opener.awaitingRecovery.delete(partitionDirectoryName({ topic, partition: index }));
     if (replica === OFFLINE) return;
     if (replica instanceof CorruptReplica) return this.replication.comparison.remove(replica);
     this.directories.moves.remove(replica.log);

@@ -45,6 +45,8 @@ export class ReplicaOpener {
   hasLostRecords = false;
   /** The new replicas whose logs did not fit on their disks. */
   readonly awaitingSpace: TopicPartition[] = [];
+  /** The existing logs whose recovery ran out of space, by name. */
+  readonly awaitingRecovery = new Map<string, TopicPartition & { startup: StartupLogs }>();
   /** The number of replicas in offline directories that have not been logged yet. */
   private unreachable = 0;
 
@@ -77,6 +79,12 @@ export class ReplicaOpener {
       if (isOutOfSpace(error) && !startup?.partitionDirs.current.has(name)) {
         this.options.logger.warn("failed to create log; waiting for disk space", { log: name });
         this.awaitingSpace.push({ topic: topic.name, partition: index });
+      } else if (isOutOfSpace(error) && startup !== null && !this.awaitingRecovery.has(name)) {
+        this.options.logger.warn(
+          "failed to recover log; free up disk space, and restart the node if it stays offline",
+          { log: name },
+        );
+        this.awaitingRecovery.set(name, { topic: topic.name, partition: index, startup });
       } else this.logFailure(name, error, canHeal);
       if (!canHeal) replica = OFFLINE;
       else {

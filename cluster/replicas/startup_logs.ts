@@ -43,9 +43,22 @@ export class StartupLogs {
     this.outcomes = await this.options.logs.recover(logs);
   }
 
-  private toLogToOpen(partitionDir: PartitionDirectory): LogToOpen {
+  /** Repeats the recovery of a log that ran out of space. Returns false while its disk is full. */
+  recoverAgain(name: string, image: MetadataImage): boolean {
+    const { logs } = this.options;
+    const partitionDir = this.partitionDirs.current.get(name)!;
+    const { isOffline, path } = partitionDir.directory;
+    if (isOffline || logs.io.disks?.at(path)?.space.isFull) return false;
+    logs.recoverNow(this.toLogToOpen(partitionDir, image));
+    return true;
+  }
+
+  private toLogToOpen(
+    partitionDir: PartitionDirectory,
+    image: MetadataImage = this.image,
+  ): LogToOpen {
     const partition = parsePartitionDirectoryName(partitionDir.partition)!;
-    const { id: topicId, partitions } = this.image.topicsByName.get(partition.topic)!;
+    const { id: topicId, partitions } = image.topicsByName.get(partition.topic)!;
     const state = partitions[partition.partition];
     return {
       partition,

@@ -306,6 +306,11 @@ export class LogManager {
     }
   }
 
+  /** See `LogOpener.recoverNow`. */
+  recoverNow(log: LogToOpen): void {
+    this.opener.recoverNow(log);
+  }
+
   private openIn(
     directory: LogDirectory,
     partition: TopicPartition,

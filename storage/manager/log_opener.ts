@@ -14,6 +14,7 @@ import type { LogConfig } from "../log/log_config.ts";
 import { type LogDirectory, partitionPath } from "./log_directory.ts";
 import { loadLog, type LoadOptions, loadRecovered, tryLoadLog } from "../log/log_loader.ts";
 import { REPAIR_MARKER, RepairedLogError } from "../recovery/corruption.ts";
+import { recoverLog } from "../recovery/recover_log.ts";
 import {
   LogRecoveries,
   type RecoveryOutcome,
@@ -103,6 +104,21 @@ export class LogOpener {
       this.prepared.set(path, { topicId: topicIds.get(path)!, state });
     }
     return outcomes;
+  }
+
+  /** Like `recover`, but blocks, so that the partition cannot be deleted in the meantime. */
+  recoverNow(log: LogToOpen): void {
+    const prepared = this.prepare(log);
+    const context = { emit() {}, isAborted: () => false };
+    let state: PreparedLog["state"];
+    try {
+      state = "scanned" in prepared
+        ? recoverLog(this.environment.files, withReplication(prepared, log), context)
+        : prepared;
+    } catch (error) {
+      state = error as Error;
+    }
+    this.prepared.set(pathOf(log), { topicId: log.topicId, state });
   }
 
   /** Yields to pending I/O events, which may include a shutdown request. */

@@ -28,3 +28,31 @@ Deno.test("full disk: a replica that cannot be created gives up leadership, and 
       return response.topics[0].partitions[0].errorCode === ErrorCode.NONE;
     });
   }));
+
+for (const [replicas, full] of [[[1], [1]], [[1, 2, 3], [1]], [[1, 2, 3], [1, 2, 3]]]) {
+  Deno.test(`full disk: a log whose recovery does not fit opens once there is space (${full.length} of ${replicas.length} replicas)`, () =>
+    ScriptedCluster.run(DEFAULT_TIMEOUTS, async (cluster) => {
+      await cluster.createTopic("t", replicas);
+      await cluster.produce("t", ["a", "b"]);
+      const capacity = new DiskCapacity("/data", 4 * 1024 * 1024);
+      capacity.foreignBytes = capacity.bytes * 0.88;
+      for (const id of full) {
+        cluster.node(id).crash("killed");
+        const { disk } = cluster.node(id);
+        disk.mount(capacity);
+        disk.failure = (operation, path) =>
+          operation === "open" && /t-0\/\d+\.log$/.test(path)
+            ? new FileSystemError("ENOSPC", path)
+            : null;
+      }
+      await cluster.start(...full);
+      await cluster.sim.sleep(3000);
+      assertEquals(cluster.replicaOn(1, "t")?.log.name, undefined);
+      for (const id of full) cluster.node(id).disk.failure = () => null;
+      capacity.clear();
+      await cluster.until("the log is open", () => cluster.replicaOn(1, "t") !== undefined);
+      await cluster.inSync("t", replicas);
+      await cluster.produce("t", ["c"]);
+      assertEquals(cluster.valuesOn(1, "t"), ["a", "b", "c"]);
+    }));
+}
