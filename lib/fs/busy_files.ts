@@ -71,8 +71,24 @@ export function renameWithOpenFiles(
     if (!files.status(from)?.isDirectory) return retryWhileBusy(() => rename(from, to));
     const parent = dirname(from);
     if (dirname(to) !== parent || files.exists(to)) throw error;
-    files.createDirectory(`${parent}/${PENDING_RENAMES}/${basename(from)}/${basename(to)}`);
+    renameFileByFile(files, from, to);
+  }
+}
+
+function renameFileByFile(files: FileSystem, from: string, to: string): void {
+  const parent = dirname(from);
+  const pending = `${parent}/${PENDING_RENAMES}`;
+  finishRenames(files, parent);
+  files.createDirectory(`${pending}/${basename(from)}/${basename(to)}`);
+  try {
     finishRenames(files, parent);
+  } catch (error) {
+    // If nothing can be moved, as from a mount point, the rename must not fail every later start.
+    if (files.exists(from) && (!files.exists(to) || files.list(to).length === 0)) {
+      files.remove(to);
+      files.remove(pending);
+    }
+    throw error;
   }
 }
 
@@ -80,8 +96,10 @@ export function renameWithOpenFiles(
 export function finishRenames(files: FileSystem, parent: string): void {
   const pending = `${parent}/${PENDING_RENAMES}`;
   if (!files.exists(pending)) return;
-  for (const { name: from } of files.list(pending)) {
-    for (const { name: to } of files.list(`${pending}/${from}`)) {
+  // File managers add files such as desktop.ini.
+  const directoriesIn = (path: string) => files.list(path).filter(({ isDirectory }) => isDirectory);
+  for (const { name: from } of directoriesIn(pending)) {
+    for (const { name: to } of directoriesIn(`${pending}/${from}`)) {
       if (files.exists(`${parent}/${from}`)) {
         moveFiles(files, `${parent}/${from}`, `${parent}/${to}`);
       }

@@ -42,3 +42,13 @@ Deno.test("an operation on a busy file is retried, and a disk error is not", asy
   assertThrows(() => retryWhileBusy(run), FileSystemError, "EIO");
   assertEquals(codes, [null]);
 });
+
+Deno.test("a directory whose files cannot be moved leaves no pending rename", () => {
+  const { files, memory } = new WindowsDisk();
+  memory.putText("/data/old/a.log", "x");
+  memory.putText("/data/takhin-pending-renames/desktop.ini", "x");
+  memory.failure = (operation, path) =>
+    operation === "rename" ? new FileSystemError("EPERM", path) : null;
+  assertThrows(() => files.rename("/data/old", "/data/new"), FileSystemError, "EPERM");
+  assertEquals([memory.paths, memory.list("/data").length], [["/data/old/a.log"], 1]);
+});
