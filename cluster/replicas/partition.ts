@@ -72,6 +72,8 @@ export class Partition extends Watchable {
   imported: ImportedLog | null = null;
   /** Set while a leader serves nothing, because the object store may have records that it lacks. */
   isHeld = false;
+  /** Called when a leader's hold ends, before its epoch starts. */
+  onRelease: (() => void) | null = null;
 
   constructor(
     readonly topic: string,
@@ -174,6 +176,7 @@ export class Partition extends Watchable {
   release(): void {
     this.isHeld = false;
     if (!this.isLeader) return;
+    this.onRelease?.();
     this.startEpoch();
     this.leadership?.apply(this.state!, this.epochStartOffset);
     this.raiseHighWatermark();

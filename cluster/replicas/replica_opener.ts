@@ -8,6 +8,7 @@ import type { TopicTrafficRegistry } from "../../metrics/topic_traffic.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import type { LogConfig } from "../../storage/log/log_config.ts";
+import { UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
 import type { LogManager } from "../../storage/manager/log_manager.ts";
 import {
   readExpectedEnd,
@@ -65,13 +66,13 @@ export class ReplicaOpener {
     let replica: Replica;
     try {
       const log = this.openLog(topic, index, startup);
+      const counts = traffic?.of(topic.name);
+      replica = new Partition(topic.name, topic.id, index, log, replication, counts);
       if (startup !== null && !isChecked) {
         // A log without an inventory may have been restored or repaired on purpose.
         const knownEnd = log.integrity?.fileName ? fsyncedEnd : 0;
-        this.reportLostEnd(log, startup.partitionDirs.vanished.get(name) ?? knownEnd);
+        this.reportLostEnd(replica, startup.partitionDirs.vanished.get(name) ?? knownEnd);
       }
-      const counts = traffic?.of(topic.name);
-      replica = new Partition(topic.name, topic.id, index, log, replication, counts);
       if (!isChecked) return replica;
       if (!this.recordLoss(replica, expectedEnd) && !recovered?.isTruncated) return replica;
     } catch (error) {
@@ -108,10 +109,31 @@ export class ReplicaOpener {
     return log;
   }
 
-  /** The only replica must not hide a loss or reuse offsets. A tiered log continues from its store. */
-  private reportLostEnd(log: PartitionLog, expectedEnd: number): void {
-    if (log.logEndOffset >= expectedEnd || log.isTiered) return;
-    this.withDiskErrorHandling(log, () => log.integrity?.markEndLost(expectedEnd));
+  /** The only replica must not hide a loss or reuse offsets. */
+  private reportLostEnd(partition: Partition, checkpointedEnd: number): void {
+    const { files, onDirty } = this.options.logs.logEnvironment;
+    const { log } = partition;
+    const markLost = (log: PartitionLog, endOffset: number) => {
+      if (log.logEndOffset >= endOffset) return;
+      log.integrity?.markEndLost(endOffset);
+      onDirty(log);
+    };
+    this.withDiskErrorHandling(log, () => {
+      if (log.config.remote === null) return markLost(log, checkpointedEnd);
+      // Only the records that the object store lacks too are lost.
+      const expectedEnd = Math.max(checkpointedEnd, readExpectedEnd(files, log.directory));
+      if (log.logEndOffset >= expectedEnd || expectedEnd === Infinity) return;
+      writeExpectedEnd(files, log.directory, expectedEnd);
+      log.setMarker(UNVERIFIED_MARKER, true);
+      partition.onRelease = () => {
+        const { log } = partition;
+        partition.onRelease = null;
+        this.withDiskErrorHandling(log, () => {
+          markLost(log, expectedEnd);
+          removeExpectedEnd(files, log.directory);
+        });
+      };
+    });
   }
 
   /** Returns whether the log ends before an offset that it once reached. */

@@ -22,11 +22,11 @@ export interface Copy {
 export type FetchCopy = (offset: number, endOffset: number) => Promise<Copy>;
 
 /** Replaces the damaged ranges that other replicas have. The remaining ones stay damaged. */
-export async function repairSegment(reader: SegmentReader, fetch: FetchCopy): Promise<void> {
+export async function repairSegment(reader: SegmentReader, fetchCopy: FetchCopy): Promise<void> {
   const { parts, segment, segment: { integrity }, endOffset } = reader;
   const { damage, knownDigest } = integrity;
   // An unreadable range may become readable again, so it is replaced only by something better.
-  if (damage.length > 0 && !reader.isDetached && !await isAnyAvailable(reader, fetch)) return;
+  if (damage.length > 0 && !reader.isDetached && !await isAnyAvailable(reader, fetchCopy)) return;
   const writer = new SegmentWriter(parts, segment);
   const copyLocal = (from: number, to: number) =>
     reader.scanIntact(from, to, (batch) => writer.append(batch), () => writer.flush());
@@ -35,7 +35,7 @@ export async function repairSegment(reader: SegmentReader, fetch: FetchCopy): Pr
     let position = 0;
     for (const range of damage) {
       await copyLocal(position, range.position);
-      const { hasGaps } = await copyRange(reader, writer, range.nextOffset, fetch);
+      const { hasGaps } = await copyRange(reader, writer, range.nextOffset, fetchCopy);
       isUncompacted &&= !hasGaps;
       await saveRange(reader, range);
       position = range.end;
@@ -63,11 +63,11 @@ async function requireCopy(reader: SegmentReader): Promise<void> {
 }
 
 /** Replaces an intact segment with the other replicas' version, or keeps it if none is complete. */
-export async function copySegment(reader: SegmentReader, fetch: FetchCopy): Promise<void> {
+export async function copySegment(reader: SegmentReader, fetchCopy: FetchCopy): Promise<void> {
   const { parts, segment, endOffset } = reader;
   const writer = new SegmentWriter(parts, segment);
   try {
-    const { missing } = await copyRange(reader, writer, endOffset, fetch);
+    const { missing } = await copyRange(reader, writer, endOffset, fetchCopy);
     if (missing !== null) {
       segment.integrity.needsCopy = !missing.isLost;
       return;
@@ -84,12 +84,12 @@ export async function copySegment(reader: SegmentReader, fetch: FetchCopy): Prom
 }
 
 /** Whether a rewrite would reduce the damage. If not, records whether the damage is final. */
-async function isAnyAvailable({ segment }: SegmentReader, fetch: FetchCopy): Promise<boolean> {
+async function isAnyAvailable({ segment }: SegmentReader, fetchCopy: FetchCopy): Promise<boolean> {
   let isLost = true;
   for (const { firstOffset, nextOffset } of segment.integrity.damage) {
     if (firstOffset >= nextOffset) return true;
     for (let offset = firstOffset; offset < nextOffset;) {
-      const copy = await fetch(offset, nextOffset);
+      const copy = await fetchCopy(offset, nextOffset);
       if (copy.batches !== null) return true;
       isLost &&= copy.isLost;
       offset = copy.nextOffset;
@@ -104,13 +104,13 @@ async function copyRange(
   reader: SegmentReader,
   writer: SegmentWriter,
   endOffset: number,
-  fetch: FetchCopy,
+  fetchCopy: FetchCopy,
 ): Promise<{ hasGaps: boolean; missing: Copy | null }> {
   const { leaderEpochs, syncs, offsets } = reader.parts;
   let hasGaps = false;
   let missing: Copy | null = null;
   for (let offset = writer.nextOffset; offset < endOffset;) {
-    const copy = await fetch(offset, endOffset);
+    const copy = await fetchCopy(offset, endOffset);
     reader.requireCurrent();
     if (copy.batches === null) {
       missing ??= copy;

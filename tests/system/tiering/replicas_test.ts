@@ -241,6 +241,22 @@ TieredCluster.test(
 );
 
 TieredCluster.test(
+  "a single node whose checkpoint lists records that the store lacks reports them as lost",
+  {},
+  async (cluster) => {
+    const topic = await cluster.topic("t");
+    await topic.writeAndEvict(12);
+    await cluster.stop(1);
+    cluster.node(1).disk.remove("/data/t-0");
+    cluster.node(1).isExpectedError = (line) => line.includes('"offsets 10 to 11"');
+    await cluster.start(1);
+    await cluster.until("the loss is logged", () => cluster.sim.eventLog.includes("intact copy"));
+    assertEquals(await topic.offsetAt(LATEST), 12);
+    assertEquals(await topic.read(0, 10), topic.values.slice(0, 10));
+  },
+);
+
+TieredCluster.test(
   "a log that moves to another directory keeps its remote records and continues to upload",
   { config: { "metadata.log.dir": "/metadata", "log.dirs": "/a,/b" } },
   async (cluster) => {

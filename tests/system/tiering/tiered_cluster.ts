@@ -73,10 +73,12 @@ export class TieredCluster extends ScriptedCluster {
     return TieredTopic.create(this, name, configs, replicas);
   }
 
-  /** Restarts a node without its replica of the topic. */
+  /** Restarts a node without its replica of the topic, and without a record of how long that was. */
   async wipeReplica(id: number, { name }: TieredTopic): Promise<void> {
     await this.stop(id);
-    this.node(id).disk.remove(`/data/${name}-0`);
+    const { disk } = this.node(id);
+    disk.remove(`/data/${name}-0`);
+    for (const suffix of ["", ".copy"]) disk.remove(`/data/replication-offset-checkpoint${suffix}`);
     await this.start(id);
   }
 
