@@ -29,7 +29,8 @@ export class FaultyNode implements AsyncDisposable {
   private readonly fillerPath: string;
   private readonly damagedPaths = new Set<string>();
   /** Also runs if the benchmark is interrupted. */
-  private readonly unmount = (): void => {
+  private readonly release = (): void => {
+    this.process?.signal("SIGKILL");
     new Deno.Command("umount", { args: ["--lazy", this.site.data], stderr: "inherit" })
       .outputSync();
   };
@@ -41,7 +42,7 @@ export class FaultyNode implements AsyncDisposable {
   ) {
     this.controlPath = `${site.config}.faults`;
     this.fillerPath = joinPath(site.data, "filler");
-    addEventListener("unload", this.unmount);
+    addEventListener("unload", this.release);
     this.interpose({});
   }
 
@@ -110,7 +111,7 @@ export class FaultyNode implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.kill();
-    removeEventListener("unload", this.unmount);
-    this.unmount();
+    removeEventListener("unload", this.release);
+    this.release();
   }
 }

@@ -41,6 +41,12 @@ export interface StoredCluster {
   readonly objects: MemoryStore["objects"];
 }
 
+/** A node creates its ballast file only on a disk that can allocate space. */
+function enableBallast(disk: MemoryFiles): void {
+  disk.allocate = (path, position, length) =>
+    disk.writeFile(path, new Uint8Array(position + length));
+}
+
 export class MatrixCluster implements Disposable {
   readonly machines: readonly Machine[];
   readonly store: MemoryStore;
@@ -60,7 +66,10 @@ export class MatrixCluster implements Disposable {
     this.machines = ids.map((id, i) =>
       new Machine(sim, network, id, voters, stored?.disks[i].copy(), { config })
     );
-    for (const machine of this.machines) machine.store = this.store;
+    for (const machine of this.machines) {
+      machine.store = this.store;
+      machine.beforeStart = () => enableBallast(machine.disk);
+    }
     this.client = new ClusterClient({
       bootstrapServers: ids.map((id) => `10.0.0.${id}:${CLIENT_PORT}`).join(),
       clock,

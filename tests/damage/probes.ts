@@ -172,7 +172,10 @@ class TopicProbes {
   async checkRetries(): Promise<void> {
     const { client, topic, written } = this;
     for (const { bytes, offset } of written.lastBatches.values()) {
-      expect("the offset of a retried batch", await sendBatch(client, topic, bytes), offset);
+      const retried = await sendBatch(client, topic, bytes);
+      // The batch is no duplicate if the original is lost, in which case this fetch throws.
+      if (retried !== offset) await this.fetch(offset);
+      expect("the offset of a retried batch", retried, offset);
     }
   }
 }

@@ -7,6 +7,7 @@ import { crc32c } from "../../lib/crypto/crc32c.ts";
 import type { MemoryFiles } from "../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { KafkaError } from "../../protocol/errors.ts";
+import { BALLAST_FILE } from "../../storage/space/ballast.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { CORRUPTION_REPORT } from "../sim/checks/false_alarms.ts";
 import { healthProblems } from "../sim/checks/health.ts";
@@ -18,7 +19,6 @@ import type { Target } from "./listing.ts";
 import { DATA_DIRECTORY, type MatrixCluster, SCRUB_INTERVAL_MS } from "./matrix_cluster.ts";
 import { probesOf, WrongResultError } from "./probes.ts";
 import { type LogName, verifyReplica } from "./replica_files.ts";
-import { isUndetectable } from "./undetectable.ts";
 import { type Topic, TOPICS, writeRound, type Written } from "./workload.ts";
 
 export interface Placement {
@@ -59,8 +59,6 @@ export class Trial {
   readonly problems = new Map<LogName, string>();
   /** The topics for which a single node returned an error and named the damage. */
   readonly reported = new Set<Topic>();
-  /** The topics with a problem that `UNDETECTABLE` explains. Their other checks continue. */
-  readonly excused = new Set<LogName>();
   readonly changes = new Map<Cell, string>();
   private readonly written: Written;
   /** The victim's error lines and exit errors. */
@@ -159,6 +157,7 @@ export class Trial {
     const { disk } = this.victim;
     for (const { target: { path, isSet }, damage } of this.cells) {
       if (isSet || damage === "deleted" || !damaged.exists(path) || !disk.exists(path)) continue;
+      if (path.endsWith(BALLAST_FILE) && damage !== "shortened") continue; // Only its size matters.
       const content = disk.readFile(path);
       if (damage === "eio" || !isSameBytes(content, damaged.readFile(path))) continue;
       throw new Error(`${path} still has the damaged content`);
@@ -172,13 +171,7 @@ export class Trial {
 
   private fail(log: LogName, problem: string): void {
     this.cluster.sim.log(`PROBLEM: ${log}: ${problem}`);
-    const symptom = `${this.phase}: ${problem}`;
-    const isExcused = this.cells.some((cell) =>
-      (topicOf(cell) ?? log) === log &&
-      isUndetectable(cell.name, this.changes.get(cell) ?? "", symptom)
-    );
-    if (isExcused) this.excused.add(log);
-    else if (!this.problems.has(log)) this.problems.set(log, symptom);
+    if (!this.problems.has(log)) this.problems.set(log, `${this.phase}: ${problem}`);
   }
 
   /** The topics without a problem so far. */

@@ -44,6 +44,7 @@ export const BROKER_CONFIG: Readonly<Record<string, string>> = {
   "transaction.state.log.num.partitions": "1",
   "share.coordinator.state.topic.num.partitions": "1",
   "takhin.encryption.keys": `test=${new Uint8Array(32).fill(1).toBase64()}`,
+  "takhin.log.dir.reserve.bytes": "65536",
   "remote.log.storage.system.enable": "true",
   "remote.log.manager.task.interval.ms": "200",
   "log.cleaner.enable": "true",

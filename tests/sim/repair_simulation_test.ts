@@ -17,6 +17,9 @@ const RUNS_MAX = 30;
 
 const OPTIONS: HistoryOptions = { scenario: "repair" };
 
+/** A restart empties the caches and reloads the coordinators. */
+const RELOADING: HistoryOptions = { ...OPTIONS, kinds: ["restartAll"], faults: 1 };
+
 Deno.test("repair simulation: no consumer skips a record, and all replicas end up intact", async () => {
   const cluster = await prepareCluster();
   const counts: EventCounts = new Map();
@@ -30,6 +33,6 @@ Deno.test("repair simulation: no consumer skips a record, and all replicas end u
 for (const [name, bug] of Object.entries(REPAIR_BUGS)) {
   Deno.test(`repair simulation: detects that ${name}`, async () => {
     const cluster = await prepareCluster();
-    console.log(await findBug(bug, (seed) => simulateCluster(seed, cluster, new Map(), OPTIONS)));
+    console.log(await findBug(bug, (seed) => simulateCluster(seed, cluster, new Map(), RELOADING)));
   });
 }

@@ -15,6 +15,7 @@ export const TIER_BY_PREFIX: readonly (readonly [prefix: string, tier: Tier])[] 
   ["tests/sim/core/", "quick"],
   ["tests/sim/one_seed_test.ts", "model"],
   ["tests/sim/", "simulation"],
+  ["tests/damage/matrix_test.ts", "simulation"],
   // A real node, from produce to consume.
   ["tests/system/clients/kafkajs_test.ts", "quick"],
   ["tests/system/released/types/", "quick"],

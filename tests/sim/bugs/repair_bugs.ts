@@ -1,10 +1,10 @@
 /** Planted bugs that revert the detection and repair of damaged replicas. */
 import { ReplicaRepairs } from "../../../cluster/repair/replica_repairs.ts";
-import { CorruptBatchError } from "../../../protocol/records/batch.ts";
+import { BatchView, CorruptBatchError } from "../../../protocol/records/batch.ts";
 import { PartitionLog } from "../../../storage/log/log.ts";
 import { LogSegments } from "../../../storage/segment/log_segments.ts";
 import { DamagedReadError } from "../../../storage/segment/segment_integrity.ts";
-import { allOf, overrideMethod } from "../core/overrides.ts";
+import { allOf, overrideGetter, overrideMethod } from "../core/overrides.ts";
 import type { PlantedBug } from "./planted_bug.ts";
 
 const withoutRepairs = overrideMethod(
@@ -28,14 +28,18 @@ const skipCorruptSegments = overrideMethod(
     },
 );
 
-/** Without this, the first read after a start would verify the records for the coordinator. */
-const trustOldRecords = overrideMethod(
+/** Without this, the check of small reads would verify the CRC for the coordinator. */
+const readWithoutCrc = overrideMethod(
   LogSegments.prototype,
   (self) => self.slice,
   (slice) =>
     function (...args) {
-      for (const { integrity } of this) integrity.uncheckedEnd = 0;
-      return slice.apply(this, args);
+      const undo = overrideGetter(BatchView.prototype, (self) => self.isValid, () => true)();
+      try {
+        return slice.apply(this, args);
+      } finally {
+        undo();
+      }
     },
 );
 
@@ -50,7 +54,7 @@ export const REPAIR_BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   "a coordinator replays records without checking their CRC": {
     plant: allOf(
-      trustOldRecords,
+      readWithoutCrc,
       overrideMethod(PartitionLog.prototype, (self) => self.verify, () => () => {}),
     ),
     symptom: /returned offset -?\d+ for idle/,

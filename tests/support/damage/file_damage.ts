@@ -60,7 +60,7 @@ export class FileDamage {
     const [from, to] = BATCH_FIELDS[field];
     const bytes = Math.min(to, batch.size) - from;
     // A low bit of a number leaves a plausible value, which is the hardest to detect.
-    const bit = random.below(pick(random, [3, 8 * bytes]));
+    const bit = random.below(field === "payload" ? 8 * bytes : pick(random, [3, 8 * bytes]));
     const change = this.flipBitAt(batch.at + from + bytes - 1 - (bit >> 3), bit % 8);
     return `${change} (${field} of batch ${batch.baseOffset})`;
   }

@@ -31,6 +31,8 @@ export class DamageInjector {
   private readonly tailVictim: Machine;
   /** The paths that were damaged on each node. The offsets in them are no longer reliable. */
   private readonly touched = new Set<string>();
+  /** Other damage starts a repair, which would hide that a reader ignores the CRC. */
+  private readonly isPayloadOnly: boolean;
 
   constructor(
     private readonly sim: Simulation,
@@ -41,26 +43,32 @@ export class DamageInjector {
     this.directory = `/data/${topic}-0`;
     this.random = new SeededRandom(sim.between(0, 2 ** 31));
     this.sharedEnd = verifiedBatches(machines[0].disk, this.directory).at(-1)!.nextOffset;
+    this.isPayloadOnly = sim.chance(35);
     this.tailVictim = sim.pick(machines);
   }
 
   /** Damages one replica, all replicas anywhere, or all replicas in the same segment. */
   inject(): void {
     const { sim, machines } = this;
+    if (this.isPayloadOnly) {
+      for (const machine of machines) {
+        for (const path of this.segmentsOf(machine)) this.damage(machine, path, "flipped bit");
+      }
+      return;
+    }
     if (sim.chance(30)) {
-      const path = this.pickSegment(machines[0]);
+      const path = sim.pick(this.segmentsOf(machines[0]));
       const hit = machines.filter((machine) => this.damage(machine, path, "flipped bit"));
       if (hit.length === machines.length) sim.count(ONE_SEGMENT);
       return;
     }
     for (const machine of sim.shuffled(machines).slice(0, sim.pick([1, machines.length]))) {
-      this.damage(machine, this.pickSegment(machine), sim.pick(KINDS));
+      this.damage(machine, sim.pick(this.segmentsOf(machine)), sim.pick(KINDS));
     }
   }
 
-  private pickSegment({ disk }: Machine): string | undefined {
-    if (!disk.exists(this.directory)) return undefined;
-    return this.sim.pick(numberedFiles(disk, this.directory, ".log"));
+  private segmentsOf({ disk }: Machine): string[] {
+    return disk.exists(this.directory) ? numberedFiles(disk, this.directory, ".log") : [];
   }
 
   /** Returns whether the damage was allowed. */
@@ -108,7 +116,7 @@ export class DamageInjector {
     const scratch = new MemoryFiles();
     scratch.put(path, content);
     const file = new FileDamage(scratch, path, this.random);
-    const field = sim.chance(40) ? "payload" : sim.pick(BATCH_FIELD_NAMES);
+    const field = this.isPayloadOnly ? "payload" : sim.pick(BATCH_FIELD_NAMES);
     const change = kind === "shortened"
       ? file.shorten()
       : file.flipBitOf(sim.pick(file.batches), field);

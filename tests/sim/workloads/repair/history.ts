@@ -112,6 +112,7 @@ class RepairHistory {
     isOver = true;
     await cluster.untilHealthy();
     await Promise.all(running);
+    for (const group of this.groups) await group.fetch();
   }
 
   private async injectDamage(topic: string, isDone: () => boolean): Promise<void> {
