@@ -127,6 +127,13 @@ export async function fetchBatches(
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
       throw offsetOutOfRangeError({ topic, partition, offset: offsets.get(partition)! });
     }
+    if (errorCode === ErrorCode.CORRUPT_MESSAGE) {
+      throw new KafkaError(
+        "CORRUPT_MESSAGE",
+        `cannot read offset ${offsets.get(partition)} of ${topic}-${partition}: it is corrupt on ` +
+          "the broker; `takhin cluster status` shows the remedy",
+      );
+    }
     requireNoError(errorCode);
     fetched.set(partition, toFetchedBatches(data));
   }

@@ -178,11 +178,9 @@ Deno.test("a corrupt batch fails exports and consume, and leaves an existing fil
   await log.write(encode("S"));
   await fixture.api.node.restart();
 
-  const cause = /cannot read offsets 1 to 1 of t-0: .*CRC/;
-  assertMatch(
-    (await fixture.api.request("POST", "/topics/t/export", {})).body.error.message,
-    cause,
-  );
+  const cause = /cannot read offset 1 of t-0: it is corrupt/;
+  // The first record has already been sent, so the response is aborted.
+  await assertRejects(() => fixture.api.request("POST", "/topics/t/export", {}), TypeError);
   const file = `${fixture.directory}/t.jsonl`;
   await Deno.writeTextFile(file, "earlier export");
   for (

@@ -119,7 +119,8 @@ async function testFullDisk(root: TemporaryDirectory, disk: SmallDisk): Promise<
   const options: NodeOptions = { dataDirectory: "small,large", cwd: root.path };
   await using first = await NodeProcess.start(options);
   using before = await WireClient.connect(first.port);
-  await createTopic(before, TOPIC, { partitions: 2 });
+  // The records have old timestamps, and a full disk applies retention every second.
+  await createTopic(before, TOPIC, { partitions: 2, configs: { "retention.ms": "-1" } });
   const [[full], [other]] = (await directories(before)).map(({ partitions }) => partitions);
   const acknowledged = await fill(before, full, 0);
   assertGreater(acknowledged, 10);
