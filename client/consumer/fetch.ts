@@ -128,14 +128,19 @@ export async function fetchBatches(
       throw offsetOutOfRangeError({ topic, partition, offset: offsets.get(partition)! });
     }
     if (errorCode === ErrorCode.CORRUPT_MESSAGE) {
-      throw new KafkaError(
-        "CORRUPT_MESSAGE",
-        `cannot read offset ${offsets.get(partition)} of ${topic}-${partition}: it is corrupt on ` +
-          "the broker; `takhin cluster status` shows the remedy",
-      );
+      throw corruptRecordsError({ topic, partition, offset: offsets.get(partition)! });
     }
     requireNoError(errorCode);
     fetched.set(partition, toFetchedBatches(data));
   }
   return fetched;
+}
+
+/** A broker returns CORRUPT_MESSAGE only if it cannot repair the records. */
+export function corruptRecordsError({ topic, partition, offset }: FetchPosition): KafkaError {
+  return new KafkaError(
+    "CORRUPT_MESSAGE",
+    `cannot read offset ${offset} of ${topic}-${partition}: it is corrupt on the broker; ` +
+      "`takhin cluster status` shows the remedy",
+  );
 }

@@ -8,6 +8,7 @@ import { ErrorCode, errorMessage, errorName, KafkaError } from "../../protocol/e
 import { partitionName } from "../admin/group_offsets.ts";
 import { type ClusterClient, isRetriableError, type TopicMetadata } from "../cluster.ts";
 import {
+  corruptRecordsError,
   type FetchedBatches,
   type FetchOptions,
   type FetchPosition,
@@ -291,6 +292,12 @@ export class Fetcher implements Disposable {
     for (const state of states) {
       const { topic, partition, offset } = state;
       const result = results.get(state);
+      // As in the Java consumer, this error is reported, because a retry would get it again.
+      if (result === ErrorCode.CORRUPT_MESSAGE) {
+        state.isBusy = false;
+        state.outcome = { error: corruptRecordsError(state) };
+        continue;
+      }
       if (typeof result === "number" && result !== ErrorCode.OFFSET_OUT_OF_RANGE) {
         failed.push(state);
         continue;

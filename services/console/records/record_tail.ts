@@ -104,6 +104,7 @@ export class RecordTail {
         await this.follow(await this.refreshAssignment());
       } catch (error) {
         if (this.closed) return;
+        if (isError(error, "CORRUPT_MESSAGE")) throw error;
         const isUnknown = isError(error, "UNKNOWN_TOPIC_OR_PARTITION");
         const failuresMax = isUnknown ? UNKNOWN_MAX : FAILURES_MAX;
         if (!isRetriableError(error) || ++this.failures > failuresMax) throw error;
