@@ -8,8 +8,14 @@ export class InvariantError extends Error {
  * Throws {@linkcode InvariantError} unless `condition` holds. `rule` states what must be true. Pass the compared numbers as
  * `left` and `right` instead of formatting them, so that a passing check allocates nothing.
  */
-export function invariant(condition: boolean, rule: string, left?: number, right?: number): asserts condition {
+export function invariant(
+  condition: boolean,
+  rule: string,
+  left?: number,
+  right?: number,
+): asserts condition {
   if (condition) return;
   const values = [left, right].filter((value) => value !== undefined).join(" and ");
-  throw new InvariantError(`Invariant violated: ${rule}${values === "" ? "" : ` (got ${values})`}. This is a bug; please report it`);
+  const detail = values === "" ? rule : `${rule} (got ${values})`;
+  throw new InvariantError(`Invariant violated: ${detail}. This is a bug; please report it`);
 }
