@@ -75,7 +75,7 @@ Deno.test("docs/operate/troubleshooting.md: every quoted log message exists in t
   assertEquals(messages.filter((message) => !isQuotedFrom(lines, message)), []);
 });
 
-Deno.test("docs/operate/troubleshooting.md: the problem codes are those of /health", async () => {
+Deno.test("docs/operate/troubleshooting.md: the problem codes are those of /health", () => {
   const source = PROBLEM_SOURCES.map((name) =>
     Deno.readTextFileSync(new URL(`server/monitoring/${name}.ts`, ROOT))
   ).join();

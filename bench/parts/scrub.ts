@@ -100,7 +100,11 @@ export const scrub: Part = async (context) => {
     BASELINE,
   );
   const http = `${HOST}:${freePort()}`;
-  const configs = { "takhin.http.address": http, "takhin.log.scrub.interval.ms": "1" };
+  const configs = {
+    "takhin.http.address": http,
+    "takhin.log.scrub.interval.ms": "1",
+    "log.retention.ms": "-1",
+  };
   const scrubbed = async () => {
     await sleep(SCRAPE_CACHE_MS);
     return (await ScrapedMetrics.from(`http://${http}`)).value(SCRUBBED_BYTES);

@@ -21,6 +21,8 @@ import {
 import { parsePartitionDirectoryName } from "../../storage/topic_partition.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 
+type OffsetRange = readonly [start: number, end: number];
+
 /** The partition directories of this broker's replicas, keyed by `TOPIC-N`. */
 export interface ClaimedDirectories {
   readonly current: ReadonlyMap<string, PartitionDirectory>;
@@ -29,8 +31,8 @@ export interface ClaimedDirectories {
   readonly promoted: ReadonlySet<string>;
   /** Partitions with only a future log, whose source may be in an offline directory. */
   readonly unreachable: ReadonlySet<string>;
-  /** Partitions that a checkpoint lists but that have no directory of any kind, with their ends. */
-  readonly vanished: ReadonlyMap<string, number>;
+  /** Partitions that a checkpoint lists but that have no directory of any kind, with their offsets. */
+  readonly vanished: ReadonlyMap<string, OffsetRange>;
 }
 
 export interface ClaimOptions {
@@ -86,12 +88,13 @@ class Claim {
     return { current, future, promoted, unreachable, vanished };
   }
 
-  private findVanished(): Map<string, number> {
+  private findVanished(): Map<string, OffsetRange> {
     const { partitionDirectories, directories } = this.options;
-    const vanished = new Map<string, number>();
+    const vanished = new Map<string, OffsetRange>();
     for (const { state, id } of directories.filter(({ isOffline }) => !isOffline)) {
       for (const [name, { offset }] of state.highWatermarks) {
-        if (offset > 0 && this.directoryOf(name) === id) vanished.set(name, offset);
+        const start = state.logStartOffsets.get(name)?.offset ?? 0;
+        if (offset > 0 && this.directoryOf(name) === id) vanished.set(name, [start, offset]);
       }
     }
     for (const { name } of partitionDirectories.current()) vanished.delete(name);

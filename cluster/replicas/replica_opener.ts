@@ -71,7 +71,8 @@ export class ReplicaOpener {
       if (startup !== null && !isChecked) {
         // A log without an inventory may have been restored or repaired on purpose.
         const knownEnd = log.integrity?.fileName ? fsyncedEnd : 0;
-        this.reportLostEnd(replica, startup.partitionDirs.vanished.get(name) ?? knownEnd);
+        const [start, end] = startup.partitionDirs.vanished.get(name) ?? [0, knownEnd];
+        this.reportLostEnd(replica, start, end);
       }
       if (!isChecked) return replica;
       if (!this.recordLoss(replica, expectedEnd) && !recovered?.isTruncated) return replica;
@@ -110,28 +111,31 @@ export class ReplicaOpener {
   }
 
   /** The only replica must not hide a loss or reuse offsets. */
-  private reportLostEnd(partition: Partition, checkpointedEnd: number): void {
+  private reportLostEnd(partition: Partition, startOffset: number, checkpointedEnd: number): void {
     const { files, onDirty } = this.options.logs.logEnvironment;
     const { log } = partition;
     const markLost = (log: PartitionLog, endOffset: number) => {
-      if (log.logEndOffset >= endOffset) return;
-      log.integrity?.markEndLost(endOffset);
-      onDirty(log);
+      if (log.logEndOffset < endOffset) {
+        log.integrity?.markEndLost(endOffset);
+        log.raiseHighWatermark(log.logEndOffset);
+        log.raiseLogStart(Math.min(startOffset, log.logEndOffset));
+        onDirty(log);
+      }
+      removeExpectedEnd(files, log.directory);
     };
     this.withDiskErrorHandling(log, () => {
-      if (log.config.remote === null) return markLost(log, checkpointedEnd);
-      // Only the records that the object store lacks too are lost.
-      const expectedEnd = Math.max(checkpointedEnd, readExpectedEnd(files, log.directory));
+      const mayBeRecorded = log.config.remote !== null || log.size === 0;
+      const recordedEnd = mayBeRecorded ? readExpectedEnd(files, log.directory) : 0;
+      const expectedEnd = Math.max(checkpointedEnd, recordedEnd);
       if (log.logEndOffset >= expectedEnd || expectedEnd === Infinity) return;
+      if (log.config.remote === null) return markLost(log, expectedEnd);
+      // Only the records that the object store lacks too are lost.
       writeExpectedEnd(files, log.directory, expectedEnd);
       log.setMarker(UNVERIFIED_MARKER, true);
       partition.onRelease = () => {
         const { log } = partition;
         partition.onRelease = null;
-        this.withDiskErrorHandling(log, () => {
-          markLost(log, expectedEnd);
-          removeExpectedEnd(files, log.directory);
-        });
+        this.withDiskErrorHandling(log, () => markLost(log, expectedEnd));
       };
     });
   }

@@ -7,8 +7,8 @@ import type { LogParts } from "../log/log_parts.ts";
 import { loadAround } from "../segment/bad_sectors.ts";
 import type { Segment } from "../segment/segment.ts";
 
-/** The event loop verifies a chunk of the smallest batches in less than a millisecond. */
-export const CHUNK_BYTES = 256 * 1024;
+/** The event loop verifies a chunk of the smallest batches in about a millisecond. */
+export const CHUNK_BYTES = 512 * 1024;
 
 /** Memory for a larger batch is allocated only if a header follows it, since its length may be corrupt. */
 const TRUSTED_BATCH_BYTES_MAX = 16 * 1024 * 1024;

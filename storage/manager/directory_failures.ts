@@ -2,13 +2,22 @@
  * Handles errors in a node's log directories. A disk failure takes the directory and all its logs
  * offline (KIP-112). Any other error affects only the operation that failed.
  */
-import { diskFailureRemedy, isDiskFailure, isOutOfSpace, joinPath } from "../../lib/fs/files.ts";
+import {
+  diskFailureRemedy,
+  errorCodeOf,
+  type FileSystem,
+  isDiskFailure,
+  isOutOfSpace,
+  joinPath,
+} from "../../lib/fs/files.ts";
 import { Listeners } from "../../lib/async/listeners.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { LogDirectory } from "./log_directory.ts";
+import { recordVanishedLogs } from "./vanished_logs.ts";
 
 export interface DirectoryFailuresOptions {
+  readonly files: FileSystem;
   readonly directories: readonly LogDirectory[];
   readonly logger: LogOutput;
   /** Runs a callback at the end of the current event loop iteration. */
@@ -65,6 +74,7 @@ export class DirectoryFailures {
    */
   readonly takeOffline = (directory: LogDirectory, error: Error): void => {
     if (directory.isOffline) return;
+    if (errorCodeOf(error) === "ENOENT") this.recordVanished(directory);
     const offlineLogs = directory.fail(error);
     this.options.onLost(directory, offlineLogs);
     this.reportDirectory(directory, offlineLogs.length);
@@ -74,6 +84,14 @@ export class DirectoryFailures {
       this.directoryOffline.emit(directory);
     });
   };
+
+  private recordVanished({ logs, path }: LogDirectory): void {
+    try {
+      recordVanishedLogs(this.options.files, logs);
+    } catch (error) {
+      this.options.logger.warn("failed to record lost partitions", { path, error: String(error) });
+    }
+  }
 
   private reportDirectory({ path, failureCause }: LogDirectory, partitions?: number): void {
     this.options.logger.error(

@@ -23,12 +23,12 @@ async function main(): Promise<boolean> {
     return true;
   }
   const isVerbose = args.has("logs");
-  const counts = { correct: 0, reported: 0, gap: 0, failed: 0 };
+  const counts = { correct: 0, reported: 0, failed: 0 };
   for (const row of rows) {
     const results = await matrix.run(row, isVerbose ? console.log : undefined);
     for (const { name, outcome, detail } of results) {
       counts[outcome]++;
-      if (isVerbose || outcome === "failed" || outcome === "gap") {
+      if (isVerbose || outcome === "failed") {
         console.log(`${outcome}: ${name}: ${detail}`);
       }
     }

@@ -3,7 +3,6 @@ import { NODE_IDS } from "../sim/core/machine.ts";
 import { runUntilDone, Simulation } from "../sim/core/simulation.ts";
 import { type DamagedDisk, type DamageName, DAMAGES } from "./damages.ts";
 import { type Fixture, prepareFixture } from "./fixture.ts";
-import { isKnownGap } from "./known_gaps.ts";
 import { listTargets } from "./listing.ts";
 import { DATA_DIRECTORY, MatrixCluster } from "./matrix_cluster.ts";
 import { type Cell, type Placement, randomFor, topicOf, Trial } from "./trial.ts";
@@ -20,7 +19,7 @@ export interface Row {
 export interface CellResult {
   readonly name: string;
   /** "reported" means that a single node returned errors and named the damage. */
-  readonly outcome: "correct" | "reported" | "gap" | "failed";
+  readonly outcome: "correct" | "reported" | "failed";
   /** The problem, if any, and the injected change. */
   readonly detail: string;
 }
@@ -80,8 +79,7 @@ export class Matrix {
       const change = trial.changes.get(cell);
       const problem = (topic && trial.problems.get(topic)) ?? failure ?? collateral;
       if (problem !== undefined) {
-        const outcome = isKnownGap(name, problem) ? "gap" : "failed";
-        return { name, outcome, detail: `${problem} [${change}]` };
+        return { name, outcome: "failed", detail: `${problem} [${change}]` };
       }
       const isReported = topic ? trial.reported.has(topic) : trial.reported.size > 0;
       return { name, outcome: isReported ? "reported" : "correct", detail: `[${change}]` };

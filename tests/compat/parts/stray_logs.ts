@@ -7,12 +7,19 @@ import { ClusterClient } from "../../../client/cluster.ts";
 import { joinPath, systemFiles } from "../../../lib/fs/files.ts";
 import { eventually } from "../../../lib/testing/wait.ts";
 import { messageOf } from "../../../sdk/streams/model/errors.ts";
+import { removeInventory } from "../../../storage/integrity/inventory.ts";
 import { startKafka, startTakhin } from "../../support/processes/running_node.ts";
 import { addTopics, produceRecords } from "../../support/topics.ts";
 import { describeState } from "../directories/describe_state.ts";
 import { type Copy, openModifiedCopy, siteOf } from "../directories/modified_copy.ts";
 import { copyDirectory, dataDirectory, emptyDirectory } from "../paths.ts";
 import { type Report, requireSame, requireTrue } from "../report.ts";
+
+/** Takhin would restore the topic ID from the inventory. */
+function withoutInventory(directory: string): string {
+  removeInventory(systemFiles, directory);
+  return directory;
+}
 
 /** How long `-delete` directories remain after startup. */
 const DELETE_DELAY_MS = 500;
@@ -44,15 +51,18 @@ const CHANGES: Readonly<Record<string, (copy: Copy) => Promise<unknown>>> = {
   },
   "an unknown partition": (copy) => copyPartition(copy, "intact-7"),
   "no partition.metadata": (copy) =>
-    Deno.remove(joinPath(copy.find("no-topic-id-0"), "partition.metadata")),
+    Deno.remove(joinPath(withoutInventory(copy.find("no-topic-id-0")), "partition.metadata")),
   "a mismatched topic ID": (copy) =>
     Deno.writeTextFile(
-      joinPath(copy.find("wrong-topic-id-0"), "partition.metadata"),
+      joinPath(withoutInventory(copy.find("wrong-topic-id-0")), "partition.metadata"),
       UNKNOWN_TOPIC_METADATA,
     ),
   "a duplicate name with another topic ID": async (copy) => {
     const directory = await copyPartition(copy, "intact-0", otherDirectory(copy));
-    await Deno.writeTextFile(joinPath(directory, "partition.metadata"), UNKNOWN_TOPIC_METADATA);
+    await Deno.writeTextFile(
+      joinPath(withoutInventory(directory), "partition.metadata"),
+      UNKNOWN_TOPIC_METADATA,
+    );
   },
   "a directory pending deletion": (copy) => copyPartition(copy, `deleted-0.${ID}-delete`),
   "an existing stray directory": (copy) => copyPartition(copy, `old-0.${ID}-stray`),
