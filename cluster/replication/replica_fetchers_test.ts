@@ -50,6 +50,7 @@ class TestFollower {
     const { clock, manager } = this.logs;
     const options = { nodeId: NODE, config: this.config, clock };
     this.fetchers = new ReplicaFetchers({
+      alterPartition: () => Promise.reject(new Error("no replica should leave the ISR")),
       ...options,
       brokerEpoch: () => 1,
       logger: silentLog,

@@ -1,6 +1,8 @@
 /** Corrupts one replica of a partition at a time, and checks which records must survive. */
 import { ErrorCode } from "../../../protocol/errors.ts";
 import { ElectLeaders } from "../../../protocol/messages/43_elect_leaders.ts";
+import { inspectLog } from "../../../storage/recovery/inspect_log.ts";
+import { repairLog } from "../../../storage/recovery/repair_log.ts";
 import type { TopicPartition } from "../../../storage/topic_partition.ts";
 import { valuesIn } from "../../support/wire_records.ts";
 import { describeBatch, internalsOf, isSameBytes, readBatches } from "../core/internals.ts";
@@ -117,6 +119,7 @@ export class CorruptedPartition {
   /** Does the operator's part of the repair, if there is one. All nodes must be serving. */
   async repair(): Promise<void> {
     const { sim, round, round: { victim } } = this;
+    await this.finishRangeRepair();
     // Zeros after the end of a log are preallocated space.
     const logEndOffset = this.replicaOn(victim)?.log.logEndOffset ?? 0;
     const undetected = this.remaining.filter(({ firstOffset }) => firstOffset < logEndOffset);
@@ -128,6 +131,7 @@ export class CorruptedPartition {
       await victim.stop();
       new ReplicaFiles(sim, victim.disk, this.name).removeIndexes();
       await victim.start();
+      await this.finishRangeRepair();
     }
     const deadline = sim.nowMs + OPERATOR_DELAY_MS;
     while (this.replicaOn(victim) === undefined && sim.nowMs < deadline) await sim.sleep(10);
@@ -140,6 +144,22 @@ export class CorruptedPartition {
     sim.count("unclean election after corruption");
     round.hasUncleanElection = true;
     await this.electUnclean();
+  }
+
+  /** Waits for the victim's repair, and accepts the loss if no other replica has the records. */
+  private async finishRangeRepair(): Promise<void> {
+    const { cluster, sim, name, round: { victim } } = this;
+    const isLost = () =>
+      this.replicaOn(victim)?.log.segments.closed.some(({ integrity }) => integrity.isLost) ??
+        false;
+    await cluster.until(
+      () => `${name} is not repaired on node ${victim.id}`,
+      () => !this.replicaOn(victim)?.log.isUnderRepair || isLost(),
+    );
+    if (!isLost()) return;
+    await victim.stop();
+    repairLog(victim.disk, sim.clock, inspectLog(victim.disk, `/data/${name}`));
+    await victim.start();
   }
 
   private async electUnclean(): Promise<void> {
