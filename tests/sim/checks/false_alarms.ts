@@ -13,6 +13,8 @@ export const CORRUPTION_REPORT =
 export function forbidFalseAlarms(sim: Simulation, machine: Machine): void {
   machine.logListeners.push((_level, line) => {
     if (!CORRUPTION_REPORT.test(line) || machine.isExpectedError(line)) return;
+    // An injected I/O error can also hit the scrubber, and the file is then really unreadable.
+    if (machine.hasIoErrors && line.includes("unreadable")) return;
     sim.fail(`node ${machine.id} reported corruption that was not injected: ${line}`);
   });
 }

@@ -162,6 +162,11 @@ export class Machine {
     return this.running !== null;
   }
 
+  /** Whether an I/O error has been injected into the running process. */
+  get hasIoErrors(): boolean {
+    return this.running?.isFailing ?? false;
+  }
+
   /** The node, or null until it is ready. */
   get broker(): Broker | null {
     return this.running?.broker ?? null;
