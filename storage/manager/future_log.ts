@@ -33,13 +33,13 @@ export function copyStart(log: PartitionLog): number {
 
 /**
  * Like `copyStart`, but returns the base offset of the first segment instead of waiting for the
- * disk. `copyChunk` skips the offsets in between.
+ * disk or a repair. `copyChunk` skips the offsets in between.
  */
 export function cachedCopyStart(log: PartitionLog): number {
   try {
     return attempt(log.newRead(), () => copyStart(log));
   } catch (error) {
-    if (!(error instanceof UncachedError)) throw error;
+    if (!(error instanceof UncachedError) && !log.isUnderRepair) throw error;
     return log.segments.first.baseOffset;
   }
 }
