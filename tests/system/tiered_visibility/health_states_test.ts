@@ -32,10 +32,8 @@ TieredCluster.test("health reports an open transaction that blocks uploads", {
 TieredCluster.test("health reports a leader that waits for the store", {}, async (cluster) => {
   const topic = await cluster.topic("t", { "unclean.leader.election.enable": "true" });
   await topic.writeAndEvict(7);
-  await cluster.stop(1);
   cluster.store.isDown = true;
-  cluster.node(1).disk.remove("/data/t-0");
-  await cluster.start(1);
+  await cluster.wipeReplica(1, topic);
   await cluster.until("both problems are reported", () => problemCodes(cluster).length === 2);
   assertEquals(problemCodes(cluster), ["remoteStoreUnavailable", "leaderAwaitsStore"]);
   cluster.store.isDown = false;
