@@ -37,8 +37,5 @@ function readVerified(log: PartitionLog, offset: number): PartitionData {
   if (damage !== undefined) return { ...data, lastStableOffset: damage.nextOffset };
   const slice = log.read(Math.min(offset, logEndOffset), VERIFIED_BYTES_MAX, logEndOffset, true);
   if (slice === null) return data;
-  const bytes = new Uint8Array(slice.byteLength);
-  const records = bytes.subarray(0, slice.copyTo(bytes, 0));
-  log.verify(slice, records);
-  return { ...data, records };
+  return { ...data, records: log.copyVerified(slice) };
 }

@@ -1,7 +1,6 @@
 /** Plans and runs unclean elections for the partitions that have no leader. */
-import { ErrorCode, errorMessage } from "../../protocol/errors.ts";
-import { ElectLeaders } from "../../protocol/messages/43_elect_leaders.ts";
-import { type ClusterClient, requireNoError } from "../cluster.ts";
+import type { ClusterClient } from "../cluster.ts";
+import { requestElections } from "./elections.ts";
 import {
   type ClusterPartition,
   type PartitionId,
@@ -44,25 +43,10 @@ export async function runUncleanElections(
   elections: readonly UncleanElection[],
 ): Promise<void> {
   const byLabel = new Map(elections.map((each) => [partitionLabel(each), each]));
-  for (let from = 0; from < elections.length; from += PARTITIONS_PER_REQUEST) {
-    const byTopic = Map.groupBy(
-      elections.slice(from, from + PARTITIONS_PER_REQUEST),
-      ({ topic }) => topic,
-    );
-    const response = await cluster.request(ElectLeaders, {
-      electionType: UNCLEAN_ELECTION,
-      topicPartitions: Array.from(byTopic, ([topic, ofTopic]) => ({
-        topic,
-        partitions: ofTopic.map(({ partition }) => partition),
-      })),
-      timeoutMs: TIMEOUT_MS,
-    });
-    requireNoError(response.errorCode);
-    for (const { topic, partitionResult } of response.replicaElectionResults) {
-      for (const { partitionId: partition, errorCode, errorMessage: text } of partitionResult) {
-        if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.ELECTION_NOT_NEEDED) continue;
-        byLabel.get(partitionLabel({ topic, partition }))!.error = text || errorMessage(errorCode);
-      }
-    }
-  }
+  const { failures } = await requestElections(cluster, elections, {
+    electionType: UNCLEAN_ELECTION,
+    timeoutMs: TIMEOUT_MS,
+    partitionsPerRequest: PARTITIONS_PER_REQUEST,
+  });
+  for (const failure of failures) byLabel.get(partitionLabel(failure))!.error = failure.error;
 }

@@ -25,6 +25,7 @@ import { isUncleanElectionPending } from "../partition_change.ts";
 import { Backoff } from "./backoff.ts";
 import type { IsrMember, IsrProposal } from "./isr.ts";
 import { compareByRecency, contains, isLongest } from "./log_ends.ts";
+import { epochAt } from "../../storage/log/leader_epoch_cache.ts";
 
 /** The maximum number of partitions in one request. */
 const PARTITIONS_MAX = 2000;
@@ -122,9 +123,7 @@ export class LogComparison {
     }
     const startMs = this.options.clock.monotonic();
     const { logEnd: local, logEnd: { endOffset }, log } = replica;
-    const epoch = log === null
-      ? local.epoch
-      : log.leaderEpochs.all.findLast(({ startOffset }) => startOffset < endOffset)?.epoch ?? -1;
+    const epoch = log === null ? local.epoch : epochAt(log.leaderEpochs.all, endOffset - 1);
     this.waiting.set(replica, {
       replica,
       image,

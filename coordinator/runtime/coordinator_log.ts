@@ -141,11 +141,9 @@ class LeaderLog implements CoordinatorLog {
       leaderOnly: true,
     });
     if (slice === null) return new Uint8Array(0);
-    const bytes = new Uint8Array(slice.byteLength);
-    const length = slice.copyTo(bytes, 0);
-    log.verify(slice, bytes.subarray(0, length));
+    const bytes = log.copyVerified(slice);
     slice.readAhead();
-    return bytes.subarray(0, length);
+    return bytes;
   }
 
   watch(listener: () => void): () => void {

@@ -25,7 +25,7 @@ import { LogInspection, type RestoredSnapshot } from "./log_start.ts";
 import { keptSegments, quarantine, quarantineSegments } from "./quarantine.ts";
 import { type CheckpointOptions, ReplicaCheckpoint, UNKNOWN_END } from "./replica_checkpoint.ts";
 import { salvage, validBatches } from "./salvage.ts";
-import { locate, readVerified, segmentOf } from "./verified_read.ts";
+import { locate, readVerified } from "./verified_read.ts";
 import type { MetadataLogConfig } from "./metadata_log_config.ts";
 import type { VoterConfiguration } from "./voter_history.ts";
 import {
@@ -481,7 +481,8 @@ export class RaftLog {
       return readVerified(log, offset, bytesMax);
     } catch (error) {
       if (isOutOfDescriptors(error) || !log.isInUse) throw error;
-      const damage = { path: segmentOf(log, offset).logPath, reason: (error as Error).message };
+      const { segment } = log.segments.locate(offset);
+      const damage = { path: segment.logPath, reason: (error as Error).message };
       this.reportDamage(damage);
       throw new DamagedLogError(
         `Cannot read ${damage.path}: ${damage.reason}; retry after the repair`,

@@ -7,9 +7,10 @@ import type { FileHandle, FileSystem } from "../../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES, BatchView } from "../../protocol/records/batch.ts";
 import { isUnreadable } from "../../storage/checked_file.ts";
 import { findBatchFrom } from "../../storage/recovery/find_batch.ts";
+import { readAround, type UnreadablePages } from "../../storage/segment/bad_sectors.ts";
 import type { LogEnd } from "../consensus/messages.ts";
 
-const PAGE_BYTES = 4096;
+const AS_ZEROS: UnreadablePages = { isUnreadable, fillByte: 0 };
 
 const ANY_OFFSET = { nextOffset: 0, offsetLimit: Infinity, onProgress(): void {} };
 
@@ -25,22 +26,6 @@ export function canFollowEpoch(epoch: number, { leaderEpoch, isControl }: BatchV
 /** Whether a batch ends where the log was last fsynced, but has another epoch. */
 export function contradicts(batch: BatchView, syncedEnd: LogEnd | null): boolean {
   return batch.nextOffset === syncedEnd?.endOffset && batch.leaderEpoch !== syncedEnd.epoch;
-}
-
-/** Like `readAt`, but an unreadable page reads as zeros. */
-function readAround(file: FileHandle, target: Uint8Array, position: number): number {
-  try {
-    return file.readAt(target, position);
-  } catch (error) {
-    if (!isUnreadable(error)) throw error;
-  }
-  const length = Math.min(target.length, file.size() - position);
-  let pageEnd = PAGE_BYTES - position % PAGE_BYTES;
-  if (length <= pageEnd) return target.subarray(0, length).fill(0).length;
-  for (let at = 0; at < length; at = pageEnd, pageEnd += PAGE_BYTES) {
-    readAround(file, target.subarray(at, Math.min(pageEnd, length)), position + at);
-  }
-  return length;
 }
 
 function tryOpen(files: FileSystem, path: string): FileHandle | null {
@@ -59,7 +44,8 @@ export function* validBatches(files: FileSystem, paths: readonly string[]): Gene
     const file = tryOpen(files, path);
     if (file === null) continue;
     try {
-      const readInto = (target: Uint8Array, at: number): number => readAround(file, target, at);
+      const readInto = (target: Uint8Array, at: number): number =>
+        readAround(file, target, at, AS_ZEROS);
       const source = { size: file.size(), readInto };
       for (let found = findBatchFrom(source, 0, ANY_OFFSET); found !== null;) {
         readInto(header, found.position);

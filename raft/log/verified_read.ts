@@ -16,15 +16,9 @@ interface SegmentRange {
   readonly length: number;
 }
 
-export function segmentOf({ segments: { active, closed } }: PartitionLog, offset: number): Segment {
-  return offset >= active.baseOffset
-    ? active
-    : closed.findLast(({ baseOffset }) => baseOffset <= offset)!;
-}
-
 /** Locates up to `bytesMax` bytes, but at least the batch with `offset`, which must be in the log. */
 export function locate(log: PartitionLog, offset: number, bytesMax: number): SegmentRange {
-  const segment = segmentOf(log, offset);
+  const { segment } = log.segments.locate(offset);
   const first = translateOffset(segment, offset);
   if (first === null || first.baseOffset > offset) {
     throw new CorruptBatchError(`offset ${offset} is missing`);

@@ -2,13 +2,10 @@
 import type { FileSystem } from "../../lib/fs/files.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { OpenFiles } from "../segment/open_files.ts";
-import { Segment } from "../segment/segment.ts";
+import { POSITION_MAX, Segment } from "../segment/segment.ts";
 import { CLEANED_SUFFIX } from "../segment/file_names.ts";
 import { TailCache } from "../segment/tail_cache.ts";
 import { type AbortedTransaction, transactionIndexBytes } from "../segment/transaction_index.ts";
-
-/** Index entries store positions as int32. */
-const POSITION_MAX = 0x7fffffff;
 
 /**
  * The output is fsynced after this many bytes. More dirty pages could make the kernel throttle the

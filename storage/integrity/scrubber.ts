@@ -11,7 +11,7 @@ import { restoreSmallFiles, verifySegment } from "./verify_log.ts";
 
 /** Holds `TOPIC-N OFFSET` during a long pass. It only sets the order, so any content is harmless. */
 const CURSOR_FILE = "scrub-cursor";
-export const CURSOR_INTERVAL_BYTES = 64 * 1024 * 1024;
+const CURSOR_INTERVAL_BYTES = 64 * 1024 * 1024;
 
 /** The first pass leaves the disk to the clients that reconnect after a start. */
 const FIRST_PASS_DELAY_MS = 5000;

@@ -2,15 +2,12 @@
 import { BATCH_HEADER_BYTES, type BatchView } from "../../protocol/records/batch.ts";
 import { UNSYNCED_BYTES_MAX } from "../cleaner/cleaned_segment.ts";
 import type { LogParts } from "../log/log_parts.ts";
-import type { Segment } from "../segment/segment.ts";
+import { POSITION_MAX, type Segment } from "../segment/segment.ts";
 import type { AbortedTransaction } from "../segment/transaction_index.ts";
 import { addRange } from "./find_damage.ts";
 
 /** Startup deletes these files. The cleaner's suffix could collide with a job that is aborting. */
 const TEMPORARY_SUFFIX = ".tmp";
-
-/** Index entries store positions as int32. */
-const POSITION_MAX = 0x7fffffff;
 
 export class SegmentWriter {
   /** Several only if a replica that compacted differently has larger or encrypted batches. */

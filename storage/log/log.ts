@@ -116,6 +116,14 @@ export class PartitionLog {
     );
   }
 
+  /** Copies a slice that was just read, and verifies the copy. Throws like `verify`. */
+  copyVerified(slice: LogSlice): Uint8Array {
+    const buffer = new Uint8Array(slice.byteLength);
+    const bytes = buffer.subarray(0, slice.copyTo(buffer, 0));
+    this.verify(slice, bytes);
+    return bytes;
+  }
+
   get directory(): string {
     return this.parts.segments.directory;
   }

@@ -5,6 +5,7 @@
  */
 import { crc32c } from "../../lib/crypto/crc32c.ts";
 import { type FileSystem, isDiskFailure } from "../../lib/fs/files.ts";
+import { tryReadInBackground } from "../checked_file.ts";
 import {
   MalformedFileError,
   type OffsetsByPartition,
@@ -131,15 +132,8 @@ export async function hasChecksum(
   checksum: number,
 ): Promise<boolean> {
   try {
-    if (!files.exists(path)) return false;
-    const file = files.openRead(path);
-    try {
-      const bytes = new Uint8Array(file.size());
-      await file.readInBackground(bytes, 0);
-      return crc32c(bytes) === checksum;
-    } finally {
-      file.close();
-    }
+    const bytes = await tryReadInBackground(files, path);
+    return bytes !== null && crc32c(bytes) === checksum;
   } catch (error) {
     if (isDiskFailure(error)) return false;
     throw error;

@@ -103,9 +103,8 @@ export function copyChunk(
  * none.
  */
 function validBatches(slice: LogSlice, log: PartitionLog): Uint8Array {
-  const bytes = new Uint8Array(slice.byteLength);
-  const length = slice.copyTo(bytes, 0);
-  log.verify(slice, bytes.subarray(0, length));
+  const bytes = log.copyVerified(slice);
+  const { length } = bytes;
   const batch = new BatchView(bytes);
   let end = 0;
   while (end + BATCH_HEADER_BYTES <= length && batch.moveTo(end).end <= length) {

@@ -11,6 +11,14 @@ export function isBadSector(error: unknown): boolean {
   return ["EIO", "EBADMSG"].includes(errorCodeOf(error));
 }
 
+/** Which errors mark a page as unreadable, and the byte that such a page reads as. */
+export interface UnreadablePages {
+  isUnreadable(error: unknown): boolean;
+  readonly fillByte: number;
+}
+
+const BAD_SECTORS: UnreadablePages = { isUnreadable: isBadSector, fillByte: UNREADABLE_BYTE };
+
 function* pagesOf(target: Uint8Array, position: number): Generator<[Uint8Array, number]> {
   for (let at = 0; at < target.length;) {
     const end = at + PAGE_BYTES - (position + at) % PAGE_BYTES;
@@ -24,14 +32,19 @@ function isWithinPage(target: Uint8Array, position: number): boolean {
 }
 
 /** Like `FileHandle.readAt`, but fills unreadable pages with invalid bytes. */
-export function readAround(file: FileHandle, target: Uint8Array, position: number): number {
+export function readAround(
+  file: FileHandle,
+  target: Uint8Array,
+  position: number,
+  pages: UnreadablePages = BAD_SECTORS,
+): number {
   try {
     return file.readAt(target, position);
   } catch (error) {
-    if (!isBadSector(error)) throw error;
+    if (!pages.isUnreadable(error)) throw error;
     const inFile = target.subarray(0, Math.max(0, file.size() - position));
-    if (isWithinPage(inFile, position)) inFile.fill(UNREADABLE_BYTE);
-    else for (const [page, at] of pagesOf(inFile, position)) readAround(file, page, at);
+    if (isWithinPage(inFile, position)) inFile.fill(pages.fillByte);
+    else for (const [page, at] of pagesOf(inFile, position)) readAround(file, page, at, pages);
     return inFile.length;
   }
 }

@@ -373,8 +373,9 @@ export class LogSegments {
       for (const path of paths) files.remove(path);
       return false;
     }
-    this.owner?.invalidate();
+    // In this order, the inventory is written only once.
     this.allowGapsBefore(this.segments[at + replaced.length].baseOffset);
+    this.owner?.invalidate();
     this.renameSegment(baseOffset, CLEANED_SUFFIX, SWAP_SUFFIX);
     for (const segment of replaced) this.delete(segment);
     this.renameSegment(baseOffset, SWAP_SUFFIX, "");

@@ -37,6 +37,9 @@ const WRITE_THROUGH_BYTES_MIN = 256 << 10;
 /** A relative offset is an int32 in the indexes. */
 export const RELATIVE_OFFSET_MAX = 0x7fffffff;
 
+/** Index entries store positions as int32. */
+export const POSITION_MAX = 0x7fffffff;
+
 /** If a segment is still unreadable after this many repairs, its disk has failed. */
 const REWRITES_MAX = 3;
 

@@ -220,13 +220,12 @@ Deno.test("disk space: startup on a full disk removes leftovers and nothing else
 Deno.test("disk space: an index is current or absent on a full disk, and is written back later", async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const random = new SeededRandom(Math.imul(seed, 0x9e3779b1));
-    const below = (count: number): number => Math.floor(random.fraction() * count);
     const [test, model] = [new TestDisk(), new TestDisk()];
     test.fill();
     test.start();
     for (let step = 0; step < 60; step++) {
-      const [path, other] = [0, 4].map((first) => `/d/t-0/${first + below(4)}.index`);
-      const [action, length] = [below(7), below(6000)];
+      const [path, other] = [0, 4].map((first) => `/d/t-0/${first + random.below(4)}.index`);
+      const [action, length] = [random.below(7), random.below(6000)];
       for (const each of [test, model]) {
         const { files } = each.disks;
         if (action < 2) assert(each.append(path, length));

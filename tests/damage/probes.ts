@@ -3,6 +3,7 @@
  * `WrongResultError` if a client would be misled, and another error if the client would see one.
  */
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
+import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { ErrorCode, KafkaError } from "../../protocol/errors.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
@@ -24,7 +25,6 @@ import {
   sendBatch,
   SHARE_STATE,
   type Topic,
-  TOPIC_RESOURCE,
   TRANSACTIONS,
   type Written,
   type WrittenRecord,
@@ -81,7 +81,7 @@ class TopicProbes {
     );
   }
 
-  /** Checks each response by itself, so that a later error does not excuse a skipped record. */
+  /** Checks each response separately, so that a later error does not excuse a skipped record. */
   async checkRecords(): Promise<void> {
     const epochStarts = new Map<number, number>();
     let emptyFetches = 0;
@@ -220,7 +220,11 @@ async function checkShareState(client: ClusterClient, { shareOffsets }: Written)
 async function checkConfig(client: ClusterClient, { retentionBytes }: Written): Promise<void> {
   const configurationKeys = ["retention.bytes"];
   const { results } = await client.sendToLeader("plain", 0, DescribeConfigs, {
-    resources: [{ resourceType: TOPIC_RESOURCE, resourceName: "plain", configurationKeys }],
+    resources: [{
+      resourceType: ConfigResourceType.TOPIC,
+      resourceName: "plain",
+      configurationKeys,
+    }],
   });
   requireNoError(results[0].errorCode);
   expect("retention.bytes", results[0].configs[0].value ?? undefined, retentionBytes);

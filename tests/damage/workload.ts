@@ -1,5 +1,6 @@
 /** Fills one topic of each type through the protocol, and records the acknowledged writes. */
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
+import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
 import { OffsetCommit } from "../../protocol/messages/08_offset_commit.ts";
 import { DeleteRecords } from "../../protocol/messages/21_delete_records.ts";
@@ -74,7 +75,6 @@ const START_OFFSET = 4;
 const ROUNDS_PER_PRODUCER = 14;
 const FIRST_PRODUCER_ID = 1_000_000;
 
-export const TOPIC_RESOURCE = 2;
 export const TIMEOUT_MS = 1000;
 
 export interface WrittenRecord {
@@ -267,7 +267,7 @@ class Round {
     const value = `${1_000_000 + this.round}`;
     const configs = [{ name: "retention.bytes", value, configOperation: 0 }];
     const { responses } = await this.client.request(IncrementalAlterConfigs, {
-      resources: [{ resourceType: TOPIC_RESOURCE, resourceName: "plain", configs }],
+      resources: [{ resourceType: ConfigResourceType.TOPIC, resourceName: "plain", configs }],
     });
     requireNoError(responses[0].errorCode);
     this.written.retentionBytes = value;

@@ -125,10 +125,7 @@ export class SourceReader {
     try {
       const { slice, isRemotePending } = partition.read(options);
       if (slice === null) return isRemotePending ? "pending" : null;
-      const bytes = new Uint8Array(slice.byteLength);
-      const batches = bytes.subarray(0, slice.copyTo(bytes, 0));
-      partition.log.verify(slice, batches);
-      return batches;
+      return partition.log.copyVerified(slice);
     } catch (error) {
       if (error instanceof KafkaError && error.errorName === "OFFSET_OUT_OF_RANGE") {
         return "deleted";

@@ -1,12 +1,13 @@
 /** Starts, throttles and cancels reassignments, and elects preferred leaders. */
 import { chunks } from "../../../lib/collections/chunks.ts";
 import { ErrorCode, errorMessage, errorName, KafkaError } from "../../../protocol/errors.ts";
-import { ElectLeaders } from "../../../protocol/messages/43_elect_leaders.ts";
 import { AlterPartitionReassignments } from "../../../protocol/messages/45_alter_partition_reassignments.ts";
 import { ifAvailable } from "../../availability.ts";
 import { type ClusterClient, isRetriableError, requireNoError } from "../../cluster.ts";
+import { requestElections } from "../elections.ts";
 import { sumIfKnown } from "./disks.ts";
 import {
+  byTopic,
   listReassignments,
   type OngoingReassignment,
   type PartitionId,
@@ -34,10 +35,6 @@ const PREFERRED_ELECTION = 0;
 type Target = PartitionId & { readonly replicas: number[] | null };
 
 type Failure = PartitionFailure & { readonly code: number };
-
-const byTopic = <T extends PartitionId>(
-  partitions: readonly T[],
-) => [...Map.groupBy(partitions, ({ topic }) => topic)];
 
 /** Returns the partitions that failed. */
 async function alterReassignments(
@@ -160,27 +157,11 @@ export async function electLeaders(
   const candidates = changes.filter((each) =>
     changesLeader(each) && each.leaderAfter === each.after[0]
   );
-  let elected = 0;
-  const failures: PartitionFailure[] = [];
-  for (const chunk of chunks(candidates, PARTITIONS_PER_REQUEST)) {
-    const response = await cluster.request(ElectLeaders, {
-      electionType: PREFERRED_ELECTION,
-      topicPartitions: byTopic(chunk).map(([topic, ofTopic]) => ({
-        topic,
-        partitions: ofTopic.map(({ partition }) => partition),
-      })),
-      timeoutMs: TIMEOUT_MS,
-    });
-    requireNoError(response.errorCode);
-    for (const { topic, partitionResult } of response.replicaElectionResults) {
-      for (const { partitionId: partition, errorCode, errorMessage: text } of partitionResult) {
-        if (errorCode === ErrorCode.NONE) elected++;
-        else if (errorCode !== ErrorCode.ELECTION_NOT_NEEDED) {
-          failures.push({ topic, partition, error: text || errorMessage(errorCode) });
-        }
-      }
-    }
-  }
+  const { elected, failures } = await requestElections(cluster, candidates, {
+    electionType: PREFERRED_ELECTION,
+    timeoutMs: TIMEOUT_MS,
+    partitionsPerRequest: PARTITIONS_PER_REQUEST,
+  });
   return { elected, warnings: failures.length === 0 ? [] : [NOTICES.electionsFailed(failures)] };
 }
 

@@ -93,3 +93,7 @@ export async function listReassignments(cluster: ClusterClient): Promise<Ongoing
     }))
   );
 }
+
+export function byTopic<T extends PartitionId>(partitions: readonly T[]): [string, T[]][] {
+  return [...Map.groupBy(partitions, ({ topic }) => topic)];
+}

@@ -5,6 +5,7 @@ import { eventually } from "../../../lib/testing/wait.ts";
 import { readPartition } from "../../support/records.ts";
 import { requireSame } from "../report.ts";
 import { TOPIC_KINDS } from "./kinds.ts";
+import { ScrapedMetrics } from "../../support/scraped_metrics.ts";
 
 const SCRUB_TIMES = [
   "takhin_last_scrub_timestamp_seconds",
@@ -31,18 +32,11 @@ export async function waitForCleanup(client: ClusterClient, round: number): Prom
  * node has found damage since it started.
  */
 export async function requireCleanScrub(httpAddress: string, sinceMs: number): Promise<void> {
+  const url = `http://${httpAddress}`;
   await eventually("a full scrub has completed", async () => {
-    const text = await scrape(httpAddress);
-    return SCRUB_TIMES.every((name) => Number(valueOf(text, name)) * 1000 > sinceMs) || undefined;
+    const { values } = await ScrapedMetrics.from(url);
+    return SCRUB_TIMES.every((name) => Number(values.get(name)) * 1000 > sinceMs) || undefined;
   });
-  const text = await scrape(httpAddress);
-  for (const name of DAMAGE_COUNTS) requireSame(valueOf(text, name), "0", name);
-}
-
-async function scrape(httpAddress: string): Promise<string> {
-  return await (await fetch(`http://${httpAddress}/metrics`)).text();
-}
-
-function valueOf(metrics: string, name: string): string {
-  return new RegExp(`^${name} (.+)$`, "m").exec(metrics)?.[1] ?? "missing";
+  const { values } = await ScrapedMetrics.from(url);
+  for (const name of DAMAGE_COUNTS) requireSame(`${values.get(name)}`, "0", name);
 }
