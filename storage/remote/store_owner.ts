@@ -1,28 +1,78 @@
-/** `store.json`, which records the cluster that may write to a store. */
+/** `store.json`, which records the cluster that may write to a store, and its heartbeat (ADR 41). */
+import { type Clock, sleepKeepingAlive } from "../../lib/async/clock.ts";
 import { decodeDocument, encodeDocument } from "./document.ts";
 import { STORE_KEY } from "./layout.ts";
 import type { MetadataStore } from "./remote_io.ts";
+
+/** If the broker that writes the heartbeats fails, another one continues within two intervals. */
+const TIMEOUT_INTERVALS = 2.5;
+const POLLS_PER_TIMEOUT = 10;
+
+/** The assumed bound on the difference between the clocks of two clusters. */
+export const CLOCK_SKEW_MS_MAX = 60_000;
+
+/** The latest timelines of a metadata log, oldest first, and an offset in the last one. */
+export interface MetadataHistory {
+  readonly timelines: readonly { readonly id: string; readonly startOffset: number }[];
+  readonly offset: number;
+}
+
+export interface Heartbeat {
+  /** Unix time in milliseconds. */
+  readonly timeMs: number;
+  readonly intervalMs: number;
+}
 
 /** See `Incarnation` for the lineage and the generation. */
 export interface StoreOwner {
   readonly clusterId: string;
   readonly lineage: string;
   readonly generation: number;
+  /** Both are absent if a restore or an earlier version wrote the object. */
+  readonly history?: MetadataHistory;
+  readonly heartbeat?: Heartbeat;
+}
+
+export interface StoredOwner {
+  readonly owner: StoreOwner;
+  readonly tag: string;
 }
 
 /** Returns null if no cluster has used the store. Throws `StoreError`. */
-export async function readOwner(
-  store: MetadataStore,
-): Promise<{ owner: StoreOwner; tag: string } | null> {
+export async function readOwner(store: MetadataStore): Promise<StoredOwner | null> {
   const stored = await store.get(STORE_KEY);
   return stored && { owner: decodeDocument(STORE_KEY, stored.bytes), tag: stored.version };
 }
 
-/** Throws "conflict" unless `store.json` still has `tag`, or does not exist if that is null. */
-export async function writeOwner(
+/** Returns the new tag. Throws "conflict" unless `store.json` still has `tag`, or does not exist if that is null. */
+export function writeOwner(
   store: MetadataStore,
   owner: StoreOwner,
   tag: string | null,
-): Promise<void> {
-  await store.put(STORE_KEY, encodeDocument(owner), { condition: { version: tag } });
+): Promise<string> {
+  return store.put(STORE_KEY, encodeDocument(owner), { condition: { version: tag } });
+}
+
+export function heartbeatTimeoutMs({ intervalMs }: Heartbeat): number {
+  return TIMEOUT_INTERVALS * intervalMs;
+}
+
+/** Whether the heartbeat is so old that no further one is expected, even if the clocks differ. */
+export function isExpired(heartbeat: Heartbeat, nowMs: number): boolean {
+  return nowMs - heartbeat.timeMs > heartbeatTimeoutMs(heartbeat) + CLOCK_SKEW_MS_MAX;
+}
+
+/**
+ * Waits for the owner's next heartbeat, for at most 25 seconds. Returns false immediately if there is no
+ * recent one. Throws `StoreError`.
+ */
+export async function isOwnerRunning(store: MetadataStore, clock: Clock): Promise<boolean> {
+  const stored = await readOwner(store);
+  const heartbeat = stored?.owner.heartbeat;
+  if (heartbeat === undefined || isExpired(heartbeat, clock.now())) return false;
+  for (let polls = 0; polls < POLLS_PER_TIMEOUT; polls++) {
+    await sleepKeepingAlive(clock, heartbeatTimeoutMs(heartbeat) / POLLS_PER_TIMEOUT);
+    if ((await readOwner(store))?.tag !== stored!.tag) return true;
+  }
+  return false;
 }
