@@ -4,7 +4,7 @@ import {
   regionProblem,
   storeUrlProblem,
 } from "../../lib/object_store/store_url.ts";
-import { boolean, type ConfigKeys, long, string } from "../define.ts";
+import { boolean, type ConfigKeys, int, long, string } from "../define.ts";
 
 /** The S3 storage classes whose objects cannot be read without a restore request. */
 const ARCHIVE_CLASSES: readonly string[] = ["GLACIER", "DEEP_ARCHIVE", "ARCHIVE"];
@@ -71,6 +71,13 @@ export const REMOTE_STORE_CONFIGS = {
   "takhin.remote.new.topics": boolean(false, {
     doc: "Whether the controller sets remote.storage.enable=true on new topics that do not set " +
       "it. Internal topics are not affected.",
+    internal: true,
+  }),
+  "takhin.remote.takeover.generation": int(0, {
+    doc: "Makes this cluster take the object store over from a stopped copy or restore of " +
+      "itself, and discard the records that the other cluster uploaded. Set it on the " +
+      "controllers to the value that /health reports, and restart them.",
+    min: 0,
     internal: true,
   }),
   "takhin.remote.abandon.kafka.segments": boolean(false, {

@@ -71,6 +71,11 @@ export interface Manifest {
   /** Increases with every write. */
   readonly version: number;
   readonly writer: Writer;
+  /**
+   * The writer since which the manifest has existed without interruption in this generation.
+   * Unlisted objects of earlier writers may be the only copy of their records.
+   */
+  readonly firstWriter?: Writer;
   /** Random, so that no two writes have the same content, from which S3 derives the version tag. */
   readonly writeId: string;
   /** A metadata offset at which the topic existed. */

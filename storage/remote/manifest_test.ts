@@ -1,5 +1,7 @@
 import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { systemClock } from "../../lib/async/clock.ts";
 import { StoreError } from "../../lib/object_store/object_store.ts";
+import { MemoryStore } from "../../lib/object_store/testing/memory_store.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { decodeDocument, encodeDocument } from "./document.ts";
 import {
@@ -14,6 +16,7 @@ import {
   withPage,
   withStart,
 } from "./manifest.ts";
+import { PartitionObjects } from "./partition_objects.ts";
 
 function entry(baseOffset: number, nextOffset: number): Entry {
   const logBytes = 10 * (nextOffset - baseOffset);
@@ -93,4 +96,22 @@ Deno.test("manifest: a changed digit or a later format is rejected", () => {
   assertThrows(() => decode(changed), StoreError, "checksum does not match");
   assertThrows(() => decode(text.replace('"format":1', '"format":2')), StoreError, "upgrade");
   assertThrows(() => decode(""), StoreError, "header is invalid");
+});
+
+Deno.test("manifest: truncation at any offset keeps the complete entries before it and retires none", async () => {
+  const store = new MemoryStore(systemClock, new SeededRandom(1));
+  const objects = new PartitionObjects(store.connect(), "p/");
+  const all = Array.from({ length: 8 }, (_, index) => entry(2 * index, 2 * index + 2));
+  let manifest = withEntries(EMPTY_MANIFEST, all, 0);
+  for (const name of ["a.page", "b.page"]) {
+    const entries = manifest.entries.slice(0, 3);
+    await objects.writePage(name, entries);
+    manifest = withPage(manifest, summarize(name, entries));
+  }
+  for (let offset = 0; offset <= 17; offset++) {
+    const truncated = await objects.truncated(manifest, offset);
+    const kept = all.filter(({ nextOffset }) => nextOffset <= offset);
+    assertEquals(await Array.fromAsync(objects.entries(truncated)), kept);
+    assertEquals([truncated.endOffset, truncated.retired], [2 * kept.length, []]);
+  }
 });

@@ -2,7 +2,14 @@
 import { isStoreError, listPages, StoreError } from "../../lib/object_store/object_store.ts";
 import { decodeDocument, encodeDocument } from "./document.ts";
 import { MANIFEST_NAME, PAGE_SUFFIX } from "./layout.ts";
-import { EMPTY_MANIFEST, type Entry, type Manifest, type PageSummary } from "./manifest.ts";
+import {
+  EMPTY_MANIFEST,
+  type Entry,
+  type Extent,
+  extentsOf,
+  type Manifest,
+  type PageSummary,
+} from "./manifest.ts";
 import type { MetadataStore } from "./remote_io.ts";
 
 export interface StoredManifest {
@@ -49,6 +56,31 @@ export class PartitionObjects {
   async *entries(manifest: Manifest): AsyncGenerator<Entry> {
     for (const page of manifest.pages) yield* await this.readPage(page);
     yield* manifest.entries;
+  }
+
+  /**
+   * Returns the manifest with only the entries that end at or before `endOffset`. The others are not
+   * retired, because they may be the only copy of their records. Nothing is written.
+   */
+  async truncated(manifest: Manifest, endOffset: number): Promise<Manifest> {
+    const isKept = ({ nextOffset }: Extent) => nextOffset <= endOffset;
+    const firstDropped = extentsOf(manifest).find((each) => !isKept(each));
+    if (firstDropped === undefined) return manifest;
+    const isInsidePage = "head" in firstDropped && isKept(firstDropped.head);
+    const candidates = isInsidePage ? await this.readPage(firstDropped) : manifest.entries;
+    const entries = candidates.filter(isKept);
+    const keptEnd = entries.at(-1)?.nextOffset ?? firstDropped.baseOffset;
+    return {
+      ...manifest,
+      endOffset: keptEnd,
+      epochs: manifest.epochs.filter(({ startOffset }) => startOffset < keptEnd),
+      pages: manifest.pages.filter(isKept),
+      entries,
+      rewrite: {
+        ...manifest.rewrite,
+        cleanedOffset: Math.min(manifest.rewrite.cleanedOffset, keptEnd),
+      },
+    };
   }
 
   /** Returns the names of the stored objects that the manifest neither lists nor has retired. */
