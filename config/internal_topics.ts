@@ -1,6 +1,6 @@
 /**
- * The topics in which the cluster stores its own state. Creation, config changes, the logs, repair
- * and `/health` all follow this table, so a new internal topic needs only an entry (ADR 22).
+ * The topics in which the cluster stores its own state. Creation, config changes, the logs, repair,
+ * backups and `/health` all follow this table, so a new internal topic needs only an entry (ADR 22).
  */
 import type { BrokerConfig, ConfigValues } from "./broker_config.ts";
 import { listOf } from "./parse.ts";
@@ -39,6 +39,23 @@ export const FIRST_SCHEMA_ID = "takhin.schemas.first.id";
 
 type Configs = Readonly<Record<string, string>>;
 
+/** How a topic survives the loss of all disks. */
+export interface Backup {
+  /**
+   * When brokers with tiered storage copy the topic to the object store: `ifEncrypted` requires an
+   * encryption key, and `ifTiered` requires `remote.storage.enable`, which no other internal topic accepts.
+   */
+  readonly store: "always" | "ifEncrypted" | "ifTiered" | "never";
+  /** Set if brokers with a key encrypt the copy, even if the local records are not encrypted. */
+  readonly isSensitive?: true;
+  /** Set if changes are rare, and are uploaded without waiting for more. */
+  readonly isUrgent?: true;
+  /** The snapshot commands report a `needed` topic that they omit. */
+  readonly snapshot: "needed" | "optional";
+  /** What a cluster lacks if it is restored without the topic, as a plural noun. */
+  readonly contents: string;
+}
+
 export interface InternalTopic {
   /** For a topic that the operator names, the broker config that holds the name. */
   readonly name: string | { readonly key: "takhin.audit.topic" };
@@ -46,6 +63,7 @@ export interface InternalTopic {
   readonly isCoordinatorTopic: boolean;
   /** The required `cleanup.policy`. The other policy would delete records that are still needed. */
   readonly cleanupPolicy: "compact" | "delete";
+  readonly backup: Backup;
   /** Set if the topic works only with its default number of partitions. */
   readonly hasFixedPartitions?: true;
   /** Set if the topic's reader needs every record, in one partition. */
@@ -68,6 +86,7 @@ export const SCHEMAS = {
   name: SCHEMAS_TOPIC,
   isCoordinatorTopic: false,
   cleanupPolicy: "compact",
+  backup: { store: "always", isUrgent: true, snapshot: "needed", contents: "schemas" },
   hasFixedPartitions: true,
   completeLog: {
     overrideKey: FIRST_SCHEMA_ID,
@@ -86,6 +105,8 @@ export const AUDIT = {
   isCoordinatorTopic: false,
   // Audit events have no keys, so a compacted topic rejects new ones and discards stored ones.
   cleanupPolicy: "delete",
+  // The topic can be large and has user names and addresses, so the operator decides.
+  backup: { store: "ifTiered", snapshot: "needed", contents: "audit events" },
   defaults: (config) => ({
     partitions: 1,
     replicationFactor: Math.max(
@@ -102,9 +123,10 @@ export function hasEncryptionKeys(config: BrokerConfig): boolean {
 }
 
 /** Configs contain passwords, and traces and source offsets may quote data, so all are encrypted if possible. */
-function connectTopic(name: string, partitions: number): InternalTopic {
+function connectTopic(name: string, partitions: number, backup: Backup): InternalTopic {
   return {
     name,
+    backup: { ...backup, isSensitive: true },
     isCoordinatorTopic: false,
     cleanupPolicy: "compact",
     hasFixedPartitions: true,
@@ -125,6 +147,7 @@ function connectTopic(name: string, partitions: number): InternalTopic {
 const INTERNAL_TOPICS: readonly InternalTopic[] = [
   {
     name: GROUP_METADATA_TOPIC,
+    backup: { store: "always", snapshot: "needed", contents: "committed offsets" },
     isCoordinatorTopic: true,
     cleanupPolicy: "compact",
     defaults: (config) => ({
@@ -138,6 +161,8 @@ const INTERNAL_TOPICS: readonly InternalTopic[] = [
   },
   {
     name: TRANSACTION_STATE_TOPIC,
+    // A restore leaves no transaction open, and producers register again.
+    backup: { store: "never", snapshot: "optional", contents: "transactional IDs" },
     isCoordinatorTopic: true,
     cleanupPolicy: "compact",
     defaults: (config) => ({
@@ -153,6 +178,7 @@ const INTERNAL_TOPICS: readonly InternalTopic[] = [
   },
   {
     name: SHARE_GROUP_STATE_TOPIC,
+    backup: { store: "always", snapshot: "needed", contents: "acknowledgments of share groups" },
     isCoordinatorTopic: true,
     cleanupPolicy: "delete",
     defaults: (config) => ({
@@ -167,9 +193,23 @@ const INTERNAL_TOPICS: readonly InternalTopic[] = [
     }),
   },
   SCHEMAS,
-  connectTopic(CONNECT_CONFIGS_TOPIC, 1),
-  connectTopic(CONNECT_OFFSETS_TOPIC, 1),
-  connectTopic(CONNECT_STATUS_TOPIC, CONNECT_STATUS_PARTITIONS),
+  connectTopic(CONNECT_CONFIGS_TOPIC, 1, {
+    store: "ifEncrypted",
+    isUrgent: true,
+    snapshot: "needed",
+    contents: "connectors",
+  }),
+  connectTopic(CONNECT_OFFSETS_TOPIC, 1, {
+    store: "always",
+    snapshot: "needed",
+    contents: "offsets of source connectors",
+  }),
+  // Tasks report their status again when they start.
+  connectTopic(CONNECT_STATUS_TOPIC, CONNECT_STATUS_PARTITIONS, {
+    store: "never",
+    snapshot: "optional",
+    contents: "connector statuses",
+  }),
   AUDIT,
 ];
 

@@ -3,24 +3,15 @@ import type { BrokerConfig } from "../../config/broker_config.ts";
 import {
   configRepairOf,
   findInternalTopic,
-  GROUP_METADATA_TOPIC,
-  SCHEMAS_TOPIC,
-  SHARE_GROUP_STATE_TOPIC,
+  hasEncryptionKeys,
 } from "../../config/internal_topics.ts";
 import { remoteStoreOf } from "../../config/remote_store.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
 import { type LogConfig, logConfigOf, type RemoteLogConfig } from "../../storage/log/log_config.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
 
-/** These are always copied to the store, because a restore needs them. */
-const BACKED_UP_TOPICS: readonly string[] = [
-  GROUP_METADATA_TOPIC,
-  SHARE_GROUP_STATE_TOPIC,
-  SCHEMAS_TOPIC,
-];
-
-/** Group offsets are uploaded within this many task intervals. */
-const OFFSETS_LAG_INTERVALS = 2;
+/** An internal topic is uploaded within this many task intervals. */
+const BACKUP_LAG_INTERVALS = 2;
 
 export class TopicLogConfigs {
   private readonly configs = new Map<string, LogConfig>();
@@ -44,14 +35,21 @@ export class TopicLogConfigs {
 
   private backupOf(topic: string): RemoteLogConfig | null {
     const { config } = this;
-    const isCopied = BACKED_UP_TOPICS.includes(topic) &&
-      remoteStoreOf(config) !== null && !config.boolean("takhin.remote.read.only");
-    if (!isCopied) return null;
+    const backup = findInternalTopic(topic, config)?.backup;
+    if (backup?.store !== "always" && backup?.store !== "ifEncrypted") return null;
+    if (remoteStoreOf(config) === null || config.boolean("takhin.remote.read.only")) return null;
     const intervalMs = config.number("remote.log.manager.task.interval.ms");
-    // Stored records may need a schema, so schemas do not wait.
-    const intervals = topic === SCHEMAS_TOPIC ? 0 : OFFSETS_LAG_INTERVALS;
-    const lagMs = Math.min(config.number("takhin.remote.lag.ms"), intervals * intervalMs);
-    return { copies: true, localRetentionMs: -1, localRetentionBytes: -1, lagMs, isBackup: true };
+    const intervals = backup.isUrgent ? 0 : BACKUP_LAG_INTERVALS;
+    const encrypts = backup.isSensitive === true && hasEncryptionKeys(config);
+    return {
+      // A broker without the key only stops copying. Returning null would delete the existing copy.
+      copies: backup.store === "always" || encrypts,
+      localRetentionMs: -1,
+      localRetentionBytes: -1,
+      lagMs: Math.min(config.number("takhin.remote.lag.ms"), intervals * intervalMs),
+      isBackup: true,
+      ...encrypts && { encrypts },
+    };
   }
 
   /** The log of an internal topic never applies an unsafe config, even before its repair is committed. */

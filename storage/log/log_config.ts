@@ -21,6 +21,8 @@ export interface RemoteLogConfig {
   readonly lagMs: number;
   /** Set for an internal topic whose coordinator reads only the local log. */
   readonly isBackup?: true;
+  /** Set if batches that are not encrypted locally must be encrypted for the store. */
+  readonly encrypts?: true;
 }
 
 /** Whether the store has only a backup, and the whole log stays on the disk. */
