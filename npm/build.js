@@ -8,6 +8,7 @@
  *   --output DIR    Directory to replace with the result (default: dist)
  *   --program-only  Omit the entry points for embedding, and the client libraries
  */
+import { existsSync, readdirSync } from "node:fs";
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { join, relative, resolve, sep } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -96,6 +97,12 @@ async function buildClientLibraries() {
   }
 }
 
+if (options.output !== undefined && existsSync(output)) {
+  const names = readdirSync(output);
+  if (names.length > 0 && !names.includes("flags.json")) {
+    throw new Error(`${output} is neither empty nor an earlier build; choose another --output`);
+  }
+}
 await rm(output, { recursive: true, force: true });
 await build({
   ...common,

@@ -38,6 +38,11 @@ export function uniqueDirectoryName(
   return name.slice(0, Math.min(dash, FILE_NAME_LENGTH_MAX - end.length)) + end;
 }
 
+/** Whether a broker renamed the directory for deletion. An operator's `orders-0.do-not-delete` has no UUID. */
+export function isDeletedDirectoryName(name: string): boolean {
+  return /^\S+-\d+\.[0-9a-f]{32}-delete$/.test(name);
+}
+
 /**
  * Returns `TOPIC-N.UUID-future`, the directory name of a log that is moving to another log
  * directory (KIP-113). The topic is never shortened, because the name would become ambiguous.

@@ -227,6 +227,7 @@ async function takeSnapshot(
   const created = await withProgress((onStep, onBytes) =>
     createSnapshot({
       files: systemFiles,
+      random: systemRandom,
       source,
       logDirs,
       directory,

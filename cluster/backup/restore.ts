@@ -17,6 +17,7 @@ import { writeMetaProperties } from "../../storage/manager/meta_properties.ts";
 import { SnapshotError } from "../../storage/backup/create.ts";
 import type { SnapshotGroup, SnapshotTopic } from "../../storage/backup/manifest.ts";
 import { type RestoredBytes, restoreLogs } from "../../storage/backup/restore_logs.ts";
+import { fillDirectory, isNodeFile } from "../../storage/backup/target_directory.ts";
 import { withoutTiering } from "../../storage/backup/tiered_topics.ts";
 import { bootstrapRecords } from "../controller/bootstrap.ts";
 import { writeMetadataLog } from "./metadata_log.ts";
@@ -49,19 +50,20 @@ export interface RestoreOptions {
  * If the restore fails, removes everything it wrote and rethrows the error.
  */
 export async function restoreSnapshot(options: RestoreOptions): Promise<RestoredBytes> {
-  const { files, dataDirectory } = options;
-  if (files.exists(dataDirectory) && files.list(dataDirectory).length > 0) {
-    throw new SnapshotError(
-      `${dataDirectory} is not empty; restore the snapshot to a new or empty directory`,
-    );
-  }
-  files.createDirectory(dataDirectory);
-  try {
-    return await populateDirectory({ ...options, topics: options.topics.map(withoutTiering) });
-  } catch (error) {
-    for (const { name } of files.list(dataDirectory)) files.remove(joinPath(dataDirectory, name));
-    throw error;
-  }
+  const { dataDirectory: directory } = options;
+  const topics = options.topics.map(withoutTiering);
+  const logs = new Set(
+    topics.flatMap(({ name, partitions }) => partitions.map((_, i) => `${name}-${i}`)),
+  );
+  return await fillDirectory({
+    ...options,
+    directory,
+    isOwn: (name) => logs.has(name) || isNodeFile(name),
+    notEmptyError: () =>
+      new SnapshotError(
+        `${directory} is not empty; restore the snapshot to a new or empty directory`,
+      ),
+  }, () => populateDirectory({ ...options, topics }));
 }
 
 async function populateDirectory(options: RestoreOptions): Promise<RestoredBytes> {

@@ -147,6 +147,7 @@ Deno.test("restore: a snapshot of a restored directory equals the original snaps
   const directory = "/again";
   await createSnapshot({
     files,
+    random: new SeededRandom(1),
     source: stopped(files, null),
     logDirs: [DATA],
     directory,

@@ -175,8 +175,8 @@ class Claim {
   /** Directories that are not named like partitions are never renamed. */
   private warnUnknown({ name, directory }: PartitionDirectory): void {
     const message =
-      "ignoring directory that is not in the form topic-partition; Apache Kafka would fail to " +
-      "start with it";
+      "ignoring directory that is not in the form topic-partition; Apache Kafka would " +
+      (/-\d+\.[^.\s]+-delete$/.test(name) ? "delete it" : "fail to start with it");
     this.options.logger.warn(message, { folder: name, directory: directory.path });
   }
 }

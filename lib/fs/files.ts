@@ -82,6 +82,8 @@ export interface FileStatus {
   readonly modifiedMs: number;
   /** Identifies the file within its file system, regardless of its names. */
   readonly inode: number;
+  /** The number of hard links, if the file system reports it. */
+  readonly links?: number;
   /**
    * The disk space used, which is less than `size` for a sparse file. Equals `size` if the OS does
    * not report it.
@@ -454,6 +456,7 @@ export const systemFiles: FileSystem = {
       size,
       modifiedMs: mtime?.getTime() ?? 0,
       inode: ino ?? 0,
+      links: info.nlink ?? undefined,
       allocatedBytes,
     };
   },

@@ -2,6 +2,7 @@ import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts"
 import { ConfigError } from "../../config/parse.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { SeededRandom } from "../../lib/testing/seeded_random.ts";
+import { DirectoryUnusableError } from "../../storage/manager/log_directory.ts";
 import { writeMetaProperties } from "../../storage/manager/meta_properties.ts";
 import { writeConfigs } from "./cluster_directory.ts";
 import { planCluster } from "./cluster_plan.ts";
@@ -68,4 +69,14 @@ Deno.test("planCluster() rejects the directory of a single node or of a larger c
   directory.format(directory.path, 1);
   const single = `${directory.path} belongs to a single node; start it without --nodes`;
   assertThrows(() => directory.plan(), ConfigError, single);
+});
+
+Deno.test("writeConfigs() replaces its own file, but not a user's file with that name", () => {
+  using directory = createDataDirectory();
+  const [node] = directory.plan().nodes;
+  writeConfigs(directory.path, node);
+  const path = writeConfigs(directory.path, node);
+  Deno.writeTextFileSync(path, "node.id=1\n");
+  assertThrows(() => writeConfigs(directory.path, node), DirectoryUnusableError);
+  assertEquals(Deno.readTextFileSync(path), "node.id=1\n");
 });

@@ -1,5 +1,5 @@
 /** Hard-links files, or copies them if the file system cannot link. */
-import { errorCodeOf, type FileSystem } from "../../lib/fs/files.ts";
+import { errorCodeOf, type FileSystem, parentPath } from "../../lib/fs/files.ts";
 
 /** The size of the copy buffer. */
 const COPY_BYTES = 1024 * 1024;
@@ -65,4 +65,23 @@ export function syncFile(files: FileSystem, path: string): void {
   } finally {
     file.close();
   }
+}
+
+/**
+ * Replaces a file that has other hard links with a durable copy of its first `length` bytes, and
+ * returns whether it did. It blocks, which is acceptable because a snapshot has committed records,
+ * and those are truncated only after an unclean election or corruption.
+ */
+export function unshareFile(files: FileSystem, path: string, length: number): boolean {
+  if ((files.status(path)?.links ?? 1) <= 1) return false;
+  const copy = `${path}.unshared.tmp`;
+  try {
+    copyBytes(files, path, copy, 0, length);
+    syncFile(files, copy);
+    files.rename(copy, path);
+  } finally {
+    files.remove(copy);
+  }
+  files.syncDirectory(parentPath(path));
+  return true;
 }

@@ -9,19 +9,24 @@
  */
 import { GROUP_METADATA_TOPIC } from "../../config/internal_topics.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import type { Random } from "../../lib/random.ts";
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { CorruptPartitionError, type TrimmedPartition, trimPartition } from "./trim_partition.ts";
 import {
+  MANIFEST_FILE,
   type SnapshotGroup,
   type SnapshotManifest,
   type SnapshotTopic,
   writeManifest,
 } from "./manifest.ts";
 import { ConcurrentChangeError, PinnedPartition } from "./pinned_partition.ts";
+import { fillDirectory } from "./target_directory.ts";
 import { hasRemoteStorage } from "./tiered_topics.ts";
 
 /** Maximum number of attempts to get end offsets that the pinned files cover. */
 const ROUNDS_MAX = 20;
+
+const OWN_FILES: readonly string[] = [MANIFEST_FILE, `${MANIFEST_FILE}.tmp`];
 
 /** A topic to include in the snapshot. */
 export interface SourceTopic {
@@ -71,6 +76,7 @@ export function importedTopicError(topic: string): SnapshotError {
 
 export interface CreateOptions {
   readonly files: FileSystem;
+  readonly random: Random;
   readonly source: SnapshotSource;
   readonly logDirs: readonly string[];
   /** The destination directory, which must be empty or not exist. */
@@ -97,19 +103,21 @@ export interface CreatedSnapshot {
 export async function createSnapshot(options: CreateOptions): Promise<CreatedSnapshot> {
   const { files, directory, logDirs, source, about } = options;
   validateDestination(files, directory, logDirs);
-  files.createDirectory(directory);
-  try {
-    const created = await new SnapshotCreator(options).run();
+  const creator = new SnapshotCreator(options);
+  const isOwn = (name: string): boolean => OWN_FILES.includes(name) || creator.hasPinned(name);
+  const notEmptyError = (): Error =>
+    new SnapshotError(
+      `${directory} is not empty; choose an empty or new directory for the snapshot`,
+    );
+  return await fillDirectory({ ...options, isOwn, notEmptyError }, async () => {
+    const created = await creator.run();
     // Fetched after the end offsets, so it is above every producer ID in the snapshot.
     const nextProducerId = await source.nextProducerId();
     const { topics } = created;
     const groups = includesGroups(topics) ? await source.groups() : undefined;
     writeManifest(files, directory, { ...about, nextProducerId, topics, groups });
     return created;
-  } catch (error) {
-    for (const { name } of files.list(directory)) files.remove(joinPath(directory, name));
-    throw error;
-  }
+  });
 }
 
 function validateDestination(
@@ -122,11 +130,6 @@ function validateDestination(
   if (parent !== undefined) {
     throw new SnapshotError(
       `${directory} is inside the log directory ${parent}; choose a directory outside it`,
-    );
-  }
-  if (files.exists(directory) && files.list(directory).length > 0) {
-    throw new SnapshotError(
-      `${directory} is not empty; choose an empty or new directory for the snapshot`,
     );
   }
 }
@@ -142,6 +145,10 @@ class SnapshotCreator {
   private readonly pinned = new Map<string, PinnedPartition>();
 
   constructor(private readonly options: CreateOptions) {}
+
+  hasPinned(directoryName: string): boolean {
+    return this.pinned.values().some(({ name }) => name === directoryName);
+  }
 
   async run(): Promise<CreatedSnapshot> {
     const { topics, starts, ends } = await this.findPoint();

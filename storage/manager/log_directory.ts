@@ -18,7 +18,11 @@ import {
 import type { PartitionLog } from "../log/log.ts";
 import { readCheckpoint, type StoredCheckpoint } from "./checkpoint_format.ts";
 import type { MetaProperties } from "./meta_properties.ts";
-import { CLUSTER_METADATA_TOPIC, partitionDirectoryName } from "../topic_partition.ts";
+import {
+  CLUSTER_METADATA_TOPIC,
+  isDeletedDirectoryName,
+  partitionDirectoryName,
+} from "../topic_partition.ts";
 
 /** A process locks this file while it uses the directory. */
 export const LOCK_FILE = ".lock";
@@ -91,7 +95,8 @@ function subdirectoryKind(name: string): SubdirectoryKind {
   if (name === REMOTE_INDEX_CACHE || name.startsWith(`${CLUSTER_METADATA_TOPIC}-`)) {
     return "foreign";
   }
-  const suffix = /^\S+-\d+\.[^.\s]+-(delete|stray|future)$/.exec(name)?.[1];
+  if (isDeletedDirectoryName(name)) return "delete";
+  const suffix = /^\S+-\d+\.[^.\s]+-(stray|future)$/.exec(name)?.[1];
   if (suffix !== undefined) return suffix as SubdirectoryKind;
   return /^.+-\d+$/.test(name) ? "partition" : "unknown";
 }

@@ -159,33 +159,35 @@ Deno.test("deletion: a disk failure takes the log directory offline", () => {
   assertEquals(node.files.openHandles, 0);
 });
 
+const DELETED = "a-0.0123456789abcdef0123456789abcdef-delete";
+
 Deno.test("deletion: directories renamed by an earlier run are removed after the delay", () => {
   const node = new TestManager();
-  const kept = ["a-delete", "a-0.0123-stray", "b-0.0123-future", "c-0"];
-  for (const name of [...kept, "a-0.0123-delete"]) node.files.putText(`/data/${name}/file`, "x");
-  node.files.putText("/data/file-0.0123-delete", "not a directory");
+  const kept = ["a-delete", "a-0.do-not-delete", "a-0.0123-stray", "b-0.0123-future", "c-0"];
+  for (const name of [...kept, DELETED]) node.files.putText(`/data/${name}/file`, "x");
+  node.files.putText(`/data/file-${DELETED}`, "not a directory");
   node.manager.removeDeletedDirectories(1000);
   node.clock.advance(999);
-  assertEquals(node.directoryNames().length, 5);
+  assertEquals(node.directoryNames().length, kept.length + 1);
   node.clock.advance(1);
   assertEquals(node.directoryNames().sort(), kept.sort());
-  assertEquals(node.files.exists("/data/file-0.0123-delete"), true);
+  assertEquals(node.files.exists(`/data/file-${DELETED}`), true);
 });
 
 Deno.test("deletion: directories renamed by an earlier run remain if the node shuts down first", async () => {
   const node = new TestManager();
-  node.files.putText("/data/a-0.0123-delete/file", "x");
+  node.files.putText(`/data/${DELETED}/file`, "x");
   node.manager.removeDeletedDirectories(1000);
   await node.manager.close(1);
   node.clock.advance(1000);
-  assertEquals(node.directoryNames(), ["a-0.0123-delete"]);
+  assertEquals(node.directoryNames(), [DELETED]);
 });
 
 Deno.test("PartitionDirectories: classifies subdirectories by name", () => {
   const node = new TestManager();
   const kinds = {
     partition: ["a-0", "a-b.c-12"],
-    delete: ["a-0.0123-delete"],
+    delete: [DELETED],
     stray: ["b-0.0123-stray"],
     foreign: ["__cluster_metadata-0", "remote-log-index-cache"],
     unknown: ["lost+found", "a-delete", "a-b.0123-delete"],

@@ -84,6 +84,13 @@ export class OpenFiles {
     if (cached !== undefined) cached.pins--;
   }
 
+  /** Switches to the file that has replaced the owner's. Its pins remain. */
+  reopen(owner: FileOwner, path: string): void {
+    const pins = this.open.get(owner)?.pins ?? 0;
+    this.close(owner);
+    this.openFile(owner, path).pins = pins;
+  }
+
   /** Closes the owner's file, if it is open. */
   close(owner: FileOwner): void {
     const cached = this.open.get(owner);

@@ -12,6 +12,7 @@ import {
   NO_TIMESTAMP,
 } from "../../protocol/records/batch.ts";
 import type { SendFile } from "../../protocol/schema/schema.ts";
+import { unshareFile } from "../backup/copy_file.ts";
 import { isBadSector, readAround } from "./bad_sectors.ts";
 import type { IndexEntries } from "./index_entries.ts";
 import { addToDigest, DamagedReadError, SegmentIntegrity } from "./segment_integrity.ts";
@@ -497,6 +498,9 @@ export class Segment {
     this.dropChunks();
     this.transactionIndex.truncateTo(offset);
     this.indexes.truncateTo(offset, () => {
+      const { files, openFiles } = this.options;
+      // A snapshot may have hard-linked the file.
+      if (unshareFile(files, this.logPath, position)) openFiles.reopen(this, this.logPath);
       this.file().truncate(position);
       this.loaderIfAny?.onTruncated();
       this.integrity.onTruncated(position, offset);

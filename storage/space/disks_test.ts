@@ -11,7 +11,7 @@ import { ballastBytesOf, reserveBytesOf } from "./limits.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
-const SEGMENT = "/d/t-0/0.log";
+const SEGMENT = "/d/t-0/00000000000000000000.log";
 const METADATA = "/d/__cluster_metadata-0/0.log";
 
 class TestDisk {
@@ -178,7 +178,7 @@ Deno.test("disk space: an unreadable index does not fail the write that needs it
 
 Deno.test("disk space: an inventory gives up its space only after all indexes", () => {
   const test = new TestDisk();
-  const paths = ["/d/t-0/segments-1.takhin.deleted", "/d/u-0/0.index"];
+  const paths = ["/d/t-0/segments-1.takhin.deleted", "/d/u-0/00000000000000000000.index"];
   for (const path of paths) test.raw.putText(path, "x");
   test.fill();
   test.start();
@@ -199,22 +199,31 @@ Deno.test("disk space: the ballast does not take all of a small quota on a large
 Deno.test("disk space: startup on a full disk removes leftovers and nothing else", () => {
   const test = new TestDisk();
   const kept = [
+    "backup-2024/report.tmp",
+    "backup-2024/search.index",
     "t-0/a.takhin.deleted",
+    "t-1.do-not-delete/0.log",
     "u-0.1-stray/0.log.deleted",
     "v-0/0.index.cleaned",
     "v-0/0.log.swap",
+    "v-0/00000000000000000000.log",
+    "withheld.tmp",
   ];
-  for (const name of [...kept, "t-0/1.log.deleted", "t-0/2.log.cleaned", "u-0.1-delete/0.log"]) {
+  const deleted = `u-0.${"1".repeat(32)}-delete/0.log`;
+  for (const name of [...kept, "t-0/1.log.deleted", "t-0/2.log.cleaned", deleted]) {
     test.raw.putText(`/d/${name}`, "x");
   }
   test.fill();
   test.start();
-  assertEquals(test.raw.paths, [
-    "/d/.ballast",
-    METADATA,
-    SEGMENT,
-    ...kept.map((name) => `/d/${name}`),
-  ]);
+  assertEquals(
+    test.raw.paths,
+    [
+      "/d/.ballast",
+      METADATA,
+      SEGMENT,
+      ...kept.map((name) => `/d/${name}`),
+    ].sort(),
+  );
 });
 
 Deno.test("disk space: an index is current or absent on a full disk, and is written back later", async () => {

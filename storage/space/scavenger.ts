@@ -12,23 +12,39 @@ import {
   priorityOf,
   REBUILDABLE_CHECKPOINTS,
 } from "./file_priority.ts";
-import { CLUSTER_METADATA_TOPIC } from "../topic_partition.ts";
+import {
+  CLUSTER_METADATA_TOPIC,
+  isDeletedDirectoryName,
+  parseFutureDirectoryName,
+} from "../topic_partition.ts";
 import type { HeldFiles } from "./held_files.ts";
 import { BLOCK_BYTES } from "./limits.ts";
+
+const LEFTOVER_FILE =
+  /(?:-offset-checkpoint|-replica-checkpoint|^bootstrap\.checkpoint|\.ballast|\.held)\.tmp$/;
+
+/** Lists the files of a log. An operator's `backup-2024` is named like a partition, but has no segment. */
+function logFilesIn(files: FileSystem, directory: string): string[] {
+  const names = files.list(directory).map(({ name }) => name);
+  return names.some((name) => /^\d{20}\./.test(name)) ? names : [];
+}
 
 /** Removes the files that an earlier run had already deleted or abandoned. No log may be open. */
 export function removeLeftovers(files: FileSystem, directory: string): void {
   for (const { name, isDirectory } of files.list(directory)) {
     const path = joinPath(directory, name);
     if (!isDirectory) {
-      if (/(checkpoint|ballast|held)\.tmp$/.test(name)) files.remove(path);
-    } else if (/-\d+\.[^.\s]+-delete$|^remote-log-index-cache$/.test(name)) files.remove(path);
-    else if (/-\d+$|-future$/.test(name)) removeLeftoverFiles(files, path);
+      if (LEFTOVER_FILE.test(name)) files.remove(path);
+    } else if (isDeletedDirectoryName(name) || name === "remote-log-index-cache") {
+      files.remove(path);
+    } else if (/-\d+$/.test(name) || parseFutureDirectoryName(name) !== null) {
+      removeLeftoverFiles(files, path);
+    }
   }
 }
 
 function removeLeftoverFiles(files: FileSystem, directory: string): void {
-  const names = files.list(directory).map(({ name }) => name);
+  const names = logFilesIn(files, directory);
   // A `.cleaned` file is the evidence that a swap is incomplete, so the loader must see it.
   const hasSwap = names.some((name) => name.endsWith(".swap"));
   for (const name of names) {
@@ -100,8 +116,8 @@ export class Scavenger {
       const topic = /^(.+)-\d+$/.exec(name)?.[1];
       const directory = joinPath(this.directory, name);
       if (!isDirectory || topic === undefined || !files.exists(directory)) continue;
-      for (const file of files.list(directory)) {
-        const path = joinPath(directory, file.name);
+      for (const file of logFilesIn(files, directory)) {
+        const path = joinPath(directory, file);
         // An existing producer snapshot may describe batches that the log no longer has.
         const isNeeded = path.endsWith(".snapshot") && !isInMetadataLog(path);
         if (priorityOf(path) !== "rebuildable" || isNeeded) continue;

@@ -1,6 +1,7 @@
 /** Helpers for taking snapshots of an in-memory log while it is being written. */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { FileSystemError, type MemoryFiles } from "../../lib/testing/memory_files.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
 import { BatchView } from "../../protocol/records/batch.ts";
 import { readRecords, type Record } from "../../protocol/records/read.ts";
 import { batchesInFile } from "../segment/batches_in_file.ts";
@@ -67,6 +68,7 @@ export function takeSnapshot(
 ): Promise<CreatedSnapshot> {
   return createSnapshot({
     files,
+    random: new SeededRandom(1),
     source,
     logDirs: ["/other", "/data"],
     directory: SNAPSHOT_DIRECTORY,
