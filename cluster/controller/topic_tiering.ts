@@ -1,11 +1,6 @@
 /** The controller's part in tiered storage: which topics are tiered, and the first incarnation. */
 import type { BrokerConfig, ConfigValues } from "../../config/broker_config.ts";
-import {
-  AUDIT,
-  CLEANUP_POLICY,
-  CONNECT_TOPICS,
-  findInternalTopic,
-} from "../../config/internal_topics.ts";
+import { CLEANUP_POLICY, findInternalTopic } from "../../config/internal_topics.ts";
 import { listOf } from "../../config/parse.ts";
 import { remoteStoreOf } from "../../config/remote_store.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
@@ -54,13 +49,15 @@ export function checkInternalTiering(
   config: BrokerConfig,
 ): void {
   const internal = findInternalTopic(topic, config);
-  if (internal === undefined || internal === AUDIT) return;
+  if (internal === undefined || internal.backup.store === "ifTiered") return;
   const isTiered = (values: ConfigValues) =>
     new TopicConfig(values, config).boolean(REMOTE_STORAGE);
   if (!isTiered(after) || isTiered(before)) return;
-  const reason = CONNECT_TOPICS.includes(topic)
-    ? "to back up connectors, create a snapshot"
-    : "with tiered storage, committed offsets and schemas are copied to the object store automatically";
+  const { store, contents } = internal.backup;
+  const reason = store === "never"
+    ? `a restore does not need ${contents}`
+    : `with tiered storage, ${contents} are copied to the object store automatically` +
+      (store === "ifEncrypted" ? " if the brokers have an encryption key" : "");
   throw new KafkaError(
     "INVALID_CONFIG",
     `The internal topic ${topic} does not accept ${REMOTE_STORAGE}=true. Omit the config: ${reason}.`,

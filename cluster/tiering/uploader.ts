@@ -1,6 +1,7 @@
 /** Uploads the committed records of a leader's log, and lists them in the manifest. */
 import { joinPath } from "../../lib/fs/files.ts";
 import { BATCH_HEADER_BYTES, BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
+import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import { DATA_SUFFIX, newObjectName } from "../../storage/remote/layout.ts";
 import {
@@ -222,6 +223,7 @@ export class Uploader {
     }
     const isWhole = position === 0 && endPosition === segment.size;
     const snapshot = offsetFileName(segment.baseOffset, PRODUCER_SNAPSHOT_SUFFIX);
+    const { cipher = KEYLESS } = this.context.logs.logEnvironment;
     return {
       prefix: writer.view.objects.prefix,
       name: newObjectName(baseOffset, writer.leaderEpoch, DATA_SUFFIX, random),
@@ -237,6 +239,7 @@ export class Uploader {
       previous,
       producerIdExpirationMs: log.config.producerIdExpirationMs,
       spoolPath: cacheFiles.newSpoolPath(),
+      keys: log.config.remote?.encrypts && !segment.isEncrypted ? cipher.keysInUse : undefined,
       storageClass: config.text("takhin.remote.storage.class"),
       bytesPerSecond: config.number("remote.log.manager.copy.max.bytes.per.second"),
     };

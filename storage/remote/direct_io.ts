@@ -25,6 +25,7 @@ import {
   type Footer,
   footerRange,
 } from "./data_object.ts";
+import { uploadEncrypted } from "./encrypted_upload.ts";
 import type { Chunk, Entry } from "./manifest.ts";
 import { batchesIn, ObjectBuilder } from "./object_builder.ts";
 import type { ChunkIndex, RemoteIo, UploadJob, UploadResult } from "./remote_io.ts";
@@ -92,7 +93,10 @@ export class DirectIo implements RemoteIo {
     return probeConditionalWrites(this.store, this.options.random);
   }
 
-  async upload(job: UploadJob): Promise<UploadResult> {
+  async upload({ keys, ...job }: UploadJob): Promise<UploadResult> {
+    if (keys !== undefined) {
+      return await uploadEncrypted(this.options, job, keys, (copy) => this.upload(copy));
+    }
     const { files, clock } = this.options;
     const producers = new ProducerState(files, "", job.prefix, []);
     const builder = new ObjectBuilder(job, files, this.uploadBuffers, producers);

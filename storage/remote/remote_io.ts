@@ -3,6 +3,7 @@
  * run in workers. All of them reject with `StoreError` if the store fails.
  */
 import type { ObjectStore, PutOptions } from "../../lib/object_store/object_store.ts";
+import type { EncryptionKeys } from "../encryption/encryption_keys.ts";
 import type { AbortedRange, DecodedChunk, Footer } from "./data_object.ts";
 import type { Chunk, Entry } from "./manifest.ts";
 
@@ -33,6 +34,8 @@ export interface UploadJob {
   readonly producerIdExpirationMs: number;
   /** Where compressed chunks are stored until they are sent. */
   readonly spoolPath: string;
+  /** Set if the segment is plaintext, and must be encrypted for the store. */
+  readonly keys?: EncryptionKeys;
   readonly storageClass: string | null;
   /** The limit for all uploads together. */
   readonly bytesPerSecond: number;
