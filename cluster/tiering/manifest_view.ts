@@ -1,6 +1,6 @@
 /** This broker's copy of a partition's manifest and of the pages that are being read. */
 import { StoreError } from "../../lib/object_store/object_store.ts";
-import type { Entry, Manifest, PageSummary } from "../../storage/remote/manifest.ts";
+import type { Entry, Manifest, OffsetRange, PageSummary } from "../../storage/remote/manifest.ts";
 import type { PartitionObjects, StoredManifest } from "../../storage/remote/partition_objects.ts";
 import { RemotePendingError } from "../replicas/partition_tier.ts";
 import type { TieringContext } from "./context.ts";
@@ -22,6 +22,8 @@ interface Load<T> {
 export class ManifestView {
   /** Null until the manifest has been read. */
   stored: StoredManifest | null = null;
+  /** Covers the listed objects that the store has lost, and whose records the leader still has. */
+  lost: OffsetRange | null = null;
   private reload: Load<unknown> | null = null;
   private pages: Map<string, Load<Entry[]>> | null = null;
 

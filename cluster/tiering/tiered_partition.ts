@@ -24,8 +24,10 @@ import { EvictedBatches } from "./evicted_batches.ts";
 import { LeaderWork } from "./leader_work.ts";
 import { ManifestView } from "./manifest_view.ts";
 import { OvertakenError } from "./manifest_writer.ts";
+import { ObjectAudit } from "./object_audit.ts";
 import { RemoteReader } from "./remote_reader.ts";
 import { RetriedTask } from "./retried_task.ts";
+import { staleEnd } from "./stale_copy.ts";
 import { statusOf, type TierStatus } from "./tier_status.ts";
 import { UploadLag } from "./upload_lag.ts";
 
@@ -51,6 +53,7 @@ export class TieredPartition implements PartitionTier {
   private readonly reader: RemoteReader;
   private readonly evicted: EvictedBatches;
   private readonly task: RetriedTask;
+  private readonly audit: ObjectAudit;
   private readonly lag: UploadLag;
   /** Null unless this broker is the leader. */
   private leader: LeaderWork | null = null;
@@ -63,6 +66,7 @@ export class TieredPartition implements PartitionTier {
   /** How many of a follower's reads in a row have found no manifest. */
   private missingPolls = 0;
   private isChecking = false;
+  private isEvicting = false;
   private isStopped = false;
   /** Whether tiered storage was enabled at the latest `update`. */
   wasEnabled: boolean;
@@ -75,6 +79,7 @@ export class TieredPartition implements PartitionTier {
     this.reader = new RemoteReader(context, partition, this.view, onLoaded);
     this.evicted = new EvictedBatches(context, partition, objects, onLoaded);
     this.task = new RetriedTask(context, `tiering ${log.name}`, () => this.work());
+    this.audit = new ObjectAudit(context, partition, this.view, () => this.task.request());
     this.lag = new UploadLag(context.clock.now());
     this.wasEnabled = log.config.remote !== null;
   }
@@ -89,7 +94,12 @@ export class TieredPartition implements PartitionTier {
     const isEnabled = this.log.config.remote !== null;
     const isCurrent = isEnabled === this.wasEnabled &&
       (partition.isLeader ? leader?.writer.leaderEpoch === partition.leaderEpoch : leader === null);
+    // Until the copy is replaced, a restore would bring back the records that compaction removed.
+    const hasEndedCompaction = leader?.verified?.rewrite.isFinal === false &&
+      !this.log.config.compact;
+    if (hasEndedCompaction) this.task.request();
     if (isCurrent) return;
+    this.audit.reset();
     if (leader !== null) leader.writer.isStopped = true;
     if (isEnabled !== this.wasEnabled) this.view.clear();
     this.wasEnabled = isEnabled;
@@ -124,6 +134,23 @@ export class TieredPartition implements PartitionTier {
     if (clock.now() - (lastMs ?? Infinity) >= READ_PROBLEM_MS_MAX) stats.clear(this.reading);
     void this.checkRetention(true);
     if (this.leader?.mayBeDue) this.task.request();
+    if (this.leader?.verified && this.wasEnabled) this.audit.tick(this.leader.verified);
+    this.checkPolicy();
+  }
+
+  /** The controller rejects this change, but cannot prevent it in a static broker default. */
+  private checkPolicy(): void {
+    const { log, context: { stats } } = this;
+    if (log.config.compact && log.logStartOffset < log.localStartOffset) {
+      stats.fail(
+        this.compacting,
+        "a log with evicted records cannot be compacted; set cleanup.policy=delete on the topic",
+      );
+    } else if (stats.problems.size > 0) stats.clear(this.compacting);
+  }
+
+  private get compacting(): string {
+    return `compacting ${this.log.name}`;
   }
 
   private get reading(): string {
@@ -137,14 +164,18 @@ export class TieredPartition implements PartitionTier {
       !this.isStopped && log === this.log && log.isInUse && !partition.isHeld &&
       partition.truncation === null;
     if (this.isChecking || !isStable()) return;
+    const onError = (error: unknown) =>
+      this.context.logger.error("retention failed", { log: log.name, error: String(error) });
     this.isChecking = true;
     try {
       const reading = log.newRead().run(() => isStable() ? this.readRetention() : null);
       const startOffset = reading instanceof Promise ? await reading : reading;
       if (startOffset !== null && isStable()) this.applyRetention(startOffset, mayRoll);
-      await this.evict(log, this.leader?.verified ?? null);
+      if (this.expiredEnd <= log.localStartOffset) this.audit.clearEvictionProblem();
+      // An eviction may wait for the store, which must not delay total retention.
+      this.evict(log, this.leader?.verified ?? null).catch(onError);
     } catch (error) {
-      this.context.logger.error("retention failed", { log: log.name, error: String(error) });
+      onError(error);
     } finally {
       this.isChecking = false;
     }
@@ -182,7 +213,7 @@ export class TieredPartition implements PartitionTier {
 
   /** Deletes the locally expired segments that the manifest lists. */
   private async evict(log: PartitionLog, manifest: Manifest | null): Promise<void> {
-    if (manifest === null || manifest.startOffset > log.logStartOffset) return;
+    if (this.isEvicting || manifest === null || manifest.startOffset > log.logStartOffset) return;
     if (predatesDisabling(manifest, this.partition, this.context)) return;
     const { config } = log;
     const storedEnd = Math.min(this.expiredEnd, manifest.endOffset, log.highWatermark);
@@ -191,20 +222,39 @@ export class TieredPartition implements PartitionTier {
     if (log.recoveryPoint < storedEnd && log.isInUse) log.syncs.scheduleClosedSegmentsSync();
     const endOffset = Math.min(storedEnd, log.recoveryPoint);
     if (endOffset <= log.localStartOffset || conflictsAt(log, manifest, endOffset - 1)) return;
+    const { leaderEpoch } = this.partition;
     const mayEvict = () =>
-      !this.isStopped && log.isInUse && log.config === config && config.remote?.copies === true &&
+      !this.isStopped && this.partition.leaderEpoch === leaderEpoch && log.isInUse &&
+      log.config === config && config.remote?.copies === true &&
       !config.compact && this.partition.truncation === null;
-    if (!mayEvict() || log.segments.locate(endOffset).segment === log.segments.first) return;
-    await log.syncProducersAt(endOffset);
-    while (mayEvict() && log.evictBefore(endOffset)) await sleep(this.context.clock, 0);
+    const { baseOffset } = log.segments.locate(endOffset).segment;
+    if (!mayEvict() || baseOffset === log.segments.first.baseOffset) return;
+    // A follower that has compacted more than its leader evicts that range as a whole. Otherwise it
+    // could serve a stored record whose tombstone it has removed.
+    if (staleEnd(this.context.logs, log, manifest) > (this.leader === null ? baseOffset : 0)) {
+      return;
+    }
+    this.isEvicting = true;
+    try {
+      if (!await this.audit.confirm(manifest, baseOffset) || !mayEvict()) return;
+      this.audit.clearEvictionProblem();
+      await log.syncProducersAt(baseOffset);
+      while (mayEvict() && log.evictBefore(baseOffset)) await sleep(this.context.clock, 0);
+    } finally {
+      this.isEvicting = false;
+    }
   }
 
   private async work(): Promise<void> {
     for (let overtaken = 0; !this.isStopped && this.log.isInUse;) {
       const { leader } = this;
       if (leader === null) return await this.follow();
+      const isRepair = this.audit.isManifestLost || this.view.lost !== null;
+      if (this.audit.isManifestLost) leader.writer.invalidate();
+      this.audit.isManifestLost = false;
       try {
         if (!await leader.step()) return;
+        if (isRepair) this.audit.request();
         overtaken = 0;
         await this.checkRetention(false);
       } catch (error) {
@@ -329,6 +379,8 @@ export class TieredPartition implements PartitionTier {
     this.isStopped = true;
     if (this.leader !== null) this.leader.writer.isStopped = true;
     this.task.stop();
+    this.audit.reset();
+    this.context.stats.clear(this.compacting);
     this.context.stats.clear(this.reading);
     this.context.cache.evictAll(this.view.objects.prefix);
   }

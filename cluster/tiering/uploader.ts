@@ -1,5 +1,6 @@
 /** Uploads the committed records of a leader's log, and lists them in the manifest. */
 import { joinPath } from "../../lib/fs/files.ts";
+import { isStoreError } from "../../lib/object_store/object_store.ts";
 import { BATCH_HEADER_BYTES, BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
 import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
@@ -8,6 +9,7 @@ import {
   continuationOffset,
   type Entry,
   type Manifest,
+  type OffsetRange,
   totalsOf,
   withEntries,
 } from "../../storage/remote/manifest.ts";
@@ -21,6 +23,7 @@ import { offsetFileName, PRODUCER_SNAPSHOT_SUFFIX } from "../../storage/segment/
 import type { Partition } from "../replicas/partition.ts";
 import { longIntervalMs, taskIntervalMs, type TieringContext } from "./context.ts";
 import { type ManifestWriter, OvertakenError } from "./manifest_writer.ts";
+import { cleanedOffsetOf, staleEnd } from "./stale_copy.ts";
 import type { UploadLag } from "./upload_lag.ts";
 
 /** A compacted log is uploaded again once its copy is this much larger, or after this many long intervals. */
@@ -32,7 +35,9 @@ interface Uploaded {
   readonly results: readonly UploadResult[];
   /** The manifest's end offset when they were planned. */
   readonly endOffset: number;
-  readonly rewrite?: Manifest["rewrite"];
+  /** Whether they continue the listed objects, replace some of them, or replace all. */
+  readonly kind: "next" | "range" | "all";
+  readonly rewrite: Manifest["rewrite"];
 }
 
 export class Uploader {
@@ -69,7 +74,8 @@ export class Uploader {
     const { log, nextOffset } = this;
     if (this.uploaded !== null) return true;
     if (!log.config.remote?.copies) return false;
-    return (log.config.compact && this.isRewriteDue()) || nextOffset < log.lastStableOffset;
+    return this.isRewriteDue() || this.writer.view.lost !== null ||
+      nextOffset < log.lastStableOffset;
   }
 
   /** Estimates the age of the records that an earlier leader has left, from the first one's timestamp. */
@@ -87,11 +93,7 @@ export class Uploader {
 
   /** Uploads and lists the next range if it is due. Returns whether it did. */
   async step(): Promise<boolean> {
-    if (this.uploaded === null && this.mayBeDue) {
-      this.uploaded = this.log.config.compact && this.isRewriteDue()
-        ? await this.uploadAll()
-        : await this.uploadNext();
-    }
+    if (this.uploaded === null && this.mayBeDue) this.uploaded = await this.uploadDue();
     if (this.uploaded === null) return false;
     await this.list(this.uploaded);
     this.uploaded = null;
@@ -107,7 +109,60 @@ export class Uploader {
     });
   }
 
+  private async uploadDue(): Promise<Uploaded | null> {
+    const { log, writer: { view, view: { lost }, manifest: { endOffset } } } = this;
+    if (log.lastStableOffset < endOffset) return null;
+    const isLocal = log.logStartOffset >= log.localStartOffset;
+    // After a failure, new records are uploaded until the next audit reports the loss again.
+    view.lost = null;
+    if (this.isRewriteDue()) {
+      if (isLocal) return await this.uploadAll();
+      return await this.uploadAgain({ baseOffset: log.localStartOffset, nextOffset: endOffset });
+    }
+    if (lost === null) return await this.uploadNext();
+    this.context.logger.warn("uploading records again that the object store has lost", {
+      log: log.name,
+      ...lost,
+    });
+    return await (log.config.compact && isLocal ? this.uploadAll() : this.uploadAgain(lost));
+  }
+
+  /** Must be read before an upload starts, because the policy may change during it. */
+  private get plannedRewrite(): Manifest["rewrite"] {
+    const { rewrite } = this.writer.manifest;
+    if (this.log.config.compact) return { ...rewrite, isFinal: false };
+    const cleanedOffset = Math.max(rewrite.cleanedOffset, this.cleanedOffset);
+    return { ...rewrite, cleanedOffset, isFinal: true };
+  }
+
+  /** Replaces the objects that overlap a range, except those with evicted records. */
+  private async uploadAgain({ baseOffset, nextOffset }: OffsetRange): Promise<Uploaded> {
+    const { log, plannedRewrite: rewrite, writer: { manifest, view: { objects } } } = this;
+    const listed = await Array.fromAsync(objects.extentsIn(manifest, baseOffset, nextOffset));
+    const startOffset = listed.map((each) => Math.max(each.baseOffset, log.logStartOffset))
+      .find((offset) => offset >= log.localStartOffset);
+    const results = startOffset === undefined
+      ? []
+      : await this.uploadRange(startOffset, listed.at(-1)!.nextOffset);
+    return { kind: "range", results, endOffset: manifest.endOffset, rewrite };
+  }
+
+  private async uploadRange(startOffset: number, endOffset: number): Promise<UploadResult[]> {
+    const results: UploadResult[] = [];
+    for (let offset = startOffset; offset < endOffset;) {
+      const range = await this.read((log) => nextRange(log, offset, endOffset));
+      if (range === null || offset < this.log.localStartOffset) {
+        this.onOrphan();
+        throw new OvertakenError("segments were deleted while they were being uploaded");
+      }
+      results.push(await this.upload(range, results.at(-1)?.entry ?? null));
+      offset = range.nextOffset;
+    }
+    return results;
+  }
+
   private async uploadNext(): Promise<Uploaded | null> {
+    const rewrite = this.plannedRewrite;
     const { clock, config } = this.context;
     const { entries, endOffset } = this.writer.manifest;
     const range = await this.read((log) => {
@@ -121,13 +176,11 @@ export class Uploader {
     });
     if (range === null) return null;
     const previous = entries.find(({ nextOffset }) => nextOffset === range.baseOffset) ?? null;
-    return { results: [await this.upload(range, previous)], endOffset };
+    return { kind: "next", results: [await this.upload(range, previous)], endOffset, rewrite };
   }
 
   private get cleanedOffset(): number {
-    const { log } = this;
-    const directory = this.context.logs.directories.find(({ logs }) => logs.has(log));
-    return directory?.cleanedOffset(log) ?? 0;
+    return cleanedOffsetOf(this.context.logs, this.log);
   }
 
   /**
@@ -141,8 +194,9 @@ export class Uploader {
   private isRewriteDue(): boolean {
     const { clock, config } = this.context;
     const { log, cleanedOffset, writer: { manifest } } = this;
-    if (log.logStartOffset < log.localStartOffset) return false;
     if (log.lastStableOffset < manifest.endOffset) return false;
+    if (!log.config.compact) return staleEnd(this.context.logs, log, manifest) > 0;
+    if (log.logStartOffset < log.localStartOffset) return false;
     if (cleanedOffset <= this.nextOffset) this.aheadOfCleanerMs = clock.monotonic();
     else if (this.mayMissTombstones(this.aheadOfCleanerMs)) return true;
     if (cleanedOffset <= manifest.rewrite.cleanedOffset) return false;
@@ -158,20 +212,15 @@ export class Uploader {
     const { log, cleanedOffset, writer: { manifest: { endOffset } } } = this;
     const { lastStableOffset, segments: { closed } } = log;
     const startedMs = clock.monotonic();
-    const results: UploadResult[] = [];
+    const isFinal = !log.config.compact;
+    let results: UploadResult[];
     try {
-      for (let offset = log.logStartOffset; offset < lastStableOffset;) {
-        const range = await this.read((log) => nextRange(log, offset, lastStableOffset));
-        if (range === null || offset < log.localStartOffset) break;
-        results.push(await this.upload(range, results.at(-1)?.entry ?? null));
-        offset = range.nextOffset;
-      }
+      results = await this.uploadRange(log.logStartOffset, lastStableOffset);
       const isUnchanged = closed.every((each) =>
         log.segments.locate(each.baseOffset).segment === each
       );
-      const isComplete = (results.at(-1)?.entry.nextOffset ?? 0) >= lastStableOffset;
       if (results.length === 0) return null;
-      if (!isComplete || (!isUnchanged && this.mayMissTombstones(startedMs))) {
+      if (!isFinal && !isUnchanged && this.mayMissTombstones(startedMs)) {
         throw new OvertakenError("the log was compacted while it was being uploaded");
       }
     } catch (error) {
@@ -179,13 +228,14 @@ export class Uploader {
       this.rewriteAfterMs = clock.monotonic() + longIntervalMs(this.context.config);
       throw error;
     }
-    return { results, endOffset, rewrite: { timeMs: clock.now(), cleanedOffset } };
+    const rewrite = { timeMs: clock.now(), cleanedOffset, isFinal };
+    return { kind: "all", results, endOffset, rewrite };
   }
 
   private async upload(range: UploadRange, previous: Entry | null): Promise<UploadResult> {
     const { io, uploads, stats } = this.context;
     const { writer, log } = this;
-    // The sweeper treats objects without a manifest as those of a deleted topic.
+    // The manifest must have this writer before its first object exists.
     if (!writer.hasFenced) await writer.swap(writer.manifest);
     // After a power failure, the store must not have records that the only replica has lost.
     if (log.durableOffset < range.nextOffset) await log.sync();
@@ -200,8 +250,9 @@ export class Uploader {
         this.onOrphan();
         if (!isInLog()) throw new OvertakenError();
         counts.copyErrors++;
-        if (error.message.startsWith(job.segmentPath)) range.segment.suspect(error.message);
-        throw error;
+        if (!error.message.startsWith(job.segmentPath)) throw error;
+        range.segment.suspect(error.message);
+        throw corruptionError(error.message, log);
       });
     });
     // The file was opened by its path, which may have belonged to a compacted segment by then.
@@ -219,7 +270,7 @@ export class Uploader {
     const { log, writer } = this;
     const { segment, baseOffset, nextOffset, position, endPosition } = range;
     if (segment.integrity.needsRepair) {
-      throw new CorruptBatchError(`${segment.logPath} must be repaired before it is uploaded`);
+      throw corruptionError(`${segment.logPath} must be repaired before it is uploaded`, log);
     }
     const isWhole = position === 0 && endPosition === segment.size;
     const snapshot = offsetFileName(segment.baseOffset, PRODUCER_SNAPSHOT_SUFFIX);
@@ -245,23 +296,44 @@ export class Uploader {
     };
   }
 
-  private async list({ results, endOffset, rewrite }: Uploaded): Promise<void> {
+  private async list(uploaded: Uploaded): Promise<void> {
+    const { kind, results, endOffset, rewrite } = uploaded;
     const { log, writer, writer: { manifest } } = this;
-    const entries = results.map(({ entry }) => entry);
-    const last = entries.at(-1)!;
     // A swap whose response was lost may have succeeded.
-    if (manifest.entries.some(({ name }) => name === last.name)) return;
+    if (manifest.entries.some(({ name }) => name === results.at(-1)?.entry.name)) return;
     if (manifest.endOffset !== endOffset || log.config.remote === null) return this.onOrphan();
+    const changed = await this.withUploaded(manifest, uploaded);
     await writer.swap({
-      ...withEntries(manifest, entries, this.context.clock.now(), rewrite !== undefined),
-      rewrite: rewrite ?? manifest.rewrite,
+      ...changed,
+      rewrite,
       maxProducerId: results.reduce(
         (max, each) => Math.max(max, each.maxProducerId),
         manifest.maxProducerId,
       ),
-      epochs: log.leaderEpochs.all.filter(({ startOffset }) => startOffset < last.nextOffset),
+      epochs: log.leaderEpochs.all.filter(({ startOffset }) => startOffset < changed.endOffset),
     });
-    if (rewrite === undefined) return;
-    this.aheadOfCleanerMs = this.context.clock.monotonic();
+    if (kind === "all") this.aheadOfCleanerMs = this.context.clock.monotonic();
   }
+
+  private async withUploaded(manifest: Manifest, { kind, results }: Uploaded): Promise<Manifest> {
+    const entries = results.map(({ entry }) => entry);
+    const nowMs = this.context.clock.now();
+    if (entries.length === 0) return manifest;
+    if (kind !== "range") return withEntries(manifest, entries, nowMs, kind === "all");
+    this.onOrphan(); // Pages become unlisted.
+    try {
+      return await this.writer.view.objects.replaced(manifest, entries, nowMs);
+    } catch (error) {
+      // Another page has been lost, so a retry needs a larger range.
+      if (isStoreError(error, "missing")) this.uploaded = null;
+      throw error;
+    }
+  }
+}
+
+function corruptionError(problem: string, { directory }: PartitionLog): CorruptBatchError {
+  return new CorruptBatchError(
+    `${problem}; uploads continue after a repair from another replica. If there is none, stop ` +
+      `the node and run \`takhin log repair ${directory} --apply\`, which drops the corrupt records`,
+  );
 }

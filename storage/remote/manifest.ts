@@ -23,10 +23,13 @@ export interface Chunk {
   readonly crc32c: number;
 }
 
-/** The properties of a range of the log that retention depends on. */
-export interface Extent {
+export interface OffsetRange {
   readonly baseOffset: number;
   readonly nextOffset: number;
+}
+
+/** The properties of a range of the log that retention depends on. */
+export interface Extent extends OffsetRange {
   readonly logBytes: number;
   /** -1 if no record has a timestamp. */
   readonly maxTimestamp: number;
@@ -92,7 +95,12 @@ export interface Manifest {
   readonly entries: readonly Entry[];
   readonly retired: readonly RetiredObject[];
   /** When a compacted log was last uploaded in full, and up to which offset it was compacted then. */
-  readonly rewrite: { readonly timeMs: number; readonly cleanedOffset: number };
+  readonly rewrite: {
+    readonly timeMs: number;
+    readonly cleanedOffset: number;
+    /** False if compaction may have changed the log since its upload. Earlier versions omit it. */
+    readonly isFinal?: boolean;
+  };
 }
 
 /** The state of a partition that has no manifest. */
@@ -162,7 +170,7 @@ export function summarize(name: string, entries: readonly Entry[]): PageSummary 
   };
 }
 
-function retire(
+export function retire(
   { retired }: Manifest,
   objects: readonly StoredExtent[],
   retiredMs: number,

@@ -9,6 +9,8 @@ import {
   extentsOf,
   type Manifest,
   type PageSummary,
+  retire,
+  withStart,
 } from "./manifest.ts";
 import type { MetadataStore } from "./remote_io.ts";
 
@@ -83,12 +85,57 @@ export class PartitionObjects {
     };
   }
 
+  /** Yields the entries that overlap a range. A missing or corrupt page is yielded as its summary. */
+  async *extentsIn(
+    manifest: Manifest,
+    startOffset: number,
+    endOffset = Infinity,
+  ): AsyncGenerator<Entry | PageSummary> {
+    const overlaps = (each: Extent) => each.nextOffset > startOffset && each.baseOffset < endOffset;
+    for (const page of manifest.pages.filter(overlaps)) {
+      const extents: readonly (Entry | PageSummary)[] = await this.readPage(page).catch((error) => {
+        if (isStoreError(error, "missing") || isStoreError(error, "corrupt")) return [page];
+        throw error;
+      });
+      yield* extents.filter(overlaps);
+    }
+    yield* manifest.entries.filter(overlaps);
+  }
+
+  /**
+   * Returns the manifest with `added` in place of the entries that they overlap, which are retired.
+   * The pages from there on become unlisted, because retiring a page would delete all of its entries.
+   */
+  async replaced(manifest: Manifest, added: readonly Entry[], nowMs: number): Promise<Manifest> {
+    const isBefore = ({ nextOffset }: Extent) => nextOffset <= added[0].baseOffset;
+    const isAfter = ({ baseOffset }: Extent) => baseOffset >= added.at(-1)!.nextOffset;
+    const pages = manifest.pages.filter(isBefore);
+    const rest = await Array.fromAsync(this.extentsIn(manifest, pages.at(-1)?.nextOffset ?? 0));
+    const entries = [...rest.filter(isBefore), ...added, ...rest.filter(isAfter)].map((each) => {
+      if ("chunks" in each) return each;
+      throw new StoreError("missing", `${this.prefix}${each.name} is missing or corrupt`);
+    });
+    const overlapped = rest.filter((each) => !isBefore(each) && !isAfter(each));
+    // If they start inside an entry, the earlier records have been deleted.
+    const [{ baseOffset }] = added;
+    const changed = { ...manifest, pages, entries, retired: retire(manifest, overlapped, nowMs) };
+    return overlapped[0].baseOffset < baseOffset
+      ? withStart(changed, baseOffset, [], nowMs)
+      : changed;
+  }
+
+  /** Returns the sizes of the stored objects, by name. */
+  async listSizes(): Promise<Map<string, number>> {
+    const sizes = new Map<string, number>();
+    for await (const { objects } of listPages(this.store, this.prefix)) {
+      for (const { key, size } of objects) sizes.set(key.slice(this.prefix.length), size);
+    }
+    return sizes;
+  }
+
   /** Returns the names of the stored objects that the manifest neither lists nor has retired. */
   async findUnlisted(manifest: Manifest): Promise<string[]> {
-    const unlisted = new Set<string>();
-    for await (const { objects } of listPages(this.store, this.prefix)) {
-      for (const { key } of objects) unlisted.add(key.slice(this.prefix.length));
-    }
+    const unlisted = new Set((await this.listSizes()).keys());
     unlisted.delete(MANIFEST_NAME);
     for (const { name } of [...manifest.pages, ...manifest.retired]) unlisted.delete(name);
     for await (const { name } of this.entries(manifest)) unlisted.delete(name);

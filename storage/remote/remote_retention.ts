@@ -12,11 +12,11 @@ import { localTail } from "./upload_plan.ts";
 function expiredEnd(
   log: PartitionLog,
   units: readonly RetainedSegment[],
-  limits: { retentionMs: number; retentionBytes: number; nowMs: number },
+  limits: { retentionMs: number; retentionBytes: number; nowMs: number; delete: boolean },
 ): number {
   const { logStartOffset, logEndOffset, highWatermark } = log;
   const bounds = { ...limits, logStartOffset, logEndOffset, highWatermark };
-  const expired = expiredSegments(units, { ...bounds, delete: log.config.delete });
+  const expired = expiredSegments(units, bounds);
   const count = sumOf(expired, (each) => each.count);
   return count === 0 ? 0 : units[count]?.baseOffset ?? logEndOffset;
 }
@@ -32,7 +32,8 @@ export function retainedStart(log: PartitionLog, manifest: Manifest | null, nowM
     : manifest === null
     ? [unknownRemotePart(log)]
     : remotePart(log, manifest);
-  return expiredEnd(log, [...remote, ...segmentsOf(log)], { retentionMs, retentionBytes, nowMs });
+  const limits = { retentionMs, retentionBytes, nowMs, delete: log.config.delete };
+  return expiredEnd(log, [...remote, ...segmentsOf(log)], limits);
 }
 
 /**
@@ -86,5 +87,6 @@ export function locallyExpiredEnd(log: PartitionLog, nowMs: number): number {
     },
   }));
   const { localRetentionMs: retentionMs, localRetentionBytes: retentionBytes } = remote;
-  return expiredEnd(log, units, { retentionMs, retentionBytes, nowMs });
+  // Local retention also applies if the cleanup policy is empty (KAFKA-19112).
+  return expiredEnd(log, units, { retentionMs, retentionBytes, nowMs, delete: true });
 }
