@@ -363,6 +363,7 @@ export class Broker {
     await this.logs.start();
     this.encryption.start();
     await this.replicas.directoriesReported();
+    if (this.tiering !== null && "checkStore" in this.tiering) await this.tiering.checkStore();
     await lifecycle.unfence();
     if (controller.isActive) {
       // After a controller failover, the next ISR update of each partition reports the recovery.
@@ -399,6 +400,7 @@ export class Broker {
       pacer,
       logs,
       location,
+      wasCleanShutdown: logs.directories.every(({ state }) => state.clean),
       controller: this.metadata.controller,
       image: () => this.metadata.loader.image,
       onHoldChanged: () => this.coordinators.onLeadershipChanged(),

@@ -36,6 +36,7 @@ import {
   type ControllerResult,
   runOperationInSteps,
 } from "./operation.ts";
+import { newTimelineRecords } from "./store_ownership.ts";
 import { firstIncarnationRecords } from "./topic_tiering.ts";
 
 export interface ControllerOptions {
@@ -170,7 +171,7 @@ export class Controller implements RaftListener {
     if (this.committed.image.features.size === 0) {
       records.push(...activationRecords(bootstrap, config.number("min.insync.replicas")));
     }
-    records.push(...firstIncarnationRecords(this.context));
+    records.push(...firstIncarnationRecords(this.context), ...newTimelineRecords(this.context));
     if (records.length > 0) await runToCompletion(this.append(records, this.baseState));
   }
 

@@ -6,6 +6,9 @@ import type {
   DeleteTopicsResponse,
 } from "../../protocol/messages/20_delete_topics.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { topicPrefix } from "../../storage/remote/layout.ts";
+import { incarnationOf } from "../image/incarnation.ts";
+import { tombstoneRecords } from "../image/topic_tombstones.ts";
 import {
   type ApiError,
   apiError,
@@ -88,5 +91,11 @@ export function* deleteTopics(
     }
   }
   checkRecordLimit(records);
+  if (incarnationOf(image) !== null) {
+    const deleted = results.filter(({ errorCode }) => errorCode === NO_ERROR.errorCode);
+    records.push(
+      ...tombstoneRecords(image, deleted.map(({ name, topicId }) => topicPrefix(name!, topicId!))),
+    );
+  }
   return { records, response: { responses: results } };
 }

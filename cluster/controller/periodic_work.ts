@@ -2,6 +2,7 @@
 import type { BrokerConfig } from "../../config/broker_config.ts";
 import { type Clock, every, type Timer } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
+import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import type { RaftListener } from "../../raft/raft_listener.ts";
 import type { Controller } from "./controller.ts";
 import type { ControllerContext } from "./operation.ts";
@@ -12,6 +13,7 @@ import {
   isUnfinished,
 } from "./periodic_elections.ts";
 import { CLEANUP_CHECK_MS, ReassignmentCleanup } from "./reassignment_cleanup.ts";
+import { heartbeatIntervalMs, writesToStore } from "./store_ownership.ts";
 
 export interface PeriodicWorkOptions {
   readonly controller: Pick<Controller, "submit" | "inspect" | "isActive">;
@@ -22,6 +24,7 @@ export interface PeriodicWorkOptions {
 
 export class PeriodicWork implements RaftListener {
   private timers: readonly Timer[] = [];
+  private isAdvancing = false;
 
   constructor(private readonly options: PeriodicWorkOptions) {}
 
@@ -41,7 +44,27 @@ export class PeriodicWork implements RaftListener {
       const periodMs = config.number("leader.imbalance.check.interval.seconds") * 1000;
       timers.push(schedule(periodMs, electPreferredLeaders));
     }
+    if (writesToStore(config)) {
+      timers.push(every(clock, heartbeatIntervalMs(config) / 2, () => void this.advanceTimeline()));
+    }
     this.timers = timers;
+  }
+
+  /** Keeps the metadata log of an idle cluster growing, so that it soon leaves any copy of itself behind. */
+  private async advanceTimeline(): Promise<void> {
+    const { controller, logger } = this.options;
+    if (this.isAdvancing) return;
+    this.isAdvancing = true;
+    try {
+      const records = [metadataRecord("NoOpRecord", 0, {})];
+      await controller.submit(() => ({ records, response: null }));
+    } catch (error) {
+      if (controller.isActive && this.timers.length > 0) {
+        logger.warn("failed to append a no-op record", { error: String(error) });
+      }
+    } finally {
+      this.isAdvancing = false;
+    }
   }
 
   private async runElections(elections: (context: ControllerContext) => Elections): Promise<void> {

@@ -7,7 +7,12 @@
  * controller exits when it replays the record.
  */
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { ConfigResourceType, configsOf, type MetadataImage } from "./metadata_image.ts";
+import {
+  ConfigResourceType,
+  configsOf,
+  type ConfigsOfResource,
+  type MetadataImage,
+} from "./metadata_image.ts";
 
 export interface Incarnation {
   /** A random ID, chosen when tiered storage is first enabled. */
@@ -19,10 +24,32 @@ export interface Incarnation {
 export const INCARNATION_RESOURCE = "-2";
 const LINEAGE = "takhin.remote.lineage";
 const GENERATION = "takhin.remote.generation";
+const SUCCESSION = "takhin.remote.succession";
+
+export const TAKEOVER_KEY = "takhin.remote.takeover.generation";
+
+/** The operator's decision that lets a generation replace an earlier one in the store. */
+export type Succession = "recovery" | "takeover";
+
+/** Returns the hidden configs, which hold all of the cluster's state about its object store. */
+export function storeStateOf(image: MetadataImage): ConfigsOfResource {
+  return configsOf(image, ConfigResourceType.BROKER, INCARNATION_RESOURCE);
+}
+
+/** Returns the hidden configs whose names have a prefix, without it. */
+export function storeStateWithPrefix(image: MetadataImage, prefix: string): [string, string][] {
+  return [...storeStateOf(image)].filter(([name]) => name.startsWith(prefix))
+    .map(([name, value]) => [name.slice(prefix.length), value]);
+}
+
+export function storeStateRecord(name: string, value: string | null): MetadataRecord {
+  const resource = { resourceType: ConfigResourceType.BROKER, resourceName: INCARNATION_RESOURCE };
+  return metadataRecord("ConfigRecord", 0, { ...resource, name, value });
+}
 
 /** Returns null until the controller has written the incarnation. */
 export function incarnationOf(image: MetadataImage): Incarnation | null {
-  const values = configsOf(image, ConfigResourceType.BROKER, INCARNATION_RESOURCE);
+  const values = storeStateOf(image);
   const [lineage, generation] = [values.get(LINEAGE), values.get(GENERATION)];
   if (lineage === undefined || generation === undefined) return null;
   return { lineage, generation: Number(generation) };
@@ -30,12 +57,17 @@ export function incarnationOf(image: MetadataImage): Incarnation | null {
 
 /** Returns the records that store an incarnation. They must be appended in one batch. */
 export function incarnationRecords({ lineage, generation }: Incarnation): MetadataRecord[] {
-  return [[LINEAGE, lineage], [GENERATION, String(generation)]].map(([name, value]) =>
-    metadataRecord("ConfigRecord", 0, {
-      resourceType: ConfigResourceType.BROKER,
-      resourceName: INCARNATION_RESOURCE,
-      name,
-      value,
-    })
-  );
+  return [storeStateRecord(LINEAGE, lineage), storeStateRecord(GENERATION, String(generation))];
+}
+
+/** Returns null for the first generation and for a restored one, which the restore has given its store. */
+export function successionOf(image: MetadataImage): Succession | null {
+  const values = storeStateOf(image);
+  const [generation, succession] = values.get(SUCCESSION)?.split(":") ?? [];
+  return succession && generation === values.get(GENERATION) ? succession as Succession : null;
+}
+
+export function successionRecords(next: Incarnation, succession: Succession): MetadataRecord[] {
+  const record = storeStateRecord(SUCCESSION, `${next.generation}:${succession}`);
+  return [...incarnationRecords(next), record];
 }

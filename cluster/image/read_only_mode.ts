@@ -2,8 +2,8 @@
  * The metadata of a read-only cluster, which serves the tiered topics of another cluster. Like the
  * incarnation, it is stored as the configs of a broker that no request can name.
  */
-import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { INCARNATION_RESOURCE } from "./incarnation.ts";
+import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { storeStateOf, storeStateRecord } from "./incarnation.ts";
 import { ConfigResourceType, configsOf, type MetadataImage } from "./metadata_image.ts";
 
 export const READ_ONLY_KEY = "takhin.remote.read.only";
@@ -24,22 +24,13 @@ export interface ImportSource {
   readonly checkpoint: string;
 }
 
-function valueOf(image: MetadataImage, name: string): string | undefined {
-  return configsOf(image, ConfigResourceType.BROKER, INCARNATION_RESOURCE).get(name);
-}
-
-function recordOf(name: string, value: string): MetadataRecord {
-  const resource = { resourceType: ConfigResourceType.BROKER, resourceName: INCARNATION_RESOURCE };
-  return metadataRecord("ConfigRecord", 0, { ...resource, name, value });
-}
-
 /** The mode is written with a cluster's first records, and never changes. */
 export function isReadOnlyCluster(image: MetadataImage): boolean {
-  return valueOf(image, READ_ONLY_KEY) === "true";
+  return storeStateOf(image).get(READ_ONLY_KEY) === "true";
 }
 
 export function readOnlyModeRecord(): MetadataRecord {
-  return recordOf(READ_ONLY_KEY, "true");
+  return storeStateRecord(READ_ONLY_KEY, "true");
 }
 
 /** A read-only cluster cannot tier its own topics, so each of its tiered topics is imported. */
@@ -50,10 +41,16 @@ export function isImportedTopic(image: MetadataImage, topic: string): boolean {
 
 /** Returns null until the first topic has been imported. */
 export function importSourceOf(image: MetadataImage): ImportSource | null {
-  const [lineage, checkpoint] = [valueOf(image, SOURCE_LINEAGE), valueOf(image, SOURCE_CHECKPOINT)];
+  const [lineage, checkpoint] = [
+    storeStateOf(image).get(SOURCE_LINEAGE),
+    storeStateOf(image).get(SOURCE_CHECKPOINT),
+  ];
   return lineage === undefined || checkpoint === undefined ? null : { lineage, checkpoint };
 }
 
 export function importSourceRecords({ lineage, checkpoint }: ImportSource): MetadataRecord[] {
-  return [recordOf(SOURCE_LINEAGE, lineage), recordOf(SOURCE_CHECKPOINT, checkpoint)];
+  return [
+    storeStateRecord(SOURCE_LINEAGE, lineage),
+    storeStateRecord(SOURCE_CHECKPOINT, checkpoint),
+  ];
 }

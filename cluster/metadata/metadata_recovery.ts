@@ -17,7 +17,7 @@ import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { fenceBroker } from "../controller/brokers.ts";
 import { applyRecords } from "../image/apply.ts";
 import { imageRecords } from "../image/image_records.ts";
-import { incarnationOf, incarnationRecords } from "../image/incarnation.ts";
+import { incarnationOf, successionRecords } from "../image/incarnation.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import { intactImage } from "./stored_image.ts";
 
@@ -60,7 +60,8 @@ function advanceEpoch(epoch: number, gap: number): number {
 function withNextGeneration(image: MetadataImage): MetadataImage {
   const incarnation = incarnationOf(image);
   if (incarnation === null) return image;
-  const records = incarnationRecords({ ...incarnation, generation: incarnation.generation + 1 });
+  const next = { ...incarnation, generation: incarnation.generation + 1 };
+  const records = successionRecords(next, "recovery");
   return applyRecords(image, records, image.offset, image.epoch).image;
 }
 

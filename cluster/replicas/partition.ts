@@ -379,6 +379,7 @@ export class Partition extends Watchable {
     this.requireServing(NO_LEADER_EPOCH, true);
     // Transaction markers are accepted, because their coordinator would retry them forever.
     if (this.imported !== null && origin === "client") throw new ReadOnlyTopicError(this.topic);
+    if (origin === "client") this.tier?.requireWritable();
     if (this.host.isStopped) {
       throw new KafkaError("NOT_LEADER_OR_FOLLOWER", "The broker is shutting down");
     }

@@ -44,6 +44,8 @@ export interface PartitionTier {
    * load the producer's earlier batches and throws REQUEST_TIMED_OUT, so that the producer retries.
    */
   requireNoRetry(batch: BatchView): void;
+  /** Throws KAFKA_STORAGE_ERROR if the store has a history that the log lacks. */
+  requireWritable(): void;
   /** Empties a follower's log, which then continues from the first stored boundary at or after `offset`. */
   rebuildFollower(offset: number): Promise<void>;
 }

@@ -29,6 +29,7 @@ export interface TieringOptions {
   readonly io: RemoteIo;
   readonly stats: TieringStats;
   readonly image: () => MetadataImage;
+  readonly wasCleanShutdown: boolean;
   /** Called when a leader stops or starts serving because of the store. */
   readonly onHoldChanged: () => void;
 }

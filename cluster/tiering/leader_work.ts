@@ -1,7 +1,13 @@
 /** The store operations of a partition's leader in one epoch. They run one at a time. */
-import { StoreError } from "../../lib/object_store/object_store.ts";
+import { isStoreError, StoreError } from "../../lib/object_store/object_store.ts";
+import { KafkaError } from "../../protocol/errors.ts";
 import { staysLocal } from "../../storage/log/log_config.ts";
 import { EVICTED_MARKER, UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
+import {
+  commonEndOffset,
+  type Comparison,
+  haveDifferentRecords,
+} from "../../storage/remote/common_records.ts";
 import { compareHistory } from "../../storage/remote/log_history.ts";
 import {
   continuationOffset,
@@ -10,11 +16,13 @@ import {
   type Manifest,
 } from "../../storage/remote/manifest.ts";
 import { completeTransactions, rebuildAsLeader } from "../../storage/remote/rebuild_log.ts";
+import { successionOf } from "../image/incarnation.ts";
 import type { Partition } from "../replicas/partition.ts";
 import { predatesDisabling, type TieringContext } from "./context.ts";
 import type { ManifestView } from "./manifest_view.ts";
 import { ManifestWriter } from "./manifest_writer.ts";
 import { ObjectCleanup } from "./object_cleanup.ts";
+import { StoreDivergedError } from "./ownership.ts";
 import type { UploadLag } from "./upload_lag.ts";
 import { Uploader } from "./uploader.ts";
 
@@ -24,6 +32,8 @@ export class LeaderWork {
   private readonly cleanup: ObjectCleanup;
   /** The latest manifest that was found to match the log. */
   verified: Manifest | null = null;
+  /** Set while the manifest has a history that the log lacks. */
+  private isDiverged = false;
   private isReconciled = false;
   private readonly epochStartOffset: number;
 
@@ -53,10 +63,22 @@ export class LeaderWork {
       continuationOffset(this.writer.manifest) === 0 && this.writer.manifest.retired.length === 0;
   }
 
+  /** Throws `KafkaError` if new records would get offsets that the store may have used for others. */
+  requireWritable(): void {
+    if (!this.isDiverged && this.context.claim.divergence === null) return;
+    const { log } = this.partition;
+    if (log.config.remote === null) return;
+    throw new KafkaError(
+      "KAFKA_STORAGE_ERROR",
+      `${log.name} accepts no records, because a copy or a restore of this cluster has written ` +
+        "to the object store. See /health and `takhin remote restore`.",
+    );
+  }
+
   /** Performs the most urgent operation. Returns false if there is none. */
   async step(): Promise<boolean> {
     const { writer } = this;
-    writer.requireLeading();
+    await writer.requireClaim();
     try {
       if (!writer.isLoaded) await this.load();
       else if (!await this.change()) return false;
@@ -68,6 +90,7 @@ export class LeaderWork {
 
   private async change(): Promise<boolean> {
     const { writer, uploader, cleanup } = this;
+    if (this.context.claim.hasTwin) return await uploader.step();
     if (this.partition.log.config.remote === null && continuationOffset(writer.manifest) > 0) {
       await writer.swap(emptied(writer.manifest, this.context.clock.now()));
       return true;
@@ -91,15 +114,20 @@ export class LeaderWork {
   private async load(): Promise<void> {
     const { writer } = this;
     this.isReconciled = false;
-    await writer.load();
+    let wasLoaded = false;
     try {
+      await writer.load();
+      wasLoaded = true;
       if (this.partition.log.config.remote !== null) await this.reconcile();
     } catch (error) {
       writer.invalidate();
-      this.verified = null;
+      const isDiverged = error instanceof StoreDivergedError || isStoreError(error, "conflict");
+      if (wasLoaded || isDiverged) this.verified = null;
+      this.isDiverged ||= isDiverged;
       throw error;
     }
     this.isReconciled = true;
+    this.isDiverged = false;
   }
 
   /** Makes the log continue the stored records, so that each offset has one history. */
@@ -108,12 +136,16 @@ export class LeaderWork {
     await partition.truncation;
     writer.requireLeading();
     this.requireEvictedRecords();
+    if (writer.isOfEarlierGeneration) await this.succeed();
     if (this.mustFence) await writer.swap(writer.manifest);
     const history = compareHistory(partition.log, writer.manifest);
+    const isPrefix = history === "behind" && !partition.isHeld &&
+      !await haveDifferentRecords(this.comparison);
+    writer.requireLeading();
     const hasAppended = !partition.isHeld && partition.log.logEndOffset > this.epochStartOffset;
     if (history === "contains") {
       if (partition.isHeld) await this.restore(completeTransactions);
-    } else if (partition.isHeld || (history === "behind" && !hasAppended)) await this.rebuild();
+    } else if (partition.isHeld || (isPrefix && !hasAppended)) await this.rebuild();
     else await this.handleDivergence();
     const { log } = partition;
     const { manifest } = writer;
@@ -133,6 +165,37 @@ export class LeaderWork {
     }
   }
 
+  private get comparison(): Comparison {
+    const { manifest, view: { objects } } = this.writer;
+    return { log: this.partition.log, manifest, objects, io: this.context.io };
+  }
+
+  /** Checks the manifest of an earlier generation, which a copy of this cluster may have continued. */
+  private async succeed(): Promise<void> {
+    const { partition, writer, comparison, comparison: { log, manifest, objects } } = this;
+    const later = manifest.epochs.find(({ epoch }) => epoch > writer.leaderEpoch);
+    if (partition.isHeld && later === undefined) return;
+    if (successionOf(this.context.image()) !== "takeover") {
+      if (later !== undefined || await haveDifferentRecords(comparison)) {
+        await this.handleDivergence();
+      }
+      return;
+    }
+    // The other cluster's retention must not delete local records.
+    const isReplaced = manifest.startOffset > Math.max(log.logStartOffset, log.localStartOffset);
+    const common = partition.isHeld
+      ? await objects.truncated(manifest, later!.startOffset)
+      : isReplaced || staysLocal(log.config)
+      ? { ...await objects.truncated(manifest, 0), startOffset: 0, endOffset: 0, epochs: [] }
+      : await objects.truncated(manifest, await commonEndOffset(comparison));
+    this.requireEvictedRecords(common);
+    if (common.endOffset < manifest.endOffset) {
+      const fields = { log: log.name, from: common.endOffset, to: manifest.endOffset };
+      this.context.logger.warn("discarding remote records after a takeover", fields);
+    }
+    await writer.swap(common);
+  }
+
   /**
    * A held leader may lack committed records, which an earlier leader could still upload. After
    * tiered storage was disabled, the write that empties the manifest could still arrive.
@@ -144,8 +207,8 @@ export class LeaderWork {
   }
 
   /** Accepting the wrong store, or an old copy, would drop all evicted records from the log. */
-  private requireEvictedRecords(): void {
-    const { partition: { log }, writer: { exists, manifest } } = this;
+  private requireEvictedRecords(manifest = this.writer.manifest): void {
+    const { partition: { log }, writer: { exists } } = this;
     const missingOffset = Math.max(log.logStartOffset, continuationOffset(manifest));
     if (!log.hasMarker(EVICTED_MARKER) || missingOffset >= log.localStartOffset) return;
     throw new StoreError(
@@ -160,15 +223,15 @@ export class LeaderWork {
   /** The local records have been served. They replace the stored ones only if that loses no others. */
   private async handleDivergence(): Promise<void> {
     const { partition: { log }, writer, context: { logger, clock } } = this;
-    const isBackup = staysLocal(log.config) && log.logStartOffset >= log.localStartOffset;
+    const isBackup = !this.partition.isHeld && staysLocal(log.config) &&
+      log.logStartOffset >= log.localStartOffset;
     if (isBackup || extentsOf(writer.manifest).length === 0) {
       logger.warn("replacing a remote copy that differs from the log", { log: log.name });
       return await writer.swap(emptied(writer.manifest, clock.now()));
     }
-    throw new StoreError(
-      "conflict",
-      `the object store and the log of ${log.name} have different records at the same offsets; ` +
-        "to keep the local ones, disable tiered storage for the topic and enable it again",
+    throw new StoreDivergedError(
+      `the object store and the log of ${log.name} have different records at the same offsets`,
+      (await this.context.claim.require()).generation,
     );
   }
 

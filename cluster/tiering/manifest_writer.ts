@@ -56,15 +56,28 @@ export class ManifestWriter {
     return this.exists && this.manifest.writer.generation < this.generation;
   }
 
+  /** A manifest of an earlier version has been uninterrupted unless the cluster was restored. */
+  get firstWriter(): Writer {
+    const { firstWriter = { generation: 0, leaderEpoch: 0 } } = this.manifest;
+    return this.exists && firstWriter.generation === this.generation ? firstWriter : this.identity;
+  }
+
+  /** Throws `StoreError` unless the cluster owns the store. A new generation makes `load` necessary. */
+  async requireClaim(): Promise<void> {
+    const { generation } = await this.context.claim.require();
+    if (generation !== this.generation) this.invalidate();
+    this.generation = generation;
+    this.requireLeading();
+  }
+
   /** Throws `OvertakenError` unless this broker still leads the partition in this epoch. */
   requireLeading(): void {
     if (this.isStopped || !this.partition.log.isInUse) throw new OvertakenError();
   }
 
-  /** Reads the manifest. Throws `StoreError`, also if a later leader has written it. */
+  /** Reads the manifest, after `requireClaim`. Throws `StoreError`, also if a later leader has written it. */
   async load(): Promise<void> {
     const { claim, loads } = this.context;
-    this.generation = (await claim.require()).generation;
     const read = () => (this.requireLeading(), this.view.read());
     const stored = await (this.partition.isHeld ? read() : loads.run(read));
     this.requireLeading();
@@ -94,6 +107,7 @@ export class ManifestWriter {
       ...changed,
       version: version + 1,
       writer: this.identity,
+      firstWriter: this.firstWriter,
       writeId: randomId(this.context.random),
       metadataOffset: this.context.image().offset,
     };

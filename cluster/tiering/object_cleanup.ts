@@ -2,7 +2,12 @@
  * Removes a partition's objects. A listed object is retired by a swap first and deleted later, so
  * neither a crash nor an old leader can leave the manifest pointing at a deleted object.
  */
-import { isObjectName, newObjectName, PAGE_SUFFIX } from "../../storage/remote/layout.ts";
+import {
+  isObjectName,
+  leaderEpochOfName,
+  newObjectName,
+  PAGE_SUFFIX,
+} from "../../storage/remote/layout.ts";
 import {
   PAGE_ENTRIES,
   pageAcross,
@@ -136,7 +141,10 @@ export class ObjectCleanup {
     if (!this.isScanDue) return false;
     const startedMs = this.context.clock.monotonic();
     const unlisted = await this.context.deletions.run(() => objects.findUnlisted(manifest));
-    const orphans = unlisted.filter(isObjectName);
+    const { leaderEpoch } = writer.firstWriter;
+    const orphans = unlisted.filter((name) =>
+      isObjectName(name) && leaderEpochOfName(name) >= leaderEpoch
+    );
     if (orphans.length > 0) {
       // If this succeeds, no other leader has written since the listing, and none can list them.
       await writer.swap(manifest);

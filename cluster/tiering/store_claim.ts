@@ -1,87 +1,216 @@
-/** Checks that this cluster owns the store, and that the store can fence writers, before any write. */
+/** Checks before any write that this cluster owns the store, and writes the cluster's heartbeat there. */
+import { sleep } from "../../lib/async/clock.ts";
 import { isStoreError, StoreError } from "../../lib/object_store/object_store.ts";
-import { readOwner, type StoreOwner, writeOwner } from "../../storage/remote/store_owner.ts";
-import { type Incarnation, incarnationOf } from "../image/incarnation.ts";
+import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
+import { STORE_KEY } from "../../storage/remote/layout.ts";
+import {
+  type Heartbeat,
+  heartbeatTimeoutMs,
+  isOwnerRunning,
+  readOwner,
+  type StoreOwner,
+  writeOwner,
+} from "../../storage/remote/store_owner.ts";
+import { heartbeatIntervalMs } from "../controller/store_ownership.ts";
+import { type Incarnation, incarnationOf, successionOf } from "../image/incarnation.ts";
+import { currentTimeline, historyOf, timelinesOf } from "../image/timelines.ts";
+import { readLatestCheckpoint } from "../remote_restore/checkpoint.ts";
 import type { TieringOptions } from "./context.ts";
+import {
+  type Claimant,
+  ownershipError,
+  type Standing,
+  standingOf,
+  StoreDivergedError,
+} from "./ownership.ts";
+import { TwinNotice } from "./twin_notice.ts";
 
 /** A failed check is reported for this long, so that thousands of partitions do not each repeat it. */
 const FAILURE_MS_MAX = 1000;
 
+/** A check starts over at most this often because `store.json` has changed meanwhile. */
+const ATTEMPTS_MAX = 5;
+
+/** A broker whose metadata lags by fewer controller elections than this still recognizes its cluster. */
+const STORED_TIMELINES_MAX = 16;
+
 export class StoreClaim {
-  private claiming: Promise<Incarnation> | null = null;
+  /** Set while the store has another history. The broker then rejects records that it would upload. */
+  divergence: StoreDivergedError | null = null;
+  private readonly twin: TwinNotice;
+  private readonly comparison = Promise.withResolvers<void>();
+  private checking: Promise<Incarnation> | null = null;
+  /** The latest check, and until when its outcome is reused, on the monotonic clock. */
+  private latest: { readonly outcome: Promise<Incarnation>; readonly untilMs: number } | null =
+    null;
   private claimed: Incarnation | null = null;
-  private failedMs: number | null = null;
+  /** The tag of `store.json` after the previous heartbeat. */
+  private tag: string | null = null;
   private isProbed = false;
 
-  constructor(private readonly options: TieringOptions) {}
+  constructor(private readonly options: TieringOptions) {
+    this.twin = new TwinNotice(options);
+  }
 
-  /** Resolves to the cluster's incarnation, without a request once that is known. Throws `StoreError`. */
-  require(): Promise<Incarnation> {
+  /** Resolves once the first check has ended, or only waits for another owner's heartbeat. */
+  get compared(): Promise<void> {
+    return this.comparison.promise;
+  }
+
+  /** Whether a copy of this cluster is running with the same store. Nothing may then be deleted. */
+  get hasTwin(): boolean {
+    return this.claimed !== null && this.twin.isRunningIn(this.claimed.generation);
+  }
+
+  get heartbeat(): Heartbeat {
     const { clock, config, image } = this.options;
-    const failureMs = Math.min(
-      FAILURE_MS_MAX,
-      config.number("remote.log.manager.task.retry.backoff.max.ms") / 2,
-    );
-    const isStale = this.claimed === null
-      ? this.failedMs !== null && clock.monotonic() - this.failedMs >= failureMs
-      : this.claimed.generation !== incarnationOf(image())?.generation;
-    return this.claiming === null || isStale ? this.renew() : this.claiming;
+    const intervalMs = timelinesOf(image()).at(-1)?.heartbeatMs ?? heartbeatIntervalMs(config);
+    return { timeMs: clock.now(), intervalMs };
   }
 
-  /** Like `require`, but reads `store.json` again, because a restore may have taken the store over. */
+  /** Resolves to the cluster's incarnation, without a request if a check is recent. Throws `StoreError`. */
+  require(): Promise<Incarnation> {
+    const { latest, claimed, options: { clock, image } } = this;
+    const isOutdated = latest === null || clock.monotonic() >= latest.untilMs ||
+      (claimed !== null && claimed.generation !== incarnationOf(image())?.generation);
+    return isOutdated ? this.renew() : latest.outcome;
+  }
+
+  /** Like `require`, but reads `store.json` again, because another cluster may have taken the store over. */
   renew(): Promise<Incarnation> {
-    this.claimed = this.failedMs = null;
-    const claiming = this.claiming = this.claim();
-    claiming.then(
-      (incarnation) => this.claiming === claiming && (this.claimed = incarnation),
-      () => this.claiming === claiming && (this.failedMs = this.options.clock.monotonic()),
-    );
-    return claiming;
+    return this.checking ?? this.start(false);
   }
 
-  private async claim(): Promise<Incarnation> {
-    const { io, image, clusterId } = this.options;
-    const incarnation = incarnationOf(image());
-    if (incarnation === null) {
-      throw new StoreError(
-        "misconfigured",
-        "the active controller has not enabled tiered storage; give it the brokers' " +
-          "remote.log.storage.system.enable and takhin.remote.url",
-      );
+  /** Like `renew`, and writes a heartbeat unless another broker has done so since the previous call. */
+  async beat(): Promise<void> {
+    while (this.checking !== null) await this.checking;
+    await this.start(true);
+  }
+
+  private start(isBeat: boolean): Promise<Incarnation> {
+    const { clock, config } = this.options;
+    const outcome = this.checking = this.check(isBeat);
+    const finish = (validMs: number) => {
+      this.checking = null;
+      this.latest = { outcome, untilMs: clock.monotonic() + validMs };
+      this.comparison.resolve();
+    };
+    const backoffMs = config.number("remote.log.manager.task.retry.backoff.max.ms");
+    outcome.then(
+      () => finish(heartbeatTimeoutMs(this.heartbeat)),
+      () => finish(Math.min(FAILURE_MS_MAX, backoffMs / 2)),
+    );
+    return outcome;
+  }
+
+  private async check(isBeat: boolean): Promise<Incarnation> {
+    for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts++) {
+      const own = await this.tryClaim(isBeat);
+      if (own === null) continue;
+      this.divergence = null;
+      return this.claimed = { lineage: own.lineage, generation: own.generation };
     }
-    const owner = { clusterId, ...incarnation };
-    const stored = await readOwner(io);
-    if (stored !== null) requireOwner(stored.owner, owner);
+    throw new StoreError("unavailable", `${STORE_KEY} keeps changing`);
+  }
+
+  /** Returns null if `store.json` has changed meanwhile. */
+  private async tryClaim(isBeat: boolean): Promise<Incarnation | null> {
+    const { io } = this.options;
+    this.requireIncarnation();
+    const [stored] = await Promise.all([readOwner(io), this.twin.read()]);
+    const owner = stored?.owner.history ? stored.owner : await this.inferOwner(stored?.owner);
+    const own = this.claimant(owner);
+    const standing = owner === undefined ? "ahead" : standingOf(own, owner);
+    if (["diverged", "replaced", "foreign"].includes(standing)) {
+      await this.concede(standing, own, owner!);
+    }
     if (!this.isProbed) await io.probe();
     this.isProbed = true;
-    if (stored?.owner.generation === owner.generation) return incarnation;
-    try {
-      await writeOwner(io, owner, stored?.tag ?? null);
-    } catch (error) {
-      // Another broker of this cluster may have been faster.
-      const current = isStoreError(error, "conflict") ? await readOwner(io) : null;
-      if (current?.owner.generation !== owner.generation) throw error;
-      requireOwner(current.owner, owner);
+    const history = stored?.owner.history;
+    const isNew = history === undefined || standing === "successor" ||
+      (standing === "ahead" && currentTimeline(history) !== currentTimeline(own.history));
+    if (isNew && this.mayBeCopy(standing) && await this.awaitHeartbeat()) {
+      const running = (await readOwner(io))?.owner;
+      const isOther = running && standingOf(this.claimant(running), running) === "successor";
+      return isOther ? await this.concede("diverged", own, running) : null;
     }
-    return incarnation;
+    if (isNew || (isBeat && standing === "ahead" && stored!.tag === this.tag)) {
+      return await this.write(own, stored?.tag ?? null) ? own : null;
+    }
+    if (isBeat) this.tag = stored!.tag;
+    return own;
   }
-}
 
-function requireOwner(stored: StoreOwner, own: StoreOwner): void {
-  if (stored.lineage !== own.lineage) {
-    const owner = stored.clusterId === own.clusterId
-      ? "an earlier cluster with the same cluster ID"
-      : `cluster ${stored.clusterId}`;
+  /** A copy of a running node looks like a crash, and its original may not have written a heartbeat since. */
+  private mayBeCopy(standing: Standing): boolean {
+    return standing === "successor" || (this.claimed === null && !this.options.wasCleanShutdown);
+  }
+
+  private awaitHeartbeat(): Promise<boolean> {
+    this.comparison.resolve();
+    return isOwnerRunning(this.options.io, this.options.clock, sleep);
+  }
+
+  private requireIncarnation(): Incarnation {
+    const incarnation = incarnationOf(this.options.image());
+    if (incarnation !== null) return incarnation;
     throw new StoreError(
       "misconfigured",
-      `the object store belongs to ${owner}; set takhin.remote.url to an unused prefix, or ` +
-        "recover that cluster with `takhin remote restore`",
+      "the active controller has not enabled tiered storage; give it the brokers' " +
+        "remote.log.storage.system.enable and takhin.remote.url",
     );
   }
-  if (stored.generation > own.generation) {
-    throw new StoreError(
-      "misconfigured",
-      "a cluster that was restored from the object store has taken it over; stop this cluster",
-    );
+
+  private claimant(owner: StoreOwner | undefined): Claimant {
+    const { clusterId, image } = this.options;
+    const twin = owner && this.twin.timelineIn(owner.generation);
+    return {
+      clusterId,
+      ...this.requireIncarnation(),
+      history: historyOf(image()),
+      succession: successionOf(image()),
+      wasTwin: timelinesOf(image()).some(({ id }) => id === twin),
+    };
+  }
+
+  /** If `store.json` is lost or has no history, the newest checkpoint shows how far the owner has come. */
+  private async inferOwner(stored: StoreOwner | undefined): Promise<StoreOwner | undefined> {
+    const { io, pacer, logger } = this.options;
+    const checkpoint = await readLatestCheckpoint(io, KEYLESS, pacer).catch((error) => {
+      if (stored === undefined || !isStoreError(error, "corrupt")) throw error;
+      logger.warn("failed to compare the metadata with the checkpoint", { error: error.message });
+      return null;
+    });
+    const incarnation = checkpoint && incarnationOf(checkpoint.image);
+    if (!incarnation || (stored && stored.generation !== incarnation.generation)) return stored;
+    const history = historyOf(checkpoint.image);
+    return { clusterId: "(unknown ID)", ...incarnation, ...stored, history };
+  }
+
+  private async concede(standing: Standing, own: Claimant, owner: StoreOwner): Promise<never> {
+    const error = ownershipError(standing, own, owner);
+    this.claimed = this.latest = null;
+    this.divergence = error instanceof StoreDivergedError ? error : null;
+    if (standing === "diverged") {
+      const notice = { generation: owner.generation, timeline: currentTimeline(own.history) };
+      await this.twin.write({ ...notice, heartbeat: this.heartbeat }).catch(({ message }) => {
+        error.message += ` (failed to notify the other cluster: ${message})`;
+      });
+    }
+    throw error;
+  }
+
+  /** Returns false if another writer was faster. */
+  private async write(own: Claimant, tag: string | null): Promise<boolean> {
+    const { clusterId, lineage, generation, history: { timelines, offset } } = own;
+    const history = { timelines: timelines.slice(-STORED_TIMELINES_MAX), offset };
+    const owner = { clusterId, lineage, generation, history, heartbeat: this.heartbeat };
+    try {
+      this.tag = await writeOwner(this.options.io, owner, tag);
+      return true;
+    } catch (error) {
+      if (!isStoreError(error, "conflict")) throw error;
+      return false;
+    }
   }
 }

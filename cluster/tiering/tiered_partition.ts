@@ -269,7 +269,10 @@ export class TieredPartition implements PartitionTier {
     const { log } = this;
     if (this.expiredEnd <= log.localStartOffset || log.config.remote === null) return;
     const { config } = log;
+    const { generation } = await this.context.claim.require();
     const manifest = await this.readOwnManifest();
+    // Until the leader has checked it, it may list the records of a copy of this cluster.
+    if (manifest.version > 0 && manifest.writer.generation < generation) return;
     if (log.config !== config || log !== this.log || !log.isInUse) return;
     this.adoptStart(manifest);
     await this.evict(log, manifest);
@@ -330,6 +333,10 @@ export class TieredPartition implements PartitionTier {
 
   maxTimestamp(): number {
     return this.reader.lookUp(() => this.reader.maxTimestamp());
+  }
+
+  requireWritable(): void {
+    this.leader?.requireWritable();
   }
 
   requireNoRetry(batch: BatchView): void {

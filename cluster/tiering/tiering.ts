@@ -1,5 +1,5 @@
 /** Tiered storage on one broker (KIP-405, ADR 29): attaches to its replicas and paces their work. */
-import { every, type Timer } from "../../lib/async/clock.ts";
+import { awaitWithTimeout, every, type Timer } from "../../lib/async/clock.ts";
 import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
 import type { Steps } from "../../lib/async/pacer.ts";
 import { UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
@@ -26,6 +26,9 @@ import { TopicSweeper } from "./topic_sweeper.ts";
 
 const CONCURRENT_MANIFEST_READS_MAX = 16;
 
+/** An unresponsive store delays the startup by this long. */
+const STARTUP_CHECK_MS_MAX = 3000;
+
 /** What metrics and health checks read, also in a read-only cluster. */
 export type TieringView = Pick<Tiering, "context" | "partitions">;
 
@@ -35,9 +38,10 @@ export class Tiering implements ReplicaTiering {
   readonly checkpoints: CheckpointTask;
   private readonly tiers = new Map<Partition, TieredPartition>();
   private readonly sweeper: TopicSweeper;
-  /** Reports a wrong URL or wrong credentials at startup, even if no topic is tiered. */
+  /** The heartbeat. It reports a wrong URL or wrong credentials, even if no topic is tiered. */
   private readonly check: RetriedTask;
   private timer: Timer | null = null;
+  private heartbeatTimer: Timer | null = null;
   private isTicking = false;
   private isStopped = false;
 
@@ -46,8 +50,7 @@ export class Tiering implements ReplicaTiering {
     this.clusterTasks = new ClusterTasks(context);
     this.clusterTasks.add(this.sweeper = new TopicSweeper(context));
     this.clusterTasks.add(this.checkpoints = new CheckpointTask(context));
-    const claim = async () => void await context.claim.require();
-    this.check = new RetriedTask(context, "checking the object store", claim);
+    this.check = new RetriedTask(context, "checking the object store", () => context.claim.beat());
   }
 
   /** The replicas that are tiered, copied, or still deleting their objects. */
@@ -55,9 +58,23 @@ export class Tiering implements ReplicaTiering {
     return this.tiers.values();
   }
 
+  /** Starts the heartbeats, and waits for the first, so that an outdated copy acknowledges no record. */
+  async checkStore(): Promise<void> {
+    const { clock, claim } = this.context;
+    this.beat();
+    if (this.tiers.size > 0) await awaitWithTimeout(clock, STARTUP_CHECK_MS_MAX, claim.compared);
+  }
+
+  private beat(): void {
+    const { clock, claim } = this.context;
+    if (this.isStopped) return;
+    // Another cluster would take a long backoff for the end of this one.
+    this.check.restart();
+    this.heartbeatTimer = clock.schedule(claim.heartbeat.intervalMs, () => this.beat());
+  }
+
   start(): void {
     const { clock, config } = this.context;
-    this.check.request();
     this.timer = every(clock, taskIntervalMs(config), () => void this.tick());
   }
 
@@ -150,6 +167,7 @@ export class Tiering implements ReplicaTiering {
   stop(): void {
     this.isStopped = true;
     this.timer?.cancel();
+    this.heartbeatTimer?.cancel();
     this.check.stop();
     this.clusterTasks.stop();
     this.context.cache.close();

@@ -7,6 +7,7 @@ import {
   StoreError,
   type StoreFailure,
 } from "../../lib/object_store/object_store.ts";
+import { StoreDivergedError } from "./ownership.ts";
 
 /** Kafka's counters of one topic. */
 export class TopicTieringCounts {
@@ -27,6 +28,7 @@ export interface TieringProblem {
   readonly operation: string;
   /** Null if the cause is not the store, but for example the local disk. */
   readonly failure: StoreFailure | null;
+  readonly isDiverged: boolean;
   readonly message: string;
   /** The first and the latest failure, as Unix time in milliseconds. */
   readonly sinceMs: number;
@@ -70,7 +72,8 @@ export class TieringStats {
     const sinceMs = this.problems.get(operation)?.sinceMs ?? lastMs;
     const failure = error instanceof StoreError ? error.failure : null;
     const message = error instanceof Error ? error.message : String(error);
-    this.problems.set(operation, { operation, failure, message, sinceMs, lastMs });
+    const isDiverged = error instanceof StoreDivergedError;
+    this.problems.set(operation, { operation, failure, isDiverged, message, sinceMs, lastMs });
     this.warning.log({ operation, error: message });
   }
 

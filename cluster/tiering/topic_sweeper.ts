@@ -1,11 +1,15 @@
 /**
- * Deletes the objects of deleted topics. It compares the store with the metadata instead of reacting
- * to a deletion, so neither an outage nor a crash can make it miss one.
+ * Deletes the objects of deleted topics. It compares the store with the controller's tombstones instead
+ * of reacting to a deletion, so neither an outage nor a crash can make it miss one.
  */
 import { listPages } from "../../lib/object_store/object_store.ts";
-import { MANIFEST_NAME, topicIdOfPrefix, TOPICS_PREFIX } from "../../storage/remote/layout.ts";
-import { PartitionObjects } from "../../storage/remote/partition_objects.ts";
-import type { MetadataImage } from "../image/metadata_image.ts";
+import {
+  isPartitionKey,
+  MANIFEST_NAME,
+  topicIdOfPrefix,
+  TOPICS_PREFIX,
+} from "../../storage/remote/layout.ts";
+import { deletedTopicsOf } from "../image/topic_tombstones.ts";
 import type { ClusterTask } from "./cluster_tasks.ts";
 import { longIntervalMs, taskIntervalMs, type TieringContext } from "./context.ts";
 
@@ -15,10 +19,13 @@ const FOLLOW_UP_INTERVALS = [0, 2, 10];
 /** A short task interval must not make an idle cluster list the store all the time. */
 const PERIOD_MS_MIN = 10 * 60_000;
 
+const NAMES_SHOWN_MAX = 5;
+
 export class TopicSweeper implements ClusterTask {
   readonly operation = "deleting the objects of deleted topics";
   /** When to sweep, on the monotonic clock. Ascending. */
   private dueMs = [-Infinity];
+  private reportedCount = 0;
 
   constructor(private readonly context: TieringContext) {}
 
@@ -30,25 +37,35 @@ export class TopicSweeper implements ClusterTask {
   }
 
   isDue(): boolean {
-    return this.context.clock.monotonic() >= this.dueMs[0];
+    return this.context.clock.monotonic() >= this.dueMs[0] && !this.context.claim.hasTwin;
   }
 
   async run(): Promise<void> {
-    const { io, claim, clock, image } = this.context;
+    const { io, claim, clock, image, logger } = this.context;
     const { dueMs } = this;
     const startedMs = clock.monotonic();
     await claim.require();
+    const isDeleted = deletedTopicsOf(image());
+    const unknown = { count: 0, examples: [] as string[] };
     // One topic that cannot be deleted must not block the others.
     let failure: unknown = null;
     for await (const { prefixes } of listPages(io, TOPICS_PREFIX, true)) {
       for (const prefix of prefixes) {
-        const topicId = topicIdOfPrefix(prefix);
-        if (topicId === null || image().topicsById.has(topicId)) continue;
-        await this.sweep(prefix, topicId).catch((error) => failure ??= error);
+        const topicId = topicIdOfPrefix(prefix) ?? "";
+        if (image().topicsById.has(topicId)) continue;
+        if (isDeleted(prefix)) await this.sweep(prefix).catch((error) => failure ??= error);
+        else if (unknown.count++ < NAMES_SHOWN_MAX) unknown.examples.push(prefix);
       }
     }
     if (failure !== null) throw failure;
-    if (dueMs !== this.dueMs) return;
+    if (dueMs !== this.dueMs || claim.hasTwin) return;
+    if (unknown.count > this.reportedCount) {
+      logger.warn("keeping foreign objects, or those of topics that this cluster does not know", {
+        count: unknown.count,
+        prefixes: unknown.examples.join(),
+      });
+    }
+    this.reportedCount = unknown.count;
     const later = dueMs.filter((ms) => ms > startedMs);
     this.dueMs = later.length > 0 ? later : [clock.monotonic() + this.periodMs];
   }
@@ -57,52 +74,33 @@ export class TopicSweeper implements ClusterTask {
     return Math.max(PERIOD_MS_MIN, longIntervalMs(this.context.config));
   }
 
-  private async sweep(topicPrefix: string, topicId: string): Promise<void> {
-    const { io, claim, logger } = this.context;
-    const { generation } = await claim.renew();
+  private async sweep(topicPrefix: string): Promise<void> {
+    const { io, claim, deletions, logger } = this.context;
+    await claim.renew();
+    if (claim.hasTwin) return;
     const partitions: string[] = [];
     for await (const { prefixes } of listPages(io, topicPrefix, true)) partitions.push(...prefixes);
-    const isDeleted = await this.inParallel(partitions, async (prefix) => {
-      const { manifest, tag } = await new PartitionObjects(io, prefix).readManifest();
-      // A leader writes the manifest before any other object.
-      if (tag !== null) {
-        if (manifest.writer.generation !== generation) return false;
-        if (!isDeletedAfter(this.context.image(), topicId, manifest.metadataOffset)) return false;
-      }
-      await this.deletePartition(prefix);
-      return true;
-    });
-    if (isDeleted) {
-      logger.info("deleted the remote objects of a deleted topic", { prefix: topicPrefix });
-    } else {logger.warn("keeping remote objects of a topic that this cluster does not know", {
-        prefix: topicPrefix,
-      });}
-  }
-
-  /** Returns whether `work` returned true for all partitions. */
-  private async inParallel(
-    partitions: readonly string[],
-    work: (prefix: string) => Promise<boolean>,
-  ): Promise<boolean> {
-    const owner = {};
-    const all = partitions.map((prefix) => this.context.deletions.run(() => work(prefix), owner));
+    const all = partitions.map((prefix) =>
+      deletions.run(() => this.deletePartition(topicPrefix, prefix), partitions)
+    );
     await Promise.allSettled(all);
-    return (await Promise.all(all)).every((isDone) => isDone);
+    if ((await Promise.all(all)).includes(true)) {
+      logger.info("deleted the remote objects of a deleted topic", { prefix: topicPrefix });
+    }
   }
 
-  /** The manifest goes last, because it proves that the other objects may be deleted. */
-  private async deletePartition(prefix: string): Promise<void> {
+  /** Returns whether there were objects. The manifest goes last, so that `remote status` lists any rest. */
+  private async deletePartition(topicPrefix: string, prefix: string): Promise<boolean> {
     const { io } = this.context;
     const manifestKey = prefix + MANIFEST_NAME;
+    let hasObjects = false;
     for await (const { objects } of listPages(io, prefix)) {
-      const keys = objects.map(({ key }) => key).filter((key) => key !== manifestKey);
+      const own = objects.map(({ key }) => key).filter((key) => isPartitionKey(key, topicPrefix));
+      const keys = own.filter((key) => key !== manifestKey);
       if (keys.length > 0) await io.delete(keys);
+      hasObjects ||= own.length > 0;
     }
-    await io.delete([manifestKey]);
+    if (hasObjects) await io.delete([manifestKey]);
+    return hasObjects;
   }
-}
-
-/** An image that has passed the topic's creation and lacks the topic proves its deletion. */
-function isDeletedAfter(image: MetadataImage, topicId: string, metadataOffset: number): boolean {
-  return image.offset >= metadataOffset && !image.topicsById.has(topicId);
 }

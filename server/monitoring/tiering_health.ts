@@ -27,6 +27,13 @@ const FAILURES = {
     remedy:
       "Check takhin.remote.url, takhin.remote.endpoint, the credentials and their permissions.",
   },
+  diverged: {
+    code: "remoteStoreDiverged",
+    problem: "A copy or a restore of this cluster has written to the object store, so this node " +
+      "rejects records for uploaded topics.",
+    remedy: "If this cluster is a clone, stop it. If its data directory was rolled back, run " +
+      "`takhin remote restore`. See docs/operate/store-ownership.md.",
+  },
   lost: {
     code: "remoteDataUnreadable",
     problem: "Objects in the object store are missing or corrupt.",
@@ -57,6 +64,8 @@ export interface AffectedPartitions {
 
 export interface TieringFacts {
   readonly failures: readonly TieringFailure[];
+  /** Set while a copy of this cluster is running with the same store. */
+  readonly hasTwin?: true;
   /** Leaders whose uploads are overdue, other than those in `blocked`. */
   readonly late: AffectedPartitions;
   /** Leaders whose uploads are overdue because of an open transaction. */
@@ -77,7 +86,8 @@ export function uploadDelayOf(
   return uploadLag.isBlockedByTransaction ? "blocked" : "late";
 }
 
-function kindOf({ failure }: TieringProblem): TieringFailure["kind"] {
+function kindOf({ failure, isDiverged }: TieringProblem): TieringFailure["kind"] {
+  if (isDiverged) return "diverged";
   if (failure === "unavailable" || failure === "misconfigured") return failure;
   return failure === "missing" || failure === "corrupt" ? "lost" : "other";
 }
@@ -92,7 +102,7 @@ function failuresOf(problems: Iterable<TieringProblem>): TieringFailure[] {
 }
 
 export function* tieringFacts(tiering: TieringView): Steps<TieringFacts> {
-  const { config, stats } = tiering.context;
+  const { config, stats, claim } = tiering.context;
   const none = (): AffectedPartitions => ({ count: 0, examples: [] });
   const affected = { late: none(), blocked: none(), held: none() };
   for (const tier of tiering.partitions) {
@@ -103,13 +113,20 @@ export function* tieringFacts(tiering: TieringView): Steps<TieringFacts> {
     }
     yield;
   }
-  return { failures: failuresOf(stats.problems.values()), ...affected };
+  return {
+    failures: failuresOf(stats.problems.values()),
+    ...affected,
+    ...claim.hasTwin && { hasTwin: true },
+  };
 }
 
 /** Removes partition names and error messages, which contain object keys. */
-export function tieringWithoutNames({ failures, late, blocked, held }: TieringFacts): TieringFacts {
+export function tieringWithoutNames(
+  { failures, late, blocked, held, ...rest }: TieringFacts,
+): TieringFacts {
   const unnamed = ({ count }: AffectedPartitions) => ({ count, examples: [] });
   return {
+    ...rest,
     failures: failures.map((failure) => ({ ...failure, cause: "see the node's log" })),
     late: unnamed(late),
     blocked: unnamed(blocked),
@@ -123,12 +140,21 @@ function describe({ count, examples }: AffectedPartitions): string {
 }
 
 export function* tieringProblems(
-  { failures, late, blocked, held }: TieringFacts,
+  { failures, late, blocked, held, hasTwin }: TieringFacts,
 ): Iterable<Problem> {
   for (const { kind, operations, cause } of failures) {
     const { code, problem, remedy } = FAILURES[kind];
     // The console's translations append the text after "Cause: ".
     yield { code, values: { operations }, problem: `${problem} Cause: ${cause}`, remedy };
+  }
+  if (hasTwin) {
+    yield {
+      code: "remoteStoreShared",
+      values: {},
+      problem: "A copy of this cluster is running with the same object store. This cluster owns " +
+        "the store, but deletes no objects meanwhile.",
+      remedy: "Stop the cluster that is the clone. See docs/operate/store-ownership.md.",
+    };
   }
   if (held.count > 0) {
     yield {

@@ -3,6 +3,7 @@
  *
  *     store.json                                  the cluster that owns the store
  *     cluster/GENERATION-OFFSET.checkpoint        the cluster's metadata
+ *     cluster/twin.json                           the last copy of the owner that was started
  *     topics/NAME.ID/N/manifest.json              the only object of a partition that changes
  *     topics/NAME.ID/N/BASE-EPOCH-RANDOM.data     records
  *     topics/NAME.ID/N/BASE-EPOCH-RANDOM.page     older manifest entries
@@ -11,6 +12,7 @@ import type { Random } from "../../lib/random.ts";
 
 export const STORE_KEY = "store.json";
 export const CHECKPOINTS_PREFIX = "cluster/";
+export const TWIN_KEY = `${CHECKPOINTS_PREFIX}twin.json`;
 export const TOPICS_PREFIX = "topics/";
 export const MANIFEST_NAME = "manifest.json";
 export const DATA_SUFFIX = ".data";
@@ -25,13 +27,19 @@ export function topicPrefix(topic: string, topicId: string): string {
   return `${TOPICS_PREFIX}${topic.slice(0, TOPIC_NAME_LENGTH_MAX)}.${topicId}/`;
 }
 
-/** Returns the topic ID in a result of `topicPrefix`, or null for any other prefix. */
+/** Returns the topic ID in a result of `topicPrefix`, or null. A foreign directory can match too. */
 export function topicIdOfPrefix(prefix: string): string | null {
   return /^topics\/[^/]+\.([\w-]{22})\/$/.exec(prefix)?.[1] ?? null;
 }
 
 export function partitionPrefix(topic: string, topicId: string, partition: number): string {
   return `${topicPrefix(topic, topicId)}${partition}/`;
+}
+
+/** Whether a key below a topic's prefix is one that a leader writes. */
+export function isPartitionKey(key: string, topicPrefix: string): boolean {
+  const name = /^(?:0|[1-9]\d*)\/([^/]+)$/.exec(key.slice(topicPrefix.length))?.[1];
+  return name !== undefined && (name === MANIFEST_NAME || isObjectName(name));
 }
 
 export function randomId(random: Random): string {
@@ -47,6 +55,11 @@ export function newObjectName(
   random: Random,
 ): string {
   return `${String(baseOffset).padStart(20, "0")}-${leaderEpoch}-${randomId(random)}${suffix}`;
+}
+
+/** Returns the leader epoch in a result of `newObjectName`. */
+export function leaderEpochOfName(name: string): number {
+  return Number(name.split("-")[1]);
 }
 
 /** Whether `newObjectName` could have returned this name. */

@@ -66,12 +66,16 @@ export function isExpired(heartbeat: Heartbeat, nowMs: number): boolean {
  * Waits for the owner's next heartbeat, for at most 25 seconds. Returns false immediately if there is no
  * recent one. Throws `StoreError`.
  */
-export async function isOwnerRunning(store: MetadataStore, clock: Clock): Promise<boolean> {
+export async function isOwnerRunning(
+  store: MetadataStore,
+  clock: Clock,
+  wait = sleepKeepingAlive,
+): Promise<boolean> {
   const stored = await readOwner(store);
   const heartbeat = stored?.owner.heartbeat;
   if (heartbeat === undefined || isExpired(heartbeat, clock.now())) return false;
   for (let polls = 0; polls < POLLS_PER_TIMEOUT; polls++) {
-    await sleepKeepingAlive(clock, heartbeatTimeoutMs(heartbeat) / POLLS_PER_TIMEOUT);
+    await wait(clock, heartbeatTimeoutMs(heartbeat) / POLLS_PER_TIMEOUT);
     if ((await readOwner(store))?.tag !== stored!.tag) return true;
   }
   return false;

@@ -45,15 +45,17 @@ export const DEFAULT_TIMEOUTS: Config = Object.fromEntries([
 ].map((key) => [key, null]));
 
 export class ScriptedCluster {
-  readonly sim: Simulation;
   readonly network: Network;
   protected readonly machines: readonly Machine[];
 
-  protected constructor(config: Config, seed: number) {
-    const sim = this.sim = new Simulation(seed, new Map());
+  protected constructor(
+    config: Config,
+    seed: number,
+    readonly sim = new Simulation(seed, new Map()),
+  ) {
     const network = this.network = new Network(sim);
     this.machines = NODE_IDS.map((id) =>
-      new Machine(sim, network, id, NODE_IDS, undefined, { config })
+      new Machine(sim, network, id, NODE_IDS, undefined, { config, seed })
     );
   }
 

@@ -94,6 +94,8 @@ export interface MachineOptions {
   readonly address?: number;
   /** The value of `process.roles` (default: both roles). */
   readonly roles?: "broker,controller" | "broker" | "controller";
+  /** Seeds the node's random IDs (default: the simulation's seed). */
+  readonly seed?: number;
   /** The initial value of `Machine.config`. */
   readonly config?: Readonly<Record<string, string | null>>;
 }
@@ -155,7 +157,9 @@ export class Machine {
     this.address = options.address ?? id;
     this.roles = options.roles ?? "broker,controller";
     this.config = { ...options.config };
-    this.random = new SeededRandom(Math.imul(sim.seed * 31 + this.address, 0x9e3779b1));
+    this.random = new SeededRandom(
+      Math.imul((options.seed ?? sim.seed) * 31 + this.address, 0x9e3779b1),
+    );
   }
 
   get isUp(): boolean {

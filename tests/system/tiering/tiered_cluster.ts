@@ -2,7 +2,11 @@
 import type { TieringContext } from "../../../cluster/tiering/context.ts";
 import type { Tiering } from "../../../cluster/tiering/tiering.ts";
 import { MemoryStore } from "../../../lib/object_store/testing/memory_store.ts";
+import type { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
+import { assertEquals } from "../../../lib/testing/assert.ts";
+import { errorName } from "../../../protocol/errors.ts";
+import { DeleteTopics } from "../../../protocol/messages/20_delete_topics.ts";
 import { ScriptedCluster } from "../../sim/clusters/scripted_cluster.ts";
 import { internalsOf } from "../../sim/core/internals.ts";
 import { CONTROLLER_PORT, NODE_IDS } from "../../sim/core/machine.ts";
@@ -34,34 +38,72 @@ export interface ClusterOptions {
   /** The number of nodes (default: 1). */
   readonly nodes?: 1 | 3;
   readonly config?: Configs;
+  readonly seed?: number;
+  /** In virtual milliseconds. */
+  readonly timeoutMs?: number;
   /** Called before the nodes start. */
   readonly prepare?: (store: MemoryStore) => void;
 }
 
 export class TieredCluster extends ScriptedCluster {
-  readonly store: MemoryStore = this.newStore();
+  store: MemoryStore = this.newStore();
+  private readonly clones: TieredCluster[] = [];
 
   /** Registers a test that runs `script` against a new cluster. TIERING_SEED varies the timing. */
   static test(
     name: string,
-    { nodes = 1, config, prepare }: ClusterOptions,
+    { nodes = 1, config, prepare, seed = 1, timeoutMs }: ClusterOptions,
     script: (cluster: TieredCluster) => Promise<void>,
   ): void {
     Deno.test(`tiered storage: ${name}`, async () => {
       const all = { ...CONFIG, ...(nodes === 1 ? SINGLE_NODE : {}), ...config };
-      const cluster = new TieredCluster(all, Number(Deno.env.get("TIERING_SEED") ?? 1));
+      const cluster = new TieredCluster(all, Number(Deno.env.get("TIERING_SEED") ?? seed));
       const { sim, machines, store } = cluster;
       for (const machine of machines) Object.assign(machine, { store, hasClockSkew: false });
       prepare?.(store);
       try {
         const started = cluster.start(...NODE_IDS.slice(0, nodes));
-        await runUntilDone(sim, started.then(() => script(cluster)));
+        await runUntilDone(sim, started.then(() => script(cluster)), timeoutMs);
       } catch (error) {
         throw new Error(`${error}\n${sim.eventLog}`, { cause: error });
       } finally {
-        for (const machine of machines) machine.crash("killed");
+        for (const each of [cluster, ...cluster.clones]) each.kill();
       }
     });
+  }
+
+  kill(): void {
+    for (const machine of this.machines) machine.crash("killed");
+  }
+
+  /** Copies the disks at one instant, like snapshots of their volumes. */
+  copyDisks(): MemoryFiles[] {
+    return this.machines.map(({ disk }) => disk.copy());
+  }
+
+  /** The nodes must be stopped. */
+  replaceDisks(disks: readonly MemoryFiles[]): void {
+    for (const [i, machine] of this.machines.entries()) machine.disk = disks[i].copy();
+  }
+
+  /** Returns a stopped cluster with the same config and store, on a separate network. */
+  clone(disks: readonly MemoryFiles[]): TieredCluster {
+    const { sim, store, clones } = this;
+    const clone = new TieredCluster(this.node(1).config, sim.between(1e6, 1e7), sim);
+    for (const machine of clone.machines) Object.assign(machine, { store, hasClockSkew: false });
+    clone.store = store;
+    clone.replaceDisks(disks);
+    clones.push(clone);
+    return clone;
+  }
+
+  async deleteTopic(name: string): Promise<void> {
+    const { responses } = await this.request(DeleteTopics, 5, {
+      topicNames: [name],
+      timeoutMs: 5000,
+    });
+    assertEquals(errorName(responses[0].errorCode), "NONE");
+    await this.until(`${name} is deleted`, () => NODE_IDS.every((id) => !this.replicaOn(id, name)));
   }
 
   newStore(): MemoryStore {

@@ -89,6 +89,14 @@ export class TieredTopic {
     return new TieredTopic(cluster, name, partitionPrefix(name, topicId, 0));
   }
 
+  /** Returns this topic in a copy of its cluster, where it had `count` values. Its new values differ. */
+  in(copy: TieredCluster, count = this.values.length): TieredTopic {
+    const topic = new TieredTopic(copy, this.name, this.prefix);
+    topic.values.push(...this.values.slice(0, count));
+    topic.produced = this.produced + 1_000_000;
+    return topic;
+  }
+
   log(node = this.cluster.leaderOf(this.name)!): PartitionLog {
     return this.cluster.replicaOn(node, this.name)!.log;
   }

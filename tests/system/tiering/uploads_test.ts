@@ -191,21 +191,26 @@ TieredCluster.test("uploads and downloads stay within their rate limits", {
   assertLessOrEqual(bytes, allowed(downloadedMs));
 });
 
-TieredCluster.test("idle partitions make no requests", { nodes: 3 }, async (cluster) => {
-  await cluster.topic("empty");
-  const topics = [
-    await cluster.topic("evicted", { "takhin.remote.lag.ms": "0" }),
-    await cluster.topic("lagging"),
-    await cluster.topic("local", { "local.retention.bytes": "-1" }),
-    await cluster.topic("compacted", { "cleanup.policy": "compact" }),
-    await cluster.topic("drained", { "local.retention.ms": "100" }),
-  ];
-  for (const topic of topics) await topic.write(12, { key: "k" });
-  for (const topic of topics) await topic.untilUploaded(8);
-  await topics[0].untilEvicted();
-  await topics[0].assertReadable();
-  await cluster.runTasks(10);
-  const before = cluster.store.requests.length;
-  await cluster.runTasks(20);
-  assertEquals(cluster.store.requests.slice(before).map(({ key }) => key), []);
-});
+TieredCluster.test(
+  "idle brokers request nothing but the heartbeat",
+  { nodes: 3 },
+  async (cluster) => {
+    await cluster.topic("empty");
+    const topics = [
+      await cluster.topic("evicted", { "takhin.remote.lag.ms": "0" }),
+      await cluster.topic("lagging"),
+      await cluster.topic("local", { "local.retention.bytes": "-1" }),
+      await cluster.topic("compacted", { "cleanup.policy": "compact" }),
+      await cluster.topic("drained", { "local.retention.ms": "100" }),
+    ];
+    for (const topic of topics) await topic.write(12, { key: "k" });
+    for (const topic of topics) await topic.untilUploaded(8);
+    await topics[0].untilEvicted();
+    await topics[0].assertReadable();
+    await cluster.runTasks(10);
+    const before = cluster.store.requests.length;
+    await cluster.runTasks(20);
+    const keys = cluster.store.requests.slice(before).map(({ key }) => key);
+    assertEquals(new Set(keys), new Set(["store.json", "cluster/twin.json"]));
+  },
+);

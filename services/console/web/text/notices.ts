@@ -91,6 +91,18 @@ const CHINESE: Readonly<Record<string, Translation>> = {
     message: `无法使用对象存储。${causeOf(english)}`,
     remedy: "请检查 takhin.remote.url、takhin.remote.endpoint、凭证及其权限。",
   }),
+  remoteStoreDiverged: (_, english) => ({
+    message: `本集群的克隆或恢复出的集群已写入对象存储，因此本节点拒绝向需要上传的主题写入记录。${
+      causeOf(english)
+    }`,
+    remedy:
+      "如果本集群是克隆，请将其停止；如果数据目录已回滚，请运行“takhin remote restore”。参见 docs/operate/store-ownership.md。",
+  }),
+  remoteStoreShared: () => ({
+    message:
+      "本集群的一个克隆正在使用同一个对象存储。对象存储归本集群所有，但在此期间不会删除任何对象。",
+    remedy: "请停止克隆出的那个集群。参见 docs/operate/store-ownership.md。",
+  }),
   remoteDataUnreadable: (_, english) => ({
     message: `对象存储中有对象丢失或损坏。${causeOf(english)}`,
     remedy:
