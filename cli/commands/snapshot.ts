@@ -1,28 +1,34 @@
 /** `snapshot create|verify|restore`: point-in-time backups of topics in a directory. */
 import type { ClusterClient } from "../../client/cluster.ts";
-import { restoreSnapshot } from "../../cluster/backup/restore.ts";
+import { snapshotWarnings } from "../../cluster/backup/internal_topic_warnings.ts";
+import { type RestoredSnapshot, restoreSnapshot } from "../../cluster/backup/restore.ts";
+import { SnapshotPlan } from "../../cluster/backup/snapshot_plan.ts";
+import { readSourceSettings } from "../../cluster/backup/source_settings.ts";
 import { StoppedNode } from "../../cluster/backup/stopped_node.ts";
 import { BrokerConfig, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { type NodeSettings, nodeSettings } from "../../config/node_settings.ts";
 import { ConfigError } from "../../config/parse.ts";
-import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
+import { ArgumentError, Arguments } from "../../lib/text/args.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { type FileLock, lockFile } from "../../lib/fs/file_lock.ts";
 import { errorCodeOf, systemFiles } from "../../lib/fs/files.ts";
 import { systemRandom } from "../../lib/random.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
+import { silentLog } from "../../lib/logging/log_output.ts";
+import { initialUserRecords, parseInitialUsers } from "../../security/initial_users.ts";
+import { applyStoredConfigs } from "../../server/dynamic_configs.ts";
+import { NodeEncryption } from "../../server/node_encryption.ts";
 import { MalformedFileError } from "../../storage/text_formats.ts";
 import { DirectoryUnusableError, lockDirectory } from "../../storage/manager/log_directory.ts";
 import { type MetaProperties, readMetaProperties } from "../../storage/manager/meta_properties.ts";
 import {
   createSnapshot,
-  includesGroups,
   SnapshotError,
   type SnapshotSource,
+  type SourceSettings,
 } from "../../storage/backup/create.ts";
 import { CorruptPartitionError } from "../../storage/backup/trim_partition.ts";
-import type { SnapshotTopic } from "../../storage/backup/manifest.ts";
-import { hasRemoteStorage } from "../../storage/backup/tiered_topics.ts";
+import { SETTINGS_FILE, type SnapshotTopic } from "../../storage/backup/manifest.ts";
 import { type VerifiedSnapshot, verifySnapshot } from "../../storage/backup/verify.ts";
 import { type Command, ExitCode, JSON_OPTION, onlyArgument, PROGRAM } from "../command.ts";
 import { CONFIG_OPTIONS, configFrom } from "../config/options.ts";
@@ -37,6 +43,7 @@ import {
   withProgress,
 } from "../format/output.ts";
 import { printJson } from "../format/result.ts";
+import { printable } from "../../lib/text/printable.ts";
 import { sizeText } from "../format/size.ts";
 import { BrokerSource } from "../connection/snapshot_source.ts";
 import { VERSION } from "../../lib/version.ts";
@@ -46,6 +53,11 @@ const BACKOFF_MS = 10;
 
 /** The default of `--node-id`. It matches a node that starts without any configuration. */
 const DEFAULT_NODE_ID = 1;
+
+/** `--json` lists all offset resets and aborted transactions. */
+const CHANGES_SHOWN_MAX = 20;
+
+const SYSTEM = { files: systemFiles, clock: systemClock, random: systemRandom };
 
 const EXPECTED_ERRORS = [
   SnapshotError,
@@ -125,12 +137,12 @@ function selectedTopics(args: Arguments): string[] | null {
   return text === undefined ? null : listFrom(text);
 }
 
-/** Returns the settings, including the log directories, of the node to back up. */
-function nodeSettingsFrom(args: Arguments): NodeSettings {
+/** Returns the configuration, including the log directories, of the node to back up. */
+function sourceConfigFrom(args: Arguments): BrokerConfig {
   const values = configFrom(args);
   const logDirsOption = args.text("log-dirs");
   if (logDirsOption !== undefined) values["log.dirs"] = logDirsOption;
-  return nodeSettings(new BrokerConfig(checkBrokerConfigs(Object.entries(values))));
+  return new BrokerConfig(checkBrokerConfigs(Object.entries(values)));
 }
 
 /**
@@ -185,7 +197,8 @@ async function create(args: Arguments): Promise<number> {
   if (isOnline && args.has("offline")) {
     throw new ArgumentError("--offline and --bootstrap-server are mutually exclusive");
   }
-  const settings = nodeSettingsFrom(args);
+  const config = sourceConfigFrom(args);
+  const settings = nodeSettings(config);
   const owner = readNodeIdentity(settings);
   const locks = isOnline ? null : lockDirectories(settings);
   if (locks === null && args.has("offline")) {
@@ -200,7 +213,7 @@ async function create(args: Arguments): Promise<number> {
       return await takeSnapshot(
         args,
         new BrokerSource(cluster, nodeId, topicNames),
-        settings,
+        config,
         owner,
         directory,
       );
@@ -208,8 +221,17 @@ async function create(args: Arguments): Promise<number> {
   }
   try {
     printError("The node is stopped; reading end offsets from its log directories.");
-    const node = new StoppedNode({ ...settings, files: systemFiles, nodeId, topicNames });
-    return await takeSnapshot(args, node, settings, owner, directory);
+    const node = new StoppedNode({
+      ...settings,
+      files: systemFiles,
+      nodeId,
+      topicNames,
+      configWith(image) {
+        applyStoredConfigs(config, image, nodeId);
+        return config;
+      },
+    });
+    return await takeSnapshot(args, node, config, owner, directory);
   } finally {
     for (const lock of locks) lock.release();
   }
@@ -218,32 +240,60 @@ async function create(args: Arguments): Promise<number> {
 async function takeSnapshot(
   args: Arguments,
   source: SnapshotSource,
-  { logDirs }: NodeSettings,
+  config: BrokerConfig,
   { clusterId, nodeId }: MetaProperties,
   directory: string,
 ): Promise<number> {
   const createdAt = new Date(systemClock.now()).toISOString();
   warnOfInterruption(`${directory} is not a valid snapshot; delete it and start again`);
+  const warnings: string[] = [];
+  const options = {
+    ...SYSTEM,
+    ...nodeSettings(config),
+    config,
+    nodeId,
+    // A snapshot of selected topics is often handed to others.
+    includesCredentials: args.has("all-topics") && !args.has("without-secrets"),
+    loadCipher: () => new NodeEncryption(config, { ...SYSTEM, logger: silentLog }).cipher,
+    backoff: () => new Promise<void>((resolve) => setTimeout(resolve, BACKOFF_MS)),
+  };
   const created = await withProgress((onStep, onBytes) =>
     createSnapshot({
-      files: systemFiles,
-      random: systemRandom,
+      ...options,
       source,
-      logDirs,
       directory,
       about: { createdAt, clusterId, nodeId, programVersion: VERSION },
-      backoff: () => new Promise((resolve) => setTimeout(resolve, BACKOFF_MS)),
+      async readSettings(topics) {
+        const settings = await readSourceSettings(options, topics);
+        warnings.push(...settingsWarnings(settings, config));
+        return settings;
+      },
       onStep,
       onBytes,
     })
   );
   if (args.has("json")) {
-    printJson({ directory, createdAt, ...created, topics: topicsJson(created.topics) });
+    printJson({ directory, createdAt, ...created, topics: topicsJson(created.topics), warnings });
     return ExitCode.OK;
   }
   printLine(`Snapshot ${directory}: ${formatSummary(created.topics)}; ${bytesText(created)}.`);
   printOmitted(created.topics);
+  for (const warning of warnings) printLine(warning);
   return ExitCode.OK;
+}
+
+function settingsWarnings(
+  { omitted, omittedTopics, hasCredentials }: SourceSettings,
+  config: BrokerConfig,
+): string[] {
+  const warnings = snapshotWarnings(omittedTopics, config);
+  if (omitted.length > 0) warnings.push(`The snapshot omits: ${omitted.join(", ")}.`);
+  if (hasCredentials) {
+    warnings.push(
+      `${SETTINGS_FILE} has credential hashes; keep it private, or use --without-secrets.`,
+    );
+  }
+  return warnings;
 }
 
 export const snapshotCreate: Command = {
@@ -260,6 +310,9 @@ export const snapshotCreate: Command = {
       summary: "Log directories of the broker (default: its log.dirs)",
     },
     ...CONFIG_OPTIONS,
+    "without-secrets": {
+      summary: "Omit SCRAM users and API keys (default: included with --all-topics)",
+    },
     offline: { summary: "Fail unless the broker is stopped" },
     json: JSON_OPTION,
   },
@@ -331,21 +384,33 @@ async function restore(args: Arguments): Promise<number> {
   const nodeId = args.integer("node-id", 0) ?? DEFAULT_NODE_ID;
   const clusterId = args.text("cluster-id") ?? randomUuid(systemRandom);
   const names = args.text("topics");
+  const values = configFrom(
+    new Arguments([], { config: args.text("config"), set: args.texts("set") }),
+  );
+  const config = new BrokerConfig(checkBrokerConfigs(Object.entries(values)));
   const snapshot = await verifyWithProgress(snapshotDirectory);
   if (snapshot.problems.length > 0) {
     throw new SnapshotError("the snapshot is corrupt; nothing was restored");
   }
   const topics = restoredTopics(snapshot.manifest.topics, names);
+  const plan = new SnapshotPlan({
+    ...SYSTEM,
+    nowMs: systemClock.now(),
+    snapshotDirectory,
+    snapshot,
+    selected: topics,
+    config,
+    initialUsers: initialUserRecords(
+      parseInitialUsers(config.string("initial.users")),
+      systemRandom,
+    ),
+  });
   warnOfInterruption(`a node cannot use ${dataDirectory}; delete it and start again`);
   const restored = await withProgress((onStep, onBytes) =>
     restoreSnapshot({
-      files: systemFiles,
-      clock: systemClock,
-      random: systemRandom,
+      ...SYSTEM,
+      ...plan,
       snapshotDirectory,
-      topics,
-      groups: includesGroups(topics) ? snapshot.manifest.groups ?? [] : [],
-      nextProducerId: Math.max(snapshot.manifest.nextProducerId, snapshot.producerIdMax + 1),
       dataDirectory,
       nodeId,
       clusterId,
@@ -353,15 +418,18 @@ async function restore(args: Arguments): Promise<number> {
       onBytes,
     })
   );
-  const { createdAt, groups } = snapshot.manifest;
-  const warnings = topics.filter(({ configs }) => hasRemoteStorage(configs))
-    .map(({ name }) => `${name} was restored without its tiered storage configs.`);
-  if (includesGroups(topics) && groups === undefined) {
-    warnings.push("The snapshot has no group configs; set them again with `takhin group alter`.");
-  }
+  const { createdAt } = snapshot.manifest;
+  const { warnings, expiring, firstSchemaId } = plan;
   if (args.has("json")) {
     const about = { directory: dataDirectory, nodeId, clusterId, createdAt };
-    printJson({ ...about, ...restored, topics: topicsJson(topics), warnings });
+    printJson({
+      ...about,
+      ...restored,
+      topics: topicsJson(topics),
+      warnings,
+      expiring,
+      firstSchemaId,
+    });
     return ExitCode.OK;
   }
   printLine(
@@ -369,10 +437,26 @@ async function restore(args: Arguments): Promise<number> {
   );
   printOmitted(topics);
   for (const warning of warnings) printLine(warning);
+  printChanges(restored);
+  if (firstSchemaId !== null) printLine(`New schemas get IDs from ${firstSchemaId}.`);
   printLine(
     `${dataDirectory} is now the data directory of node ${nodeId} in cluster ${clusterId}.`,
   );
   return ExitCode.OK;
+}
+
+function printChanges({ abortedTransactions, offsetResets }: RestoredSnapshot): void {
+  const changes = [
+    ...abortedTransactions.map(({ topic, partition, producerId, firstOffset }) =>
+      `Aborted the unfinished transaction of producer ${producerId} at offset ${firstOffset} of ${topic}-${partition}.`
+    ),
+    ...offsetResets.map(({ group, topic, partition, from, to }) =>
+      `Reset group ${group} on ${topic}-${partition} from offset ${from} to ${to}.`
+    ),
+  ];
+  for (const change of changes.slice(0, CHANGES_SHOWN_MAX)) printLine(printable(change));
+  const others = changes.length - CHANGES_SHOWN_MAX;
+  if (others > 0) printLine(`Made ${pluralize(others, "similar change")}; --json lists all.`);
 }
 
 function restoredTopics(
@@ -399,6 +483,7 @@ export const snapshotRestore: Command = {
     topics: { value: "NAME,...", summary: "Topics to restore (default: all)" },
     "node-id": { value: "N", summary: `ID of the restored node (default: ${DEFAULT_NODE_ID})` },
     "cluster-id": { value: "ID", summary: "ID of the restored cluster (default: a new random ID)" },
+    ...CONFIG_OPTIONS,
     json: JSON_OPTION,
   },
   notes: [
@@ -406,6 +491,7 @@ export const snapshotRestore: Command = {
     "__consumer_offsets",
     "is restored too, groups keep their committed offsets and configs. Share groups also need",
     "__share_group_state. If it is interrupted, delete DATA_DIR and start again.",
+    "The configuration provides only topic defaults, and initial.users if the snapshot has no users.",
   ].join("\n"),
   run: (args) => reportingFailures(() => restore(args)),
 };

@@ -2,6 +2,7 @@
 import { allGroupOverrides } from "../../client/admin/group_configs.ts";
 import { type ClusterClient, requireNoError, type TopicMetadata } from "../../client/cluster.ts";
 import { EARLIEST, LATEST } from "../../client/consumer/reader.ts";
+import { PROTECTIVE_TOPIC_KEYS } from "../../cluster/backup/topic_defaults.ts";
 import { IMPORTED_EPOCH_MIN } from "../../cluster/image/read_only_mode.ts";
 import { ErrorCode, errorMessage, isRetriable, KafkaError } from "../../protocol/errors.ts";
 import { ListOffsets } from "../../protocol/messages/02_list_offsets.ts";
@@ -20,7 +21,10 @@ import { configOverridesOf, TOPIC_RESOURCE } from "../commands/topic.ts";
 import { printError } from "../format/output.ts";
 
 const CONSUMER_REPLICA_ID = -1;
+const READ_UNCOMMITTED = 0;
 const READ_COMMITTED = 1;
+
+type TopicConfigs = Pick<SourceTopic, "configs" | "inheritedConfigs">;
 
 export class BrokerSource implements SnapshotSource {
   /** `selectedTopics` is null to select all topics. */
@@ -36,7 +40,7 @@ export class BrokerSource implements SnapshotSource {
     return topics.map((topic) => ({
       name: topic.name!,
       id: topic.topicId,
-      configs: configs.get(topic.name!) ?? {},
+      ...configs.get(topic.name!) ?? { configs: {} },
       leaderEpochs: this.leaderEpochs(topic),
     })).sort((a, b) => a.name < b.name ? -1 : 1);
   }
@@ -62,7 +66,7 @@ export class BrokerSource implements SnapshotSource {
     return epochs;
   }
 
-  private async configs(names: readonly string[]): Promise<Map<string, Record<string, string>>> {
+  private async configs(names: readonly string[]): Promise<Map<string, TopicConfigs>> {
     if (names.length === 0) return new Map();
     const { results } = await this.cluster.request(DescribeConfigs, {
       resources: names.map((resourceName) => ({
@@ -71,11 +75,24 @@ export class BrokerSource implements SnapshotSource {
         configurationKeys: null,
       })),
     });
-    return new Map(results.map(({ resourceName, errorCode, errorMessage, configs }) => {
-      if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return [resourceName, {}];
-      requireNoError(errorCode, errorMessage);
-      return [resourceName, configOverridesOf(configs)];
-    }));
+    return new Map(
+      results.map(({ resourceName, errorCode, errorMessage, configs }): [string, TopicConfigs] => {
+        if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+          return [resourceName, { configs: {} }];
+        }
+        requireNoError(errorCode, errorMessage);
+        const overrides = configOverridesOf(configs);
+        const inherited = configs
+          .filter(({ name }) =>
+            !(name in overrides) && PROTECTIVE_TOPIC_KEYS.some((key) => key === name)
+          )
+          .map(({ name, value }) => [name, value ?? ""]);
+        return [resourceName, {
+          configs: overrides,
+          inheritedConfigs: Object.fromEntries(inherited),
+        }];
+      }),
+    );
   }
 
   startOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets> {
@@ -84,6 +101,10 @@ export class BrokerSource implements SnapshotSource {
 
   endOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets> {
     return this.offsets(topics, LATEST);
+  }
+
+  highWatermarks(topics: readonly SourceTopic[]): Promise<PartitionOffsets> {
+    return this.offsets(topics, LATEST, READ_UNCOMMITTED);
   }
 
   async nextProducerId(): Promise<number> {
@@ -119,6 +140,7 @@ export class BrokerSource implements SnapshotSource {
   private async offsets(
     topics: readonly SourceTopic[],
     timestamp: number,
+    isolationLevel: number = READ_COMMITTED,
   ): Promise<PartitionOffsets> {
     const node = (await this.cluster.nodes()).find(({ id }) => id === this.nodeId);
     if (node === undefined) {
@@ -126,7 +148,7 @@ export class BrokerSource implements SnapshotSource {
     }
     const response = await this.cluster.sendToNode(node, ListOffsets, {
       replicaId: CONSUMER_REPLICA_ID,
-      isolationLevel: READ_COMMITTED,
+      isolationLevel,
       topics: topics.map(({ name, leaderEpochs }) => ({
         name,
         partitions: leaderEpochs.map((_, partitionIndex) => ({ partitionIndex, timestamp })),

@@ -9,20 +9,20 @@ import type { Clock } from "../../lib/async/clock.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import type { Random } from "../../lib/random.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
-import { encodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { encodeMetadataRecord, type MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { BOOTSTRAP_FILE, snapshotBytes } from "../../raft/log/snapshot.ts";
 import { writeCleanShutdown } from "../../storage/text_formats.ts";
 import { logConfigOf } from "../../storage/log/log_config.ts";
 import { writeMetaProperties } from "../../storage/manager/meta_properties.ts";
 import { SnapshotError } from "../../storage/backup/create.ts";
 import type { SnapshotGroup, SnapshotTopic } from "../../storage/backup/manifest.ts";
-import { type RestoredBytes, restoreLogs } from "../../storage/backup/restore_logs.ts";
+import { type RestoredLogs, restoreLogs } from "../../storage/backup/restore_logs.ts";
 import { fillDirectory, isNodeFile } from "../../storage/backup/target_directory.ts";
 import { withoutTiering } from "../../storage/backup/tiered_topics.ts";
 import { bootstrapRecords } from "../controller/bootstrap.ts";
 import { writeMetadataLog } from "./metadata_log.ts";
 import { restoredRecords } from "./restored_records.ts";
-import { reconcileShareGroups } from "./share_groups.ts";
+import { type OffsetReset, reconcileShareGroups } from "./share_groups.ts";
 
 export interface RestoreOptions {
   readonly files: FileSystem;
@@ -33,6 +33,8 @@ export interface RestoreOptions {
   readonly topics: readonly SnapshotTopic[];
   /** The group configs to restore. */
   readonly groups: readonly SnapshotGroup[];
+  /** ACLs, quotas, credentials and broker configs. */
+  readonly settings: readonly MetadataRecord[];
   /** A producer ID greater than every ID in these topics. */
   readonly nextProducerId: number;
   /** The target directory, which must be empty or not exist. */
@@ -45,11 +47,15 @@ export interface RestoreOptions {
   readonly onBytes?: (bytes: number, totalBytes: number) => void;
 }
 
+export interface RestoredSnapshot extends RestoredLogs {
+  readonly offsetResets: readonly OffsetReset[];
+}
+
 /**
  * Restores topics into a new data directory. Throws `SnapshotError` if the directory is not empty.
  * If the restore fails, removes everything it wrote and rethrows the error.
  */
-export async function restoreSnapshot(options: RestoreOptions): Promise<RestoredBytes> {
+export async function restoreSnapshot(options: RestoreOptions): Promise<RestoredSnapshot> {
   const { dataDirectory: directory } = options;
   const topics = options.topics.map(withoutTiering);
   const logs = new Set(
@@ -66,7 +72,7 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
   }, () => populateDirectory({ ...options, topics }));
 }
 
-async function populateDirectory(options: RestoreOptions): Promise<RestoredBytes> {
+async function populateDirectory(options: RestoreOptions): Promise<RestoredSnapshot> {
   const { files, clock, random, dataDirectory, nodeId, clusterId } = options;
   const directoryId = randomUuid(random);
   const defaults = new BrokerConfig(new Map());
@@ -74,8 +80,8 @@ async function populateDirectory(options: RestoreOptions): Promise<RestoredBytes
     logConfigOf(new TopicConfig(new Map(Object.entries(configs)), defaults), defaults);
   const restored = await restoreLogs({ ...options, configOf });
   // A share group may have consumed records of an open transaction, which the snapshot omits.
-  const topics = options.topics.map((topic) => ({ ...topic, config: configOf(topic) }));
-  await reconcileShareGroups(options, dataDirectory, topics);
+  const topics = restored.topics.map((topic) => ({ ...topic, config: configOf(topic) }));
+  const offsetResets = await reconcileShareGroups(options, dataDirectory, topics);
   options.onStep("writing the metadata log");
   const brokerEpoch = await writeMetadataLog({
     ...options,
@@ -83,8 +89,10 @@ async function populateDirectory(options: RestoreOptions): Promise<RestoredBytes
     logDirectoryIds: [directoryId],
     bootstrap: bootstrapRecords(),
     recordsVoter: false,
-    records: (image, brokerEpoch) =>
-      restoredRecords({ ...options, directoryId, brokerEpoch, image }),
+    records: (
+      image,
+      brokerEpoch,
+    ) => [...restoredRecords({ ...options, directoryId, brokerEpoch, image }), ...options.settings],
   });
   const bootstrap = snapshotBytes(bootstrapRecords().map(encodeMetadataRecord), clock.now());
   files.writeFileAtomic(joinPath(dataDirectory, BOOTSTRAP_FILE), bootstrap, true);
@@ -92,5 +100,5 @@ async function populateDirectory(options: RestoreOptions): Promise<RestoredBytes
   // Written last, because a node does not start from a directory that has logs but no
   // meta.properties.
   writeMetaProperties(files, dataDirectory, { nodeId, clusterId, directoryId }, clock.now());
-  return restored;
+  return { ...restored, offsetResets };
 }

@@ -45,6 +45,7 @@ async function snapshot(prepare = (_: LogSource) => {}) {
       snapshotDirectory: SNAPSHOT_DIRECTORY,
       topics,
       groups: [],
+      settings: [],
       nextProducerId,
       dataDirectory: DATA,
       nodeId: NODE,
@@ -138,6 +139,7 @@ function stopped(files: MemoryFiles, topicNames: readonly string[] | null) {
     logDirs: [DATA],
     metadataLogDir: DATA,
     topicNames,
+    configWith: () => new BrokerConfig(new Map()),
   });
 }
 

@@ -3,6 +3,7 @@ import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_rec
 import type { SnapshotGroup, SnapshotTopic } from "../../storage/backup/manifest.ts";
 import { partitionRecordVersion } from "../features.ts";
 import { ConfigResourceType, type MetadataImage, NO_LEADER } from "../image/metadata_image.ts";
+import { restorePointRecords } from "../image/restore_point.ts";
 
 export interface RestoredRecordsOptions {
   readonly topics: readonly SnapshotTopic[];
@@ -30,7 +31,15 @@ export function restoredRecords(options: RestoredRecordsOptions): MetadataRecord
     const fields = { brokerId: nodeId, brokerEpoch, nextProducerId };
     records.push(metadataRecord("ProducerIdsRecord", 0, fields));
   }
-  return records;
+  const ends = topics.map(({ name, id, partitions }) => ({
+    name,
+    id,
+    endOffsets: partitions.map(({ endOffset }) => endOffset),
+  }));
+  return [
+    ...records,
+    ...restorePointRecords(image, { id: options.directoryId, isCopy: false, topics: ends }),
+  ];
 }
 
 function configRecords(

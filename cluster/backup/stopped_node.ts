@@ -2,6 +2,7 @@
  * A snapshot source that reads the log directories of a cleanly stopped node. Start and end offsets
  * come from its checkpoint files. The caller holds the directory locks, so the files cannot change.
  */
+import type { BrokerConfig } from "../../config/broker_config.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import {
   LOG_START_CHECKPOINT,
@@ -32,6 +33,12 @@ import {
 } from "../image/metadata_image.ts";
 import { isImportedTopic } from "../image/read_only_mode.ts";
 import { readStoredImage } from "../metadata/stored_image.ts";
+import {
+  preservingConfigs,
+  type TopicDefaults,
+  topicDefaultsOf,
+  unconfiguredDefaults,
+} from "./topic_defaults.ts";
 
 export interface StoppedNodeOptions {
   readonly files: FileSystem;
@@ -40,10 +47,13 @@ export interface StoppedNodeOptions {
   readonly metadataLogDir: string;
   /** Topic names, or null for all topics. */
   readonly topicNames: readonly string[] | null;
+  /** Returns the node's configuration, with the dynamic configs in the image. */
+  readonly configWith: (image: MetadataImage) => BrokerConfig;
 }
 
 export class StoppedNode implements SnapshotSource {
   private readonly image: MetadataImage;
+  private readonly defaults: TopicDefaults;
 
   /** Throws `SnapshotError` if the node did not shut down cleanly. */
   constructor(private readonly options: StoppedNodeOptions) {
@@ -56,6 +66,7 @@ export class StoppedNode implements SnapshotSource {
       );
     }
     this.image = readStoredImage(files, joinPath(metadataLogDir, `${CLUSTER_METADATA_TOPIC}-0`));
+    this.defaults = topicDefaultsOf(options.configWith(this.image));
   }
 
   topics(): Promise<SourceTopic[]> {
@@ -78,10 +89,14 @@ export class StoppedNode implements SnapshotSource {
         `partition ${name}-${remotePartition} has no replica on node ${nodeId}`,
       );
     }
+    const overrides = configsOf(this.image, ConfigResourceType.TOPIC, name);
+    // A built-in default counts as unknown, because the node may run with configs that this command lacks.
+    const inheritedConfigs = preservingConfigs(overrides, this.defaults, [unconfiguredDefaults()]);
     return {
       name,
       id,
-      configs: Object.fromEntries(configsOf(this.image, ConfigResourceType.TOPIC, name)),
+      configs: Object.fromEntries(overrides),
+      ...Object.keys(inheritedConfigs).length > 0 && { inheritedConfigs },
       leaderEpochs: partitions.map(({ leaderEpoch }) => leaderEpoch),
     };
   }
@@ -96,15 +111,24 @@ export class StoppedNode implements SnapshotSource {
     });
   }
 
+  async endOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets> {
+    const ends = await this.highWatermarks(topics);
+    return this.collectOffsets(
+      topics,
+      (topic, partition, name) =>
+        Math.min(ends.get(name)!, this.firstUnstableOffset(topic, partition)),
+    );
+  }
+
   /** After a clean shutdown, the recovery point equals the log end offset. */
-  endOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets> {
+  highWatermarks(topics: readonly SourceTopic[]): Promise<PartitionOffsets> {
     const recorded = this.checkpoint(RECOVERY_POINT_CHECKPOINT);
-    return this.collectOffsets(topics, (topic, partition, name) => {
+    return this.collectOffsets(topics, (_topic, _partition, name) => {
       const end = recorded.get(name)?.offset;
       if (end === undefined) {
         throw new SnapshotError(`${RECOVERY_POINT_CHECKPOINT} has no entry for ${name}`);
       }
-      return Math.min(end, this.firstUnstableOffset(topic, partition));
+      return end;
     });
   }
 

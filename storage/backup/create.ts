@@ -2,39 +2,51 @@
  * Creates a point-in-time snapshot of all partitions of some topics, even while a broker appends,
  * compacts and enforces retention.
  *
- * All files are pinned first. A single request then fetches every partition's committed offset,
- * which the broker computes in one event loop iteration, and the pinned files are trimmed to those
- * offsets. If a concurrent change interferes, the next round retries and reuses the files that are
- * already pinned.
+ * All files are pinned first. A single request then fetches every partition's high watermark,
+ * which the broker computes in one event loop iteration, and the pinned files are trimmed to the
+ * records that were committed then. If a concurrent change interferes, the next round retries and
+ * reuses the files that are already pinned.
  */
-import { GROUP_METADATA_TOPIC } from "../../config/internal_topics.ts";
+import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../config/internal_topics.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import type { Random } from "../../lib/random.ts";
 import { CorruptBatchError } from "../../protocol/records/batch.ts";
 import { CorruptPartitionError, type TrimmedPartition, trimPartition } from "./trim_partition.ts";
+import { computeChecksum } from "./inspect_segment_file.ts";
 import {
   MANIFEST_FILE,
+  SETTINGS_FILE,
   type SnapshotGroup,
   type SnapshotManifest,
+  type SnapshotSettings,
   type SnapshotTopic,
   writeManifest,
 } from "./manifest.ts";
 import { ConcurrentChangeError, PinnedPartition } from "./pinned_partition.ts";
 import { fillDirectory } from "./target_directory.ts";
 import { hasRemoteStorage } from "./tiered_topics.ts";
+import {
+  committingProducers,
+  cutTransactions,
+  pinnedBatches,
+  type TransactionCut,
+} from "./transaction_cut.ts";
 
 /** Maximum number of attempts to get end offsets that the pinned files cover. */
 const ROUNDS_MAX = 20;
 
-const OWN_FILES: readonly string[] = [MANIFEST_FILE, `${MANIFEST_FILE}.tmp`];
+const OWN_FILES: readonly string[] = [SETTINGS_FILE, MANIFEST_FILE, `${MANIFEST_FILE}.tmp`];
 
 /** A topic to include in the snapshot. */
-export interface SourceTopic {
-  readonly name: string;
-  readonly id: string;
-  readonly configs: Readonly<Record<string, string>>;
+export interface SourceTopic extends Omit<SnapshotTopic, "partitions"> {
   /** The leader epoch of each partition, indexed by partition. */
   readonly leaderEpochs: readonly number[];
+}
+
+export interface SourceSettings extends Omit<SnapshotSettings, "crc32c"> {
+  /** The content of the settings file, or null if there are no settings. */
+  readonly bytes: Uint8Array | null;
+  readonly hasCredentials: boolean;
 }
 
 /** Offsets by topic and partition; keys are `TOPIC-N`. */
@@ -49,8 +61,10 @@ export interface SnapshotSource {
   topics(): Promise<readonly SourceTopic[]>;
   /** Returns the log start offsets. Those of a tiered topic can be below its first segment. */
   startOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets>;
-  /** Returns the last stable offsets, all from the same instant. */
+  /** Returns the last stable offsets. */
   endOffsets(topics: readonly SourceTopic[]): Promise<PartitionOffsets>;
+  /** Returns the high watermarks, all from the same instant. */
+  highWatermarks(topics: readonly SourceTopic[]): Promise<PartitionOffsets>;
   /** Returns a producer ID above all that have been assigned so far. */
   nextProducerId(): Promise<number>;
   /** Returns the groups that have configs, or undefined if the source cannot provide them. */
@@ -81,7 +95,8 @@ export interface CreateOptions {
   readonly logDirs: readonly string[];
   /** The destination directory, which must be empty or not exist. */
   readonly directory: string;
-  readonly about: Omit<SnapshotManifest, "topics" | "groups" | "nextProducerId">;
+  readonly about: Omit<SnapshotManifest, "topics" | "groups" | "nextProducerId" | "settings">;
+  readonly readSettings?: (topics: readonly SnapshotTopic[]) => Promise<SourceSettings>;
   readonly backoff: () => Promise<void>;
   /** Called with a description of each step before it starts. */
   readonly onStep: (step: string) => void;
@@ -115,9 +130,27 @@ export async function createSnapshot(options: CreateOptions): Promise<CreatedSna
     const nextProducerId = await source.nextProducerId();
     const { topics } = created;
     const groups = includesGroups(topics) ? await source.groups() : undefined;
-    writeManifest(files, directory, { ...about, nextProducerId, topics, groups });
+    const read = await options.readSettings?.(topics);
+    const settings = read && writeSettings(options, read);
+    writeManifest(files, directory, { ...about, nextProducerId, topics, groups, settings });
     return created;
   });
+}
+
+function writeSettings(
+  { files, directory }: CreateOptions,
+  { bytes, hasCredentials, ...settings }: SourceSettings,
+): SnapshotSettings {
+  if (bytes === null) return settings;
+  const path = joinPath(directory, SETTINGS_FILE);
+  const file = files.openWrite(path, hasCredentials ? 0o600 : undefined);
+  try {
+    file.writeAt(bytes, 0);
+    file.sync();
+  } finally {
+    file.close();
+  }
+  return { ...settings, crc32c: computeChecksum(files, path) };
 }
 
 function validateDestination(
@@ -137,12 +170,15 @@ function validateDestination(
 interface SnapshotPoint {
   readonly topics: readonly SourceTopic[];
   readonly starts: PartitionOffsets;
+  readonly stable: PartitionOffsets;
+  /** The high watermarks. */
   readonly ends: PartitionOffsets;
 }
 
 class SnapshotCreator {
   /** Keyed by `TOPIC-N` and topic ID. */
   private readonly pinned = new Map<string, PinnedPartition>();
+  private committing: ReadonlySet<number> | null = null;
 
   constructor(private readonly options: CreateOptions) {}
 
@@ -151,7 +187,8 @@ class SnapshotCreator {
   }
 
   async run(): Promise<CreatedSnapshot> {
-    const { topics, starts, ends } = await this.findPoint();
+    const point = await this.findPoint();
+    const { topics, starts } = point;
     let linkedBytes = 0;
     let copiedBytes = 0;
     const totalBytes = this.pinned.values().reduce((sum, each) => sum + pinnedBytes(each), 0);
@@ -161,6 +198,7 @@ class SnapshotCreator {
       name: topic.name,
       id: topic.id,
       configs: topic.configs,
+      ...topic.inheritedConfigs && { inheritedConfigs: topic.inheritedConfigs },
       partitions: topic.leaderEpochs.map((leaderEpoch, partition) => {
         const name = `${topic.name}-${partition}`;
         const logStartOffset = starts.get(name)!;
@@ -168,18 +206,46 @@ class SnapshotCreator {
           ? Math.max(logStartOffset, this.partition(topic, partition).logs[0].found.baseOffset)
           : logStartOffset;
         const remote = logStartOffset < startOffset && { remoteStartOffset: logStartOffset };
+        const cut = this.cut(this.partition(topic, partition), point);
+        const committing = cut.committing.length > 0 && { committingProducers: cut.committing };
         // The log start offset may be above the last stable offset.
-        const endOffset = Math.max(startOffset, ends.get(name)!);
+        const endOffset = Math.max(startOffset, cut.endOffset);
         checkedBytes += pinnedBytes(this.partition(topic, partition));
         const trimmed = this.trim(topic, partition, startOffset, endOffset);
         this.options.onBytes?.(checkedBytes, totalBytes);
         linkedBytes += trimmed.linkedBytes;
         copiedBytes += trimmed.copiedBytes;
         const { records, files } = trimmed;
-        return { partition, leaderEpoch, startOffset, ...remote, endOffset, records, files };
+        return {
+          partition,
+          leaderEpoch,
+          startOffset,
+          ...remote,
+          endOffset,
+          ...committing,
+          records,
+          files,
+        };
       }),
     }));
     return { topics: snapshotTopics, linkedBytes, copiedBytes };
+  }
+
+  private cut(pinned: PinnedPartition, point: SnapshotPoint): TransactionCut {
+    const [stable, end] = [point.stable.get(pinned.name)!, point.ends.get(pinned.name)!];
+    const unstable = pinnedBatches(this.options.files, pinned, stable, end);
+    const isCommitting = (id: number): boolean =>
+      (this.committing ??= this.readCommitting(point)).has(id);
+    return withPartitionName(pinned, () => cutTransactions(unstable, end, isCommitting));
+  }
+
+  private readCommitting({ topics, ends }: SnapshotPoint): Set<number> {
+    const states = listPartitions(topics.filter(({ name }) => name === TRANSACTION_STATE_TOPIC));
+    return new Set(states.flatMap(([topic, partition]) => {
+      const pinned = this.partition(topic, partition);
+      const batches = pinnedBatches(this.options.files, pinned, 0, ends.get(pinned.name)!);
+      return withPartitionName(pinned, () => committingProducers(batches));
+    }));
   }
 
   private trim(
@@ -223,7 +289,8 @@ class SnapshotCreator {
     }
     onStep("fetching the end offsets of all partitions");
     const starts = await source.startOffsets(before);
-    const ends = await source.endOffsets(before);
+    const stable = await source.endOffsets(before);
+    const ends = await source.highWatermarks(before);
     const topics = await source.topics();
     requireUnchanged(before, topics);
     for (const [topic, partition] of listPartitions(topics)) {
@@ -231,7 +298,7 @@ class SnapshotCreator {
       if (withPartitionName(pinned, () => pinned.covers(ends.get(pinned.name)!))) continue;
       throw new ConcurrentChangeError(`${pinned.name} is being rolled and compacted too quickly`);
     }
-    return { topics, starts, ends };
+    return { topics, starts, stable, ends };
   }
 
   /** Unpins partitions that were deleted or re-created. */

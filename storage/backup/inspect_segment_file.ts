@@ -22,6 +22,8 @@ export interface InspectedSegmentFile {
   readonly records: number;
   /** The highest producer ID in any batch, or -1. */
   readonly producerIdMax: number;
+  /** The highest record timestamp, or -1. */
+  readonly timestampMax: number;
   readonly problems: readonly string[];
 }
 
@@ -76,6 +78,7 @@ function inspectBatches(file: BatchBytes, { baseOffset, endOffset }: OffsetBound
   const problems: string[] = [];
   let records = 0;
   let producerIdMax = -1;
+  let timestampMax = -1;
   let position: number | null = 0;
   let nextOffset = baseOffset;
   while (position !== null) {
@@ -83,6 +86,7 @@ function inspectBatches(file: BatchBytes, { baseOffset, endOffset }: OffsetBound
     const checked = checkBatches(file, start, (batch) => {
       if (!batch.isControl) records += batch.recordCount;
       producerIdMax = Math.max(producerIdMax, batch.producerId);
+      timestampMax = Math.max(timestampMax, batch.maxTimestamp);
     });
     const { fault } = checked;
     if (fault === null) break;
@@ -90,7 +94,7 @@ function inspectBatches(file: BatchBytes, { baseOffset, endOffset }: OffsetBound
     position = fault.end;
     nextOffset = checked.nextOffset;
   }
-  return { problems, records, producerIdMax };
+  return { problems, records, producerIdMax, timestampMax };
 }
 
 /** Returns a file's checksum without parsing its content. */

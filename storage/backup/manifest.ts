@@ -11,6 +11,9 @@ import { topicNameProblem } from "../topic_partition.ts";
 
 export const MANIFEST_FILE = "snapshot.json";
 
+/** ACLs, quotas, credentials and broker configs, as metadata records. */
+export const SETTINGS_FILE = "settings.checkpoint";
+
 const FORMAT_VERSION = 1;
 
 /** A file in a partition directory. */
@@ -34,6 +37,8 @@ export interface SnapshotPartition {
   readonly remoteStartOffset?: number;
   /** The first offset that is not in the snapshot. */
   readonly endOffset: number;
+  /** The producers whose last transaction has committed, but has no marker in the files. */
+  readonly committingProducers?: readonly number[];
   /** The number of records in the files, excluding control batches. */
   readonly records: number;
   /** Sorted by name. */
@@ -45,6 +50,8 @@ export interface SnapshotTopic {
   readonly id: string;
   /** The topic-level config overrides. */
   readonly configs: Readonly<Record<string, string>>;
+  /** The retention and compaction configs that came from broker defaults, as far as they are known. */
+  readonly inheritedConfigs?: Readonly<Record<string, string>>;
   /** Numbered consecutively from 0. */
   readonly partitions: readonly SnapshotPartition[];
 }
@@ -53,6 +60,17 @@ export interface SnapshotTopic {
 export interface SnapshotGroup {
   readonly groupId: string;
   readonly configs: Readonly<Record<string, string>>;
+}
+
+export interface SnapshotSettings {
+  /** The checksum of the settings file. Absent if the cluster had no settings. */
+  readonly crc32c?: string;
+  /** Names the settings that the cluster had, and that the snapshot lacks. */
+  readonly omitted: readonly string[];
+  /** The internal topics that the cluster had, and that the snapshot lacks. */
+  readonly omittedTopics: readonly string[];
+  /** Absent if the node had no readable replica of `_schemas`. */
+  readonly highestSchemaId?: number;
 }
 
 export interface SnapshotManifest {
@@ -68,6 +86,8 @@ export interface SnapshotManifest {
   readonly topics: readonly SnapshotTopic[];
   /** The groups that have configs. Absent if they were not read, as in earlier releases. */
   readonly groups?: readonly SnapshotGroup[];
+  /** Absent in snapshots of earlier releases. */
+  readonly settings?: SnapshotSettings;
 }
 
 /** Writes the manifest, which completes the snapshot. */
@@ -155,6 +175,16 @@ function parseManifest(json: Field): SnapshotManifest {
     nextProducerId: json.get("nextProducerId").count(),
     topics,
     ...json.has("groups") && { groups: json.get("groups").list().map(parseGroup) },
+    ...json.has("settings") && { settings: parseSettings(json.get("settings")) },
+  };
+}
+
+function parseSettings(json: Field): SnapshotSettings {
+  return {
+    ...json.has("crc32c") && { crc32c: json.get("crc32c").text() },
+    omitted: json.get("omitted").list().map((each) => each.text()),
+    omittedTopics: json.get("omittedTopics").list().map((each) => each.text()),
+    ...json.has("highestSchemaId") && { highestSchemaId: json.get("highestSchemaId").count() },
   };
 }
 
@@ -174,6 +204,8 @@ function parseTopic(json: Field): SnapshotTopic {
     name,
     id: json.get("id").text(/^[\w-]{22}$/, "a valid topic ID"),
     configs: json.get("configs").stringMap(),
+    ...json.has("inheritedConfigs") &&
+      { inheritedConfigs: json.get("inheritedConfigs").stringMap() },
     partitions,
   };
 }
@@ -186,6 +218,8 @@ function parsePartition(json: Field): SnapshotPartition {
     ...json.has("remoteStartOffset") &&
       { remoteStartOffset: json.get("remoteStartOffset").count() },
     endOffset: json.get("endOffset").count(),
+    ...json.has("committingProducers") &&
+      { committingProducers: json.get("committingProducers").list().map((id) => id.count()) },
     records: json.get("records").count(),
     files: json.get("files").list().map((file) => ({
       name: file.get("name").text(/^\d{20}\.(log|txnindex)$/, "a .log or .txnindex file name"),

@@ -9,6 +9,8 @@
 import type { Clock } from "../../lib/async/clock.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import type { Random } from "../../lib/random.ts";
+import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
+import type { PartitionLog } from "../log/log.ts";
 import {
   CLEANER_CHECKPOINT,
   HIGH_WATERMARK_CHECKPOINT,
@@ -32,7 +34,7 @@ import {
 
 /** Maximum number of open segment files. A log reads its segments sequentially. */
 const OPEN_FILES_MAX = 8;
-/** The tail cache can be small, because nothing is appended. */
+/** The tail cache can be small, because only markers are appended. */
 const TAIL_BYTES_MAX = 64 * 1024;
 
 export interface RestoreLogsOptions {
@@ -57,18 +59,37 @@ export interface RestoredBytes {
   readonly copiedBytes: number;
 }
 
+export interface RestoredLogs extends RestoredBytes {
+  /** Their end offsets include the transaction markers that the restore appended. */
+  readonly topics: readonly SnapshotTopic[];
+  readonly abortedTransactions: readonly UnfinishedTransaction[];
+}
+
+/** A transaction that has records in the snapshot, but no outcome. */
+export interface UnfinishedTransaction extends TopicPartition {
+  readonly producerId: number;
+  readonly firstOffset: number;
+}
+
 /** Creates the logs and their checkpoints, and fsyncs them. */
-export async function restoreLogs(options: RestoreLogsOptions): Promise<RestoredBytes> {
-  const { files, dataDirectory, topics } = options;
+export async function restoreLogs(options: RestoreLogsOptions): Promise<RestoredLogs> {
+  const { files, dataDirectory } = options;
+  const topics: SnapshotTopic[] = [];
+  const abortedTransactions: UnfinishedTransaction[] = [];
   let linkedBytes = 0;
   let copiedBytes = 0;
-  const onFile = fileCounter(topics, options.onBytes);
-  for (const topic of topics) {
+  const onFile = fileCounter(options.topics, options.onBytes);
+  for (const topic of options.topics) {
+    const partitions: SnapshotPartition[] = [];
     for (const partition of topic.partitions) {
-      const restored = await new LogRestoration(options, topic, partition).run(onFile);
+      const log = new LogRestoration(options, topic, partition);
+      const restored = await log.run(onFile);
+      partitions.push({ ...partition, endOffset: partition.endOffset + log.markers });
+      abortedTransactions.push(...log.aborted);
       linkedBytes += restored.linkedBytes;
       copiedBytes += restored.copiedBytes;
     }
+    topics.push({ ...topic, partitions });
   }
   const all = topics.flatMap(({ name, partitions }) =>
     partitions.map(({ partition, startOffset, endOffset, files }) => ({
@@ -91,10 +112,12 @@ export async function restoreLogs(options: RestoreLogsOptions): Promise<Restored
       .map(({ partition, startOffset }) => ({ partition, offset: startOffset })),
   );
   write(CLEANER_CHECKPOINT, []);
-  return { linkedBytes, copiedBytes };
+  return { linkedBytes, copiedBytes, topics, abortedTransactions };
 }
 
 class LogRestoration {
+  readonly aborted: UnfinishedTransaction[] = [];
+  markers = 0;
   private readonly name: string;
   private readonly directory: string;
   private linkedBytes = 0;
@@ -142,6 +165,21 @@ class LogRestoration {
     this.copiedBytes += length;
   }
 
+  /** No coordinator may know these transactions, so they would block `read_committed` consumers forever. */
+  private completeTransactions(log: PartitionLog): void {
+    const { leaderEpoch, committingProducers = [] } = this.partition;
+    for (const [producerId, entry] of [...log.producerState.entries]) {
+      const { epoch, coordinatorEpoch, currentTxnFirstOffset: firstOffset } = entry;
+      if (firstOffset < 0) continue;
+      const committed = committingProducers.includes(producerId);
+      const marker = { committed, coordinatorEpoch, timestamp: this.options.clock.now() };
+      log.appendAsLeader(endTxnMarkerBatch(marker, producerId, epoch), leaderEpoch, "coordinator");
+      log.flush(false);
+      this.markers++;
+      if (!committed) this.aborted.push({ ...log.partition, producerId, firstOffset });
+    }
+  }
+
   /** Opens the log, which rebuilds its remaining files, and closes it cleanly. */
   private async complete(): Promise<void> {
     const { files, clock, random, configOf } = this.options;
@@ -167,9 +205,10 @@ class LogRestoration {
       highWatermark: endOffset,
       report() {},
     });
+    const { logStartOffset, logEndOffset } = log;
+    this.completeTransactions(log);
     await log.close();
     if (failures.length > 0) throw failures[0];
-    const { logStartOffset, logEndOffset } = log;
     if (logStartOffset === startOffset && logEndOffset === endOffset) return;
     throw new Error(
       `${this.name} has offsets ${logStartOffset} to ${logEndOffset} instead of ${startOffset} ` +

@@ -21,7 +21,7 @@ async function restore(compacted: CompactedLog, prepare = (_: MemoryFiles) => {}
   const { topics } = readManifest(files, SNAPSHOT_DIRECTORY);
   files.createDirectory(DATA);
   prepare(files);
-  const bytes = await restoreLogs({
+  const { linkedBytes, copiedBytes } = await restoreLogs({
     files,
     clock,
     random: new SeededRandom(1),
@@ -32,7 +32,7 @@ async function restore(compacted: CompactedLog, prepare = (_: MemoryFiles) => {}
     onStep() {},
   });
   files.failure = () => null;
-  return { files, bytes, ...open(files) };
+  return { files, bytes: { linkedBytes, copiedBytes }, ...open(files) };
 }
 
 function open(files: MemoryFiles) {

@@ -10,11 +10,18 @@ import { computeChecksum, inspectSegmentFile } from "./inspect_segment_file.ts";
 import {
   fileCounter,
   readManifest,
+  SETTINGS_FILE,
   type SnapshotFile,
   type SnapshotManifest,
   type SnapshotPartition,
   type SnapshotTopic,
 } from "./manifest.ts";
+
+export interface VerifiedSegment {
+  readonly records: number;
+  /** The time that retention uses, as Unix time in milliseconds. */
+  readonly newestMs: number;
+}
 
 export interface VerifiedSnapshot {
   readonly manifest: SnapshotManifest;
@@ -22,6 +29,7 @@ export interface VerifiedSnapshot {
   readonly problems: readonly string[];
   /** The highest producer ID in any batch, or -1. */
   readonly producerIdMax: number;
+  readonly segments: ReadonlyMap<SnapshotPartition, readonly VerifiedSegment[]>;
 }
 
 /** Called after each partition is verified, with the number of records found. */
@@ -39,7 +47,8 @@ export function verifySnapshot(
   onBytes?: (bytes: number, totalBytes: number) => void,
 ): VerifiedSnapshot {
   const manifest = readManifest(files, directory);
-  const problems: string[] = [];
+  const problems = checkSettings(files, directory, manifest);
+  const segments = new Map<SnapshotPartition, readonly VerifiedSegment[]>();
   let producerIdMax = -1;
   const onFile = fileCounter(manifest.topics, onBytes);
   for (const topic of manifest.topics) {
@@ -48,14 +57,29 @@ export function verifySnapshot(
       check.run(partition, onFile);
       problems.push(...check.problems);
       producerIdMax = Math.max(producerIdMax, check.producerIdMax);
+      segments.set(partition, check.segments);
       onVerified(topic, partition, check.records);
     }
   }
-  return { manifest, problems, producerIdMax };
+  return { manifest, problems, producerIdMax, segments };
+}
+
+function checkSettings(
+  files: FileSystem,
+  directory: string,
+  { settings }: SnapshotManifest,
+): string[] {
+  if (settings?.crc32c === undefined) return [];
+  const path = joinPath(directory, SETTINGS_FILE);
+  if (!files.exists(path)) return [`${SETTINGS_FILE}: file is missing`];
+  const found = computeChecksum(files, path);
+  if (found === settings.crc32c) return [];
+  return [`${SETTINGS_FILE}: checksum is ${found}, expected ${settings.crc32c}`];
 }
 
 class PartitionCheck {
   readonly problems: string[] = [];
+  readonly segments: VerifiedSegment[] = [];
   records = 0;
   producerIdMax = -1;
 
@@ -108,7 +132,10 @@ class PartitionCheck {
     const inspected = inspectSegmentFile(this.files, path, { baseOffset, endOffset });
     this.compareChecksum(file, inspected.crc32c);
     for (const problem of inspected.problems) this.problem(file.name, problem);
-    this.records += inspected.records;
+    const { records, timestampMax } = inspected;
+    const newestMs = timestampMax >= 0 ? timestampMax : this.files.status(path)!.modifiedMs;
+    this.segments.push({ records, newestMs });
+    this.records += records;
     this.producerIdMax = Math.max(this.producerIdMax, inspected.producerIdMax);
   }
 

@@ -30,6 +30,7 @@ export class LogSource implements SnapshotSource {
   beforeEnd = () => {};
   /** Runs after the end offset is read and before it is returned. */
   afterEnd = () => {};
+  private highWatermark = 0;
 
   constructor(private readonly log: () => PartitionLog) {}
 
@@ -47,8 +48,13 @@ export class LogSource implements SnapshotSource {
     this.rounds++;
     this.beforeEnd();
     const response = new Map([["topic-0", this.log().lastStableOffset]]);
+    this.highWatermark = this.log().highWatermark;
     this.afterEnd();
     return Promise.resolve(response);
+  }
+
+  highWatermarks(): Promise<PartitionOffsets> {
+    return Promise.resolve(new Map([["topic-0", this.highWatermark]]));
   }
 
   nextProducerId(): Promise<number> {

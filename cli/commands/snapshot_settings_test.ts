@@ -1,0 +1,156 @@
+/** What a snapshot preserves in addition to the records. */
+import { incarnationOf } from "../../cluster/image/incarnation.ts";
+import {
+  ConfigResourceType,
+  configsOf,
+  type MetadataImage,
+} from "../../cluster/image/metadata_image.ts";
+import { readStoredImage } from "../../cluster/metadata/stored_image.ts";
+import { systemFiles } from "../../lib/fs/files.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
+import { AlterClientQuotas } from "../../protocol/messages/49_alter_client_quotas.ts";
+import { buildBatch } from "../../protocol/records/builder.ts";
+import { startWithStore } from "../../tests/support/node_with_store.ts";
+import { type Configs, createTopic, TestBroker } from "../../tests/support/test_broker.ts";
+import { batchOf, produceBatch } from "../../tests/support/wire_records.ts";
+import { run } from "../testing/run.ts";
+
+async function mustRun(...args: string[]): Promise<string> {
+  const { code, out, err } = await run(...args);
+  assertEquals(code, 0, err);
+  return out;
+}
+
+function imageIn(directory: string): MetadataImage {
+  return readStoredImage(systemFiles, `${directory}/__cluster_metadata-0`);
+}
+
+function topicConfigs(image: MetadataImage, topic: string): Configs {
+  return Object.fromEntries(configsOf(image, ConfigResourceType.TOPIC, topic));
+}
+
+/** The topic `orders` has two records that are years old. */
+async function sourceOf(configs: Configs, start = TestBroker.start) {
+  const node = await start({ ...configs, "log.initial.task.delay.ms": "86400000" });
+  const root = await Deno.makeTempDir({ prefix: "takhin_" });
+  const client = await node.connect();
+  await createTopic(client, "orders");
+  await produceBatch(client, "orders", batchOf(["one", "two"]));
+  let count = 0;
+  return {
+    node,
+    client,
+    live: ["--bootstrap-server", `127.0.0.1:${node.port}`],
+    async create(...args: string[]): Promise<string> {
+      const to = `${root}/${count++}`;
+      await mustRun("snapshot", "create", "--log-dirs", node.directory, "--to", to, ...args);
+      return to;
+    },
+    async restore(...args: string[]): Promise<{ out: string; image: MetadataImage }> {
+      const to = `${root}/${count++}`;
+      return { out: await mustRun("snapshot", "restore", "--to", to, ...args), image: imageIn(to) };
+    },
+    async [Symbol.asyncDispose](): Promise<void> {
+      await node[Symbol.asyncDispose]();
+      await Deno.remove(root, { recursive: true });
+    },
+  };
+}
+
+/** Removes the fields that earlier releases did not write. */
+function downgrade(snapshot: string): string {
+  const path = `${snapshot}/snapshot.json`;
+  const manifest = JSON.parse(
+    Deno.readTextFileSync(path),
+    (key, value) => ["settings", "inheritedConfigs"].includes(key) ? undefined : value,
+  );
+  Deno.writeTextFileSync(path, JSON.stringify(manifest));
+  return snapshot;
+}
+
+Deno.test("snapshot: topics keep their inherited retention, and expire nothing if it is unknown", async () => {
+  await using source = await sourceOf({ "log.retention.ms": "-1", "log.cleanup.policy": "" });
+  const configsAfter = async (snapshot: string) =>
+    topicConfigs((await source.restore(snapshot)).image, "orders");
+  const live = await source.create("--all-topics", ...source.live);
+  assertEquals(await configsAfter(live), { "retention.ms": "-1", "cleanup.policy": "" });
+  assertEquals(await configsAfter(downgrade(live)), { "retention.ms": "-1" });
+  await source.node.broker.close();
+  assertEquals(await configsAfter(await source.create("--all-topics")), { "retention.ms": "-1" });
+  const configured = await source.create("--all-topics", "--set", "log.cleanup.policy=compact");
+  assertEquals(await configsAfter(configured), { "cleanup.policy": "compact" });
+});
+
+Deno.test("snapshot: restore reports the records that will expire", async () => {
+  await using source = await sourceOf({});
+  const { out, image } = await source.restore(
+    await source.create("--all-topics", ...source.live),
+    "--json",
+  );
+  assertEquals(JSON.parse(out).expiring, [{ topic: "orders", records: 2 }]);
+  assertEquals(topicConfigs(image, "orders"), {});
+});
+
+Deno.test("snapshot: ACLs and quotas are always restored, and credentials only from a full snapshot", async () => {
+  await using source = await sourceOf({
+    "initial.users": "admin:secret",
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS",
+  });
+  await mustRun("acl", "add", "alice", "read", "--topic", "orders", ...source.live);
+  const entity = [{ entityType: "user", entityName: "alice" }];
+  const ops = [{ key: "producer_byte_rate", value: 1000, remove: false }];
+  await source.client.request(AlterClientQuotas, 1, { entries: [{ entity, ops }] });
+  const full = await source.create("--all-topics", ...source.live);
+  const { image } = await source.restore(full);
+  for (const part of ["acls", "clientQuotas", "scramCredentials"] as const) {
+    assert(image[part].size > 0, part);
+    assertEquals([...image[part]], [...imageIn(source.node.directory)[part]]);
+  }
+  if (Deno.build.os !== "windows") {
+    assertEquals(Deno.statSync(`${full}/settings.checkpoint`).mode! & 0o077, 0);
+  }
+  for (const args of [["--topics", "orders"], ["--all-topics", "--without-secrets"]]) {
+    const snapshot = await source.create(...args, ...source.live);
+    const locked = await source.restore(snapshot);
+    assertEquals([locked.image.acls.size, locked.image.scramCredentials.size], [
+      image.acls.size,
+      0,
+    ]);
+    assertStringIncludes(locked.out, "No client can authenticate");
+    const again = await source.restore(snapshot, "--set", "initial.users=root:new");
+    assertEquals(Array.from(again.image.scramCredentials.values(), ({ name }) => name), [
+      "root",
+      "root",
+    ]);
+  }
+  Deno.truncateSync(`${full}/settings.checkpoint`, 100);
+  assertStringIncludes(
+    (await run("snapshot", "verify", full)).err,
+    "settings.checkpoint: checksum",
+  );
+});
+
+Deno.test("snapshot: schema and producer IDs skip those that the source may have assigned", async () => {
+  await using source = await sourceOf({});
+  await createTopic(source.client, "_schemas");
+  const value = new TextEncoder().encode('{"id":70000}');
+  await produceBatch(source.client, "_schemas", buildBatch([{ key: value, value, timestamp: 0 }]));
+  const full = await source.create("--all-topics", ...source.live);
+  const partial = await source.create("--topics", "orders", ...source.live);
+  const old = downgrade(await source.create("--all-topics", ...source.live));
+  for (const args of [[full], [full, "--topics", "orders"], [partial], [old]]) {
+    const { image } = await source.restore(...args);
+    assertEquals(topicConfigs(image, "_schemas")["takhin.schemas.first.id"], "80000");
+    assert(image.nextProducerId > imageIn(source.node.directory).nextProducerId);
+  }
+});
+
+Deno.test("snapshot: a restored node lacks the identity that owns the object store", async () => {
+  await using source = await sourceOf({}, (configs) => startWithStore(configs!));
+  await waitUntil(() => incarnationOf(imageIn(source.node.directory)) !== null);
+  const { image } = await source.restore(await source.create("--all-topics", ...source.live));
+  const keys = [...image.configs.values()].flatMap((configs) => [...configs.keys()]);
+  assertEquals(keys.filter((key) => key.includes("remote")), []);
+});

@@ -1,0 +1,216 @@
+/** Decides what `snapshot restore` writes, and what the operator must know before starting the node. */
+import { BrokerConfig } from "../../config/broker_config.ts";
+import {
+  CLEANUP_POLICY,
+  findInternalTopic,
+  FIRST_SCHEMA_ID,
+  SCHEMAS,
+  SCHEMAS_TOPIC,
+} from "../../config/internal_topics.ts";
+import { TopicConfig } from "../../config/topic/topic_config.ts";
+import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import type { Random } from "../../lib/random.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
+import { randomUuid } from "../../protocol/codec/uuid.ts";
+import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { includesGroups } from "../../storage/backup/create.ts";
+import type { SnapshotGroup, SnapshotTopic } from "../../storage/backup/manifest.ts";
+import { hasRemoteStorage } from "../../storage/backup/tiered_topics.ts";
+import type { VerifiedSnapshot } from "../../storage/backup/verify.ts";
+import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
+import { LOG_SUFFIX } from "../../storage/segment/file_names.ts";
+import { applyRecords } from "../image/apply.ts";
+import { ConfigResourceType, configsOf, EMPTY_IMAGE } from "../image/metadata_image.ts";
+import { snapshotWarnings } from "./internal_topic_warnings.ts";
+import { firstSchemaIdAfter } from "./schema_ids.ts";
+import { OMITTED_USERS, readSettings } from "./snapshot_settings.ts";
+import { highestSchemaIdInFiles } from "./source_settings.ts";
+import { preservingConfigs, topicDefaultsOf } from "./topic_defaults.ts";
+
+/** The source may have assigned producer IDs after the snapshot. This gap skips them. */
+const PRODUCER_ID_GAP = 1_000_000_000;
+
+export interface SnapshotPlanOptions {
+  readonly files: FileSystem;
+  readonly random: Random;
+  readonly nowMs: number;
+  readonly snapshotDirectory: string;
+  readonly snapshot: VerifiedSnapshot;
+  readonly selected: readonly SnapshotTopic[];
+  /** The static configs of the restored node, as far as they are known. */
+  readonly config: BrokerConfig;
+  /** The credentials of `initial.users`, which apply if the snapshot has no users. */
+  readonly initialUsers: readonly MetadataRecord[];
+}
+
+export class SnapshotPlan {
+  readonly topics: readonly SnapshotTopic[];
+  readonly groups: readonly SnapshotGroup[];
+  readonly settings: readonly MetadataRecord[];
+  readonly nextProducerId: number;
+  /** Null if the source had no schemas. */
+  readonly firstSchemaId: number | null;
+  /** The records that retention deletes when the node starts. */
+  readonly expiring: { readonly topic: string; readonly records: number }[] = [];
+  readonly warnings: string[] = [];
+  /** The restored node's configs if it starts without a config file. */
+  private readonly defaults = new BrokerConfig(new Map());
+
+  constructor(private readonly options: SnapshotPlanOptions) {
+    const { selected, snapshot: { manifest, producerIdMax } } = options;
+    this.warnOfOmissions();
+    this.settings = this.planSettings();
+    this.groups = includesGroups(selected) ? manifest.groups ?? [] : [];
+    this.nextProducerId = Math.max(manifest.nextProducerId, producerIdMax + 1) + PRODUCER_ID_GAP;
+    this.firstSchemaId = this.planSchemaId();
+    this.topics = this.withSchemaId(selected.map((topic) => this.withRetention(topic)));
+    if (this.expiring.length === 0) return;
+    this.warnings.push(
+      "To keep those records, start the node with --set log.initial.task.delay.ms=86400000, " +
+        "and run `takhin topic alter NAME --config retention.ms=-1`.",
+    );
+  }
+
+  private warnOfOmissions(): void {
+    const { warnings, options: { selected, config, snapshot: { manifest } } } = this;
+    for (const { name } of selected.filter(({ configs }) => hasRemoteStorage(configs))) {
+      warnings.push(`${name} was restored without its tiered storage configs.`);
+    }
+    if (includesGroups(selected) && manifest.groups === undefined) {
+      warnings.push("The snapshot has no group configs; set them again with `takhin group alter`.");
+    }
+    const unknown = selected.filter(({ configs, inheritedConfigs }) => {
+      const known = { ...inheritedConfigs, ...configs };
+      return known[CLEANUP_POLICY] === undefined ||
+        (known[CLEANUP_POLICY].includes("delete") && !("retention.ms" in known));
+    });
+    if (unknown.length > 0) {
+      warnings.push(
+        `The inherited retention or cleanup policy of ${
+          pluralize(unknown.length, "topic")
+        } is unknown. ` +
+          "If the source set log.retention.* or log.cleanup.policy, start the node with those values.",
+      );
+    }
+    const included = new Set(selected);
+    const skipped = manifest.topics.filter((topic) => !included.has(topic));
+    warnings.push(...snapshotWarnings(skipped.map(({ name }) => name), config));
+    if (manifest.settings === undefined) {
+      warnings.push(
+        "This snapshot is from an earlier release, and has no users, ACLs, quotas or broker configs. " +
+          "If the node requires SCRAM, restore with TAKHIN_INITIAL_USERS set.",
+      );
+      return;
+    }
+    const { omitted, omittedTopics } = manifest.settings;
+    const contents = omittedTopics.flatMap((name) => {
+      const backup = findInternalTopic(name, config)?.backup;
+      return backup?.snapshot === "optional" ? [] : backup?.contents ?? name;
+    });
+    const all = [...omitted, ...contents];
+    if (all.length > 0) warnings.push(`The snapshot omits: ${all.join(", ")}.`);
+  }
+
+  private planSettings(): MetadataRecord[] {
+    const { files, snapshotDirectory, snapshot: { manifest }, initialUsers } = this.options;
+    const records = readSettings(files, snapshotDirectory, manifest);
+    const { image } = applyRecords(EMPTY_IMAGE, records, 0, 0);
+    this.defaults.setDynamic(configsOf(image, ConfigResourceType.BROKER, ""), new Map());
+    if (image.acls.size > 0) {
+      this.warnings.push(
+        `Restored ${pluralize(image.acls.size, "ACL")}. To enforce ACLs, start the node with the ` +
+          "source's listener and authorizer configs.",
+      );
+    }
+    if (image.scramCredentials.size > 0) return records;
+    if (initialUsers.length > 0) this.warnings.push("Created the users in initial.users.");
+    else if (manifest.settings?.omitted.includes(OMITTED_USERS)) {
+      this.warnings.push(
+        "No client can authenticate with SCRAM. To create users, restore to a new directory " +
+          "with TAKHIN_INITIAL_USERS=NAME:PASSWORD; it has no effect when the node starts.",
+      );
+    }
+    return [...records, ...initialUsers];
+  }
+
+  private withRetention(topic: SnapshotTopic): SnapshotTopic {
+    const { name, inheritedConfigs = {} } = topic;
+    const possible = [topicDefaultsOf(this.defaults), topicDefaultsOf(this.options.config)];
+    const configs = {
+      ...topic.configs,
+      ...preservingConfigs(new Map(Object.entries(topic.configs)), inheritedConfigs, possible),
+    };
+    const config = new TopicConfig(new Map(Object.entries(configs)), this.defaults);
+    const records = this.expiredRecords(topic, config);
+    if (records === 0) return { ...topic, configs };
+    const expired = `${pluralize(records, "record")} of ${name}`;
+    if ("retention.ms" in configs || "retention.ms" in inheritedConfigs) {
+      this.expiring.push({ topic: name, records });
+      this.warnings.push(
+        `retention.ms=${
+          config.number("retention.ms")
+        } will delete ${expired} when the node starts.`,
+      );
+      return { ...topic, configs };
+    }
+    this.warnings.push(
+      `Set retention.ms=-1 on ${name}, because its retention is unknown and the default would ` +
+        `delete ${pluralize(records, "record")}. Change it with \`takhin topic alter\`.`,
+    );
+    return { ...topic, configs: { ...configs, "retention.ms": "-1" } };
+  }
+
+  /** Retention deletes whole segments, oldest first. */
+  private expiredRecords({ partitions }: SnapshotTopic, config: TopicConfig): number {
+    const { snapshot, nowMs } = this.options;
+    const retentionMs = config.number("retention.ms");
+    if (retentionMs < 0 || !config.list(CLEANUP_POLICY).includes("delete")) return 0;
+    let expired = 0;
+    for (const partition of partitions) {
+      for (const { newestMs, records } of snapshot.segments.get(partition)!) {
+        if (nowMs - newestMs <= retentionMs) break;
+        expired += records;
+      }
+    }
+    return expired;
+  }
+
+  private planSchemaId(): number | null {
+    const { files, snapshotDirectory, snapshot: { manifest: { topics, settings } } } = this.options;
+    if (settings?.highestSchemaId !== undefined) {
+      return firstSchemaIdAfter(settings.highestSchemaId);
+    }
+    const topic = topics.find(({ name }) => name === SCHEMAS_TOPIC);
+    if (topic === undefined) {
+      if (!settings?.omittedTopics.includes(SCHEMAS_TOPIC)) return null;
+      this.warnings.push(
+        `The source's highest schema ID is unknown. ${SCHEMAS.completeLog.remedy}`,
+      );
+      return firstSchemaIdAfter(0);
+    }
+    const paths = topic.partitions[0].files.filter(({ name }) => name.endsWith(LOG_SUFFIX))
+      .map(({ name }) => joinPath(snapshotDirectory, `${SCHEMAS_TOPIC}-0/${name}`));
+    const firstId = Number(topic.configs[FIRST_SCHEMA_ID] ?? 0);
+    return firstSchemaIdAfter(highestSchemaIdInFiles(files, paths, firstId, () => KEYLESS));
+  }
+
+  /** Restored records refer to schema IDs even if the schemas are omitted, so an empty topic reserves them. */
+  private withSchemaId(topics: SnapshotTopic[]): SnapshotTopic[] {
+    if (this.firstSchemaId === null) return topics;
+    const schemas: SnapshotTopic = topics.find(({ name }) => name === SCHEMAS_TOPIC) ?? {
+      name: SCHEMAS_TOPIC,
+      id: randomUuid(this.options.random),
+      configs: { [CLEANUP_POLICY]: SCHEMAS.cleanupPolicy },
+      partitions: [{
+        partition: 0,
+        leaderEpoch: 0,
+        startOffset: 0,
+        endOffset: 0,
+        records: 0,
+        files: [],
+      }],
+    };
+    const configs = { ...schemas.configs, [FIRST_SCHEMA_ID]: String(this.firstSchemaId) };
+    return [...topics.filter((topic) => topic !== schemas), { ...schemas, configs }];
+  }
+}
