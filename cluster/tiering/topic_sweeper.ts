@@ -60,10 +60,13 @@ export class TopicSweeper implements ClusterTask {
     if (failure !== null) throw failure;
     if (dueMs !== this.dueMs || claim.hasTwin) return;
     if (unknown.count > this.reportedCount) {
-      logger.warn("keeping foreign objects, or those of topics that this cluster does not know", {
-        count: unknown.count,
-        prefixes: unknown.examples.join(),
-      });
+      logger.warn(
+        "keeping remote objects of a topic that this cluster does not know, or foreign ones",
+        {
+          count: unknown.count,
+          prefixes: unknown.examples.join(),
+        },
+      );
     }
     this.reportedCount = unknown.count;
     const later = dueMs.filter((ms) => ms > startedMs);

@@ -36,7 +36,7 @@ TieredCluster.test("deleting a topic leaves foreign objects alone", {}, async (c
   await cluster.runTasks(20);
   foreign.assertUnchanged();
   assertEquals(cluster.store.keys(deleted.prefix).filter((key) => !foreign.has(key)), []);
-  assert(/keeping foreign objects.*customer_order_history/.test(cluster.sim.eventLog));
+  assert(/or foreign ones.*customer_order_history/.test(cluster.sim.eventLog));
 });
 
 const OWNER_STATES: Readonly<Record<string, (cluster: TieredCluster) => unknown>> = {

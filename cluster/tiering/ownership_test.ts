@@ -1,0 +1,86 @@
+import { assert, assertEquals } from "../../lib/testing/assert.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
+import { randomUuid } from "../../protocol/codec/uuid.ts";
+import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { topicPrefix } from "../../storage/remote/layout.ts";
+import { applyRecords } from "../image/apply.ts";
+import { incarnationRecords, storeStateOf } from "../image/incarnation.ts";
+import { EMPTY_IMAGE, type MetadataImage } from "../image/metadata_image.ts";
+import { historyOf, timelineRecords, TIMELINES_MAX, timelinesOf } from "../image/timelines.ts";
+import {
+  deletedTopicsOf,
+  RETAINED_TOMBSTONES,
+  tombstoneRecords,
+} from "../image/topic_tombstones.ts";
+import { type Claimant, standingOf } from "./ownership.ts";
+
+const INCARNATION = { lineage: "lineage", generation: 0 };
+
+function append(image: MetadataImage, records: readonly MetadataRecord[] = []): MetadataImage {
+  return applyRecords(image, records, image.offset + 1, 1).image;
+}
+
+function elect(image: MetadataImage, id: string): MetadataImage {
+  const timeline = { id, generation: 0, startOffset: image.offset + 1, heartbeatMs: 1 };
+  return append(image, timelineRecords(image, timeline));
+}
+
+function claimant(image: MetadataImage): Claimant {
+  const history = historyOf(image);
+  return { clusterId: "", ...INCARNATION, history, succession: null, wasTwin: false };
+}
+
+const FIRST = append(EMPTY_IMAGE, incarnationRecords(INCARNATION));
+
+Deno.test("standingOf: two images in a random tree of copies diverge unless one precedes the other", () => {
+  const random = new SeededRandom(1);
+  const states = [{ image: FIRST, path: "/", hasContinued: false }];
+  for (let i = 0; i < 150; i++) {
+    const parent = states.at(-1 - Math.floor(random.fraction() ** 6 * states.length))!;
+    const isElection = parent.hasContinued || random.fraction() < 0.3;
+    const image = isElection ? elect(parent.image, `${i}`) : append(parent.image);
+    parent.hasContinued ||= !isElection;
+    states.push({ image, path: `${parent.path}${i}/`, hasContinued: false });
+  }
+  const claimants = states.map(({ image, path }) => ({ ...claimant(image), path }));
+  for (const own of claimants) {
+    for (const stored of claimants) {
+      const otherwise = own.path.startsWith(stored.path) ? "ahead" : "diverged";
+      const expected = stored.path.startsWith(own.path) ? "current" : otherwise;
+      assertEquals(standingOf(own, stored), expected, `${own.path} and ${stored.path}`);
+    }
+  }
+});
+
+Deno.test("standingOf: a restart loop neither locks the owner out nor lets a known twin in", () => {
+  let image = elect(FIRST, "stored");
+  const stored = claimant(image);
+  for (let i = 0; i < TIMELINES_MAX + 5; i++) image = elect(image, `${i}`);
+  assertEquals(timelinesOf(image).length, TIMELINES_MAX);
+  assertEquals(standingOf(claimant(image), stored), "successor");
+  assertEquals(standingOf({ ...claimant(image), wasTwin: true }, stored), "diverged");
+});
+
+Deno.test("standingOf: a later generation needs a recovery, or a takeover if it has been a twin", () => {
+  const stored = claimant(FIRST);
+  const standings = ([null, "recovery", "takeover"] as const).map((succession) =>
+    [false, true].map((wasTwin) =>
+      standingOf({ ...stored, generation: 1, succession, wasTwin }, stored)
+    ).join()
+  );
+  assertEquals(standings, ["diverged,diverged", "successor,diverged", "successor,successor"]);
+});
+
+Deno.test("tombstones: the latest ones are retained, and their number is bounded", () => {
+  const random = new SeededRandom(1);
+  const deleted: string[] = [];
+  let image = FIRST;
+  for (const length of [1, 99, 1, 250, RETAINED_TOMBSTONES, 49, 1, RETAINED_TOMBSTONES]) {
+    const prefixes = Array.from({ length }, () => topicPrefix("t", randomUuid(random)));
+    image = append(image, tombstoneRecords(image, prefixes));
+    deleted.push(...prefixes);
+    assert(deleted.slice(-RETAINED_TOMBSTONES).every(deletedTopicsOf(image)));
+    assert(storeStateOf(image).size <= 103);
+  }
+  assertEquals(deletedTopicsOf(image)(deleted[0]), false);
+});
