@@ -1,5 +1,6 @@
 /** Caches the effective log config of each topic. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
+import { DEAD_LETTER_CONSENT } from "../../config/dead_letter_configs.ts";
 import {
   configRepairOf,
   findInternalTopic,
@@ -57,6 +58,10 @@ export class TopicLogConfigs {
     const stored = configsOf(this.image(), ConfigResourceType.TOPIC, topic);
     const internal = findInternalTopic(topic, this.config);
     const repair = internal && configRepairOf(internal, stored, this.config);
+    // A restored share group does not deliver an archived record again, so its dead letter must not wait.
+    if (!repair && new TopicConfig(stored, this.config).boolean(DEAD_LETTER_CONSENT)) {
+      return new Map([["takhin.remote.lag.ms", "0"], ...stored]);
+    }
     return repair ? new Map([...stored, ...Object.entries(repair.configs)]) : stored;
   }
 

@@ -1,5 +1,6 @@
 /** Creates a queue's topics and configures its share group. */
 import { createTopicIfMissing } from "../../client/admin/create_topic.ts";
+import { isTieringRejected, TIERING, tieringOf } from "../../client/admin/tiering.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
 import { ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
@@ -115,6 +116,27 @@ function awaitOffsetReset(cluster: ClusterClient, group: string, expected: strin
   });
 }
 
+/** The topic is tiered if the queue is, because a restored group does not deliver its failed jobs again. */
+async function setUpDeadLetters(
+  cluster: ClusterClient,
+  name: string,
+  source: string,
+  { replicationFactor, topicConfigs: sourceConfigs }: SetupOptions,
+): Promise<void> {
+  const setUp = async (topicConfigs: Configs) => {
+    if (await createIfMissing(cluster, name, { partitions: 1, replicationFactor, topicConfigs })) {
+      return;
+    }
+    await setConfigs(cluster, TOPIC_RESOURCE, name, topicConfigs);
+  };
+  const isTiered = String(sourceConfigs?.[TIERING]) === "true" ||
+    await tieringOf(cluster, source) !== null;
+  await setUp({ ...DEAD_LETTER_CONSENT, ...isTiered && { [TIERING]: "true" } }).catch((error) => {
+    if (!isTiered || !isTieringRejected(error)) throw error;
+    return setUp(DEAD_LETTER_CONSENT);
+  });
+}
+
 /** The topic is created last, so that a running worker cannot fetch from it with the old configs. */
 export async function setUpQueue(
   cluster: ClusterClient,
@@ -122,12 +144,9 @@ export async function setUpQueue(
   options: SetupOptions,
 ): Promise<void> {
   requireKnownOptions("setup()", options, SETUP_OPTIONS);
-  const { deadLetterTopic, replicationFactor } = options;
+  const { deadLetterTopic } = options;
   if (deadLetterTopic !== undefined) {
-    const deadLetters = { partitions: 1, replicationFactor, topicConfigs: DEAD_LETTER_CONSENT };
-    if (!await createIfMissing(cluster, deadLetterTopic, deadLetters)) {
-      await setConfigs(cluster, TOPIC_RESOURCE, deadLetterTopic, DEAD_LETTER_CONSENT);
-    }
+    await setUpDeadLetters(cluster, deadLetterTopic, topic, options);
   }
   const configs = groupConfigsOf(options);
   await setConfigs(cluster, GROUP_RESOURCE, group, configs);

@@ -161,16 +161,19 @@ export class DeadLetterWriter implements DeadLetterSink {
     await this.writeLetters(job, partition, findDestination(name, services));
   }
 
-  /** The topic is encrypted if the first source topic is, so that it can hold its copies. */
+  /** The topic is encrypted and tiered if the first source topic is, so that its copies are as safe. */
   private async createIfMissing(name: string, source: Partition): Promise<void> {
     const services = this.options.services();
     const { config, controllerChannel, clock } = services;
     if (services.image.topicsByName.has(name) || !config.boolean(DEAD_LETTER_AUTO_CREATE)) return;
     requireAllowedName(name, config);
+    const isTiered = source.log.config.remote !== null &&
+      !config.boolean("takhin.remote.read.only");
     const configs = Object.entries({
       [DEAD_LETTER_CONSENT]: "true",
       "cleanup.policy": "delete",
       ...source.log.config.encrypted && { "takhin.encryption": "true" },
+      ...isTiered && { "remote.storage.enable": "true" },
     }).map(([name, value]) => ({ name, value }));
     const timeoutMs = CREATION_WAIT_MS_MAX;
     const topics = [{ name, numPartitions: -1, replicationFactor: -1, configs }];

@@ -6,6 +6,7 @@ import {
 } from "../../../client/admin/group_offsets.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { LATEST, listOffsets } from "../../../client/consumer/reader.ts";
+import { decodeStreamsCommit, gapMessage } from "../../../protocol/data/streams_commit.ts";
 import { TopologyError } from "../model/errors.ts";
 import type { TopologyPlan } from "../model/plan.ts";
 import { compareDefinitions, requireAccepted } from "./definitions.ts";
@@ -119,6 +120,14 @@ async function warnOfOrphanedState(evidence: Evidence): Promise<string[]> {
   return [];
 }
 
+/** Throws `TopologyError` if a restore of the cluster has found no commit that the application can resume from. */
+export function requireNoGap(applicationId: string, offsets: Iterable<CommittedOffset>): void {
+  for (const { metadata } of offsets) {
+    const gap = decodeStreamsCommit(metadata)?.gap;
+    if (gap !== undefined) throw new TopologyError(gapMessage(applicationId, gap));
+  }
+}
+
 /** Throws `TopologyError` if the plan cannot continue from the existing state. It changes nothing. */
 export async function checkHistory(
   cluster: ClusterClient,
@@ -129,6 +138,7 @@ export async function checkHistory(
   const names = [...repartitionTopics(plan), ...changelogTopics(plan)];
   // Another instance creates topics, writes the record and commits, so these reads go in the opposite order.
   const offsets = await committedOffsets(cluster, applicationId);
+  requireNoGap(applicationId, offsets.values());
   const record = await readTopologyRecord(cluster, applicationId);
   const existing = await describeTopics(cluster, names);
   const evidence = { cluster, applicationId, offsets, record, names, existing };

@@ -152,6 +152,7 @@ export function createLayout(
   plan: TopologyPlan,
   topics: ReadonlyMap<string, TopicInfo>,
   tombstoneRetentionMs: ReadonlyMap<string, number>,
+  stateId?: string,
 ): Layout {
   const partitionsOf = ({ topic }: SourcePlan) => topics.get(topic)!.partitions;
   const formats = new Map(
@@ -161,9 +162,10 @@ export function createLayout(
   );
   const stateOf = (stores: SubtopologyPlan["stores"]): StateDefinition => ({
     stores: stores.map(({ name, kind }) => ({ name, kind })),
-    identity: digest(
-      stores.map(({ name, topic }) => [name, formats.get(name), topics.get(topic)!.topicId]),
-    ),
+    identity: digest([
+      ...stores.map(({ name, topic }) => [name, formats.get(name), topics.get(topic)!.topicId]),
+      ...stateId === undefined ? [] : [stateId],
+    ]),
     // The other half of the retention is the time that a restore may take.
     ageMsMax: Math.min(...stores.map(({ topic }) => tombstoneRetentionMs.get(topic)! / 2)),
   });

@@ -1,5 +1,6 @@
 /** Everything that an instance checks and creates before it joins its group. */
 import type { ClusterClient } from "../../../client/cluster.ts";
+import { RESTORED_STATE_PREFIX } from "../../../protocol/data/streams_commit.ts";
 import type { Logger } from "../api.d.ts";
 import { TopologyError } from "../model/errors.ts";
 import type { TopologyPlan } from "../model/plan.ts";
@@ -16,6 +17,7 @@ import {
   repartitionTopics,
   type TopicInfo,
 } from "./layout.ts";
+import { tierExisting, withSourceTiering } from "./tiering.ts";
 import {
   awaitTopics,
   createInternalTopic,
@@ -26,7 +28,7 @@ import {
   requireTopics,
   validateInternalTopic,
 } from "./topics.ts";
-import { topologyTopic, writeTopologyRecord } from "./topology_record.ts";
+import { stateIdOf, topologyTopic, writeTopologyRecord } from "./topology_record.ts";
 
 /** A failover takes about 10 seconds with Kafka's defaults, and a request to a hung broker times out after 30. */
 const OUTAGE_TIMEOUT_MS = 60_000;
@@ -140,9 +142,15 @@ async function recordTopology(
   plan: TopologyPlan,
   internal: Topics,
   acceptChanges: readonly string[],
+  stateId: string | undefined,
 ): Promise<void> {
   const { record } = await checkHistory(cluster, plan, acceptChanges);
   const { applicationId, definitions } = plan;
+  if (record?.stateId !== stateId && record?.stateId?.startsWith(RESTORED_STATE_PREFIX)) {
+    throw new TopologyError(
+      "The cluster was restored while the application was running. Restart the application.",
+    );
+  }
   const isCurrent = record !== null &&
     compareDefinitions(record.definitions, definitions).length === 0 &&
     [...internal].every(([name, { topicId }]) => record.topics[name] === topicId);
@@ -152,6 +160,7 @@ async function recordTopology(
     definitions,
     topics: Object.fromEntries(Array.from(internal, ([name, { topicId }]) => [name, topicId])),
     retired: earlier.filter((name) => !internal.has(name)),
+    stateId,
   });
 }
 
@@ -164,9 +173,13 @@ async function prepare(
   const inputs = await awaitTopics(cluster, inputTopics(plan));
   requireTopics("Source", inputTopics(plan), inputs, "Create it, or correct the name.");
   const encryption = await sourceEncryption(cluster, inputTopics(plan));
-  const wanted = internalTopics(plan, inputs, encryption.isEncrypted);
+  const wanted = await withSourceTiering(
+    cluster,
+    inputTopics(plan),
+    internalTopics(plan, inputs, encryption.isEncrypted),
+  );
   await activeInstances(cluster, plan.applicationId);
-  const { warnings } = await checkHistory(cluster, plan, acceptChanges);
+  const { record, warnings } = await checkHistory(cluster, plan, acceptChanges);
   const existing = await describeTopics(cluster, wanted.map(({ name }) => name));
   await validateAll(cluster, wanted, existing, logger);
   // Nothing is created before this point, so a start that fails the checks leaves nothing behind.
@@ -184,12 +197,14 @@ async function prepare(
   const copies = [...internal.keys()].filter((name) => name !== topologyTopic(plan.applicationId));
   if (deadLetters !== undefined) copies.push(deadLetters);
   const plaintext = await plaintextWarnings(cluster, encryption, copies, created);
-  for (const warning of [...warnings, ...plaintext]) logger.warn(warning);
+  const untiered = await tierExisting(cluster, wanted.filter(({ name }) => existing.has(name)));
+  const stateId = await stateIdOf(cluster, plan.applicationId, record);
+  for (const warning of [...warnings, ...plaintext, ...untiered]) logger.warn(warning);
   return {
-    ...createLayout(plan, new Map([...outputs, ...inputs, ...internal]), retention),
+    ...createLayout(plan, new Map([...outputs, ...inputs, ...internal]), retention, stateId),
     async confirm() {
       await requireUnchanged(cluster, new Map([...inputs, ...internal]));
-      await recordTopology(cluster, plan, internal, acceptChanges);
+      await recordTopology(cluster, plan, internal, acceptChanges, stateId);
     },
   };
 }

@@ -1,5 +1,6 @@
 /** Describes, creates and validates an application's topics. */
 import { createTopicIfMissing } from "../../../client/admin/create_topic.ts";
+import { isTieringRejected, type TieringConfigs } from "../../../client/admin/tiering.ts";
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { sleep } from "../../../lib/async/clock.ts";
 import { codeOf, ErrorCode, errorMessage } from "../../../protocol/errors.ts";
@@ -37,6 +38,8 @@ export interface InternalTopic {
   readonly isCompacted: boolean;
   /** Whether the topic would otherwise hold an encrypted source's data as plaintext. */
   readonly isEncrypted: boolean;
+  /** Set if a source is tiered. It is omitted if the broker rejects it. */
+  readonly tiering?: TieringConfigs;
 }
 
 /** The configs without which results would be incorrect. */
@@ -136,12 +139,16 @@ export async function createInternalTopic(
         ...requiredConfigs(topic),
         ...retentionConfigs(topic),
         ...limits,
+        ...topic.tiering,
         ...topic.isEncrypted ? { [ENCRYPTION]: "true" } : {},
         "segment.bytes": String(SEGMENT_BYTES),
         "segment.ms": String(SEGMENT_MS),
       },
     });
-  await create(NO_TIMESTAMP_LIMITS).catch((error) => {
+  await create(NO_TIMESTAMP_LIMITS).catch((error): Promise<unknown> => {
+    if (topic.tiering !== undefined && isTieringRejected(error)) {
+      return createInternalTopic(cluster, { ...topic, tiering: undefined }, replicationFactor);
+    }
     const isUnknown = codeOf(error) === ErrorCode.INVALID_CONFIG &&
       error.message.includes("message.timestamp.");
     if (!isUnknown) throw error;

@@ -22,6 +22,8 @@ export interface TopologyRecord {
   readonly topics: Readonly<Record<string, string>>;
   /** The internal topics of removed stores and repartitions, which `reset` deletes too. */
   readonly retired: readonly string[];
+  /** Local state with another ID is discarded. A restore of the cluster changes it. */
+  readonly stateId?: string;
 }
 
 export function topologyTopic(applicationId: string): string {
@@ -80,6 +82,23 @@ export async function readTopologyRecord(
     );
   }
   return latest;
+}
+
+/**
+ * A restore cannot change a record that it has lost, but it raises the leader epoch. Unlike a random ID, that is the
+ * same for instances that start together.
+ */
+export async function stateIdOf(
+  cluster: ClusterClient,
+  applicationId: string,
+  record: TopologyRecord | null,
+): Promise<string | undefined> {
+  if (record !== null) return record.stateId;
+  const { partitions } = await cluster.withRetries(() =>
+    cluster.topic(topologyTopic(applicationId))
+  );
+  const [{ leaderEpoch }] = partitions;
+  return leaderEpoch > 0 ? `epoch-${leaderEpoch}` : undefined;
 }
 
 export async function writeTopologyRecord(

@@ -6,6 +6,7 @@ import { EARLIEST, LATEST, listOffset } from "../../../client/consumer/reader.ts
 import { ConcurrencyLimit } from "../../../lib/async/concurrency_limit.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
 import type { TaskLayout } from "../cluster/layout.ts";
+import { TopologyError } from "../model/errors.ts";
 import type { StorePlan } from "../model/plan.ts";
 import type { TaskState } from "../model/stores.ts";
 import type { Context } from "./context.ts";
@@ -22,6 +23,9 @@ const CONCURRENT_FETCHES_MAX = 2;
 /** The interval between fetches while a transaction is open. A long poll would block the other tasks' requests. */
 const OPEN_TRANSACTION_BACKOFF_MS = 50;
 
+/** A changelog counts as lost once it has lacked committed changes this often in a row: 30 seconds, longer than a failover. */
+const INCOMPLETE_ATTEMPTS_MAX = 120;
+
 interface Changelog {
   readonly store: StorePlan;
   readonly partition: number;
@@ -34,6 +38,8 @@ export class Restorer {
   /** The number of changelog records that were read. */
   restored = 0;
   private readonly fetches: ConcurrencyLimit;
+  /** By changelog partition. */
+  private readonly incompleteAttempts = new Map<string, number>();
 
   constructor(private readonly cluster: ClusterClient, private readonly context: Context) {
     this.fetches = new ConcurrencyLimit(CONCURRENT_FETCHES_MAX, cluster.clock);
@@ -92,19 +98,21 @@ export class Restorer {
     return { store, partition, name, startOffset, highWatermark };
   }
 
-  /** A deposed leader lacks the latest changes, and so does a log that has lost data. The error is retriable. */
+  /** A deposed leader lacks the latest changes, and so does a log that has lost data. The first errors are retriable. */
   private requireComplete(
     { store: { topic }, name, highWatermark }: Changelog,
     { changelogEnds }: CommittedPoint,
   ): void {
     const end = changelogEnds.get(changelogKey(this.context.layout, topic)) ?? 0;
-    if (end <= highWatermark) return;
+    if (end <= highWatermark) return void this.incompleteAttempts.delete(name);
+    const attempts = (this.incompleteAttempts.get(name) ?? 0) + 1;
+    this.incompleteAttempts.set(name, attempts);
     this.cluster.invalidateTopic(topic);
-    throw new KafkaError(
-      "OFFSET_NOT_AVAILABLE",
+    const message =
       `${name} ends at offset ${highWatermark}, but changes up to offset ${end} were committed. ` +
-        "If the cluster has lost them, call reset(), or reset the group's offsets to continue without them.",
-    );
+      "If the cluster has lost them, call reset(), or reset the group's offsets to continue without them.";
+    if (attempts >= INCOMPLETE_ATTEMPTS_MAX) throw new TopologyError(message);
+    throw new KafkaError("OFFSET_NOT_AVAILABLE", message);
   }
 
   private async requireSameTopic(topic: string): Promise<void> {

@@ -1,6 +1,7 @@
 /** Hosts a task between its restore and its next failure or revocation: it feeds the task, and collects its work. */
 import { partitionName, type PartitionOffset } from "../../../client/admin/group_offsets.ts";
 import { partitionForKey } from "../../../client/producer/partitioner.ts";
+import { encodeStreamsCommit } from "../../../protocol/data/streams_commit.ts";
 import { portableClock } from "../../runtime/clock.ts";
 import type { TaskLayout } from "../cluster/layout.ts";
 import type { SourcePlan, StorePlan } from "../model/plan.ts";
@@ -11,7 +12,8 @@ import type { Context } from "./context.ts";
 import { Counters } from "./counters.ts";
 import type { Input, Inputs } from "./inputs.ts";
 import type { OutputBuffer } from "./output_buffer.ts";
-import { changelogKey, type CommittedPoint, encodeMetadata } from "./start_point.ts";
+import { advanceOutputEnds, type OutputEnds } from "./output_ends.ts";
+import { changelogKey, type CommittedPoint } from "./start_point.ts";
 import { Watermark } from "./watermark.ts";
 
 const NO_HEADERS = [] as const;
@@ -46,6 +48,7 @@ export class RunningTask {
   /** The work since the last commit. */
   counters = new Counters();
   private hasOutput = false;
+  private outputEnds: OutputEnds;
   /** The task stops taking records when its state buffer and the shared output buffer have this size. */
   private bytesMax = Infinity;
   private readonly sources: readonly Source[];
@@ -59,6 +62,7 @@ export class RunningTask {
   ) {
     const { context: { settings, reporter, codecs, wake }, inputs, output, global } = environment;
     const { partition } = layout;
+    this.outputEnds = start.outputEnds;
     this.task = createTask({
       partition,
       sources: layout.sources,
@@ -223,15 +227,25 @@ export class RunningTask {
 
   /** The metadata of the offsets, in a commit whose changes were written up to these positions. */
   metadata(written: Positions): string {
-    const changelogEnds = new Map<string, number>();
+    const changelogs: Record<string, number> = {};
     for (const { topic } of this.layout.subtopology.stores) {
       const name = partitionName(topic, this.layout.partition);
       const end = written.get(name) ?? this.state.positions.get(name);
       if (end !== undefined) {
-        changelogEnds.set(changelogKey(this.environment.context.layout, topic), end);
+        changelogs[changelogKey(this.environment.context.layout, topic)] = end;
       }
     }
-    return encodeMetadata({ streamTime: this.task.streamTime, changelogEnds });
+    const outputs = this.outputEndsAfter(written);
+    return encodeStreamsCommit({ streamTime: this.task.streamTime, changelogs, outputs });
+  }
+
+  private outputEndsAfter(written: Positions): OutputEnds {
+    if (!this.hasOutput) return this.outputEnds;
+    const { layout, settings: { deadLetters } } = this.environment.context;
+    const topics = this.layout.subtopology.sinks.map(({ topic }) => topic).concat(
+      deadLetters ?? [],
+    );
+    return advanceOutputEnds(this.outputEnds, topics, layout, written);
   }
 
   collectChanges(into: OutputBuffer): void {
@@ -253,6 +267,7 @@ export class RunningTask {
     for (const [i, source] of this.sources.entries()) {
       source.cleanOffset = source.committedOffset = offsets[i].offset;
     }
+    this.outputEnds = this.outputEndsAfter(written);
     this.hasOutput = false;
     this.counters = new Counters();
   }

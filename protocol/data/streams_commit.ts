@@ -1,0 +1,67 @@
+/**
+ * The metadata of the offsets that a task of `takhin/streams` commits. It specifies what the task had
+ * written, so that a restore can find a commit that the restored logs cover (ADR 43).
+ */
+
+/** The default of `offset.metadata.max.bytes`. */
+const METADATA_CHARACTERS_MAX = 4096;
+const CHANGELOGS_MAX = 128;
+const TOPIC_KEY_CHARACTERS = 8;
+
+export const NO_STREAM_TIME = -1;
+
+/** A restore gives the topology record a `stateId` with this prefix. */
+export const RESTORED_STATE_PREFIX = "restored-";
+
+export interface StreamsCommit {
+  readonly streamTime: number;
+  /** The end of each changelog, by `topicKey`. If `outputs` is set, only empty ones are omitted. */
+  readonly changelogs?: Readonly<Record<string, number>>;
+  /** By `topicKey` and partition, an offset after all of the task's output so far. Undefined if unknown. */
+  readonly outputs?: Readonly<Record<string, readonly number[]>>;
+  /** Set by a restore. Earlier commits refer to offsets that may have been assigned again. */
+  readonly isRestored?: true;
+  /** Set by a restore that has found no commit to resume from. It describes what is missing. */
+  readonly gap?: string;
+}
+
+/** A prefix of the topic ID is short, and does not match a later topic with the same name. */
+export function topicKey(topicId: string): string {
+  return topicId.slice(0, TOPIC_KEY_CHARACTERS);
+}
+
+/** Earlier versions of the library depend on the order of the first two fields. */
+export function encodeStreamsCommit(
+  { streamTime, changelogs = {}, ...rest }: StreamsCommit,
+): string {
+  const ends = Object.entries(changelogs);
+  const commit = {
+    streamTime,
+    changelogs: ends.length === 0 ? undefined : Object.fromEntries(ends.slice(0, CHANGELOGS_MAX)),
+    ...rest,
+  };
+  const json = JSON.stringify(commit);
+  const isComplete = ends.length <= CHANGELOGS_MAX && json.length <= METADATA_CHARACTERS_MAX;
+  return isComplete ? json : JSON.stringify({ ...commit, outputs: undefined });
+}
+
+/** Returns null for other metadata, such as that of a tool that resets offsets. */
+export function decodeStreamsCommit(metadata: string): StreamsCommit | null {
+  if (!/^\{"streamTime":(-1|\d{1,16})[,}]/.test(metadata)) return null;
+  try {
+    const commit: StreamsCommit = JSON.parse(metadata);
+    const areOffsets = (ends: unknown) => Array.isArray(ends) && ends.every(Number.isSafeInteger);
+    const lists = [Object.values(commit.changelogs ?? {}), ...Object.values(commit.outputs ?? {})];
+    return lists.every(areOffsets) && commit.changelogs !== null ? commit : null;
+  } catch (error) {
+    if (error instanceof SyntaxError) return null;
+    throw error;
+  }
+}
+
+export function gapMessage(applicationId: string, gap: string): string {
+  return `Application ${applicationId} cannot resume after the restore of its cluster: ${gap}. ` +
+    "Call reset() to rebuild its state from the retained input. To continue with the restored " +
+    "state, which may lack records or count them twice, run " +
+    `"takhin group reset-offsets ${applicationId} --all-topics --shift 0 --execute".`;
+}
