@@ -45,6 +45,8 @@ export interface Corrections {
   readonly groups: ReadonlyMap<number, readonly EncodedRecord[]>;
   readonly states: ReadonlyMap<number, readonly EncodedRecord[]>;
   readonly resets: readonly StartOffsetReset[];
+  /** The share-partitions that have records, and whose progress was not restored. */
+  readonly lost: readonly ShareSnapshotKey[];
 }
 
 /** Returns undefined for a partition that was not restored. */
@@ -97,6 +99,7 @@ export class RestoredShareGroups {
     const groups = new Map<number, EncodedRecord[]>();
     const states = new Map<number, EncodedRecord[]>();
     const resets: StartOffsetReset[] = [];
+    const lost = new Map(Array.from(this.states, ([id, { key }]) => [id, key]));
     // A tombstone also clears the epochs, which may be higher than those of the restored cluster.
     for (const { index, key } of this.states.values()) {
       add(states, index, shareRecords.encode(shareRecords.tombstone("ShareSnapshot", key)));
@@ -105,12 +108,15 @@ export class RestoredShareGroups {
       if (partitions === null) continue;
       let hasLostState = false;
       const restore = (topicId: string, partition: number) => {
-        const state = this.states.get(idOf({ groupId, topicId, partition }));
+        const key = { groupId, topicId, partition };
+        const state = this.states.get(idOf(key));
         const end = endOffsetOf(topicId, partition);
         if (state === undefined || end === undefined) {
           hasLostState = true;
+          lost.set(idOf(key), key);
           return false;
         }
+        lost.delete(idOf(key));
         if (state.startOffset > end) {
           resets.push({ key: state.key, from: state.startOffset, to: end });
         }
@@ -128,7 +134,9 @@ export class RestoredShareGroups {
       const record = groupRecords.record("ShareGroupStatePartitionMetadata", { groupId }, value);
       add(groups, index, groupRecords.encode(record));
     }
-    return { groups, states, resets };
+    const hasRecords = (key: ShareSnapshotKey) =>
+      (endOffsetOf(key.topicId, key.partition) ?? 0) > 0;
+    return { groups, states, resets, lost: [...lost.values()].filter(hasRecords) };
   }
 }
 
