@@ -58,7 +58,7 @@ export interface TextRecord {
 
 /** Applies the topic's records. */
 export interface SequencedReader {
-  apply(record: TextRecord, timestampMs: number): void;
+  apply(record: TextRecord, timestampMs: number, offset: number): void;
   /** Called before the log is replayed from the start. */
   reset(): void;
 }
@@ -367,7 +367,7 @@ export class SequencedTopic {
     for (const { offset, timestamp, key, value } of readRecords(batch)) {
       if (offset < this.position || key === null) continue;
       const record = { key: decoder.decode(key), value: value && decoder.decode(value) };
-      reader.apply(record, timestamp);
+      reader.apply(record, timestamp, offset);
       applied.push(record);
       yield;
     }
