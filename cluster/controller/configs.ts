@@ -25,7 +25,7 @@ import {
 import { checkReadOnlyTopic } from "./imported_topics.ts";
 import { internalConfigValue } from "./internal_topics.ts";
 import { minIsrChangeRecords } from "./min_isr_change.ts";
-import { checkDefaultPolicy, checkInternalTiering } from "./topic_tiering.ts";
+import { checkDefaultPolicy, checkInternalTiering, isRetainedIfOmitted } from "./topic_tiering.ts";
 
 /** An operation on one config key. */
 export type ConfigOperation =
@@ -73,7 +73,9 @@ export function legacyAlterConfigs(
 ): Steps<ControllerResult<ResourceResult[]>> {
   return alterResources(changes, context, ({ resource, operations }) => {
     const existing = configsOf(context.image, resource.type, resource.name);
-    const removed = [...existing.keys()].filter((name) => !operations.has(name));
+    const removed = [...existing.keys()].filter((name) =>
+      !operations.has(name) && !isRetainedIfOmitted(name, operations, context.config)
+    );
     return configChangeRecords(resource, operations, removed, context, false);
   });
 }

@@ -38,6 +38,16 @@ export function isTieredByDefault(
     remoteStoreOf(config) !== null && findInternalTopic(topic, config) === undefined;
 }
 
+/** Whether AlterConfigs retains an omitted key, because the controller may have added it to the topic. */
+export function isRetainedIfOmitted(
+  name: string,
+  requested: ReadonlyMap<string, unknown>,
+  config: BrokerConfig,
+): boolean {
+  return name === REMOTE_STORAGE && config.boolean("takhin.remote.new.topics") &&
+    !requested.has("remote.log.delete.on.disable");
+}
+
 /**
  * Throws INVALID_CONFIG if a change enables tiering for a topic that must stay complete on disk. Kafka
  * may have stored the config already, which must not block other changes such as a policy repair.

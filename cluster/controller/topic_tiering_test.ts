@@ -8,7 +8,7 @@ import { incarnationOf } from "../image/incarnation.ts";
 import { ConfigResourceType, EMPTY_IMAGE } from "../image/metadata_image.ts";
 import { tieredTopics } from "../image/tiered_topics.ts";
 import { requestOf, TestController } from "../testing/test_controller.ts";
-import { incrementalAlterConfigs } from "./configs.ts";
+import { incrementalAlterConfigs, legacyAlterConfigs } from "./configs.ts";
 import { firstIncarnationRecords } from "./topic_tiering.ts";
 import { createTopics } from "./topics.ts";
 
@@ -90,4 +90,35 @@ Deno.test("the first incarnation is written once, only with a store, and survive
   assertEquals(activate(cluster), first);
   const { image } = applyRecords(EMPTY_IMAGE, [...imageRecords(cluster.image)], 0, 0);
   assertEquals(incarnationOf(image), first);
+});
+
+const BY_DEFAULT = { ...ENABLED, "takhin.remote.new.topics": "true" };
+
+Deno.test("takhin.remote.new.topics accepts a retention below the inherited local retention", () => {
+  for (const key of ["retention.ms", "retention.bytes"]) {
+    for (const local of ["1000", "-1"]) {
+      const cluster = newCluster({ ...BY_DEFAULT, [`log.local.${key}`]: local });
+      assertEquals(create(cluster, "t", { [key]: "100" }), "NONE");
+      assertEquals(alter(cluster, TOPIC, "t", { [key]: "10" }), "NONE");
+      assertEquals(alter(cluster, TOPIC, "t", { [`local.${key}`]: "11" }), "INVALID_CONFIG");
+    }
+  }
+});
+
+Deno.test("takhin.remote.new.topics keeps a topic tiered if AlterConfigs omits the key", () => {
+  const cluster = newCluster(BY_DEFAULT);
+  create(cluster, "t");
+  const cases = [["retention.ms", "1", ["t"]], [
+    "remote.log.delete.on.disable",
+    "true",
+    [],
+  ]] as const;
+  for (const [key, set, tiered] of cases) {
+    const changes = [{
+      resource: { type: TOPIC, name: "t" },
+      operations: new Map([[key, { set }]]),
+    }];
+    const [{ errorCode }] = cluster.submit((context) => legacyAlterConfigs(changes, context));
+    assertEquals([errorName(errorCode), tieredNames(cluster)], ["NONE", [...tiered]]);
+  }
 });

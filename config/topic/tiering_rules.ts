@@ -40,7 +40,12 @@ export function checkTieringConfigs(
         "in remote storage cannot be compacted. Disable remote storage first, or create a new topic.",
     );
   }
-  for (const key of RETENTION_KEYS) requireLocalWithinTotal(after, key);
+  for (const key of RETENTION_KEYS) {
+    // The client may not know that its topic is tiered. Total retention caps the inherited value.
+    const isCapped = broker.boolean("takhin.remote.new.topics") &&
+      !after.overrides.has(`local.${key}`);
+    if (!isCapped) requireLocalWithinTotal(after, key);
+  }
   if (!after.boolean("remote.log.copy.disable")) return;
   for (const key of RETENTION_KEYS) requireLocalEqualsTotal(after, key);
 }
