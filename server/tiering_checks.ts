@@ -8,6 +8,7 @@ import type { BrokerConfig } from "../config/broker_config.ts";
 import { ConfigError } from "../config/parse.ts";
 import { missingStoreRemedy, remoteStoreOf } from "../config/remote_store.ts";
 import type { LogOutput } from "../lib/logging/log_output.ts";
+import { checkDefaultStore } from "./default_store.ts";
 
 const SYSTEM_KEY = "remote.log.storage.system.enable";
 const ABANDON_KEY = "takhin.remote.abandon.kafka.segments";
@@ -19,6 +20,8 @@ const NAMES_SHOWN_MAX = 5;
 
 /** Must be called before the logs are recovered. Throws `ConfigError`. */
 export function checkTiering(image: MetadataImage, config: BrokerConfig, logger: LogOutput): void {
+  const problem = checkDefaultStore(config, false);
+  if (problem !== null) logger.warn("tiered storage uses a local directory", { problem });
   const hasStore = remoteStoreOf(config) !== null;
   const isEnabled = config.boolean(SYSTEM_KEY);
   if (isEnabled && !hasStore) {

@@ -9,6 +9,7 @@ import { remoteStoreOf } from "../config/remote_store.ts";
 import { systemFiles } from "../lib/fs/files.ts";
 import { silentLog } from "../lib/logging/log_output.ts";
 import { assert, assertEquals, assertRejects } from "../lib/testing/assert.ts";
+import { waitUntil } from "../lib/testing/wait.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { DescribeConfigs } from "../protocol/messages/32_describe_configs.ts";
 import { AlterConfigs } from "../protocol/messages/33_alter_configs.ts";
@@ -36,6 +37,7 @@ function dataDirectory() {
       using client = await WireClient.connect(broker.listeners[0].port);
       await use?.(client);
     },
+    hasStore: () => systemFiles.exists(`${root}/remote/store.json`),
     incarnation: () =>
       incarnationOf(readStoredImage(systemFiles, `${root}/data/__cluster_metadata-0`)),
     [Symbol.dispose]: () => Deno.removeSync(root, { recursive: true }),
@@ -131,4 +133,12 @@ Deno.test("the default object store of a temporary broker is deleted with its da
     assert(!systemFiles.exists(store));
     return Promise.resolve();
   });
+});
+
+Deno.test("plugin configs require a URL, unless the default store already exists", async () => {
+  using data = dataDirectory();
+  const plugin = { ...ENABLED, "rsm.config.storage.s3.bucket.name": "archive" };
+  await assertRejects(() => data.run(plugin), ConfigError, "takhin.remote.url");
+  await data.run(ENABLED, () => waitUntil(data.hasStore));
+  await data.run(plugin);
 });

@@ -1,5 +1,6 @@
 /** The options that provide a node's configuration. */
 import { checkNodeConfig, type IgnoredKey } from "../../broker/configs/node_config.ts";
+import { checkDefaultStore } from "../../server/default_store.ts";
 import { checkStart } from "../../server/start_broker.ts";
 import { BrokerConfig } from "../../config/broker_config.ts";
 import { ConfigError } from "../../config/parse.ts";
@@ -71,7 +72,10 @@ export function validateNodeConfig(
       const config = new BrokerConfig(new Map(Object.entries(configValues(rawConfig))));
       checkKafkaVariables(environment, config, printError);
     }
-    return checkNodeConfig(configValues(rawConfig), addedListeners).config;
+    const { config } = checkNodeConfig(configValues(rawConfig), addedListeners);
+    const warning = checkDefaultStore(config, isContainer(environment));
+    if (warning !== null) printError(warning);
+    return config;
   } catch (error) {
     throw locateError(error, rawConfig);
   }

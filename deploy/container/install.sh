@@ -13,7 +13,7 @@ useradd --uid 10001 --shell /usr/sbin/nologin --home-dir /var/lib/takhin --creat
 chmod 755 /var/lib/takhin
 
 # A new volume inherits the owner and mode of its mount point. Group 0 covers arbitrary user IDs.
-install -d -o takhin -g 0 -m 775 /var/lib/takhin/data /var/lib/kafka /var/lib/kafka/data \
+install -d -o takhin -g 0 -m 775 /var/lib/takhin/data /var/lib/takhin/remote /var/lib/kafka /var/lib/kafka/data \
   /bitnami /bitnami/kafka /bitnami/kafka/data /tmp/kraft-combined-logs /tmp/kafka-logs \
   /opt/bitnami/kafka/config
 
