@@ -28,10 +28,16 @@ function locate(config: BrokerConfig): StoreLocation | null {
   if (!config.boolean("remote.log.storage.system.enable")) return null;
   const url = config.text("takhin.remote.url") ?? defaultUrl(config);
   if (url === null) return null;
+  const addressingStyle = config.text("takhin.remote.addressing.style");
+  const sseAlgorithm = config.text("takhin.remote.sse.algorithm");
+  const kmsKeyId = config.text("takhin.remote.sse.kms.key.id");
   return {
     url,
     endpoint: config.text("takhin.remote.endpoint"),
     region: config.text("takhin.remote.region"),
+    ...addressingStyle !== null && { addressingStyle },
+    ...sseAlgorithm !== null && { sseAlgorithm },
+    ...kmsKeyId !== null && { kmsKeyId },
   };
 }
 

@@ -27,7 +27,8 @@ export const REMOTE_STORE_CONFIGS = {
   "takhin.remote.url": string(null, {
     doc: "Object store for tiered storage: s3://bucket/prefix or file:///directory. Defaults to " +
       'a directory named "remote" next to the data directory, which all nodes share under ' +
-      "--nodes. Other multi-node clusters must set it on every node.",
+      "--nodes. Other multi-node clusters must set it on every node. It is also required in the " +
+      "container image, and if a tiered storage plugin of Kafka is configured.",
     check: storeUrlProblem,
     redact: redactUrl,
     internal: true,
@@ -42,6 +43,23 @@ export const REMOTE_STORE_CONFIGS = {
   "takhin.remote.region": string(null, {
     doc: "Region of the bucket. Defaults to AWS_REGION, or else us-east-1.",
     check: regionProblem,
+    internal: true,
+  }),
+  "takhin.remote.addressing.style": string(null, {
+    doc: "Whether S3 requests name the bucket in the path or in the host (virtual-hosted style). " +
+      "Defaults to virtual for AWS, and to path for a custom endpoint.",
+    in: ["path", "virtual"],
+    internal: true,
+  }),
+  "takhin.remote.sse.algorithm": string(null, {
+    doc: "Server-side encryption to request for every object that is written to S3. Defaults to " +
+      "aws:kms if takhin.remote.sse.kms.key.id is set, or else to the bucket's encryption.",
+    in: ["AES256", "aws:kms", "aws:kms:dsse"],
+    internal: true,
+  }),
+  "takhin.remote.sse.kms.key.id": string(null, {
+    doc: "ID, alias or ARN of the KMS key for server-side encryption.",
+    check: (value) => /^[!-~]+$/.test(value) ? null : "expected a key ID, alias or ARN",
     internal: true,
   }),
   "takhin.remote.storage.class": string(null, {

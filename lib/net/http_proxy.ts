@@ -23,16 +23,17 @@ function isExempt(host: string, entry: string): boolean {
 export function proxyFor(
   host: string,
   get: Environment = (name) => Deno.env.get(name),
+  variable: "HTTPS_PROXY" | "HTTP_PROXY" = "HTTPS_PROXY",
 ): URL | null {
   const valueOf = (name: string) => get(name) || get(name.toLowerCase());
-  const proxy = valueOf("HTTPS_PROXY") || valueOf("ALL_PROXY");
+  const proxy = valueOf(variable) || valueOf("ALL_PROXY");
   if (!proxy) return null;
   const exempt = (valueOf("NO_PROXY") ?? "").toLowerCase().split(/[\s,]+/).filter(Boolean);
   if (exempt.some((entry) => isExempt(host, entry))) return null;
   const url = URL.parse(proxy.includes("://") ? proxy : `http://${proxy}`);
   if (url !== null && /^https?:$/.test(url.protocol)) return url;
   throw new Error(
-    "HTTPS_PROXY or ALL_PROXY must be an http: or https: URL, or NO_PROXY must list the host",
+    `${variable} or ALL_PROXY must be an http: or https: URL, or NO_PROXY must list the host`,
   );
 }
 

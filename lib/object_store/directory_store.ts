@@ -37,6 +37,7 @@ import {
 /** The directory of the lock file and the temporary files. Listings omit it. */
 const STAGING = ".staging";
 const LOCK_FILE = "lock";
+const TEMPORARY_NAME = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\.tmp$/;
 
 const LOCK_RETRY_MS = 2;
 const LOCK_TIMEOUT_MS = 30_000;
@@ -229,7 +230,7 @@ export class DirectoryStore implements ObjectStore {
   /** A writer locks its temporary file, so an unlocked one is left from a crash. Needs the lock. */
   private async removeAbandoned(): Promise<void> {
     for await (const { name } of Deno.readDir(this.staging)) {
-      if (!name.endsWith(".tmp")) continue;
+      if (!TEMPORARY_NAME.test(name)) continue;
       const path = join(this.staging, name);
       using file = await unlessAbsent(Deno.open(path, { write: true }));
       if (await file?.tryLock(true)) await unlessAbsent(Deno.remove(path));

@@ -97,3 +97,10 @@ test("compare-and-swap loses no update between processes and threads", async (ro
   }));
   assertEquals((await store.get("counter"))?.bytes, Uint8Array.of(60));
 });
+
+test("a temporary file of another program is not removed", async (root) => {
+  Deno.mkdirSync(`${root}/.staging`, { recursive: true });
+  Deno.writeTextFileSync(`${root}/.staging/job.tmp`, "x");
+  await new DirectoryStore(root).put("a", utf8("x"));
+  assertEquals(namesIn(`${root}/.staging`), ["job.tmp", "lock"]);
+});

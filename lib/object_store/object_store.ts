@@ -95,8 +95,17 @@ export function isStoreError(error: unknown, failure: StoreFailure): error is St
 /** Called after each request. `status` is the HTTP status code or its equivalent, or 0 without a response. */
 export type RequestObserver = (method: "GET" | "PUT" | "LIST" | "DELETE", status: number) => void;
 
+/** Other stores than S3 ignore these. */
+export interface BucketOptions {
+  /** `path` or `virtual`. The default depends on the endpoint. */
+  readonly addressingStyle?: string;
+  /** The value of `x-amz-server-side-encryption`. */
+  readonly sseAlgorithm?: string;
+  readonly kmsKeyId?: string;
+}
+
 /** Where a store is. It is a plain value, so that it can be sent to a worker. */
-export interface StoreLocation {
+export interface StoreLocation extends BucketOptions {
   /** `s3://bucket/prefix` or `file:///directory`. */
   readonly url: string;
   /** Null to use the environment, or else AWS. */

@@ -28,3 +28,28 @@ Deno.test("probe: a lost response is retriable and leaves no object", async () =
   await assertFails(probeConditionalWrites(memory.connect(), random), "unavailable");
   assertEquals(memory.keys(), []);
 });
+
+Deno.test("probe: a store that allows one write per second to a key passes", async () => {
+  const memory = new MemoryStore(new ManualClock(), random);
+  let [nowMs, writtenMs] = [0, -Infinity];
+  memory.intercept = () => {
+    if (nowMs - writtenMs < 1000) return { failBefore: "unavailable" };
+    writtenMs = nowMs;
+  };
+  await probeConditionalWrites(
+    memory.connect(),
+    random,
+    (ms) => Promise.resolve(void (nowMs += ms)),
+  );
+  assertEquals(memory.keys(), []);
+});
+
+Deno.test("probe: a retry after a lost response does not count as a conflict", async () => {
+  for (let lost = 0; lost < 5; lost++) {
+    const memory = new MemoryStore(new ManualClock(), random);
+    let requests = 0;
+    memory.intercept = () => ({ failAfter: requests++ === lost });
+    await probeConditionalWrites(memory.connect(), random, () => Promise.resolve());
+    assertEquals(memory.keys(), []);
+  }
+});

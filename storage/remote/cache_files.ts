@@ -8,6 +8,7 @@ import { KafkaError } from "../../protocol/errors.ts";
 import type { LogEnvironment } from "../log/log_environment.ts";
 import { type LogDirectory, REMOTE_INDEX_CACHE } from "../manager/log_directory.ts";
 import { Segment } from "../segment/segment.ts";
+import { isCacheFileName } from "../segment/file_names.ts";
 import { randomId } from "./layout.ts";
 
 /** The cache takes at most this fraction of the disk space that would be free without it. */
@@ -40,7 +41,9 @@ export class CacheFiles {
       const cache = joinPath(directory.path, REMOTE_INDEX_CACHE);
       try {
         if (!directory.isWritable || !files.exists(cache)) continue;
-        for (const { name } of files.list(cache)) this.remove(joinPath(cache, name));
+        for (const { name, isDirectory } of files.list(cache)) {
+          if (!isDirectory && isCacheFileName(name)) this.remove(joinPath(cache, name));
+        }
       } catch (error) {
         options.onError(error);
       }

@@ -55,6 +55,8 @@ export interface DirectIoOptions {
   readonly files: FileSystem;
   readonly clock: Clock;
   readonly random: Random;
+  /** Waits before a request of the probe is retried. Omit it if `store` retries. */
+  readonly probeBackoff?: (ms: number) => Promise<void>;
 }
 
 export class DirectIo implements RemoteIo {
@@ -90,7 +92,7 @@ export class DirectIo implements RemoteIo {
   }
 
   probe(): Promise<void> {
-    return probeConditionalWrites(this.store, this.options.random);
+    return probeConditionalWrites(this.store, this.options.random, this.options.probeBackoff);
   }
 
   async upload({ keys, ...job }: UploadJob): Promise<UploadResult> {

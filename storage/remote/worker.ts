@@ -1,5 +1,5 @@
 /** Entry point of the workers that `WorkerIo` starts. Operations run concurrently. */
-import { systemClock as clock } from "../../lib/async/clock.ts";
+import { sleep, systemClock as clock } from "../../lib/async/clock.ts";
 import { systemFiles as files } from "../../lib/fs/files.ts";
 import {
   type RequestObserver,
@@ -24,7 +24,7 @@ let opening: Promise<DirectIo> | null = null;
 async function open(location: StoreLocation): Promise<DirectIo> {
   try {
     const store = await openStore(location, (...request) => void requests.push(request));
-    return new DirectIo({ store, files, clock, random });
+    return new DirectIo({ store, files, clock, random, probeBackoff: (ms) => sleep(clock, ms) });
   } catch (error) {
     opening = null;
     throw error;

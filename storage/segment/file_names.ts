@@ -30,3 +30,8 @@ export function segmentBaseOffsets(names: Iterable<string>): number[] {
     .map((name) => Number(name.slice(0, -LOG_SUFFIX.length)))
     .sort((a, b) => a - b);
 }
+
+/** Whether tiered storage has written this file in its cache, as a chunk or as a spooled upload. */
+export function isCacheFileName(name: string): boolean {
+  return /^(?:upload|\d{20}\.log)\.[\da-f]{16}\.tmp(?:\.|$)/.test(name);
+}

@@ -8,6 +8,8 @@ import { type BodyOptions, type HttpResponse, readResponse } from "./response_re
 export interface ExchangeRequest extends BodyOptions {
   readonly method: string;
   readonly url: URL;
+  /** A proxy needs the absolute URL in the request line (RFC 9112, section 3.2.2). */
+  readonly isProxied?: boolean;
   /** They are sent as they are, so they must be valid, and include the host and the body's length. */
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
@@ -18,10 +20,12 @@ export type ExchangeResponse = HttpResponse;
 /** Each completed write counts as progress, so a slow upload of a large chunk does not time out. */
 const WRITE_BYTES_MAX = 256 * 1024;
 
-function encodeHead({ method, url, headers }: ExchangeRequest): Uint8Array {
+function encodeHead({ method, url, headers, isProxied }: ExchangeRequest): Uint8Array {
   const fields = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`).join("");
   return new TextEncoder().encode(
-    `${method} ${url.pathname}${url.search} HTTP/1.1\r\n${fields}\r\n`,
+    `${method} ${
+      isProxied ? url.origin : ""
+    }${url.pathname}${url.search} HTTP/1.1\r\n${fields}\r\n`,
   );
 }
 

@@ -47,7 +47,7 @@ const MISCONFIGURATIONS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Client errors that a retry can resolve. */
-const RETRIABLE_STATUSES = [307, 408, 409, 429, 499];
+const RETRIABLE_STATUSES = [408, 409, 429, 499];
 const RETRIABLE_CODES = ["RequestTimeout", "IncompleteBody", "InternalError", "SlowDown"];
 const CHECKSUM_CODES = ["BadDigest", "XAmzContentChecksumMismatch"];
 
@@ -71,6 +71,7 @@ function misconfiguration(response: ErrorResponse, settings: BucketSettings): st
     return "access is denied; allow s3:GetObject, s3:PutObject, s3:DeleteObject and " +
       `s3:ListBucket on the bucket ${bucket}`;
   }
+  if (status === 407) return "the proxy requires authentication; check HTTP_PROXY";
   if (status === 501) {
     return "the server does not implement this request; it must support conditional writes";
   }
@@ -92,6 +93,7 @@ export function diagnose(
   }
   const problem = misconfiguration(response, settings);
   if (problem !== undefined) return { failure: "misconfigured", problem };
+  if (status === 307) return { failure: "unavailable", problem: "the request was redirected" };
   if (CHECKSUM_CODES.includes(code)) {
     return { failure: "unavailable", problem: "the data was corrupted in transit" };
   }

@@ -9,7 +9,7 @@ import {
   type StreamedBody,
 } from "../object_store.ts";
 import { BodyError, closedError, markBodyErrors, verifiedChunks } from "../store_rules.ts";
-import { ConnectionPool } from "../../net/keep_alive/connection_pool.ts";
+import { basicCredentials } from "../../net/http_proxy.ts";
 import { type Credentials, type CredentialSource, credentialSource } from "./credentials.ts";
 import { CREDENTIAL_CODES, diagnose } from "./errors.ts";
 import {
@@ -22,13 +22,18 @@ import {
   type BucketSettings,
   bucketSettings,
   type Environment,
-  readAuthorities,
 } from "./settings.ts";
+import { redirectedUrl, type Route, routeTo } from "./route.ts";
 import { Signer, uriEncode } from "./signer.ts";
 import { textOf } from "./xml.ts";
 
 /** A request fails if it neither connects, sends nor receives for this long. */
 export const INACTIVITY_TIMEOUT_MS = 30_000;
+
+const REDIRECTS_MAX = 3;
+
+/** A temporary redirect applies to all requests for this long, so that uploads are not sent twice. */
+const REDIRECT_LIFETIME_MS = 300_000;
 
 /** How much of a server's error message is quoted. */
 const DETAIL_CHARACTERS_MAX = 400;
@@ -61,13 +66,27 @@ const HTTP_METHODS = { GET: "GET", PUT: "PUT", LIST: "GET", DELETE: "POST" } as 
 export const bodyText = ({ body }: ExchangeResponse): string =>
   body === null ? "" : new TextDecoder().decode(body);
 
+function pathOf({ operation, key }: S3Request): string {
+  const isForObject = operation === "GET" || operation === "PUT";
+  return isForObject ? `/${key.split("/").map(uriEncode).join("/")}` : "";
+}
+
+function urlOf(route: Route, request: S3Request): URL {
+  const { query = {} } = request;
+  const url = new URL(route.url + pathOf(request));
+  url.search = Object.entries(query).map((pair) => pair.map(uriEncode).join("=")).join("&");
+  return url;
+}
+
 export class S3Client {
   private readonly settings: BucketSettings;
-  private readonly origin: URL;
+  private readonly env: Environment;
   private readonly clock: Clock;
   private readonly credentials: CredentialSource;
   private readonly signer: Signer;
-  private readonly pool: ConnectionPool;
+  private route: Route;
+  /** When the route returns to the configured URL, on the monotonic clock. */
+  private redirectedUntilMs = 0;
   /** The functions that fail the requests in flight. */
   private readonly inFlight = new Set<(error: Error) => void>();
   private isClosed = false;
@@ -76,32 +95,66 @@ export class S3Client {
     const { env = (name: string) => Deno.env.get(name), clock = systemClock } = options;
     this.clock = clock;
     this.settings = bucketSettings(location, env);
-    this.origin = new URL("/", this.settings.url);
+    this.env = env;
     this.credentials = credentialSource(env, this.settings.region, clock);
     this.signer = new Signer(this.settings.region);
-    this.pool = new ConnectionPool(this.origin, () => readAuthorities(env), clock);
+    this.route = routeTo(this.settings.url, env, clock);
   }
 
   /** Resolves with a response of any status. */
   async send(request: S3Request): Promise<S3Response> {
+    if (this.clock.monotonic() >= this.redirectedUntilMs) this.reroute(this.settings.url);
+    const isRepeatable = request.body === undefined || request.body instanceof Uint8Array;
+    for (let redirects = 0, wasRetried = false;; redirects++) {
+      const { route } = this;
+      const response = await this.sendTo(route, request);
+      wasRetried ||= response.wasRetried;
+      const { location } = response.headers;
+      if (response.status !== 307 || location === undefined) return { ...response, wasRetried };
+      const url = redirectedUrl(route.url, pathOf(request), location);
+      if (url === null) {
+        const problem = "the server redirects to another domain or object, or away from TLS; " +
+          `check the endpoint (${URL.parse(location, route.url)?.origin ?? "invalid location"})`;
+        throw this.error(request, "misconfigured", problem);
+      }
+      this.reroute(url);
+      this.redirectedUntilMs = this.clock.monotonic() + REDIRECT_LIFETIME_MS;
+      if (!isRepeatable || redirects === REDIRECTS_MAX) return response;
+    }
+  }
+
+  private reroute(url: string): void {
+    if (url === this.route.url) return;
+    this.route.pool.close();
+    this.route = routeTo(url, this.env, this.clock);
+  }
+
+  private async sendTo(route: Route, request: S3Request): Promise<S3Response> {
     const { operation, key, body } = request;
     const { clock, options: { observer, inactivityTimeoutMs = INACTIVITY_TIMEOUT_MS } } = this;
     const unsigned = {
       method: HTTP_METHODS[operation],
-      url: this.urlOf(request),
+      url: urlOf(route, request),
       headers: request.headers ?? {},
     };
     const credentials = await this.untilClosed(() => this.credentials.get());
     const headers = await this.signer.sign(unsigned, credentials, clock.now());
     headers["user-agent"] = "takhin";
+    if (route.proxy?.username) headers["proxy-authorization"] = basicCredentials(route.proxy);
     const isStreamed = body !== undefined && !(body instanceof Uint8Array);
     if (body !== undefined) headers["content-length"] = `${isStreamed ? body.size : body.length}`;
     const chunks = isStreamed ? markBodyErrors(verifiedChunks(key, body)) : body ? [body] : [];
-    const signed = { ...request, ...unsigned, headers, body: chunks };
+    const signed = {
+      ...request,
+      ...unsigned,
+      headers,
+      body: chunks,
+      isProxied: route.proxy !== null,
+    };
     for (let wasRetried = false;; wasRetried = true) {
       const exchange = new Exchange(signed, clock, inactivityTimeoutMs);
       try {
-        const response = await this.untilClosed(() => exchange.run(this.pool));
+        const response = await this.untilClosed(() => exchange.run(route.pool));
         observer?.(operation, response.status);
         return { ...response, request, credentials, wasRetried };
       } catch (error) {
@@ -109,7 +162,8 @@ export class S3Client {
         observer?.(operation, 0);
         // A streamed body is partly consumed, so only its owner can send it again.
         if (exchange.wasConnectionStale && !wasRetried && !isStreamed) continue;
-        throw this.transportError(request, error as Error);
+        this.redirectedUntilMs = 0;
+        throw this.transportError(route, request, error as Error);
       }
     }
   }
@@ -117,7 +171,7 @@ export class S3Client {
   close(): void {
     this.isClosed = true;
     for (const fail of this.inFlight) fail(closedError());
-    this.pool.close();
+    this.route.pool.close();
   }
 
   error({ operation, key }: S3Request, failure: StoreFailure, problem: string): StoreError {
@@ -157,18 +211,10 @@ export class S3Client {
     }
   }
 
-  private urlOf({ operation, key, query = {} }: S3Request): URL {
-    const isForObject = operation === "GET" || operation === "PUT";
-    const path = isForObject ? `/${key.split("/").map(uriEncode).join("/")}` : "";
-    const url = new URL(this.settings.url + path);
-    url.search = Object.entries(query).map((pair) => pair.map(uriEncode).join("=")).join("&");
-    return url;
-  }
-
-  private transportError(request: S3Request, error: Error): unknown {
+  private transportError(route: Route, request: S3Request, error: Error): unknown {
     if (error instanceof BodyError) return error.cause;
     if (error instanceof StoreError) return error;
-    const { origin } = this.origin;
+    const { origin } = route.proxy ?? new URL(route.url);
     if (error instanceof TlsError && /certificate/i.test(error.message)) {
       const advice = "for a private CA, set AWS_CA_BUNDLE to its PEM file";
       return this.error(request, "misconfigured", `${origin}: ${error.message} (${advice})`);

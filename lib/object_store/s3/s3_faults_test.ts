@@ -34,11 +34,12 @@ class ScriptedServer implements Disposable {
   readonly connections: Deno.TcpConn[] = [];
   readonly clock = new ManualClock();
   readonly store: S3Store;
+  readonly endpoint: string;
   closedByClient = 0;
   private readonly listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
 
   constructor(readonly replies: Reply[], scheme = "http") {
-    const endpoint = `${scheme}://127.0.0.1:${this.listener.addr.port}`;
+    const endpoint = this.endpoint = `${scheme}://127.0.0.1:${this.listener.addr.port}`;
     const options = { env: (name: string) => KEYS[name], clock: this.clock };
     this.store = new S3Store({ bucket: "logs", prefix: "p/", endpoint, region: null }, options);
     this.accept();
@@ -315,4 +316,53 @@ Deno.test("S3 settings: AWS uses virtual-hosted style, and an endpoint uses path
   assertEquals(urlOf("logs", both, "https://own/base"), "https://own/base/logs");
   assertThrows(() => urlOf("logs", { AWS_REGION: "a/b" }), StoreError, "invalid S3 region");
   assertThrows(() => urlOf("logs", {}, "s3:9000"), StoreError, "invalid S3 endpoint");
+});
+
+const redirectTo = (url: string) => reply(307, "", `location: ${url}\r\n`);
+
+Deno.test("S3: a temporary redirect is followed, also by the retry of a streamed upload", async () => {
+  using target = new ScriptedServer([reply(200), reply(200)]);
+  const redirect = redirectTo(`${target.endpoint}/logs/p/a`);
+  using first = new ScriptedServer([redirect]);
+  await first.store.put("a", utf8("x"));
+  using second = new ScriptedServer([redirect]);
+  await assertFails(second.store.put("a", streamed(utf8("y"))), "unavailable");
+  await second.store.put("a", streamed(utf8("y")));
+  assertEquals(target.requests.map((text) => text.at(-1)), ["x", "y"]);
+});
+
+Deno.test("S3: a redirect loop, or a redirect to another key or domain, is reported", async () => {
+  using loop = new ScriptedServer(Array(10).fill(redirectTo("/logs/p/a")));
+  await assertFails(loop.store.get("a"), "unavailable", "redirect");
+  const otherHost = loop.endpoint.replace("127.0.0.1", "localhost");
+  for (const location of ["/logs/p/b", `${otherHost}/logs/p/a`]) {
+    using server = new ScriptedServer([redirectTo(location)]);
+    await assertFails(server.store.get("a"), "misconfigured", "redirect");
+  }
+});
+
+Deno.test("S3: a write uses HTTP_PROXY, virtual-hosted addressing and server-side encryption", async () => {
+  using proxy = new ScriptedServer([reply(200)]);
+  const host = `s3.localhost:${new URL(proxy.endpoint).port}`;
+  const variables: Record<string, string> = {
+    ...KEYS,
+    HTTP_PROXY: proxy.endpoint.replace("//", "//user:secret@"),
+  };
+  const store = new S3Store({
+    bucket: "logs",
+    prefix: "",
+    endpoint: `http://${host}`,
+    region: null,
+    addressingStyle: "virtual",
+    kmsKeyId: "alias/logs",
+  }, { env: (name) => variables[name], clock: proxy.clock });
+  await store.put("a", utf8("x")).finally(() => store.close());
+  const lines = proxy.requests[0].split("\r\n");
+  const expected = [
+    `PUT http://logs.${host}/a HTTP/1.1`,
+    `proxy-authorization: Basic ${btoa("user:secret")}`,
+    "x-amz-server-side-encryption: aws:kms",
+    "x-amz-server-side-encryption-aws-kms-key-id: alias/logs",
+  ];
+  assertEquals(expected.filter((line) => !lines.includes(line)), []);
 });

@@ -18,7 +18,7 @@ import {
   PAGE_ITEMS_MAX,
 } from "../store_rules.ts";
 import { bodyText, S3Client, type S3ClientOptions, type S3Response } from "./s3_client.ts";
-import type { BucketLocation } from "./settings.ts";
+import { type BucketLocation, encryptionHeaders } from "./settings.ts";
 import { elements, escapeXml, textOf } from "./xml.ts";
 
 export interface S3StoreOptions extends S3ClientOptions {
@@ -59,7 +59,7 @@ export class S3Store implements ObjectStore {
     this.client = new S3Client(location, options);
     this.prefix = location.prefix;
     this.pageItemsMax = options.pageItemsMax ?? PAGE_ITEMS_MAX;
-    this.putHeaders = options.putHeaders ?? {};
+    this.putHeaders = { ...encryptionHeaders(location), ...options.putHeaders };
   }
 
   async put(

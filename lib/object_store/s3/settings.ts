@@ -1,11 +1,12 @@
 /** Resolves the URL, region and trusted CAs of a bucket from its location and the environment. */
-import { StoreError } from "../object_store.ts";
+import { isIP } from "node:net";
+import { type BucketOptions, StoreError } from "../object_store.ts";
 import { endpointProblem, regionProblem } from "../store_url.ts";
 
 /** Returns the value of an environment variable. */
 export type Environment = (name: string) => string | undefined;
 
-export interface BucketLocation {
+export interface BucketLocation extends BucketOptions {
   readonly bucket: string;
   /** Empty, or ends with `/`. */
   readonly prefix: string;
@@ -27,7 +28,7 @@ const HOST_LABEL = /^[a-z0-9-]{3,63}$/;
 
 /** Throws "misconfigured" if the endpoint or the region is invalid. */
 export function bucketSettings(location: BucketLocation, env: Environment): BucketSettings {
-  const { bucket } = location;
+  const { bucket, addressingStyle } = location;
   const region = location.region || env("AWS_REGION") || env("AWS_DEFAULT_REGION") ||
     DEFAULT_REGION;
   if (regionProblem(region) !== null) {
@@ -40,11 +41,38 @@ export function bucketSettings(location: BucketLocation, env: Environment): Buck
   if (endpoint) {
     const problem = endpointProblem(endpoint);
     if (problem !== null) throw new StoreError("misconfigured", `invalid S3 endpoint: ${problem}`);
-    return { bucket, region, url: `${new URL(endpoint).href.replace(/\/+$/, "")}/${bucket}` };
+    return { bucket, region, url: bucketUrl(endpoint, bucket, addressingStyle ?? "path") };
   }
   const host = `s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
-  const url = HOST_LABEL.test(bucket) ? `https://${bucket}.${host}` : `https://${host}/${bucket}`;
-  return { bucket, region, url };
+  const style = addressingStyle ?? (HOST_LABEL.test(bucket) ? "virtual" : "path");
+  return { bucket, region, url: bucketUrl(`https://${host}`, bucket, style) };
+}
+
+export function hasIpAddress({ hostname }: URL): boolean {
+  return hostname.startsWith("[") || isIP(hostname) !== 0;
+}
+
+function bucketUrl(endpoint: string, bucket: string, style: string): string {
+  const url = new URL(endpoint);
+  const base = url.href.replace(/\/+$/, "");
+  if (style === "path") return `${base}/${bucket}`;
+  if (!hasIpAddress(url)) return base.replace("://", `://${bucket}.`);
+  throw new StoreError(
+    "misconfigured",
+    `virtual-hosted addressing needs a host name, but the endpoint is ${base}; use the path style`,
+  );
+}
+
+/** Returns the headers of a write. Throws "misconfigured" if the algorithm does not use the key. */
+export function encryptionHeaders(
+  { sseAlgorithm, kmsKeyId }: BucketOptions,
+): Record<string, string> {
+  const header = "x-amz-server-side-encryption";
+  if (kmsKeyId === undefined) return sseAlgorithm === undefined ? {} : { [header]: sseAlgorithm };
+  if (sseAlgorithm === "AES256") {
+    throw new StoreError("misconfigured", "AES256 uses no KMS key; use aws:kms, or omit the key");
+  }
+  return { [header]: sseAlgorithm ?? "aws:kms", [`${header}-aws-kms-key-id`]: kmsKeyId };
 }
 
 /** Returns the CAs in `AWS_CA_BUNDLE` as PEM, or null for the default CAs. */

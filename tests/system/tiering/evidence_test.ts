@@ -137,3 +137,29 @@ TieredCluster.test("followers expire nothing themselves, and free what their lea
     () => [1, 2, 3].every((id) => topic.log(id).size === 0),
   );
 });
+
+TieredCluster.test("an upload that finds corruption in the only replica names the repair", {
+  config,
+}, async (cluster) => {
+  const topic = await cluster.topic("t", LOCAL);
+  await topic.write(7);
+  damageFirstSegment(cluster, topic, flipAt(100));
+  await topic.alter({ "remote.storage.enable": "true" });
+  await cluster.untilProblem(/takhin log repair \/data\/t-0 --apply/);
+});
+
+TieredCluster.test(
+  "a restart removes only the broker's files from the cache",
+  {},
+  async (cluster) => {
+    const topic = await cluster.topic("t");
+    await topic.writeAndEvict(6);
+    await topic.assertReadable();
+    const [node, cache] = [cluster.node(1), "/data/remote-log-index-cache"];
+    await cluster.stop(1);
+    node.disk.putText(`${cache}/notes.tmp`, "x");
+    await cluster.start(1);
+    await cluster.runTasks();
+    assertEquals(node.disk.list(cache).map(({ name }) => name), ["notes.tmp"]);
+  },
+);
