@@ -1,4 +1,6 @@
 /** Dynamic broker configs, which are stored in the cluster metadata. */
+import { restoredSettings } from "../cluster/backup/restored_settings.ts";
+import { INCARNATION_RESOURCE } from "../cluster/image/incarnation.ts";
 import {
   configResourceKey,
   ConfigResourceType,
@@ -14,7 +16,7 @@ const ALL_NODES = "";
 
 /** Whether any of the changed config resources applies to the node. */
 export function affectsNode(changed: { has(key: string): boolean }, nodeId: number): boolean {
-  return [ALL_NODES, String(nodeId)].some((name) =>
+  return [ALL_NODES, INCARNATION_RESOURCE, String(nodeId)].some((name) =>
     changed.has(configResourceKey(ConfigResourceType.BROKER, name))
   );
 }
@@ -26,7 +28,7 @@ export function applyStoredConfigs(
 ): void {
   const stored = (name: string) => configsOf(image, ConfigResourceType.BROKER, name);
   config.setDynamic(
-    applicableValues(stored(ALL_NODES), false),
+    new Map([...restoredSettings(image, config), ...applicableValues(stored(ALL_NODES), false)]),
     applicableValues(stored(String(nodeId)), true),
   );
 }

@@ -5,7 +5,8 @@
  *
  * The encrypted batches contain the secrets. Everything else can be read without a key.
  */
-import { brokerConfigKey } from "../../config/broker_config.ts";
+import { type BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
+import { remoteStoreOf } from "../../config/remote_store.ts";
 import {
   forEachInSteps,
   mapInSteps,
@@ -29,6 +30,8 @@ import { decodeDocument, encodeDocument } from "../../storage/remote/document.ts
 import { CHECKPOINTS_PREFIX } from "../../storage/remote/layout.ts";
 import { sumOf } from "../../storage/remote/manifest.ts";
 import type { MetadataStore } from "../../storage/remote/remote_io.ts";
+import type { Settings } from "../backup/restored_settings.ts";
+import type { TopicDefaults } from "../backup/topic_defaults.ts";
 import { applyInSteps } from "../image/apply.ts";
 import { imageRecords } from "../image/image_records.ts";
 import { INCARNATION_RESOURCE } from "../image/incarnation.ts";
@@ -43,7 +46,17 @@ const READS_MAX = 3;
 
 const KEY = /^cluster\/\d{10}-\d{20}\.checkpoint$/;
 
+/** The broker that wrote a checkpoint. Its config file may be lost with its disk. */
+export interface CheckpointOrigin {
+  readonly clusterId: string;
+  /** See `storeIdOf`. */
+  readonly storeId?: number;
+  readonly settings: Settings;
+  readonly topicDefaults: TopicDefaults;
+}
+
 interface Summary {
+  readonly origin?: CheckpointOrigin;
   readonly createdMs: number;
   readonly offset: number;
   readonly epoch: number;
@@ -53,6 +66,8 @@ interface Summary {
 
 export interface Checkpoint {
   readonly key: string;
+  /** Earlier versions did not record it. */
+  readonly origin?: CheckpointOrigin;
   /** Unix time in milliseconds. */
   readonly createdMs: number;
   /** Its leaders and ISRs are outdated, because changes to them do not cause a new checkpoint. */
@@ -65,10 +80,21 @@ export interface Checkpoint {
   readonly isKeyMissing: boolean;
 }
 
+/** Returns a checksum of the store's address, which distinguishes a store from its copies. */
+export function storeIdOf(config: BrokerConfig): number {
+  const location = remoteStoreOf(config);
+  const parts = [location?.url, location?.endpoint].map((part) => part?.replace(/\/+$/, ""));
+  return crc32c(new TextEncoder().encode(parts.join(" ")));
+}
+
 /** The numbers are padded, so later checkpoints sort after earlier ones. */
 export function checkpointKey(generation: number, offset: number): string {
   const name = `${String(generation).padStart(10, "0")}-${String(offset).padStart(20, "0")}`;
   return `${CHECKPOINTS_PREFIX}${name}.checkpoint`;
+}
+
+export function generationOfCheckpoint(key: string): number {
+  return parseInt(key.slice(CHECKPOINTS_PREFIX.length), 10);
 }
 
 /** Returns the keys of all checkpoints, oldest first. Throws `StoreError`. */
@@ -81,7 +107,7 @@ export async function listCheckpoints(store: Pick<MetadataStore, "list">): Promi
 }
 
 /** As in DescribeConfigs, an unknown broker config counts as a password. */
-function isSecret({ type, data }: MetadataRecord): boolean {
+export function isSecret({ type, data }: MetadataRecord): boolean {
   if (type === "UserScramCredentialRecord" || type === "DelegationTokenRecord") return true;
   if (type !== "ConfigRecord" || data.resourceType !== ConfigResourceType.BROKER) return false;
   if (data.resourceName === INCARNATION_RESOURCE) return false;
@@ -107,6 +133,7 @@ export function* encodeCheckpoint(
   image: MetadataImage,
   cipher: BatchCipher,
   createdMs: number,
+  origin?: CheckpointOrigin,
 ): Steps<Uint8Array> {
   const secrets: MetadataRecord[] = [];
   const others: MetadataRecord[] = [];
@@ -127,7 +154,7 @@ export function* encodeCheckpoint(
     (each) => ({ size: each.length, crc32c: crc32c(each) }),
   );
   const { offset, epoch } = image;
-  const summary: Summary = { createdMs, offset, epoch, omittedSecrets, batches: checks };
+  const summary: Summary = { createdMs, offset, epoch, omittedSecrets, origin, batches: checks };
   const document = encodeDocument(summary);
   const parts = [document, ...batches];
   const bytes = new Uint8Array(SUMMARY_SIZE_BYTES + sumOf(parts, ({ length }) => length));
@@ -148,7 +175,7 @@ export function* decodeCheckpoint(
   cipher: BatchCipher,
 ): Steps<Checkpoint> {
   const corrupt = () =>
-    new StoreError("corrupt", `${key} is corrupt; delete it to use the previous checkpoint`);
+    new StoreError("corrupt", `${key} is corrupt: it is truncated, or a checksum does not match`);
   if (bytes.length < SUMMARY_SIZE_BYTES) throw corrupt();
   let at = SUMMARY_SIZE_BYTES + new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
   const summary = decodeDocument<Summary>(key, bytes.subarray(SUMMARY_SIZE_BYTES, at));
@@ -167,9 +194,17 @@ export function* decodeCheckpoint(
       records.push(...yield* mapInSteps(values, ({ value }) => decodeMetadataRecord(value!)));
     }
   }
-  const { createdMs, offset, epoch, omittedSecrets } = summary;
+  const { createdMs, offset, epoch, omittedSecrets, origin } = summary;
   const { image } = yield* applyInSteps(EMPTY_IMAGE, records, offset, epoch);
-  return { key, createdMs, image, omittedSecrets, secretsKeyId, isKeyMissing };
+  return {
+    key,
+    ...origin && { origin },
+    createdMs,
+    image,
+    omittedSecrets,
+    secretsKeyId,
+    isKeyMissing,
+  };
 }
 
 function decrypted(key: string, batch: BatchView, cipher: BatchCipher): BatchView {

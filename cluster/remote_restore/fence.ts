@@ -4,12 +4,21 @@
  */
 import { isStoreError, StoreError } from "../../lib/object_store/object_store.ts";
 import type { Random } from "../../lib/random.ts";
-import { randomId, STORE_KEY } from "../../storage/remote/layout.ts";
-import type { Manifest } from "../../storage/remote/manifest.ts";
+import { decodeDocument } from "../../storage/remote/document.ts";
+import { newObjectName, PAGE_SUFFIX, randomId, STORE_KEY } from "../../storage/remote/layout.ts";
+import {
+  type Manifest,
+  PAGE_ENTRIES,
+  summarize,
+  TAIL_ENTRIES,
+  withPage,
+} from "../../storage/remote/manifest.ts";
 import type { PartitionObjects } from "../../storage/remote/partition_objects.ts";
 import type { MetadataStore } from "../../storage/remote/remote_io.ts";
 import { type StoreOwner, writeOwner } from "../../storage/remote/store_owner.ts";
-import { requireOwner } from "./store_contents.ts";
+import type { Recovery } from "./partition/recovery.ts";
+import type { RestorePlan } from "./plan.ts";
+import { asLoss } from "./restore_error.ts";
 
 const CONFLICTS_MAX = 20;
 
@@ -25,11 +34,20 @@ async function retryConflicts<T>(key: string, swap: () => Promise<T>): Promise<T
 }
 
 /** Every run takes a new generation, so it also fences the result of an earlier run. */
-export function fenceStore(store: MetadataStore, clusterId: string): Promise<StoreOwner> {
+export function fenceStore(
+  store: MetadataStore,
+  clusterId: string,
+  plan: RestorePlan,
+): Promise<StoreOwner> {
   return retryConflicts(STORE_KEY, async () => {
-    const { owner, tag } = await requireOwner(store);
-    const next = { clusterId, lineage: owner.lineage, generation: owner.generation + 1 };
-    await writeOwner(store, next, tag);
+    const stored = await store.get(STORE_KEY);
+    const current = stored &&
+      await Promise.try(() => decodeDocument<StoreOwner>(STORE_KEY, stored.bytes)).catch(asLoss);
+    const { lineage, generation } = current === null || current instanceof StoreError
+      ? plan.owner
+      : current;
+    const next = { clusterId, lineage, generation: Math.max(generation, plan.maxGeneration) + 1 };
+    await writeOwner(store, next, stored?.version ?? null);
     return next;
   });
 }
@@ -42,17 +60,57 @@ export function fencePartition(
 ): Promise<Manifest> {
   return retryConflicts(objects.prefix, async () => {
     const { manifest, tag } = await objects.readManifest();
-    if (manifest.writer.generation > generation) {
-      throw new StoreError("misconfigured", "a later restore has taken the object store over");
-    }
-    const fenced: Manifest = {
-      ...manifest,
-      version: manifest.version + 1,
-      writer: { generation, leaderEpoch: manifest.writer.leaderEpoch },
-      writeId: randomId(random),
-      // The restored metadata log starts again at offset 0, and brokers start after it has the topic.
-      metadataOffset: 0,
-    };
-    return (await objects.writeManifest(fenced, tag)).manifest;
+    return (await objects.writeManifest(fenced(manifest, generation, random), tag)).manifest;
   });
+}
+
+function fenced(manifest: Manifest, generation: number, random: Random): Manifest {
+  if (manifest.writer.generation > generation) {
+    throw new StoreError("misconfigured", "a later restore has taken the object store over");
+  }
+  return {
+    ...manifest,
+    version: manifest.version + 1,
+    writer: { generation, leaderEpoch: manifest.writer.leaderEpoch },
+    writeId: randomId(random),
+    // The restored metadata log starts again at offset 0, and brokers start after it has the topic.
+    metadataOffset: 0,
+  };
+}
+
+/** Stores a recovered manifest and returns it. The objects that it no longer lists are not retired. */
+export async function writeRecovery(
+  { io, random }: { readonly io: MetadataStore; readonly random: Random },
+  objects: PartitionObjects,
+  recovery: Recovery,
+  generation: number,
+): Promise<Manifest> {
+  if (!recovery.isEdited && recovery.manifest.writer.generation === generation) {
+    return recovery.manifest;
+  }
+  let manifest = fenced(recovery.manifest, generation, random);
+  for (const { entry, bytes } of recovery.fillers) await io.put(objects.prefix + entry.name, bytes);
+  while (manifest.entries.length >= PAGE_ENTRIES + TAIL_ENTRIES) {
+    const entries = manifest.entries.slice(0, PAGE_ENTRIES);
+    const name = newObjectName(
+      entries[0].baseOffset,
+      manifest.writer.leaderEpoch,
+      PAGE_SUFFIX,
+      random,
+    );
+    await objects.writePage(name, entries);
+    manifest = withPage(manifest, summarize(name, entries));
+  }
+  try {
+    await objects.writeManifest(manifest, recovery.tag);
+  } catch (error) {
+    if (!isStoreError(error, "conflict")) throw error;
+    // A write whose response was lost conflicts with its own retry.
+    if ((await objects.readManifest()).manifest.writeId === manifest.writeId) return manifest;
+    throw new StoreError(
+      "conflict",
+      `${objects.prefix} has changed; stop the old cluster and try again`,
+    );
+  }
+  return manifest;
 }

@@ -1,184 +1,148 @@
 /** Decides what a restore does with the contents of an object store. It only reads. */
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { metadataRecord } from "../../protocol/metadata_records/mod.ts";
-import type { BatchCipher } from "../../storage/encryption/batch_cipher.ts";
-import { type LogConfig, staysLocal } from "../../storage/log/log_config.ts";
-import { extentsOf, sumOf, totalsOf } from "../../storage/remote/manifest.ts";
-import type { MetadataStore } from "../../storage/remote/remote_io.ts";
-import type { StoreOwner } from "../../storage/remote/store_owner.ts";
-import { applyRecords } from "../image/apply.ts";
-import { incarnationOf } from "../image/incarnation.ts";
 import {
-  ConfigResourceType,
-  type MetadataImage,
-  type TopicImage,
-} from "../image/metadata_image.ts";
-import { TopicLogConfigs } from "../replicas/topic_log_configs.ts";
-import { type Checkpoint, readLatestCheckpoint } from "./checkpoint.ts";
+  FIRST_SCHEMA_ID,
+  GROUP_METADATA_TOPIC,
+  SCHEMAS_TOPIC,
+} from "../../config/internal_topics.ts";
+import type { Clock } from "../../lib/async/clock.ts";
+import { sumOf, totalsOf } from "../../storage/remote/manifest.ts";
+import type { RemoteIo } from "../../storage/remote/remote_io.ts";
+import { OFFSETS_RETENTION, restoredSettingsRecords } from "../backup/restored_settings.ts";
+import type { MetadataImage } from "../image/metadata_image.ts";
+import { type Checkpoint, generationOfCheckpoint } from "./checkpoint.ts";
+import { findFirstSchemaId } from "./first_schema_id.ts";
+import type { ImageDraft } from "./image_draft.ts";
+import { CheckedObjects } from "./partition/recovery.ts";
 import { brokersOf, Placement } from "./placement.ts";
-import {
-  isInImage,
-  type PartitionWithManifest,
-  readManifests,
-  requireOwner,
-} from "./store_contents.ts";
+import { RestoreError } from "./restore_error.ts";
+import { Selection, type SelectionOptions } from "./selection.ts";
+import { readSource, type RestoreSource } from "./source.ts";
+import { isInImage, listPartitions, readIntactManifests } from "./store_contents.ts";
+import { type PlannedTopic, TopicPlanner } from "./topic_plan.ts";
 
-/** The restore cannot start or continue. The message includes the remedy. */
-export class RestoreError extends Error {
-  override name = "RestoreError";
-}
+/** The checksums of tiered records are checked by default only if the store is at most this large. */
+const CHECKED_BYTES_MAX = 1024 ** 3;
 
-export interface PlanOptions {
-  readonly io: MetadataStore;
+export interface PlanOptions extends SelectionOptions {
+  readonly io: RemoteIo;
+  readonly clock: Clock;
   /** Returns the node's config with the dynamic configs of an image. It must have the store. */
   readonly configWith: (image: MetadataImage) => BrokerConfig;
-  readonly cipher: BatchCipher;
   /** Returns the broker IDs of the restored cluster, given those of the old one. */
   readonly chooseBrokers: (old: readonly number[]) => readonly number[];
-  readonly excludedTopics: readonly string[];
-  /** Whether to continue without the secrets if their encryption key is missing. */
-  readonly mayDropSecrets: boolean;
+  /** Whether to check all checksums, however large the store is. */
+  readonly readsData?: boolean;
+  /** Compacted topics that also lose the records before a lost object. */
+  readonly staleKeyTopics?: readonly string[];
+  /** Whether topics with expired records get unlimited retention. */
+  readonly keepsExpired?: boolean;
+  readonly checked?: CheckedObjects;
 }
 
-export interface PlannedTopic {
-  readonly id: string;
-  readonly name: string;
-  /** Tiered records stay in the store, compacted and internal ones are downloaded, and other topics are empty. */
-  readonly records: "tiered" | "downloaded" | "none";
-  readonly logBytes: number;
-  readonly config: LogConfig;
-  readonly partitions: readonly PlannedPartition[];
-}
-
-export interface PlannedPartition {
-  readonly replicas: readonly number[];
-  /** The leader epoch in the checkpoint. */
-  readonly leaderEpoch: number;
-  readonly hasManifest: boolean;
-}
-
-export interface RestorePlan {
-  readonly owner: StoreOwner;
-  readonly checkpoint: Checkpoint;
+export interface RestorePlan extends RestoreSource {
   /** The checkpoint's image, with the topics and configs that are restored. */
   readonly image: MetadataImage;
+  /** The config of the restored node. */
+  readonly config: BrokerConfig;
   readonly oldBrokers: readonly number[];
   readonly brokers: readonly number[];
   readonly topics: readonly PlannedTopic[];
   /** Whether there are too few brokers for the replication factor of a topic. */
   readonly hasDroppedReplicas: boolean;
-  /** Topics that are restored as tiered, because they were tiered after the checkpoint. */
-  readonly newlyTiered: readonly string[];
+  /** Whether the checksums of all restored objects were checked. */
+  readonly hasReadData: boolean;
+  /** The differences between the checkpoint and the restored metadata. */
+  readonly metadataWarnings: readonly string[];
   /** Directories that stay in the store, but are not restored. */
   readonly skippedDirectories: readonly string[];
   /** Encryption keys that restored records require, and that the node does not have. */
   readonly missingKeyIds: readonly string[];
-  /** The highest producer ID in any manifest. */
+  /** The highest producer ID and generation in any checkpoint or manifest. */
   readonly maxProducerId: number;
+  readonly maxGeneration: number;
+  /** The ID of the next new schema, or null if the cluster has no `_schemas` topic. */
+  readonly firstSchemaId: number | null;
 }
 
-/** Throws `RestoreError` or `StoreError`. */
-export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
-  const { io, cipher } = options;
-  const { owner } = await requireOwner(io);
-  const checkpoint = await readUsableCheckpoint(options, owner);
-  const stored = await readManifests(io);
-  const included = withoutTopics(checkpoint.image, options.excludedTopics);
-  const restored = stored.filter((each) => isInImage(included, each));
-  const byTopic = Map.groupBy(restored, ({ topicId }) => topicId);
-  const config = options.configWith(included);
-  const includedConfigs = new TopicLogConfigs(config, () => included);
-  const newlyTiered = [...included.topicsById.values()].filter(({ id, name }) =>
-    includedConfigs.of(name).remote === null &&
-    byTopic.get(id)?.some(({ manifest }) => extentsOf(manifest).length > 0)
-  ).map(({ name }) => name);
-  const image = newlyTiered.reduce(
-    (image, topic) => withTopicConfig(image, topic, "remote.storage.enable", "true"),
-    included,
-  );
+/** Throws `RestoreError` or `StoreError`. See `obstaclesOf` for whether the plan may be applied. */
+export async function planRestore(given: PlanOptions): Promise<RestorePlan> {
+  const options = { checked: new CheckedObjects(), ...given };
+  const source = await readSource(options);
+  const { checkpoint, newest: { image: newestImage } } = source;
+  requireSecrets(checkpoint, options);
   const oldBrokers = brokersOf(checkpoint.image);
   const brokers = options.chooseBrokers(oldBrokers);
   const placement = new Placement(checkpoint.image, brokers);
-  const configs = new TopicLogConfigs(config, () => image);
-  const topics = [...image.topicsById.values()].sort((a, b) => a.name < b.name ? -1 : 1).map((
-    topic,
-  ) => planTopic(topic, configs.of(topic.name), byTopic.get(topic.id) ?? [], placement));
-  const keyIds = restored.flatMap(({ manifest }) => extentsOf(manifest).flatMap((x) => x.keyIds));
+  const config = options.configWith(checkpoint.image);
+  const directories = await listPartitions(options.io);
+  const partitions = await readIntactManifests(directories);
+  const manifests = partitions.map(({ manifest }) => manifest);
+  const stored = Map.groupBy(partitions, ({ topicId }) => topicId);
+  const selection = new Selection(options, checkpoint, stored, config);
+  const draft = await selection.run();
+  const readsData = options.readsData ||
+    sumOf(manifests, (each) => totalsOf(each).storedBytes) <= CHECKED_BYTES_MAX;
+  const recordedDefaults = (id: string) => selection.checkpointOf(id).origin?.topicDefaults;
+  const inputs = { draft, config, placement, newestImage, stored, readsData, recordedDefaults };
+  const topics = await new TopicPlanner({ ...options, ...inputs }).run();
+  requireCompacted(topics, options.staleKeyTopics ?? []);
+  const firstSchemaId = draft.image.topicsByName.has(SCHEMAS_TOPIC)
+    ? await findFirstSchemaId(options, directories, [draft.image, newestImage])
+    : null;
+  if (firstSchemaId !== null) {
+    draft.configure(SCHEMAS_TOPIC, { [FIRST_SCHEMA_ID]: `${firstSchemaId}` });
+  }
+  preserveSettings(draft, checkpoint, config);
+  const keyIds = new Set(topics.flatMap((topic) => topic.keyIds));
   return {
-    owner,
-    checkpoint,
-    image,
+    ...source,
+    image: draft.image,
+    config,
     oldBrokers,
     brokers,
     topics,
     hasDroppedReplicas: placement.hasDroppedReplicas,
-    newlyTiered,
-    skippedDirectories: stored.filter((each) => !isInImage(image, each))
+    hasReadData: readsData,
+    metadataWarnings: draft.warnings,
+    skippedDirectories: partitions.filter((each) => !isInImage(draft.image, each))
       .map(({ objects }) => objects.prefix),
-    missingKeyIds: [...new Set(keyIds)].filter((id) => !cipher.keysInUse.byId.has(id)),
-    maxProducerId: stored.reduce((max, { manifest }) => Math.max(max, manifest.maxProducerId), -1),
+    missingKeyIds: [...keyIds].filter((id) => !options.cipher.keysInUse.byId.has(id)),
+    maxProducerId: manifests.reduce(
+      (max, each) => Math.max(max, each.maxProducerId),
+      newestImage.nextProducerId,
+    ),
+    maxGeneration: manifests.reduce(
+      (max, { writer }) => Math.max(max, writer.generation),
+      generationOfCheckpoint(source.checkpointKeys.at(-1)!),
+    ),
+    firstSchemaId,
   };
 }
 
-async function readUsableCheckpoint(
-  { io, cipher, mayDropSecrets }: PlanOptions,
-  owner: StoreOwner,
-): Promise<Checkpoint> {
-  const checkpoint = await readLatestCheckpoint(io, cipher);
-  if (checkpoint === null) {
-    throw new RestoreError("the object store has no cluster checkpoint to restore from");
-  }
-  if (incarnationOf(checkpoint.image)?.lineage !== owner.lineage) {
-    throw new RestoreError(
-      `${checkpoint.key} belongs to another cluster than store.json; move it out of the store`,
-    );
-  }
-  if (checkpoint.isKeyMissing && !mayDropSecrets) {
-    throw new RestoreError(
-      `the checkpoint's users and passwords are encrypted with key ${checkpoint.secretsKeyId}; ` +
-        "add the key to takhin.encryption.keys.file, or discard them with --without-secrets",
-    );
-  }
-  return checkpoint;
+function requireSecrets(checkpoint: Checkpoint, { mayDropSecrets }: PlanOptions): void {
+  if (!checkpoint.isKeyMissing || mayDropSecrets) return;
+  throw new RestoreError(
+    `the checkpoint's users and passwords are encrypted with key ${checkpoint.secretsKeyId}; ` +
+      "add the key to takhin.encryption.keys.file, or omit them with --without-secrets",
+  );
 }
 
-function withoutTopics(image: MetadataImage, names: readonly string[]): MetadataImage {
-  const records = [...new Set(names)].map((name) => {
-    const topicId = image.topicsByName.get(name)?.id;
-    if (topicId !== undefined) return metadataRecord("RemoveTopicRecord", 0, { topicId });
-    throw new RestoreError(`--exclude-topic: topic ${name} not found in the checkpoint`);
-  });
-  return applyRecords(image, records, image.offset, image.epoch).image;
+function requireCompacted(topics: readonly PlannedTopic[], names: readonly string[]): void {
+  for (const name of names) {
+    if (topics.some((topic) => topic.name === name && topic.config.compact)) continue;
+    throw new RestoreError(`--drop-stale-keys: ${name} is not a compacted topic of this restore`);
+  }
 }
 
-export function withTopicConfig(
-  image: MetadataImage,
-  resourceName: string,
-  name: string,
-  value: string,
-): MetadataImage {
-  const fields = { resourceType: ConfigResourceType.TOPIC, resourceName, name, value };
-  const records = [metadataRecord("ConfigRecord", 0, fields)];
-  return applyRecords(image, records, image.offset, image.epoch).image;
-}
-
-function planTopic(
-  { id, name, partitions }: TopicImage,
-  config: LogConfig,
-  stored: readonly PartitionWithManifest[],
-  placement: Placement,
-): PlannedTopic {
-  const withManifest = new Set(stored.map(({ partition }) => partition));
-  return {
-    id,
-    name,
-    config,
-    records: config.remote === null ? "none" : staysLocal(config) ? "downloaded" : "tiered",
-    logBytes: sumOf(stored, ({ manifest }) => totalsOf(manifest).logBytes),
-    partitions: partitions.map((partition, index) => ({
-      replicas: placement.replicasOf(partition),
-      leaderEpoch: partition.leaderEpoch,
-      hasManifest: withManifest.has(index),
-    })),
-  };
+function preserveSettings(draft: ImageDraft, { origin }: Checkpoint, config: BrokerConfig): void {
+  if (origin !== undefined) return draft.apply(restoredSettingsRecords(origin.settings));
+  if (config.staticConfigs.has(OFFSETS_RETENTION)) {
+    return draft.apply(restoredSettingsRecords(Object.fromEntries(config.staticConfigs)));
+  }
+  if (!draft.image.topicsByName.has(GROUP_METADATA_TOPIC)) return;
+  draft.apply(restoredSettingsRecords(null));
+  draft.warnings.push(
+    `The old ${OFFSETS_RETENTION} is unknown. Group offsets are kept until you set it on the brokers.`,
+  );
 }

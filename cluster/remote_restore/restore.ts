@@ -4,27 +4,36 @@
  */
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
-import { encodeMetadataRecord, type MetadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { encodeMetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { BOOTSTRAP_FILE, snapshotBytes } from "../../raft/log/snapshot.ts";
+import { isNodeFile } from "../../storage/backup/target_directory.ts";
+import { parsePartitionDirectoryName } from "../../storage/topic_partition.ts";
 import { writeMetaProperties } from "../../storage/manager/meta_properties.ts";
+import { MANIFEST_NAME } from "../../storage/remote/layout.ts";
 import type { RemoteIo } from "../../storage/remote/remote_io.ts";
 import { writeCleanShutdown } from "../../storage/text_formats.ts";
 import { writeMetadataLog } from "../backup/metadata_log.ts";
-import type { OffsetReset } from "../backup/share_groups.ts";
+import type { OffsetReset } from "../backup/groups/commits.ts";
 import { imageRecords } from "../image/image_records.ts";
 import { EMPTY_IMAGE } from "../image/metadata_image.ts";
-import { fenceStore } from "./fence.ts";
-import { type PlanOptions, planRestore, RestoreError, type RestorePlan } from "./plan.ts";
+import { mapConcurrently } from "./concurrently.ts";
+import { fencePartition, fenceStore } from "./fence.ts";
+import { findRunningOwner, type LivenessOptions } from "./liveness.ts";
+import { type Decisions, obstaclesOf } from "./obstacles.ts";
+import { CheckedObjects } from "./partition/recovery.ts";
+import { type PlanOptions, planRestore, type RestorePlan } from "./plan.ts";
+import { RestoreError } from "./restore_error.ts";
 import { LogsRestoration, type RestoreLogsOptions } from "./restore_logs.ts";
-import { firstSchemaId, restoredMetadata } from "./restore_metadata.ts";
+import { restoredMetadata } from "./restore_metadata.ts";
 
-/** Exists while a restore is writing to the directory, so that the next one may empty it. */
+/** Lists the topics while a restore is writing to the directory, so that the next one may remove them. */
 const INCOMPLETE_MARKER = "restore.incomplete";
 
 /** These do not make a directory nonempty. */
 const IGNORED_NAMES: readonly string[] = [".lock", "lost+found"];
 
-export interface RestoreOptions extends PlanOptions, RestoreLogsOptions {
+export interface RestoreOptions
+  extends PlanOptions, RestoreLogsOptions, Decisions, LivenessOptions {
   readonly io: RemoteIo;
   readonly nodeId: number;
   readonly clusterId: string;
@@ -32,13 +41,15 @@ export interface RestoreOptions extends PlanOptions, RestoreLogsOptions {
   readonly logDirs: readonly string[];
   readonly metadataLogDir: string;
   readonly isMultiNode: boolean;
-  readonly initialUsers: readonly MetadataRecord[];
+  /** Whether to skip the check that the old cluster has stopped. */
+  readonly mayFenceRunning?: boolean;
 }
 
 export interface RestoreResult {
   /** The old cluster may have written a newer checkpoint than the one in an earlier plan. */
   readonly plan: RestorePlan;
   readonly offsetResets: readonly OffsetReset[];
+  readonly groupWarnings: readonly string[];
   readonly firstSchemaId: number | null;
 }
 
@@ -58,15 +69,55 @@ export function requireRestorable(files: FileSystem, directories: readonly strin
   }
 }
 
+async function planWithoutObstacles(options: RestoreOptions): Promise<RestorePlan> {
+  options.onStep("checking the objects");
+  const plan = await planRestore(options);
+  const obstacles = obstaclesOf(plan, options);
+  if (obstacles.length > 0) throw new RestoreError(obstacles.join(". Also, "));
+  return plan;
+}
+
+async function requireStopped(options: RestoreOptions, plan: RestorePlan): Promise<void> {
+  options.onStep("checking that the old cluster has stopped");
+  const evidence = await findRunningOwner(options, plan);
+  if (evidence === null) return;
+  throw new RestoreError(
+    `cluster ${plan.owner.clusterId} appears to be still running, because ${evidence}; stop it, ` +
+      "or take the object store over anyway with --force",
+  );
+}
+
+/** An empty manifest would hide the objects of a lost one, so that one is fenced when it is rebuilt. */
+async function fencePartitions(
+  { random, onStep }: RestoreOptions,
+  { topics }: RestorePlan,
+  generation: number,
+): Promise<void> {
+  await mapConcurrently(
+    topics.flatMap(({ partitions }) => partitions),
+    async ({ objects, recovery }) => {
+      if (recovery === null || recovery.rebuilt.includes(MANIFEST_NAME)) return;
+      onStep(`fencing ${objects.prefix}`);
+      await fencePartition(objects, generation, random);
+    },
+  );
+}
+
 /** After a failure or a crash, it can be run again. Throws `RestoreError` or `StoreError`. */
-export async function restoreFromStore(options: RestoreOptions): Promise<RestoreResult> {
+export async function restoreFromStore(given: RestoreOptions): Promise<RestoreResult> {
+  const options = { checked: new CheckedObjects(), ...given };
   const { io, files, clock, random, nodeId, clusterId, logDirs, metadataLogDir } = options;
   const directories = [...new Set([...logDirs, metadataLogDir])];
   requireRestorable(files, directories);
-  for (const directory of directories) prepare(files, directory);
+  const preview = await planWithoutObstacles(options);
+  if (!options.mayFenceRunning) await requireStopped(options, preview);
+  for (const directory of directories) prepare(files, directory, preview);
   await io.probe();
-  const incarnation = await fenceStore(io, clusterId);
-  const plan = await planRestore(options);
+  const incarnation = await fenceStore(io, clusterId, preview);
+  await fencePartitions(options, preview, incarnation.generation);
+  // The old cluster may have written until it was fenced.
+  const plan = { ...await planWithoutObstacles(options), isOwnerLost: preview.isOwnerLost };
+  for (const directory of directories) prepare(files, directory, plan);
   const restored = new LogsRestoration(options, logDirs[0]);
   await restored.run(plan.topics, incarnation.generation);
   options.onStep("writing the metadata log");
@@ -92,14 +143,22 @@ export async function restoreFromStore(options: RestoreOptions): Promise<Restore
     files.remove(joinPath(directory, INCOMPLETE_MARKER));
     await files.syncDirectoryInBackground(directory);
   }
-  const { offsetResets } = restored;
-  return { plan, offsetResets, firstSchemaId: firstSchemaId(plan, restored) };
+  const { offsetResets, groupWarnings } = restored;
+  return { plan, offsetResets, groupWarnings, firstSchemaId: plan.firstSchemaId };
 }
 
-function prepare(files: FileSystem, directory: string): void {
+/** Removes the files of an interrupted restore. Any others were put there by the operator. */
+function prepare(files: FileSystem, directory: string, { topics }: RestorePlan): void {
+  const marker = joinPath(directory, INCOMPLETE_MARKER);
   files.createDirectory(directory);
-  files.writeFileAtomic(joinPath(directory, INCOMPLETE_MARKER), new Uint8Array(0), true);
+  const written = new Set(
+    files.exists(marker) ? new TextDecoder().decode(files.readFile(marker)).split("\n") : [],
+  );
+  const names = new Set(topics.map(({ name }) => name));
   for (const name of contentsOf(files, directory)) {
-    if (name !== INCOMPLETE_MARKER) files.remove(joinPath(directory, name));
+    const topic = parsePartitionDirectoryName(name)?.topic;
+    const isLog = topic !== undefined && (written.has(topic) || names.has(topic));
+    if (isLog || isNodeFile(name)) files.remove(joinPath(directory, name));
   }
+  files.writeFileAtomic(marker, new TextEncoder().encode([...names].join("\n")), true);
 }

@@ -1,8 +1,8 @@
-/** Fences the partitions in the store, and builds their logs in a new log directory. */
-import { GROUP_METADATA_TOPIC, SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
+/** Stores the recovered manifests, and builds their logs in a new log directory. */
 import { joinPath } from "../../lib/fs/files.ts";
 import { isStoreError } from "../../lib/object_store/object_store.ts";
 import { syncFile } from "../../storage/backup/copy_file.ts";
+import type { BatchCipher } from "../../storage/encryption/batch_cipher.ts";
 import type { PartitionLog } from "../../storage/log/log.ts";
 import { loadLog } from "../../storage/log/log_loader.ts";
 import { EVICTED_MARKER } from "../../storage/log/remote_markers.ts";
@@ -10,9 +10,8 @@ import {
   createStandaloneLogEnvironment,
   type StandaloneLogOptions,
 } from "../../storage/log/standalone_log.ts";
-import { partitionPrefix } from "../../storage/remote/layout.ts";
 import { EMPTY_MANIFEST, type Manifest } from "../../storage/remote/manifest.ts";
-import { PartitionObjects } from "../../storage/remote/partition_objects.ts";
+import type { PartitionObjects } from "../../storage/remote/partition_objects.ts";
 import { type Rebuild, rebuildAsLeader } from "../../storage/remote/rebuild_log.ts";
 import type { RemoteIo } from "../../storage/remote/remote_io.ts";
 import {
@@ -23,22 +22,17 @@ import {
   writeOffsetCheckpoint,
 } from "../../storage/text_formats.ts";
 import { partitionDirectoryName, type TopicPartition } from "../../storage/topic_partition.ts";
-import { type OffsetReset, reconcileShareGroups } from "../backup/share_groups.ts";
+import type { OffsetReset } from "../backup/groups/commits.ts";
+import { reconcileGroups } from "../backup/groups/reconcile_groups.ts";
+import type { RestoredPartition } from "../backup/groups/restored_log.ts";
 import { mapConcurrently } from "./concurrently.ts";
-import { fencePartition } from "./fence.ts";
-import { highestSchemaId, type LogReading, resetOffsets } from "./internal_logs.ts";
-import { type PlannedTopic, RestoreError } from "./plan.ts";
+import { writeRecovery } from "./fence.ts";
+import type { Recovery } from "./partition/recovery.ts";
+import { RestoreError } from "./restore_error.ts";
+import type { PlannedTopic } from "./topic_plan.ts";
 
-/**
- * Elections cause no checkpoint, so the old cluster may have reached a higher epoch than any in the
- * store. Clients that are still running ignore metadata with an epoch below one that they have seen.
- */
-const LEADER_EPOCH_GAP = 1_000_000;
-
-/** Epochs are 32-bit integers. A restore leaves half of their range for normal operation. */
-const LEADER_EPOCH_MAX = 2 ** 30;
-
-export interface RestoreLogsOptions extends StandaloneLogOptions, LogReading {
+export interface RestoreLogsOptions extends StandaloneLogOptions {
+  readonly cipher: BatchCipher;
   readonly io: RemoteIo;
   readonly onStep: (step: string) => void;
   /** Called with the bytes of records downloaded so far, starting with 0. */
@@ -64,8 +58,8 @@ interface FencedPartition {
 export class LogsRestoration {
   /** By partition directory name. */
   readonly logs = new Map<string, RestoredLog>();
-  readonly offsetResets: OffsetReset[] = [];
-  highestSchemaId = 0;
+  offsetResets: readonly OffsetReset[] = [];
+  groupWarnings: readonly string[] = [];
   private downloadedBytes = 0;
   private totalBytes = 0;
 
@@ -78,36 +72,34 @@ export class LogsRestoration {
     this.totalBytes = topics.filter(({ records }) => records === "downloaded")
       .reduce((sum, { logBytes }) => sum + logBytes, 0);
     this.options.onBytes?.(0, this.totalBytes);
-    // Group offsets come last, because they depend on the end offsets of the other logs.
-    for (const isOffsets of [false, true]) {
-      const due = fenced.filter(({ topic }) => (topic.name === GROUP_METADATA_TOPIC) === isOffsets);
-      await mapConcurrently(due, (each) => this.restore(each));
-    }
+    await mapConcurrently(fenced, (each) => this.restore(each));
     this.writeCheckpoints();
     const restored = topics.map(({ name: topic, id, config, partitions }) => ({
       name: topic,
       id,
       config,
-      partitions: partitions.map((_, partition) =>
-        this.logs.get(partitionDirectoryName({ topic, partition }))!
-      ),
+      partitions: partitions.map(({ recovery }, partition) => ({
+        ...this.logs.get(partitionDirectoryName({ topic, partition }))!,
+        ...coverageOf(recovery),
+      })),
     }));
-    for (const reset of await reconcileShareGroups(this.options, this.directory, restored)) {
-      this.offsetResets.push(reset);
-    }
+    const { offsetResets, warnings } = await reconcileGroups(
+      this.options,
+      this.directory,
+      restored,
+    );
+    this.offsetResets = offsetResets;
+    this.groupWarnings = warnings;
   }
 
   private async fence(
     { topic, index }: { readonly topic: PlannedTopic; readonly index: number },
     generation: number,
   ): Promise<FencedPartition> {
-    const { io, random, onStep } = this.options;
-    const objects = new PartitionObjects(io, partitionPrefix(topic.name, topic.id, index));
-    onStep(`fencing ${objects.prefix}`);
-    // After tiering was disabled, the log must still continue after the offsets in its manifest.
-    const manifest = topic.records !== "none" || topic.partitions[index].hasManifest
-      ? await fencePartition(objects, generation, random)
-      : EMPTY_MANIFEST;
+    const { objects, recovery } = topic.partitions[index];
+    const manifest = recovery === null
+      ? EMPTY_MANIFEST
+      : await writeRecovery(this.options, objects, recovery, generation);
     return { topic, partition: { topic: topic.name, partition: index }, objects, manifest };
   }
 
@@ -116,7 +108,7 @@ export class LogsRestoration {
     const { topic, partition, manifest: { maxProducerId } } = fenced;
     const name = partitionDirectoryName(partition);
     options.onStep(`restoring ${name}`);
-    const leaderEpoch = nextLeaderEpoch(fenced);
+    const { leaderEpoch } = topic.partitions[partition.partition];
     const failures: unknown[] = [];
     const log = loadLog({ ...createStandaloneLogEnvironment(options, failures), cipher }, {
       partition,
@@ -138,8 +130,7 @@ export class LogsRestoration {
         throw failures[0] ?? error;
       }
       throw new RestoreError(
-        `failed to restore ${name}: ${error.message}; recover the object, or skip the topic with ` +
-          `--exclude-topic ${topic.name}`,
+        `failed to restore ${name}: ${error.message}; run the restore again`,
       );
     }
     if (failures.length > 0) throw failures[0];
@@ -153,7 +144,7 @@ export class LogsRestoration {
 
   private async fill(
     log: PartitionLog,
-    { topic, objects, manifest }: FencedPartition,
+    { objects, manifest }: FencedPartition,
     leaderEpoch: number,
   ): Promise<void> {
     const { options, options: { clock } } = this;
@@ -171,15 +162,6 @@ export class LogsRestoration {
     const nowMs = clock.now();
     await rebuildAsLeader({ log, manifest, objects, io, truncateFully }, leaderEpoch, nowMs);
     if (log.logStartOffset < log.localStartOffset) log.setMarker(EVICTED_MARKER, true);
-    if (topic.name === SCHEMAS_TOPIC) {
-      this.highestSchemaId = Math.max(this.highestSchemaId, highestSchemaId(options, log));
-    }
-    if (topic.name !== GROUP_METADATA_TOPIC) return;
-    const endOffsetOf = (topic: string, partition: number) =>
-      this.logs.get(partitionDirectoryName({ topic, partition }))?.endOffset ?? 0;
-    for (const reset of resetOffsets(options, log, endOffsetOf, { leaderEpoch, nowMs })) {
-      this.offsetResets.push(reset);
-    }
   }
 
   private writeCheckpoints(): void {
@@ -197,15 +179,16 @@ export class LogsRestoration {
   }
 }
 
-function nextLeaderEpoch({ topic, partition, manifest }: FencedPartition): number {
-  const epoch = LEADER_EPOCH_GAP + Math.max(
-    topic.partitions[partition.partition].leaderEpoch,
-    manifest.writer.leaderEpoch,
-    manifest.epochs.at(-1)?.epoch ?? 0,
-  );
-  if (epoch <= LEADER_EPOCH_MAX) return epoch;
-  throw new RestoreError(
-    `the leader epoch of ${partitionDirectoryName(partition)} is too close to the maximum; skip ` +
-      `the topic with --exclude-topic ${topic.name}`,
-  );
+function coverageOf(
+  recovery: Recovery | null,
+): Pick<RestoredPartition, "extents" | "abortedFrom" | "lostFrom"> {
+  if (recovery === null) return { extents: [] };
+  const lowest = (offsets: number[]): number | undefined => offsets.sort((a, b) => a - b)[0];
+  const aborted = recovery.cutTransactions.filter(({ outcome }) => outcome === "aborted");
+  const lost = recovery.losses.filter(({ isAccepted, isTruncated }) => !isAccepted || !isTruncated);
+  return {
+    extents: recovery.entries,
+    abortedFrom: lowest(aborted.map(({ firstOffset }) => firstOffset)),
+    lostFrom: lowest(lost.map(({ baseOffset }) => baseOffset)),
+  };
 }

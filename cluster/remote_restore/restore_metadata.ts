@@ -2,20 +2,21 @@
  * Builds the metadata of a restored cluster. Only the restored node is registered, and it is the
  * only member of every ISR. The other brokers start empty, and join the ISRs as they catch up.
  */
-import { FIRST_SCHEMA_ID, SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { partitionDirectoryName } from "../../storage/topic_partition.ts";
 import { UNASSIGNED_DIRECTORY } from "../directory_ids.ts";
 import { areDirectoriesAssigned, partitionRecordVersion } from "../features.ts";
 import { imageRecords } from "../image/image_records.ts";
 import { type Incarnation, incarnationRecords } from "../image/incarnation.ts";
-import { ConfigResourceType, configsOf, NO_LEADER } from "../image/metadata_image.ts";
-import { type PlannedTopic, type RestorePlan, withTopicConfig } from "./plan.ts";
+import { NO_LEADER } from "../image/metadata_image.ts";
+import { restorePointRecords } from "../image/restore_point.ts";
+import { storeIdOf } from "./checkpoint.ts";
+import type { RestorePlan } from "./plan.ts";
 import type { LogsRestoration } from "./restore_logs.ts";
+import type { PlannedTopic } from "./topic_plan.ts";
 
-/** The old cluster may have assigned IDs after its last checkpoint and upload. These gaps skip them. */
+/** The old cluster may have assigned IDs after its last checkpoint and upload. This gap skips them. */
 const PRODUCER_ID_GAP = 1_000_000_000;
-const SCHEMA_ID_GAP = 10_000;
 
 export interface RestoredMetadataOptions {
   readonly plan: RestorePlan;
@@ -24,24 +25,14 @@ export interface RestoredMetadataOptions {
   readonly nodeId: number;
   /** The ID of the log directory that contains the logs. */
   readonly directoryId: string;
-  /** The SCRAM credentials of `initial.users`, which apply if the checkpoint provides no secrets. */
+  /** The SCRAM credentials of `initial.users`, which apply if no user is restored. */
   readonly initialUsers: readonly MetadataRecord[];
-}
-
-/** Returns the ID of the next new schema, or null if the cluster has no `_schemas` topic. */
-export function firstSchemaId({ image }: RestorePlan, restored: LogsRestoration): number | null {
-  if (!image.topicsByName.has(SCHEMAS_TOPIC)) return null;
-  const configured = configsOf(image, ConfigResourceType.TOPIC, SCHEMAS_TOPIC).get(FIRST_SCHEMA_ID);
-  return Math.max(Number(configured ?? 0), restored.highestSchemaId) + SCHEMA_ID_GAP;
+  readonly mayFenceRunning?: boolean;
 }
 
 /** Returns all records but the feature levels and the registration of the node. */
 export function restoredMetadata(options: RestoredMetadataOptions): MetadataRecord[] {
-  const { plan, plan: { checkpoint }, restored, incarnation, initialUsers } = options;
-  const schemaId = firstSchemaId(plan, restored);
-  const image = schemaId === null
-    ? plan.image
-    : withTopicConfig(plan.image, SCHEMAS_TOPIC, FIRST_SCHEMA_ID, String(schemaId));
+  const { plan, plan: { image }, restored, incarnation, initialUsers } = options;
   const highestProducerId = restored.logs.values().reduce(
     (highest, { maxProducerId }) => Math.max(highest, maxProducerId),
     Math.max(image.nextProducerId, plan.maxProducerId),
@@ -56,9 +47,29 @@ export function restoredMetadata(options: RestoredMetadataOptions): MetadataReco
   return [
     ...plan.topics.flatMap((topic) => topicRecords(topic, options)),
     ...settings,
-    ...checkpoint.omittedSecrets > 0 || checkpoint.isKeyMissing ? initialUsers : [],
+    ...image.scramCredentials.size === 0 ? initialUsers : [],
     ...incarnationRecords(incarnation),
+    ...restorePoint(options),
   ];
+}
+
+function restorePoint(
+  { plan, restored, directoryId, mayFenceRunning }: RestoredMetadataOptions,
+): MetadataRecord[] {
+  const topics = plan.topics.map(({ name, id, partitions }) => ({
+    name,
+    id,
+    endOffsets: partitions.map((_, partition) =>
+      restored.logs.get(partitionDirectoryName({ topic: name, partition }))!.endOffset
+    ),
+    incomplete: partitions.flatMap(({ recovery }, index) =>
+      recovery?.cutTransactions.length || recovery?.losses.some(({ isTruncated }) => !isTruncated)
+        ? [index]
+        : []
+    ),
+  }));
+  const isCopy = mayFenceRunning || plan.checkpoint.origin?.storeId !== storeIdOf(plan.config);
+  return restorePointRecords(plan.image, { id: directoryId, isCopy, topics });
 }
 
 /**

@@ -27,7 +27,7 @@ export interface PartitionStatus {
 }
 
 export interface StoreStatus extends StoreOwner {
-  readonly checkpoint: Omit<Checkpoint, "image" | "isKeyMissing"> | null;
+  readonly checkpoint: Omit<Checkpoint, "image" | "isKeyMissing" | "origin"> | null;
   readonly partitions: readonly PartitionStatus[];
   /** The encryption keys that the records and the newest checkpoint require. */
   readonly keyIds: readonly string[];

@@ -7,6 +7,7 @@ import type { MetadataStore } from "../../storage/remote/remote_io.ts";
 import { readOwner, type StoreOwner } from "../../storage/remote/store_owner.ts";
 import type { MetadataImage } from "../image/metadata_image.ts";
 import { mapConcurrently } from "./concurrently.ts";
+import { asLoss } from "./restore_error.ts";
 
 /** The directory of a partition in the store. */
 export interface StoredPartition {
@@ -59,6 +60,19 @@ export async function readManifests(store: MetadataStore): Promise<PartitionWith
   const partitions = await mapConcurrently(await listPartitions(store), async (each) => {
     const { manifest, tag } = await each.objects.readManifest();
     return tag === null ? [] : [{ ...each, manifest }];
+  });
+  return partitions.flat();
+}
+
+/** Also omits corrupt manifests. A restore rebuilds those of the partitions that it needs. */
+export async function readIntactManifests(
+  directories: readonly StoredPartition[],
+): Promise<PartitionWithManifest[]> {
+  const partitions = await mapConcurrently(directories, async (each) => {
+    const stored = await each.objects.readManifest().catch(asLoss);
+    return stored instanceof StoreError || stored.tag === null
+      ? []
+      : [{ ...each, manifest: stored.manifest }];
   });
   return partitions.flat();
 }

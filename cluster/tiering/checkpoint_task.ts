@@ -1,11 +1,19 @@
 /** Writes a cluster checkpoint whenever metadata that a restore needs has changed. */
 import { KEYLESS } from "../../storage/encryption/batch_cipher.ts";
+import { publicSettingsOf } from "../backup/restored_settings.ts";
+import { topicDefaultsOf } from "../backup/topic_defaults.ts";
 import type { ImageChanges } from "../image/apply.ts";
 import type { MetadataImage, PartitionImage, TopicImage } from "../image/metadata_image.ts";
 import type { ImageListener } from "../metadata/metadata_loader.ts";
 import type { ClusterTask } from "./cluster_tasks.ts";
 import type { TieringContext } from "./context.ts";
-import { checkpointKey, encodeCheckpoint, listCheckpoints } from "../remote_restore/checkpoint.ts";
+import {
+  checkpointKey,
+  encodeCheckpoint,
+  generationOfCheckpoint,
+  listCheckpoints,
+  storeIdOf,
+} from "../remote_restore/checkpoint.ts";
 
 const RETAINED_CHECKPOINTS = 5;
 
@@ -45,14 +53,23 @@ export class CheckpointTask implements ClusterTask {
   }
 
   async run(): Promise<void> {
-    const { io, claim, clock, pacer } = this.context;
+    const { io, claim, clock, pacer, config, clusterId } = this.context;
     const { changes, cipher, cipher: { keysInUse: { currentId } } } = this;
     const image = this.context.image();
+    const origin = {
+      clusterId,
+      storeId: storeIdOf(config),
+      settings: publicSettingsOf(config),
+      topicDefaults: topicDefaultsOf(config),
+    };
     // A cluster that a restore has fenced must not delete the checkpoints of its successor.
     const { generation } = await claim.renew();
-    const bytes = await pacer.run(encodeCheckpoint(image, cipher, clock.now()));
+    const bytes = await pacer.run(encodeCheckpoint(image, cipher, clock.now(), origin));
     await io.put(checkpointKey(generation, image.offset), bytes);
-    const expired = (await listCheckpoints(io)).slice(0, -RETAINED_CHECKPOINTS);
+    // A restore that has omitted something can be repeated from an earlier generation.
+    const expired = (await listCheckpoints(io)).filter((key) =>
+      generationOfCheckpoint(key) === generation
+    ).slice(0, -RETAINED_CHECKPOINTS);
     if (expired.length > 0) await io.delete(expired);
     this.writtenChanges = changes;
     this.writtenKeyId = currentId;

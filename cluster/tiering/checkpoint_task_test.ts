@@ -1,3 +1,4 @@
+import { BrokerConfig } from "../../config/broker_config.ts";
 import { systemClock } from "../../lib/async/clock.ts";
 import { runToCompletion } from "../../lib/async/pacer.ts";
 import { MemoryStore } from "../../lib/object_store/testing/memory_store.ts";
@@ -72,6 +73,7 @@ function createTask() {
   const context = {
     io,
     claim,
+    config: new BrokerConfig(new Map()),
     clock: systemClock,
     pacer: { run: runToCompletion },
     logs: { logEnvironment: {} },
@@ -107,8 +109,9 @@ Deno.test("CheckpointTask: is due at startup and after a change, but not within 
   assertEquals(task.isDue(), true, "a change during the write needs another checkpoint");
 });
 
-Deno.test("CheckpointTask: retains the five newest checkpoints, and writes none once fenced", async () => {
+Deno.test("CheckpointTask: retains the five newest checkpoints and earlier generations, and writes none once fenced", async () => {
   const { io, claim, task, change } = createTask();
+  await io.put(checkpointKey(2, 9), new Uint8Array(1));
   for (let i = 0; i < 7; i++) {
     change();
     await task.run();
@@ -117,5 +120,5 @@ Deno.test("CheckpointTask: retains the five newest checkpoints, and writes none 
   change();
   await assertRejects(() => task.run(), Error, "fenced");
   const newest = [4, 5, 6, 7, 8].map((offset) => checkpointKey(3, offset));
-  assertEquals(await listCheckpoints(io), newest);
+  assertEquals(await listCheckpoints(io), [checkpointKey(2, 9), ...newest]);
 });

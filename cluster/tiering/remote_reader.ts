@@ -15,6 +15,7 @@ import {
   type Extent,
   extentsOf,
 } from "../../storage/remote/manifest.ts";
+import { restoreEditsOf } from "../../storage/remote/restore_edits.ts";
 import {
   type BatchPosition,
   type BatchSearch,
@@ -108,8 +109,10 @@ export class RemoteReader {
       const fail = (error: unknown) => this.context.cache.fail(slot, error as Error);
       const slice = new LogSlice(file, first.position, length, hasMore, fail);
       this.recordRead(slot, first.position, end === file.size);
-      const endOffset = index.offsets[index.positions.findIndex((at) => at >= end)] ?? Infinity;
-      const aborted = index.aborted.filter(({ firstOffset, lastOffset }) =>
+      const endOffset = index.offsets[index.positions.findIndex((at) => at >= end)] ??
+        request.chunk.nextOffset;
+      const byRestore = restoreEditsOf(this.view.require()).aborted;
+      const aborted = index.aborted.concat(byRestore).filter(({ firstOffset, lastOffset }) =>
         lastOffset >= offset && firstOffset < endOffset
       );
       return { slice, aborted };

@@ -44,6 +44,8 @@ export interface Footer {
   readonly producers: readonly ProducerSnapshotEntry[];
   /** Of the transactions that are open there, the producers of those that were later aborted. */
   readonly abortedProducers: readonly number[];
+  /** Of those transactions, the producers of the ones that are known to have no later record. */
+  readonly completeProducers?: readonly number[];
 }
 
 let compressionOutput = new Uint8Array(0);
@@ -135,4 +137,12 @@ export function footerRange({ chunks, storedBytes }: Entry): { position: number;
 /** Throws `StoreError` if the footer is corrupt. */
 export function decodeFooter(key: string, bytes: Uint8Array): Footer {
   return decodeDocument<Footer>(key, bytes.subarray(0, -TRAILER_BYTES));
+}
+
+/** Finds the footer of a whole object without its manifest entry. Throws `StoreError` if it is corrupt. */
+export function footerOfObject(key: string, bytes: Uint8Array): Footer {
+  const end = bytes.length - TRAILER_BYTES;
+  const size = end < 0 ? Infinity : new DataView(bytes.buffer, bytes.byteOffset).getUint32(end);
+  if (size > end) throw new StoreError("corrupt", `${key} is corrupt: its trailer is invalid`);
+  return decodeFooter(key, bytes.subarray(end - size));
 }

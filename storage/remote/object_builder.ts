@@ -8,7 +8,7 @@ import { errorCodeOf, type FileHandle, type FileSystem, parentPath } from "../..
 import { BATCH_HEADER_BYTES, BatchView, CorruptBatchError } from "../../protocol/records/batch.ts";
 import { keyIdOf } from "../encryption/encrypted_batch.ts";
 import type { ProducerState } from "../producer/producer_state.ts";
-import { loadAround } from "../segment/bad_sectors.ts";
+import { isBadSector, loadAround } from "../segment/bad_sectors.ts";
 import { addToDigest } from "../segment/segment_integrity.ts";
 import type { ChunkBuffers } from "./chunk_buffers.ts";
 import { CHUNK_BYTES, compressBatches, encodeChunkHeader, encodeFooter } from "./data_object.ts";
@@ -33,6 +33,7 @@ export class ObjectBuilder {
   private readonly parts: (Uint8Array | FileRange)[] = [];
   private readonly chunks: Chunk[] = [];
   private readonly keyIds = new Set<string>();
+  private readonly completeProducers: number[] = [];
   private maxProducerId = -1;
   private digest = 0;
   private readonly segment: FileHandle;
@@ -69,8 +70,32 @@ export class ObjectBuilder {
     await this.forEachRun(position, endPosition, (run, at) => this.addChunk(run, at));
     const { nextOffset, digest, segmentPath } = this.job;
     if (this.isGap(this.chunks.at(-1)?.nextOffset ?? 0, nextOffset)) this.fail(endPosition);
+    await this.findCompleteTransactions();
     if (this.digest === (digest ?? this.digest)) return;
     throw new CorruptBatchError(`${segmentPath} does not have the batches that were written to it`);
+  }
+
+  /** A restore keeps an open transaction only if its producer's next batch is the marker. This searches one chunk ahead. */
+  private async findCompleteTransactions(): Promise<void> {
+    const { job, producers } = this;
+    if (producers.firstOpenOffset === undefined) return;
+    await this.buffers.lend(async (allocate) => {
+      const bytes = allocate(CHUNK_BYTES);
+      const length = await this.segment.readInBackground(bytes, job.endPosition).catch((error) => {
+        if (isBadSector(error)) return 0;
+        throw error;
+      });
+      const seen = new Set<number>();
+      for (const batch of batchesIn(bytes.subarray(0, length))) {
+        const isWhole = batch.at + BATCH_HEADER_BYTES <= length &&
+          batch.size >= BATCH_HEADER_BYTES && batch.end <= length;
+        if (!isWhole || !batch.isValid) return;
+        if (batch.isControl && !seen.has(batch.producerId)) {
+          this.completeProducers.push(batch.producerId);
+        }
+        seen.add(batch.producerId);
+      }
+    });
   }
 
   private isGap(from: number, to: number): boolean {
@@ -190,13 +215,18 @@ export class ObjectBuilder {
 
   /** Adds the footer and returns the object's manifest entry. */
   finish(nowMs: number): UploadResult {
-    const { job, chunks, producers } = this;
+    const { job, chunks, producers, completeProducers } = this;
     const { name, baseOffset, nextOffset } = job;
     producers.removeExpired(nowMs, job.producerIdExpirationMs);
     const abortedProducers = job.aborted
       .filter(({ firstOffset, lastOffset }) => firstOffset < nextOffset && lastOffset >= nextOffset)
       .map(({ producerId }) => producerId);
-    const footer = encodeFooter({ chunks, producers: producers.snapshotEntries, abortedProducers });
+    const footer = encodeFooter({
+      chunks,
+      producers: producers.snapshotEntries,
+      abortedProducers,
+      completeProducers,
+    });
     this.addPart(footer, footer);
     const entry = {
       name,

@@ -7,6 +7,7 @@ import { staysLocal } from "../log/log_config.ts";
 import { continuationOffset, type Entry, type Manifest } from "./manifest.ts";
 import type { PartitionObjects } from "./partition_objects.ts";
 import type { RemoteIo } from "./remote_io.ts";
+import { isAbortedByRestore, restoreEditsOf } from "./restore_edits.ts";
 
 export interface Rebuild {
   readonly log: PartitionLog;
@@ -84,8 +85,10 @@ export async function completeTransactions(
   const last = manifest.entries.at(-1);
   const footer = last && await io.readFooter(objects.prefix + last.name, last);
   requireInUse(log);
+  const { aborted } = restoreEditsOf(manifest);
   for (const [producerId, { epoch, coordinatorEpoch }] of open) {
-    const committed = footer?.abortedProducers.includes(producerId) === false;
+    const committed = footer?.abortedProducers.includes(producerId) === false &&
+      !isAbortedByRestore(aborted, producerId, manifest.endOffset - 1);
     const marker = { committed, coordinatorEpoch, timestamp: nowMs };
     log.appendAsLeader(endTxnMarkerBatch(marker, producerId, epoch), leaderEpoch, "coordinator");
   }

@@ -1,10 +1,14 @@
 /** `remote status|verify`: read-only views of the object store of tiered storage. */
+import { RestoreError } from "../../../cluster/remote_restore/restore_error.ts";
+import { readSource } from "../../../cluster/remote_restore/source.ts";
 import { readStatus, type StoreStatus } from "../../../cluster/remote_restore/status.ts";
 import { type Verification, verifyStore } from "../../../cluster/remote_restore/verify.ts";
 import { pluralize } from "../../../lib/text/pluralize.ts";
 import { printable } from "../../../lib/text/printable.ts";
+import { KEYLESS } from "../../../storage/encryption/batch_cipher.ts";
 import { sumOf } from "../../../storage/remote/manifest.ts";
-import { type Command, ExitCode } from "../../command.ts";
+import type { MetadataStore } from "../../../storage/remote/remote_io.ts";
+import { type Command, ExitCode, InputError } from "../../command.ts";
 import { printError, printLine, withProgress } from "../../format/output.ts";
 import { sizeText } from "../../format/size.ts";
 import { table } from "../../format/table.ts";
@@ -53,14 +57,47 @@ function printStatus(url: string, status: StoreStatus): void {
   for (const directory of unknownDirectories) printLine(`  ${printable(directory)}`);
 }
 
+async function printConfig(io: MetadataStore, isJson: boolean): Promise<number> {
+  const { checkpoint: { origin, image } } = await readSource({ io, cipher: KEYLESS }).catch(
+    (error) => {
+      throw error instanceof RestoreError ? new InputError(error.message) : error;
+    },
+  );
+  if (origin === undefined) {
+    throw new InputError(
+      "an earlier version wrote the checkpoint, so it has no settings; write a new config file",
+    );
+  }
+  if (isJson) {
+    printLine(JSON.stringify(origin.settings));
+    return ExitCode.OK;
+  }
+  printLine("# The static settings of one broker. Add its passwords, JAAS configs and keys.");
+  for (const { id, endpoints } of image.brokers.values()) {
+    const listeners = endpoints.map(({ name, host, port }) => `${name}://${host}:${port}`);
+    printLine(printable(`# Broker ${id} advertised ${listeners.join(",")}`));
+  }
+  for (const [name, value] of Object.entries(origin.settings).sort()) {
+    printLine(`${name}=${value.replaceAll("\\", "\\\\").replaceAll("\n", "\\n")}`);
+  }
+  return ExitCode.OK;
+}
+
 export const remoteStatus: Command = {
   name: "remote status",
   summary: "Show the cluster checkpoint and the partitions in the object store",
   usage: "remote status [OPTION]...",
-  options: { ...STORE_OPTIONS, json: JSON_OPTION },
+  options: {
+    "print-config": {
+      summary: "Print the old broker's settings as a config file, without secrets",
+    },
+    ...STORE_OPTIONS,
+    json: JSON_OPTION,
+  },
   notes: `${STORE_NOTE} END is the offset after the last uploaded record.`,
   run: (args) =>
     withStore(storeConfig(args), async (io, url) => {
+      if (args.has("print-config")) return await printConfig(io, args.has("json"));
       const status = await readStatus(io);
       if (args.has("json")) printLine(JSON.stringify({ url, ...status }));
       else printStatus(url, status);

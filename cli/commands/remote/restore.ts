@@ -1,7 +1,14 @@
 /** `remote restore`: rebuilds a cluster from its object store after all disks were lost. */
 import type { MetadataImage } from "../../../cluster/image/metadata_image.ts";
-import { planRestore, RestoreError } from "../../../cluster/remote_restore/plan.ts";
-import { requireRestorable, restoreFromStore } from "../../../cluster/remote_restore/restore.ts";
+import { obstaclesOf } from "../../../cluster/remote_restore/obstacles.ts";
+import { CheckedObjects } from "../../../cluster/remote_restore/partition/recovery.ts";
+import { planRestore } from "../../../cluster/remote_restore/plan.ts";
+import {
+  requireRestorable,
+  restoreFromStore,
+  type RestoreOptions,
+} from "../../../cluster/remote_restore/restore.ts";
+import { RestoreError } from "../../../cluster/remote_restore/restore_error.ts";
 import type { BrokerConfig } from "../../../config/broker_config.ts";
 import { nodeSettings } from "../../../config/node_settings.ts";
 import { lockFile } from "../../../lib/fs/file_lock.ts";
@@ -27,6 +34,8 @@ const WARNING =
 
 /** The ID of a node without a configuration, and of the first node of a local cluster. */
 const FIRST_NODE_ID = 1;
+
+const CONNECT_TIMEOUT_MS = 2000;
 
 /** The node to restore, and the cluster around it. */
 interface Target {
@@ -109,9 +118,20 @@ function requireEmpty({ logDirs, metadataLogDir, roots }: Target): void {
   }
 }
 
-async function restore(args: Arguments, config: BrokerConfig, io: RemoteIo): Promise<number> {
-  const target = targetOf(args, config);
-  const options = {
+/** Any failure to connect only means that the address provides no evidence. */
+function isListening(hostname: string, port: number): Promise<boolean> {
+  return Deno.connect({ hostname, port, signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) })
+    .then((socket) => (socket.close(), true), () => false);
+}
+
+function restoreOptions(
+  args: Arguments,
+  config: BrokerConfig,
+  io: RemoteIo,
+  target: Target,
+): Omit<RestoreOptions, "clusterId" | "onStep"> {
+  const users = parseInitialUsers(config.string("initial.users"));
+  return {
     ...SYSTEM,
     ...target,
     io,
@@ -123,7 +143,22 @@ async function restore(args: Arguments, config: BrokerConfig, io: RemoteIo): Pro
     chooseBrokers: (old: readonly number[]) => chooseBrokers(target, old),
     excludedTopics: args.texts("exclude-topic"),
     mayDropSecrets: args.has("without-secrets"),
+    mayLackUsers: args.has("without-users"),
+    initialUsers: initialUserRecords(users, SYSTEM.random),
+    checkpointKey: args.text("checkpoint"),
+    acceptsLoss: args.has("accept-loss"),
+    staleKeyTopics: args.texts("drop-stale-keys"),
+    keepsExpired: args.has("keep-expired"),
+    readsData: args.has("read-data"),
+    mayFenceRunning: args.has("force"),
+    checked: new CheckedObjects(),
+    isListening,
   };
+}
+
+async function restore(args: Arguments, config: BrokerConfig, io: RemoteIo): Promise<number> {
+  const target = targetOf(args, config);
+  const options = restoreOptions(args, config, io, target);
   requireEmpty(target);
   const plan = await planRestore(options);
   const clusterId = config.text("cluster.id") ?? plan.owner.clusterId;
@@ -131,8 +166,10 @@ async function restore(args: Arguments, config: BrokerConfig, io: RemoteIo): Pro
   const about = { nodeId: target.nodeId, clusterId, directory: target.logDirs[0] };
   const report = args.has("json") ? printError : printLine;
   if (!args.has("apply")) {
-    if (args.has("json")) printJson({ applied: false, ...about, ...planJson(plan) });
+    const obstacles = obstaclesOf(plan, options);
+    if (args.has("json")) printJson({ applied: false, ...about, ...planJson(plan), obstacles });
     else printPlan(plan);
+    for (const obstacle of obstacles) report(`\n--apply would fail: ${obstacle}.`);
     report(`\n${WARNING}\n`);
     report(`Nothing was changed. Add --apply to restore ${node} to ${target.logDirs[0]}.`);
     return ExitCode.OK;
@@ -141,15 +178,19 @@ async function restore(args: Arguments, config: BrokerConfig, io: RemoteIo): Pro
   for (const directory of new Set([...target.logDirs, target.metadataLogDir])) {
     locks.adopt(lockDirectory(SYSTEM.files, lockFile, directory), (lock) => lock.release());
   }
-  const users = parseInitialUsers(config.string("initial.users"));
-  const initialUsers = initialUserRecords(users, SYSTEM.random);
   warnOfInterruption("the node cannot start until you run it again");
   const result = await withProgress((onStep, onBytes) =>
-    restoreFromStore({ ...options, clusterId, initialUsers, onStep, onBytes })
+    restoreFromStore({ ...options, clusterId, onStep, onBytes })
   );
   if (args.has("json")) {
     const { offsetResets, firstSchemaId } = result;
-    printJson({ applied: true, ...about, ...planJson(result.plan), offsetResets, firstSchemaId });
+    printJson({
+      applied: true,
+      ...about,
+      ...planJson(result.plan, result.groupWarnings),
+      offsetResets,
+      firstSchemaId,
+    });
   } else printResult(result);
   report(`Restored ${node} to ${target.logDirs[0]}.`);
   report(nextStep(target, nodeCount(args)));
@@ -177,8 +218,23 @@ export const remoteRestore: Command = {
     },
     "exclude-topic": { value: "NAME", repeated: true, summary: "Do not restore this topic" },
     "without-secrets": {
-      summary: "Discard users and passwords if their encryption key is missing (default: fail)",
+      summary: "Omit users and passwords if their encryption key is missing (default: fail)",
     },
+    "without-users": {
+      summary: "Allow a SCRAM cluster to be restored without users (default: fail)",
+    },
+    "accept-loss": { summary: "Continue without missing or corrupt objects (default: fail)" },
+    "drop-stale-keys": {
+      value: "TOPIC",
+      repeated: true,
+      summary: "In this compacted topic, also omit the records before a lost object",
+    },
+    "keep-expired": { summary: "Give unlimited retention to topics whose records would expire" },
+    "read-data": {
+      summary: "Check the checksums of all objects (default: if the store has at most 1 GiB)",
+    },
+    checkpoint: { value: "KEY", summary: "Checkpoint to restore (default: the newest)" },
+    force: { summary: "Take the store over even if the old cluster is running (default: fail)" },
     json: JSON_OPTION,
   },
   notes: "Run it on one node, with that node's configuration and an empty data directory. The " +

@@ -1,11 +1,13 @@
 /** Prints what `remote restore` will do, and what it has done. */
-import type { PlannedTopic, RestorePlan } from "../../../cluster/remote_restore/plan.ts";
+import type { RestorePlan } from "../../../cluster/remote_restore/plan.ts";
 import type { RestoreResult } from "../../../cluster/remote_restore/restore.ts";
+import type { PlannedPartition, PlannedTopic } from "../../../cluster/remote_restore/topic_plan.ts";
 import { pluralize } from "../../../lib/text/pluralize.ts";
 import { printable } from "../../../lib/text/printable.ts";
 import { printLine } from "../../format/output.ts";
 import { sizeText } from "../../format/size.ts";
 import { table } from "../../format/table.ts";
+import { warningsOf } from "./restore_warnings.ts";
 import { timeWithAge } from "./store.ts";
 
 const RESETS_SHOWN_MAX = 50;
@@ -15,46 +17,36 @@ function recordsText({ records, logBytes }: PlannedTopic): string {
   return `${sizeText(logBytes)} ${records === "tiered" ? "in the object store" : "downloaded"}`;
 }
 
-function warningsOf(plan: RestorePlan): string[] {
-  const { checkpoint, brokers, missingKeyIds, newlyTiered, skippedDirectories } = plan;
-  const warnings: string[] = [];
-  if (checkpoint.omittedSecrets > 0 || checkpoint.isKeyMissing) {
-    const cause = checkpoint.isKeyMissing
-      ? `encryption key ${checkpoint.secretsKeyId} is missing`
-      : "the cluster had no encryption key";
-    warnings.push(
-      `SCRAM users, delegation tokens and password configs are not restored, because ${cause}. ` +
-        "The users in initial.users are created again.",
-    );
-  }
-  if (plan.hasDroppedReplicas) {
-    warnings.push(`The replication factor is limited to ${brokers.length}, the number of brokers.`);
-  }
-  for (const id of missingKeyIds) {
-    warnings.push(`Some records cannot be read until encryption key ${id} is configured.`);
-  }
-  for (const topic of newlyTiered) {
-    warnings.push(`Topic ${topic} gets remote.storage.enable=true, because it has stored records.`);
-  }
-  for (const directory of skippedDirectories) {
-    warnings.push(`${printable(directory)} is not restored. It stays in the object store.`);
-  }
-  return warnings;
+function byPartition(
+  { topics }: RestorePlan,
+  itemsOf: (partition: PlannedPartition) => readonly object[],
+): object[] {
+  return topics.flatMap(({ name: topic, partitions }) =>
+    partitions.flatMap((each, partition) =>
+      itemsOf(each).map((item) => ({ topic, partition, ...item }))
+    )
+  );
 }
 
-export function planJson(plan: RestorePlan): object {
+export function planJson(plan: RestorePlan, groupWarnings: readonly string[] = []): object {
   return {
+    checkpoint: plan.checkpoint.key,
+    checkpoints: plan.checkpointKeys,
     checkpointCreatedMs: plan.checkpoint.createdMs,
     brokers: plan.brokers,
     oldBrokers: plan.oldBrokers,
-    topics: plan.topics.map(({ name, partitions, records, logBytes }) => ({
+    topics: plan.topics.map(({ name, partitions, records, logBytes, addedConfigs }) => ({
       name,
       partitions: partitions.length,
       replicationFactor: partitions[0]?.replicas.length ?? null,
       records,
       logBytes,
+      addedConfigs,
     })),
-    warnings: warningsOf(plan),
+    missing: byPartition(plan, ({ recovery }) => recovery?.losses ?? []),
+    expiring: byPartition(plan, ({ expiry }) => expiry === null ? [] : [expiry]),
+    cutTransactions: byPartition(plan, ({ recovery }) => recovery?.cutTransactions ?? []),
+    warnings: [...warningsOf(plan), ...groupWarnings],
   };
 }
 
@@ -78,12 +70,22 @@ export function printPlan(plan: RestorePlan): void {
     recordsText(topic),
   ]);
   printLine(table(["TOPIC", "PARTITIONS", "REPLICAS", "RECORDS"], rows).join("\n"));
-  const warnings = warningsOf(plan);
+  const added = topics.flatMap(({ name, addedConfigs }) => {
+    const configs = Object.entries(addedConfigs).map((entry) => entry.join("="));
+    return configs.length === 0 ? [] : `  ${name}: ${configs.join(" ")}`;
+  });
+  if (added.length > 0) {
+    printLine(`\nTopic configs that are added to keep the retention:\n${added.join("\n")}`);
+  }
+  const warnings = warningsOf(plan).map((each) => printable(each));
   if (warnings.length > 0) printLine(`\n${warnings.map((each) => `Warning: ${each}`).join("\n")}`);
 }
 
-export function printResult({ plan, offsetResets, firstSchemaId }: RestoreResult): void {
+export function printResult(
+  { plan, offsetResets, groupWarnings, firstSchemaId }: RestoreResult,
+): void {
   printPlan(plan);
+  for (const warning of groupWarnings) printLine(printable(`Warning: ${warning}`));
   printLine("");
   for (const { group, topic, partition, from, to } of offsetResets.slice(0, RESETS_SHOWN_MAX)) {
     printLine(

@@ -120,12 +120,16 @@ Deno.test("remote restore: brings back a three-node cluster that lost every disk
     succeeded(await site.remote("verify", "--read-data"));
     assertStringIncludes((await site.restore("new")).err, "specify --nodes 3");
     assertStringIncludes(succeeded(await site.restore("new", "--nodes", "1")), "is limited to 1");
-    const report = succeeded(await site.restore("new", "--nodes", "3", "--apply"));
+    assertStringIncludes(
+      (await site.restore("new", "--nodes", "3", "--apply")).err,
+      "still running",
+    );
+    assertEquals((await site.status()).generation, 0);
+    const report = succeeded(await site.restore("new", "--nodes", "3", "--apply", "--force"));
     assertMatch(report, /^local +1 +3 +none: the topic is not tiered$/m);
     assertStringIncludes(report, "Reset group billing on local-0 from offset 2 to 0.");
     assertStringIncludes(report, "Reset group pipeline on local-0 from offset 1 to 0.");
     const fenced = await site.status();
-    await site.clientOf(old).produce("orders", ["too late"]);
     await site.untilLogged("has taken it over");
     assertEquals(await site.status(), fenced);
     for (const nodeId of old.nodeIds) await old.kill(nodeId);

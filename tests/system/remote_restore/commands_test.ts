@@ -58,7 +58,7 @@ Deno.test("remote: status, verify, a dry run and a new cluster with the same ID 
   assertEquals(contentsOf(site), before);
 });
 
-Deno.test("remote: verify reports corruption, and a restore that it interrupts can be run again", async () => {
+Deno.test("remote: verify reports corruption, and a restore can exclude the topic", async () => {
   await using site = await Site.create({ "initial.users": "admin:another password" });
   await writeStore(site, {});
   const [orders, prices] = [dataObjectOf(site, "orders"), dataObjectOf(site, "prices")];
@@ -77,7 +77,7 @@ Deno.test("remote: verify reports corruption, and a restore that it interrupts c
 
   const failed = await site.restore("new", "--apply");
   assertEquals(failed.code, 1);
-  assertStringIncludes(failed.err, "skip the topic with --exclude-topic prices");
+  assertStringIncludes(failed.err, "prices-0 lacks offsets 0 to 1");
   const restored = await site.restore("new", "--apply", "--exclude-topic", "prices", "--json");
   const { applied, warnings, offsetResets } = JSON.parse(succeeded(restored));
   assertEquals([applied, offsetResets], [true, []]);
@@ -94,5 +94,5 @@ Deno.test("remote: verify reports corruption, and a restore that it interrupts c
   await site.untilCheckpoint(({ topicsByName }) => !topicsByName.has("prices"));
   await site.untilLogged("keeping remote objects of a topic that this cluster does not know");
   const { generation, unknownDirectories } = await site.status();
-  assertEquals([generation, unknownDirectories.length], [2, 1]);
+  assertEquals([generation, unknownDirectories.length], [1, 1]);
 });

@@ -1,0 +1,56 @@
+/**
+ * The static broker settings in a backup. Most are only reported, but a restored cluster keeps the
+ * retention of group offsets, which has no dynamic config.
+ */
+import { type BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
+import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
+import { INCARNATION_RESOURCE } from "../image/incarnation.ts";
+import { ConfigResourceType, configsOf, type MetadataImage } from "../image/metadata_image.ts";
+
+export type Settings = Readonly<Record<string, string>>;
+
+export const OFFSETS_RETENTION = "offsets.retention.minutes";
+const UNLIMITED_MINUTES = String(2 ** 31 - 1);
+
+const NOTE_PREFIX = "takhin.restore.";
+
+/** A URL may have a password or a token. */
+const URL_WITH_CREDENTIALS = /:\/\/[^\s,]*[@?]/;
+
+/** Returns the static settings that contain no secret. */
+export function publicSettingsOf({ staticConfigs }: BrokerConfig): Settings {
+  return Object.fromEntries(
+    staticConfigs.entries().filter(([name, value]) => {
+      const key = brokerConfigKey(name);
+      return key !== undefined && key.type !== "password" && key.redact === undefined &&
+        !URL_WITH_CREDENTIALS.test(value);
+    }),
+  );
+}
+
+/** A note is a hidden config that a restore leaves for the brokers, or for the next restore. */
+export function restoreNoteRecord(name: string, value: string | null): MetadataRecord {
+  const resource = { resourceType: ConfigResourceType.BROKER, resourceName: INCARNATION_RESOURCE };
+  return metadataRecord("ConfigRecord", 0, { ...resource, name: NOTE_PREFIX + name, value });
+}
+
+export function restoreNotesOf(image: MetadataImage): Map<string, string> {
+  const hidden = configsOf(image, ConfigResourceType.BROKER, INCARNATION_RESOURCE);
+  return new Map(
+    [...hidden].filter(([name]) => name.startsWith(NOTE_PREFIX))
+      .map(([name, value]) => [name.slice(NOTE_PREFIX.length), value]),
+  );
+}
+
+/** If the old settings are unknown (null), group offsets do not expire by default. */
+export function restoredSettingsRecords(old: Settings | null): MetadataRecord[] {
+  const minutes = old === null ? UNLIMITED_MINUTES : old[OFFSETS_RETENTION];
+  return minutes === undefined ? [] : [restoreNoteRecord(OFFSETS_RETENTION, minutes)];
+}
+
+/** Returns the restored settings that apply to a node, because its own config lacks them. */
+export function restoredSettings(image: MetadataImage, config: BrokerConfig): [string, string][] {
+  const minutes = restoreNotesOf(image).get(OFFSETS_RETENTION);
+  const applies = minutes !== undefined && !config.staticConfigs.has(OFFSETS_RETENTION);
+  return applies ? [[OFFSETS_RETENTION, minutes]] : [];
+}

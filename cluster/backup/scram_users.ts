@@ -1,0 +1,23 @@
+/** Detects a restored cluster to which no SCRAM client could authenticate. */
+import type { MetadataImage } from "../image/metadata_image.ts";
+import type { Settings } from "./restored_settings.ts";
+
+/** The IDs of SASL_PLAINTEXT and SASL_SSL. */
+const SASL_PROTOCOLS: readonly number[] = [2, 3];
+
+function enablesScram(settings: Settings): boolean {
+  return Object.entries(settings).some(([name, value]) =>
+    name.endsWith("sasl.enabled.mechanisms") && /SCRAM/i.test(value)
+  );
+}
+
+/**
+ * Whether the old cluster, or the restoring node, accepts SCRAM.
+ * @param old Null if the backup has no settings. Any SASL listener then counts.
+ */
+export function usesScram(image: MetadataImage, old: Settings | null, own: Settings): boolean {
+  const hadSasl = image.brokers.values().some(({ endpoints }) =>
+    endpoints.some(({ securityProtocol }) => SASL_PROTOCOLS.includes(securityProtocol))
+  );
+  return enablesScram(own) || (hadSasl && (old === null || enablesScram(old)));
+}
