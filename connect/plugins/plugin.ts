@@ -14,6 +14,7 @@ import type {
   SinkRecord,
   SourceOffset,
 } from "../data/record.ts";
+import type { Restore } from "../data/restore.ts";
 import type { Schema } from "../data/schema.ts";
 import type { Value } from "../data/value.ts";
 
@@ -81,6 +82,8 @@ export interface SourceBatch {
 }
 
 export interface SinkTaskContext extends TaskContext {
+  /** Set if the cluster was restored from a backup. */
+  readonly restore?: Restore;
   /** Whether `errors.tolerance` is `all`. */
   readonly toleratesErrors: boolean;
   /**

@@ -1,5 +1,6 @@
 /** Follows the config topic, and orders the writes of all nodes by compare-and-swap (ADR 9). */
 import {
+  type SequencedReader,
   SequencedTopic,
   type SequencedTopicOptions,
   type TextRecord,
@@ -28,13 +29,17 @@ export type ConfigStoreOptions = Omit<SequencedTopicOptions, "reader">;
 export class ConfigStore {
   private readonly state = new Map<string, StoredConnector>();
   private readonly failures = new Map<string, string>();
+  private readonly offsets = new WeakMap<StoredConnector, number>();
   private readonly topic: SequencedTopic;
   private readonly changes = new SerialQueue();
   /** Emitted after each change of `connectors`, including those of a replay. */
   readonly onChange = new Listeners<[]>();
 
   constructor(private readonly options: ConfigStoreOptions) {
-    const reader = { apply: (record: TextRecord) => this.apply(record), reset: () => this.reset() };
+    const reader: SequencedReader = {
+      apply: (record, _timestampMs, offset) => this.apply(record, offset),
+      reset: () => this.reset(),
+    };
     this.topic = new SequencedTopic({
       name: CONNECT_CONFIGS_TOPIC,
       contents: "connector configs",
@@ -47,6 +52,11 @@ export class ConfigStore {
   /** The state so far. It is complete only after `catchUp`. An unchanged connector keeps its identity. */
   get connectors(): Connectors {
     return this.state;
+  }
+
+  /** Returns the offset of the record from which one of `connectors` was read. */
+  offsetOf(connector: StoredConnector): number {
+    return this.offsets.get(connector)!;
   }
 
   /** The reason for each connector whose record this node cannot read. They are not in `connectors`. */
@@ -88,13 +98,17 @@ export class ConfigStore {
     });
   }
 
-  private apply(record: TextRecord): void {
+  private apply(record: TextRecord, offset: number): void {
     const name = connectorNameOf(record);
     if (name === null) return;
     this.failures.delete(name);
     try {
       if (record.value === null) this.state.delete(name);
-      else this.state.set(name, decodeConnector(name, record.value));
+      else {
+        const connector = decodeConnector(name, record.value);
+        this.state.set(name, connector);
+        this.offsets.set(connector, offset);
+      }
     } catch (error) {
       if (!(error instanceof UnreadableRecordError)) throw error;
       // Compaction will remove the previous record, so a node must not depend on it.

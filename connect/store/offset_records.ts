@@ -1,6 +1,10 @@
 /**
  * The records of the offset topic, in Kafka Connect's format: the key is `["NAME",{partition}]` and the
  * value is the offset, both as JSON.
+ *
+ * Each transaction also stores where it ended in each partition, so that a restored cluster can check
+ * the offsets against its topics. The key is `{"output":["NAME",TASK,"TOPIC-PARTITION"]}`, which
+ * earlier versions ignore.
  */
 import type { TextRecord } from "../../client/sequenced_topic.ts";
 import { isExactNumber, parseExactJson } from "../../lib/text/exact_json.ts";
@@ -38,11 +42,31 @@ export function offsetRecord(connector: string, { partition, offset }: SourceOff
   return { key: canonicalJson([connector, partition]), value: offset && canonicalJson(offset) };
 }
 
+/** `end` is the offset after the last record that one task has committed to the partition. */
+export interface SourceOutput {
+  readonly connector: string;
+  readonly topic: string;
+  readonly partition: number;
+  readonly end: number;
+}
+
+const OUTPUT_PREFIX = '{"output":';
+const OUTPUT_PARTITION = /,"([\w.-]+)-(\d+)"\]\}$/;
+
+export function outputRecord(
+  connector: string,
+  task: number,
+  partitionName: string,
+  end: number,
+): TextRecord {
+  return { key: JSON.stringify({ output: [connector, task, partitionName] }), value: String(end) };
+}
+
 const parse = (text: string) => fromExactJson(parseStored(text, parseExactJson));
 
 /** Returns the connector that a key belongs to, or null if the key is malformed. */
 export function connectorOfOffsetKey(key: string): string | null {
-  const quoted = /^\[("(?:[^"\\]|\\.)*"),/.exec(key)?.[1];
+  const quoted = /^(?:\{"output":)?\[("(?:[^"\\]|\\.)*"),/.exec(key)?.[1];
   try {
     const name = quoted === undefined ? null : parseStored(quoted) as string;
     return JSON.stringify(name) === quoted ? name : null;
@@ -55,10 +79,33 @@ export function connectorOfOffsetKey(key: string): string | null {
 /** The source offsets of all connectors. Values are parsed on demand, because most are soon replaced. */
 export class OffsetPartition {
   private readonly values = new Map<string, string>();
+  private readonly lastPositions = new Map<string | null, number>();
 
-  apply({ key, value }: TextRecord): void {
+  apply({ key, value }: TextRecord, position = 0): void {
     if (value === null) this.values.delete(key);
     else this.values.set(key, value);
+    this.lastPositions.set(connectorOfOffsetKey(key), position);
+  }
+
+  /** Returns the offset of the connector's last record in this topic, or -1. */
+  lastPositionOf(connector: string): number {
+    return this.lastPositions.get(connector) ?? -1;
+  }
+
+  outputs(): SourceOutput[] {
+    return [...this.values].flatMap(([key, value]) => {
+      const match = key.startsWith(OUTPUT_PREFIX) ? OUTPUT_PARTITION.exec(key) : null;
+      const connector = match && connectorOfOffsetKey(key);
+      if (match === null || connector === null) return [];
+      return { connector, topic: match[1], partition: Number(match[2]), end: Number(value) };
+    });
+  }
+
+  /** Returns the records that delete the connector's offsets and outputs. */
+  tombstones(connector: string): TextRecord[] {
+    return [...this.values.keys()].filter((key) => connectorOfOffsetKey(key) === connector).map((
+      key,
+    ) => ({ key, value: null }));
   }
 
   /** Throws `UnreadableRecordError`, because a source that ignored an offset would repeat or lose data. */

@@ -18,7 +18,7 @@ const FETCH_BYTES_MAX = 128 * 1024;
 
 export interface Fold {
   /** Throws `UnreadableRecordError`. */
-  apply(record: TextRecord): void;
+  apply(record: TextRecord, offset: number): void;
 }
 
 export interface ReplayOptions {
@@ -97,7 +97,8 @@ export class PartitionReplay<S extends Fold> {
     for (const { offset, key, value } of records) {
       if (key === null) continue;
       try {
-        progress.state.apply({ key: decoder.decode(key), value: value && decoder.decode(value) });
+        const record = { key: decoder.decode(key), value: value && decoder.decode(value) };
+        progress.state.apply(record, offset);
       } catch (error) {
         if (!(error instanceof UnreadableRecordError)) throw error;
         logger.warn("skipping unreadable record", {

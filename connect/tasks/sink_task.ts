@@ -109,6 +109,7 @@ class SinkRunner {
     const task = this.task = await connector.open(control.options.config, {
       ...control.context,
       toleratesErrors,
+      restore: control.options.restore,
       reject: (record, error) => this.delivery.reject(record, error),
       topicId: (partition) => this.offsets.topicId(partition),
       commit: (...positions) => this.commitNow(positions),

@@ -15,7 +15,7 @@ import type { SourceBatch } from "../plugins/plugin.ts";
 import { BadRecord, type ErrorPolicy, type Stage } from "./error_policy.ts";
 import { RecordArena } from "./record_arena.ts";
 import type { SourceTopics } from "./source_topics.ts";
-import type { SourceOffsetStore } from "./task.ts";
+import type { OffsetStoreRecord, SourceOffsetStore } from "./task.ts";
 import type { TaskControl } from "./task_control.ts";
 
 /** The task stops reading when this much awaits the next transaction. As much again can be in flight. */
@@ -120,9 +120,7 @@ export class SourceWriter {
     for (const topic of names) await topics.ensure(topic);
     const rejected = new Map<ProducerRecord, KafkaError>();
     try {
-      const sent = producer.send(records, (record, error) => rejected.set(record, error)).then(() =>
-        true
-      );
+      const sent = producer.send(records, (record, error) => rejected.set(record, error));
       while (await awaitWithTimeout(control.clock, STALL_MS, sent) === null) {
         await topics.restore(names);
       }
@@ -130,7 +128,7 @@ export class SourceWriter {
       else {
         // All connectors share the offset topic, and an open transaction in it delays their starts. So the
         // offsets are written last.
-        await producer.send(this.offsetRecords(batches));
+        await producer.send(this.offsetRecords(batches, await sent));
         await producer.commit();
       }
     } catch (error) {
@@ -170,15 +168,22 @@ export class SourceWriter {
   }
 
   /** Only the last offset of each source partition is written. */
-  private offsetRecords(batches: readonly EncodedBatch[]): ProducerRecord[] {
+  private offsetRecords(
+    batches: readonly EncodedBatch[],
+    ends: ReadonlyMap<string, number>,
+  ): ProducerRecord[] {
     const { control, offsets: store } = this.options;
     const timestamp = control.clock.now();
-    const latest = new Map<string, ProducerRecord>();
+    const latest = new Map<string, OffsetStoreRecord>();
     for (const offset of batches.flatMap((batch) => batch.offsets)) {
       const encoded = store.encode(offset);
-      latest.set(encoded.key.toBase64(), { ...encoded, topic: store.topic, timestamp });
+      latest.set(encoded.key.toBase64(), encoded);
     }
-    return [...latest.values()];
+    return [...latest.values(), ...store.encodeOutputs?.(ends) ?? []].map((record) => ({
+      ...record,
+      topic: store.topic,
+      timestamp,
+    }));
   }
 }
 

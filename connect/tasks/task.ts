@@ -2,6 +2,7 @@
 import type { ClusterOptions } from "../../client/cluster.ts";
 import type { RawConfig } from "../config/config_def.ts";
 import type { JsonObject, SourceOffset } from "../data/record.ts";
+import type { Restore } from "../data/restore.ts";
 import type { PluginContext, PluginEntry, TaskProgress } from "../plugins/plugin.ts";
 import type { TaskCounters } from "./counters.ts";
 import type { TaskFailure } from "./failure.ts";
@@ -32,18 +33,23 @@ export interface TaskOptions {
   readonly context: PluginContext;
   readonly listener: TaskListener;
   readonly isPaused: boolean;
+  readonly restore?: Restore;
+}
+
+/** The record goes to the partition that its key hashes to, unless `partition` is set. */
+export interface OffsetStoreRecord {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array | null;
+  readonly partition?: number;
 }
 
 /** The offsets of one source connector. */
 export interface SourceOffsetStore {
   /** The topic that the task writes its offsets to, in the same transaction as its records. */
   readonly topic: string;
-  /** The record goes to the partition that its key hashes to, unless `partition` is set. */
-  encode(offset: SourceOffset): {
-    readonly key: Uint8Array;
-    readonly value: Uint8Array | null;
-    readonly partition?: number;
-  };
+  encode(offset: SourceOffset): OffsetStoreRecord;
+  /** Takes the offset after the transaction's last record in each partition, by `partitionName`. */
+  encodeOutputs?(ends: ReadonlyMap<string, number>): OffsetStoreRecord[];
   /**
    * Reads the committed offsets up to the topic's high watermark, and returns a lookup. It must wait for
    * open transactions, because a previous instance's last commit can lie after the last stable offset.

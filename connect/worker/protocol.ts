@@ -9,6 +9,7 @@ import type { RawConfig } from "../config/config_def.ts";
 import type { FileAccess } from "../config/file_access.ts";
 import { ConfigError, FatalError, RetriableError } from "../data/errors.ts";
 import type { SourceOffset } from "../data/record.ts";
+import type { Restore } from "../data/restore.ts";
 import type { TaskProgress } from "../plugins/plugin.ts";
 import type { TaskCounters } from "../tasks/counters.ts";
 import type { TaskFailure } from "../tasks/failure.ts";
@@ -34,6 +35,7 @@ export interface TaskSpec {
   /** The values of those variables. */
   readonly secrets: readonly string[];
   readonly isPaused: boolean;
+  readonly restore?: Restore;
 }
 
 export interface TaskSample {

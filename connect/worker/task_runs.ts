@@ -1,4 +1,5 @@
 /** The tasks that run in a worker process. */
+import type { TextRecord } from "../../client/sequenced_topic.ts";
 import { CONNECT_OFFSETS_TOPIC, connectTransactionalId } from "../../config/internal_topics.ts";
 import type { Channel } from "../../lib/ipc/channel.ts";
 import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
@@ -7,10 +8,15 @@ import { type Catalog, kindOf, PluginNotFoundError, type PluginOf } from "../plu
 import type { JobEnvironment } from "../plugins/job_environment.ts";
 import { openCatalog } from "../plugins/open_catalog.ts";
 import type { TaskProgress } from "../plugins/plugin.ts";
-import { canonicalJson, offsetRecord } from "../store/offset_records.ts";
+import { canonicalJson, offsetRecord, outputRecord } from "../store/offset_records.ts";
 import { newCounters } from "../tasks/counters.ts";
 import { classifyFailure } from "../tasks/failure.ts";
-import type { RunningTask, SourceOffsetStore, TaskOptions } from "../tasks/task.ts";
+import type {
+  OffsetStoreRecord,
+  RunningTask,
+  SourceOffsetStore,
+  TaskOptions,
+} from "../tasks/task.ts";
 import type { NodeConnections } from "./node_connections.ts";
 import type { NodeCalls, TaskOutcome, TaskSample, TaskSpec } from "./protocol.ts";
 
@@ -28,6 +34,11 @@ interface Run {
 
 function sampleOf({ task, progress }: Run): TaskSample {
   return { counters: task?.counters ?? newCounters(), progress };
+}
+
+function encodeRecord({ key, value }: TextRecord): OffsetStoreRecord {
+  const bytes = value === null ? null : encoder.encode(value);
+  return { key: encoder.encode(key), value: bytes, partition: 0 };
 }
 
 function withFields(logger: LogOutput, context: LogFields): LogOutput {
@@ -86,18 +97,18 @@ export class TaskRuns {
       startSourceTask(connector, {
         ...options(),
         transactionalId: connectTransactionalId(spec.connectorName, spec.taskId),
-        offsets: this.offsetStore(id, spec.connectorName),
+        offsets: this.offsetStore(id, spec),
         confirmOwnership: () => this.channel.call("confirmOwnership", id),
       });
   }
 
   private optionsOf(id: number, spec: TaskSpec, run: Run, catalog: Catalog): TaskOptions {
     const { channel, environment: { context } } = this;
-    const { connectorName, taskId, taskCount, config, secrets, type } = spec;
+    const { connectorName, taskId, taskCount, config, secrets, type, restore } = spec;
     // These are the client IDs of Kafka Connect, for which quotas may exist.
     const role = type === "source" ? "producer" : "consumer";
     return {
-      ...{ connectorName, taskId, taskCount, config, secrets, isPaused: run.isPaused },
+      ...{ connectorName, taskId, taskCount, config, secrets, restore, isPaused: run.isPaused },
       client: this.connections.clientOptions(`connector-${role}-${connectorName}-${taskId}`),
       findPlugin(name, type) {
         const entry = catalog.find(kindOf({ type }), name);
@@ -112,17 +123,15 @@ export class TaskRuns {
     };
   }
 
-  private offsetStore(id: number, connector: string): SourceOffsetStore {
+  private offsetStore(id: number, { connectorName, taskId }: TaskSpec): SourceOffsetStore {
     return {
       topic: CONNECT_OFFSETS_TOPIC,
-      encode(offset) {
-        const { key, value } = offsetRecord(connector, offset);
-        return {
-          key: encoder.encode(key),
-          value: value === null ? null : encoder.encode(value),
-          partition: 0,
-        };
-      },
+      encode: (offset) => encodeRecord(offsetRecord(connectorName, offset)),
+      encodeOutputs: (ends) =>
+        Array.from(
+          ends,
+          ([name, end]) => encodeRecord(outputRecord(connectorName, taskId, name, end)),
+        ),
       read: async () => {
         const stored = await this.channel.call("readOffsets", id);
         const offsets = new Map(stored.map((each) => [canonicalJson(each.partition), each.offset]));

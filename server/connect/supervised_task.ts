@@ -1,5 +1,6 @@
 /** Runs one generation of a task on this node, and restarts it with backoff after a retriable failure. */
 import type { SourceOffset } from "../../connect/data/record.ts";
+import type { Restore } from "../../connect/data/restore.ts";
 import type { Owner, StoredConnector } from "../../connect/store/connector.ts";
 import { classifyFailure, type TaskFailure } from "../../connect/tasks/failure.ts";
 import { STOP_TIMEOUT_MS } from "../../connect/tasks/task.ts";
@@ -28,6 +29,8 @@ export interface TaskRuntime {
   readonly workers: WorkerPool;
   /** Applies all config changes so far, which stops the tasks that they replace. */
   catchUp(): Promise<void>;
+  /** Returns the last restore, if any. Throws `FatalError` if the connector must wait for an operator. */
+  checkRestore(connector: StoredConnector): Restore | undefined;
   readOffsets(connector: string): Promise<SourceOffset[]>;
 }
 
@@ -145,6 +148,7 @@ export class SupervisedTask {
   /** Returns null if the task was stopped. */
   private async attempt(): Promise<TaskFailure | null> {
     await this.unlessStopped(this.claim());
+    const restore = this.runtime.checkRestore(this.connector);
     const lease = await this.leaseWorker();
     const { worker, started } = lease;
     try {
@@ -156,7 +160,7 @@ export class SupervisedTask {
       const isPaused = targetState === "PAUSED";
       const spec = { connectorName, type, taskId: this.task, taskCount, config, isPaused };
       const run = worker.runTask(
-        { ...spec, secrets: [...worker.secrets.values] },
+        { ...spec, restore, secrets: [...worker.secrets.values] },
         this.handler(lease),
       );
       this.current = { run, lease };

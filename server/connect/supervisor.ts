@@ -1,6 +1,7 @@
 /** Follows the config topic, and runs the tasks whose status partition this node leads. */
 import type { ClusterClient } from "../../client/cluster.ts";
 import type { TextRecord } from "../../client/sequenced_topic.ts";
+import { restorePointOf } from "../../cluster/image/restore_point.ts";
 import {
   CONNECT_CONFIGS_TOPIC,
   CONNECT_OFFSETS_TOPIC,
@@ -8,6 +9,7 @@ import {
 } from "../../config/internal_topics.ts";
 import { FatalError } from "../../connect/data/errors.ts";
 import type { SourceOffset } from "../../connect/data/record.ts";
+import type { Restore } from "../../connect/data/restore.ts";
 import { ConfigStore } from "../../connect/store/config_store.ts";
 import { activeTasks, type StoredConnector } from "../../connect/store/connector.ts";
 import { OffsetPartition } from "../../connect/store/offset_records.ts";
@@ -18,6 +20,7 @@ import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import type { TaskReport } from "../../services/host.ts";
 import { createConnectTopics } from "./cluster_operations.ts";
 import { type NodeParts, RUNTIME_CLIENT_ID } from "./node_parts.ts";
+import { checkRestoredConnector, checkRestoredSource } from "./restore_checks.ts";
 import { StatusTopic } from "./status_topic.ts";
 import { SupervisedTask, type TaskRuntime } from "./supervised_task.ts";
 import { LocalTaskState } from "./task_state.ts";
@@ -92,11 +95,22 @@ export class Supervisor implements TaskRuntime {
     this.assignTasks();
   }
 
+  checkRestore(connector: StoredConnector): Restore | undefined {
+    const { image } = this.node.services;
+    const point = restorePointOf(image);
+    if (point === null) return undefined;
+    return checkRestoredConnector(point, image, connector.name, this.configs.offsetOf(connector));
+  }
+
   async readOffsets(connector: string): Promise<SourceOffset[]> {
-    const { topicsByName } = this.node.services.image;
+    const { image } = this.node.services;
+    const topic = image.topicsByName.get(CONNECT_OFFSETS_TOPIC);
     // Creating it here would silently make every source start over.
-    if (!topicsByName.has(CONNECT_OFFSETS_TOPIC)) throw new FatalError(MISSING_OFFSETS);
-    return (await this.offsets.read()).offsets(connector);
+    if (topic === undefined) throw new FatalError(MISSING_OFFSETS);
+    const stored = await this.offsets.read();
+    const point = restorePointOf(image);
+    if (point !== null) checkRestoredSource(point, topic.id, stored, connector);
+    return stored.offsets(connector);
   }
 
   reports(): TaskReport[] {

@@ -5,6 +5,7 @@ import {
   assertNotEquals,
   assertRejects,
 } from "../../../lib/testing/assert.ts";
+import { restoredAt } from "../../../tests/support/connect/sink_context.ts";
 import { altNames, authority, certificate } from "../../../lib/testing/certificates.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
@@ -86,6 +87,13 @@ Deno.test("HTTP sink: posts each record with its headers and an idempotency key"
     ["authorization", "content-type", "x-a", "x-url"].map((name) => server.header(name)[0]),
     ["Bearer a", "application/json", "1", "https://a"],
   );
+});
+
+Deno.test("HTTP sink: an offset that a restore assigns again gets a new idempotency key", async () => {
+  await using server = serve();
+  Object.assign(server.task, { restore: restoredAt(1, "orders") });
+  await server.put(["kept", "new"]);
+  assertEquals(server.header("idempotency-key"), ["orders-0-0", "orders-0-1-restored"]);
 });
 
 Deno.test("HTTP sink: a struct is JSON without a schema, in the configured decimal format", async () => {

@@ -20,6 +20,8 @@ import { Endpoint, type Reply, type Timing } from "./endpoint.ts";
 export interface SinkDependencies extends Timing {
   /** Returns a record's value as JSON, or the reason why it cannot be encoded. */
   encodeJson(record: SinkRecord): Uint8Array | Error;
+  /** Returns an ID if a restore may have assigned the offset a second time. */
+  restoreIdAt(origin: SinkRecord["origin"]): string | undefined;
   readonly toleratesErrors: boolean;
 }
 
@@ -46,10 +48,12 @@ function configAdvice(status: number): string | undefined {
 }
 
 /** A batch may be composed differently after a restart, so its key covers all of its records. */
-function idempotencyKey(records: readonly EncodedRecord[]): string {
-  const keys = records.map(({ record: { origin } }) =>
-    `${origin.topic}-${origin.partition}-${origin.offset}`
-  );
+function idempotencyKey(records: readonly EncodedRecord[], context: Context): string {
+  const keys = records.map(({ record: { origin } }) => {
+    const key = `${origin.topic}-${origin.partition}-${origin.offset}`;
+    const restoreId = context.restoreIdAt(origin);
+    return restoreId === undefined ? key : `${key}-${restoreId}`;
+  });
   return keys.length === 1 ? keys[0] : createHash("sha256").update(keys.join()).digest("hex");
 }
 
@@ -107,7 +111,7 @@ class HttpSinkTask {
 
   private async post(records: readonly EncodedRecord[]): Promise<Reply> {
     const { token, context: { config } } = this;
-    const fixed = { ...this.headers, "idempotency-key": idempotencyKey(records) };
+    const fixed = { ...this.headers, "idempotency-key": idempotencyKey(records, this.context) };
     const post = {
       body: requestBody(records, config),
       headers: async () =>

@@ -1,4 +1,5 @@
 /** The connector's bucket. Credentials come only from the config, never from the node's environment. */
+import { Buffer } from "node:buffer";
 import { sleep } from "../../../lib/async/clock.ts";
 import { isStoreError, StoreError } from "../../../lib/object_store/object_store.ts";
 import { retryRequest } from "../../../lib/object_store/retrying_store.ts";
@@ -19,17 +20,22 @@ const KEYS_BY_VARIABLE = new Map(
 /** A listing of this prefix is empty, so it is cheap in a bucket of any size. */
 const PROBE_PREFIX = "takhin-connect-probe/";
 
-/** The name of the object metadata that identifies the topic, whose name and offsets can be reused. */
-const TOPIC_ID = "kafka-topic-id";
+const UNCHECKED = "S3 denied the check for an existing object, so a repeated upload may " +
+  "duplicate records; grant s3:GetObject and s3:ListBucket";
 
-const UNCHECKED = "S3 denied the check for an existing object, so an upload may overwrite one; " +
-  "grant s3:GetObject and s3:ListBucket";
+/** How the store's error for status 501 ends. */
+const NOT_IMPLEMENTED = "; it must support conditional writes";
+
+export type ObjectMetadata = Readonly<Record<string, string>>;
+
+/** What is known of a key. An empty object is reported as absent. */
+export type Existing = ReadonlyMap<string, string> | "absent" | "denied";
 
 function translated(error: unknown): unknown {
   if (!(error instanceof StoreError)) return error;
   let message = error.message.replace(/ \(for a private CA.*\)$/, "")
     .replace("s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket", "s3:PutObject")
-    .replace("; it must support conditional writes", "");
+    .replace(NOT_IMPLEMENTED, "");
   for (const [variable, key] of KEYS_BY_VARIABLE) message = message.replaceAll(variable, key);
   return error.failure === "misconfigured" ? new FatalError(message) : new RetriableError(message);
 }
@@ -52,6 +58,7 @@ export type BucketContext = Pick<PluginContext, "clock" | "logger">;
 export class Bucket {
   private readonly store: S3Store;
   private hasWarned = false;
+  private supportsConditions = true;
 
   /** Sends no request. Throws `ConfigError`. */
   constructor(config: S3Config, private readonly context: BucketContext) {
@@ -90,37 +97,57 @@ export class Bucket {
     }
   }
 
-  /** Throws `FatalError` if the object exists and is not known to have records of this topic. */
-  async checkOverwrite(key: string, topicId: string): Promise<void> {
-    const metadata = await this.retry(() => this.store.metadataOf(key)).catch((error) => {
+  async inspect(key: string): Promise<Existing> {
+    try {
+      return await this.retry(() => this.store.metadataOf(key)) ?? "absent";
+    } catch (error) {
       // The permission to read is optional, and without that to list, S3 also denies a missing key.
       if (!isStoreError(error, "misconfigured")) throw translated(error);
       if (!this.hasWarned) this.context.logger.warn(UNCHECKED, { key });
       this.hasWarned = true;
-      return null;
-    });
-    if (metadata === null || metadata.get(TOPIC_ID) === topicId) return;
-    const origin = metadata.has(TOPIC_ID)
-      ? "has records of an earlier topic or another cluster"
-      : "was written by another program";
-    throw new FatalError(
-      `the object ${key} already exists and ${origin}. Change topics.dir, or set ` +
-        "enable.conditional.writes=false to overwrite it.",
-    );
+      return "denied";
+    }
   }
 
-  async put(
+  /** Downloads the object. Returns false if it is too large for that. */
+  async hasContent(key: string, bytes: Uint8Array): Promise<boolean> {
+    try {
+      const stored = await this.retry(() => this.store.get(key));
+      if (stored === null) {
+        throw new RetriableError(`another request is changing the object ${key}`);
+      }
+      return Buffer.compare(stored.bytes, bytes) === 0;
+    } catch (error) {
+      if (isStoreError(error, "corrupt")) return false;
+      throw translated(error);
+    }
+  }
+
+  /** Writes the object only if its key is free. Not every server implements that condition. */
+  async create(
     key: string,
     bytes: Uint8Array,
-    topicId: string,
-    keepsExisting: boolean,
-  ): Promise<void> {
-    const condition = keepsExisting ? { version: null } : undefined;
-    const options = { condition, metadata: { [TOPIC_ID]: topicId } };
+    metadata: ObjectMetadata,
+  ): Promise<"created" | "conflict" | "unsupported"> {
+    if (!this.supportsConditions) return "unsupported";
     try {
-      await this.retry(() => this.store.put(key, bytes, options));
+      await this.retry(() =>
+        this.store.put(key, bytes, { condition: { version: null }, metadata })
+      );
+      return "created";
     } catch (error) {
-      if (!isStoreError(error, "conflict")) throw translated(error);
+      if (isStoreError(error, "conflict")) return "conflict";
+      if (!String(error).includes(NOT_IMPLEMENTED)) throw translated(error);
+      this.supportsConditions = false;
+      return "unsupported";
+    }
+  }
+
+  async put(key: string, bytes: Uint8Array, metadata: ObjectMetadata): Promise<void> {
+    try {
+      await this.retry(() => this.store.put(key, bytes, { metadata }));
+    } catch (error) {
+      throw translated(error);
     }
   }
 

@@ -10,11 +10,19 @@ export interface Block {
   readonly recordCount: number;
 }
 
+/** Folds the low 32 bits of an integer into a hash. Stored objects depend on this function. */
+function mix(hash: number, value: number): number {
+  const product = Math.imul(hash ^ value, 0x9e3779b1);
+  return (product ^ (product >>> 15)) >>> 0;
+}
+
 export class ObjectBuffer {
   private buffer = new Uint8Array(INITIAL_BYTES);
   private length = 0;
   private readonly blockEnds = [{ end: 0, recordCount: 0 }];
   private blockStart = 0;
+  /** A hash of the offsets and timestamps, which distinguishes records with equal values. */
+  fingerprint = 0;
 
   /** `schemaText` is null unless the format has one schema per object. */
   constructor(
@@ -32,6 +40,10 @@ export class ObjectBuffer {
     return this.blockEnds.map(({ end, recordCount }, index, ends) => (
       { bytes: this.buffer.subarray(ends[index - 1]?.end ?? 0, end), recordCount }
     ));
+  }
+
+  identify(offset: number, timestamp: number | null): void {
+    this.fingerprint = mix(mix(this.fingerprint, offset), timestamp ?? -1);
   }
 
   append(record: Uint8Array, separator: Uint8Array): void {

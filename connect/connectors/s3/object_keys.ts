@@ -35,11 +35,13 @@ export class ObjectKeys {
     return this.prefix + topic + this.config["directory.delim"] + partitionDirectory;
   }
 
-  keyOf(directory: string, { topic, partition, offset }: RecordOrigin): string {
+  /** A `variant` above 0 gives another name, for an offset whose usual name holds other records. */
+  keyOf(directory: string, { topic, partition, offset }: RecordOrigin, variant = 0): string {
     const { config } = this;
     const digits = String(offset).padStart(config["filename.offset.zero.pad.width"], "0");
     const name = [topic, partition, digits].join(config["file.delim"]);
-    return directory + config["directory.delim"] + name + this.extension;
+    const suffix = variant === 0 ? "" : `_${variant}`;
+    return directory + config["directory.delim"] + name + suffix + this.extension;
   }
 
   /** Throws `DataError` if the record cannot be the first of an object in the directory. */

@@ -7,6 +7,7 @@ const OBJECT_OVERHEAD_BYTES = 2048;
 
 export interface Entry extends EncodedRecord {
   readonly offset: number;
+  readonly timestamp: number | null;
   readonly directory: string;
   /** Null unless `rotate.interval.ms` is set. */
   readonly timeMs: number | null;
@@ -45,6 +46,7 @@ export class OpenRange {
       this.byteCount += OBJECT_OVERHEAD_BYTES;
     }
     object.append(entry.bytes, separator);
+    object.identify(entry.offset, entry.timestamp);
     this.last = entry;
     this.recordCount++;
     this.byteCount += entry.bytes.length + separator.length;

@@ -1,10 +1,18 @@
 /** Buffers and uploads the records of one partition, so that each is in exactly one object. */
 import type { SinkRecord } from "../../data/record.ts";
+import { survivingEnd } from "../../data/restore.ts";
 import type { SinkPosition, SinkTaskContext } from "../../plugins/plugin.ts";
-import type { Bucket } from "./bucket.ts";
+import type { Existing } from "./bucket.ts";
 import type { Format } from "./formats.ts";
 import type { ObjectBuffer } from "./object_buffer.ts";
 import type { ObjectKeys } from "./object_keys.ts";
+import {
+  metadataOf,
+  type ObjectBucket,
+  type ObjectUpload,
+  requireSameTopic,
+  storeObject,
+} from "./object_upload.ts";
 import { type Entry, OpenRange } from "./open_range.ts";
 import type { Partitioner } from "./partitioner.ts";
 import type { Rotation } from "./rotation.ts";
@@ -20,7 +28,7 @@ export interface SinkParts {
   readonly partitioner: Partitioner;
   readonly keys: ObjectKeys;
   readonly rotation: Rotation;
-  readonly bucket: Pick<Bucket, "checkOverwrite" | "put" | "close">;
+  readonly bucket: ObjectBucket;
 }
 
 async function forEachObject(
@@ -45,7 +53,10 @@ export class PartitionWriter {
     private readonly context: SinkTaskContext,
   ) {
     const plan = parsePlan(committed.metadata);
-    this.plan = plan !== null && plan.end > committed.offset ? plan : null;
+    // If a restore has cut the range, its offsets now belong to other records.
+    const isValid = plan !== null && plan.end > committed.offset &&
+      survivingEnd(context.restore, committed, plan) === plan.end;
+    this.plan = isValid ? plan : null;
   }
 
   get byteCount(): number {
@@ -87,6 +98,7 @@ export class PartitionWriter {
     const entry: Entry = {
       ...format.encode(record),
       offset: record.origin.offset,
+      timestamp: record.timestamp,
       directory: keys.directoryOf(record, directory),
       timeMs: config["rotate.interval.ms"] > 0 ? partitioner.timeOf(record, nowMs) : null,
     };
@@ -107,42 +119,63 @@ export class PartitionWriter {
     const { range, plan, context } = this;
     if (range !== null) {
       const end = plan?.end ?? range.last.offset + 1;
+      const id = plan === null ? crypto.randomUUID() : plan.id;
+      const existing = plan === null ? await this.inspectKeys(range) : null;
       if (plan === null) {
-        await this.checkOverwrites(range);
         const { recordCount: records, wallclockMs, objects } = range;
-        const metadata = formatPlan({ end, records, wallclockMs }, objects);
+        const restoreId = context.restore?.id;
+        const metadata = formatPlan({ end, records, wallclockMs, id, restoreId }, objects);
         // The commit fails if the partition has a new owner, which might end the range elsewhere.
         await context.commit({ ...this.positionAt(range.first.offset), metadata });
       }
-      await this.uploadObjects(range, plan?.records === range.recordCount ? null : plan);
+      await forEachObject(range, (object) => this.uploadObject(object, id, existing?.get(object)));
       await context.commit(this.positionAt(end));
     }
     this.range = null;
     this.plan = null;
   }
 
-  /** A recreated topic has the same offsets, so its objects would replace those of its predecessor. */
-  private async checkOverwrites(range: OpenRange): Promise<void> {
+  /** Fails for a recreated topic before any of its objects is written. */
+  private async inspectKeys(range: OpenRange): Promise<Map<ObjectBuffer, Existing>> {
     const { config, keys, bucket } = this.parts;
-    if (!config["enable.conditional.writes"]) return;
-    const topicId = this.context.topicId(this.committed);
-    await forEachObject(
-      range,
-      ({ directory, firstOffset }) =>
-        bucket.checkOverwrite(keys.keyOf(directory, this.positionAt(firstOffset)), topicId),
-    );
+    const found = new Map<ObjectBuffer, Existing>();
+    if (!config["enable.conditional.writes"]) return found;
+    await forEachObject(range, async (object) => {
+      const key = keys.keyOf(object.directory, this.positionAt(object.firstOffset));
+      const existing = await bucket.inspect(key);
+      requireSameTopic(key, existing, this.context.topicId(this.committed));
+      found.set(object, existing);
+    });
+    return found;
   }
 
-  /** `original` is set if compaction or retention has removed records since the first attempt. */
-  private async uploadObjects(range: OpenRange, original: UploadPlan | null): Promise<void> {
-    const { config, format, keys, bucket } = this.parts;
-    const keepsExisting = original !== null && config["enable.conditional.writes"];
-    const topicId = this.context.topicId(this.committed);
-    await forEachObject(range, async (object) => {
-      const offset = original?.firstOffsets[objectId(object)] ?? object.firstOffset;
-      const key = keys.keyOf(object.directory, this.positionAt(offset));
-      await bucket.put(key, await format.finish(object), topicId, keepsExisting);
-    });
+  private async uploadObject(
+    object: ObjectBuffer,
+    uploadId: string | undefined,
+    existing: Existing | undefined,
+  ): Promise<void> {
+    const { plan, context, parts: { config, format, keys, bucket } } = this;
+    const isPartial = plan !== null && this.range!.recordCount < plan.records;
+    const plannedOffset = isPartial ? plan.firstOffsets[objectId(object)] : undefined;
+    const position = this.positionAt(plannedOffset ?? object.firstOffset);
+    const upload: ObjectUpload = {
+      keyOf: (variant) => keys.keyOf(object.directory, position, variant),
+      topicId: context.topicId(this.committed),
+      bytes: await format.finish(object),
+      fingerprint: object.fingerprint,
+      uploadId,
+      isPartial,
+    };
+    if (!config["enable.conditional.writes"]) {
+      return await bucket.put(upload.keyOf(0), upload.bytes, metadataOf(upload));
+    }
+    const variant = await storeObject(bucket, upload, existing);
+    if (variant === 0) return;
+    const fields = { key: upload.keyOf(variant), existing: upload.keyOf(0) };
+    context.logger.warn(
+      "stored an object under another name, because its offset was used before",
+      fields,
+    );
   }
 
   private positionAt(offset: number): SinkPosition {

@@ -89,8 +89,7 @@ const STORE_KEYS = {
     "bucket-owner-full-control",
   ], { doc: "Canned ACL of the objects.", default: "" }),
   "enable.conditional.writes": key.boolean({
-    doc:
-      "Never overwrite an object of another topic, or one whose records are no longer all in Kafka.",
+    doc: "Never overwrite an existing object.",
     default: "true",
   }),
 };

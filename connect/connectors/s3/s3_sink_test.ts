@@ -130,7 +130,7 @@ const CASES: Record<string, (server: S3Server) => Promise<void>> = {
     assertEquals([...(await objectsOf(server, "again")).values()].map(text), ["0\n1\n"]);
   },
 
-  async "a replay overwrites its objects, but a recreated topic fails before it plans an upload"(
+  async "a reused offset gets another name, but a recreated topic fails before it plans an upload"(
     server,
   ) {
     const run = async (topicId: string, value: string, extra: RawConfig = {}) => {
@@ -142,11 +142,29 @@ const CASES: Record<string, (server: S3Server) => Promise<void>> = {
     const context = new TestSinkContext();
     const stored = async () => [...(await objectsOf(server, "recreated")).values()].map(text);
     await run("old", "first");
-    await run("old", "replayed");
+    await run("old", "first");
+    await run("old", "reused");
     await assertRejects(() => run("new", "other"), FatalError, "an earlier topic");
-    assertEquals([await stored(), context.commits.length], [['"replayed"\n'], 4]);
+    assertEquals([await stored(), context.commits.length], [['"first"\n', '"reused"\n'], 6]);
     await run("new", "other", { "enable.conditional.writes": "false" });
-    assertEquals(await stored(), ['"other"\n']);
+    assertEquals(await stored(), ['"other"\n', '"reused"\n']);
+  },
+
+  async "objects of earlier versions and of other programs are never replaced"(server) {
+    const location = { ...server, prefix: "", region: null };
+    const store = new S3Store(location, { env: (name) => server.env[name] });
+    using _ = { [Symbol.dispose]: () => store.close() };
+    const run = async (directory: string, content: string, metadata = {}) => {
+      const key = `${directory}/t/partition=0/t+0+0000000000.json`;
+      await store.put(key, new TextEncoder().encode(content), { metadata });
+      const objects = await write(server, { "topics.dir": directory }, [1, 2].map(schemaless));
+      return [...objects.values()].map(text);
+    };
+    const earlier = { "kafka-topic-id": "topic-id" };
+    assertEquals(await run("same", "1\n2\n", earlier), ["1\n2\n"]);
+    assertEquals(await run("lost", "3\n4\n", earlier), ["3\n4\n", "1\n2\n"]);
+    assertEquals(await run("empty", ""), ["", "1\n2\n"]);
+    await assertRejects(() => run("foreign", "x"), FatalError, "another program");
   },
 
   async "encryption is requested, so a server without a key service rejects the upload"(server) {
@@ -205,4 +223,28 @@ Deno.test("S3 sink: without the permission to list or read, it uploads and warns
   await task.put([sinkRecord(0, { value: schemaless(1) })]).finally(() => task.close());
   assertEquals(methods, ["GET", "GET", "PUT"]);
   assertStringIncludes(context.logger.lines[0].message, "grant s3:GetObject");
+});
+
+Deno.test("S3 sink: without conditional writes, it uploads only if the key is known to be free", async () => {
+  let [status, code, uploads] = [404, "NoSuchKey", 0];
+  const options = { hostname: "127.0.0.1", port: 0, onListen() {} };
+  const error = (status: number, code: string) =>
+    new Response(`<Error><Code>${code}</Code></Error>`, { status });
+  await using server = Deno.serve(options, async (request) => {
+    await request.bytes();
+    if (request.url.includes("?")) return error(403, "AccessDenied");
+    if (request.method === "GET") return error(status, code);
+    if (request.headers.has("if-none-match")) return error(501, "NotImplemented");
+    return new Response(null, { headers: { etag: String(++uploads) } });
+  });
+  const endpoint = `http://127.0.0.1:${server.addr.port}`;
+  const access = { endpoint, bucket: "bucket", accessKeyId: "id", secretAccessKey: "secret" };
+  const task = await s3Sink.open(configOf(access, { "flush.size": "1" }), new TestSinkContext());
+  await using _ = { [Symbol.asyncDispose]: () => task.close() };
+  const put = (offset: number) => task.put([sinkRecord(offset, { value: schemaless(1) })]);
+  await task.assigned!([START]);
+  await put(0);
+  [status, code] = [403, "AccessDenied"];
+  await assertRejects(() => put(1), FatalError, "could overwrite");
+  assertEquals(uploads, 1);
 });

@@ -2,6 +2,7 @@ import { assert, assertEquals, assertRejects } from "../../../lib/testing/assert
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
 import {
+  restoredAt,
   schemaless,
   sinkRecord,
   TestSinkContext,
@@ -10,6 +11,7 @@ import type { RawConfig } from "../../config/config_def.ts";
 import { DataError } from "../../data/errors.ts";
 import type { SinkRecord } from "../../data/record.ts";
 import type { SinkPosition } from "../../plugins/plugin.ts";
+import type { ObjectBucket } from "./object_upload.ts";
 import { pathFormatter } from "./path_format.ts";
 import { createParts } from "./s3_sink.ts";
 import { S3SinkTask } from "./s3_task.ts";
@@ -33,6 +35,26 @@ class World {
   ));
   readonly context = new TestSinkContext(true, this.clock);
   step = () => {};
+  isReadable = true;
+  private readonly metadata = new Map<string, Map<string, string>>();
+  private readonly bucket: ObjectBucket = {
+    inspect: (key) =>
+      Promise.resolve(this.isReadable ? this.metadata.get(key) ?? "absent" : "denied"),
+    hasContent: (key, bytes) =>
+      Promise.resolve(this.objects.get(key) === new TextDecoder().decode(bytes)),
+    create: async (key, bytes, metadata) => {
+      let isFree = false;
+      await this.write(() => {
+        isFree = !this.objects.has(key);
+        if (!isFree) return;
+        this.objects.set(key, new TextDecoder().decode(bytes));
+        this.metadata.set(key, new Map(Object.entries(metadata)));
+      });
+      return isFree ? "created" : "conflict";
+    },
+    put: (key) => Promise.reject(new Error(`an unconditional write could replace ${key}`)),
+    close() {},
+  };
 
   start(config: RawConfig): S3SinkTask {
     const parts = createParts({
@@ -46,12 +68,9 @@ class World {
       ...config,
     }, this.context);
     parts.bucket.close();
-    const put = (key: string, bytes: Uint8Array) =>
-      this.write(() => this.objects.set(key, new TextDecoder().decode(bytes)));
     this.context.commit = (position) =>
       this.write(() => this.committed[position.partition] = position);
-    const bucket = { put, checkOverwrite: () => Promise.resolve(), close() {} };
-    const task = new S3SinkTask({ ...parts, bucket }, this.context);
+    const task = new S3SinkTask({ ...parts, bucket: this.bucket }, this.context);
     task.assigned([...this.committed]);
     return task;
   }
@@ -190,5 +209,40 @@ Deno.test("S3 sink: each record is stored once, whenever the task crashes", asyn
     const ids = lines.map((line) => JSON.parse(line).id).sort((a, b) => a - b);
     assertEquals(ids, log.map((_, id) => id), `seed ${seed}`);
     assert(crashes > 0);
+  }
+});
+
+Deno.test("S3 sink: new records with the offsets and values of lost ones are stored too", async () => {
+  const world = new World();
+  for (const timestamp of [1, 1, 2]) {
+    await world.start({ "flush.size": "1" }).put([recordOf(0, "a", timestamp)]);
+  }
+  const names = [...world.objects.keys()].map((key) => key.split("/").at(-1));
+  assertEquals(names, ["t+0+0.json", "t+0+0_1.json"]);
+});
+
+Deno.test("S3 sink: restores to any offset and any earlier commit lose no record", async () => {
+  for (let seed = 0; seed < 60; seed++) {
+    const random = new SeededRandom(seed);
+    const world = new World();
+    world.isReadable = seed % 4 > 0;
+    const log: SinkRecord[] = [];
+    let count = 0;
+    for (const id of ["a", "b", "c", "d"]) {
+      const commits: SinkPosition[] = [];
+      world.step = () => void commits.push(world.committed[0]);
+      for (let i = 0; i < 20; i++) {
+        log.push(recordOf(log.length, { id: count++, f: random.below(2) }));
+      }
+      const config = { ...[{}, BY_FIELD, HOURLY][seed % 3], "flush.size": "5" };
+      await run(world, config, log, random);
+      log.length = random.below(log.length + 1);
+      const commit = commits[random.below(commits.length)];
+      world.committed[0] = { ...commit, offset: Math.min(commit.offset, log.length) };
+      const previousId = world.context.restore?.id;
+      world.context.restore = { ...restoredAt(log.length), id, previousId };
+    }
+    const lines = [...world.objects.values()].join("").trim().split("\n");
+    assertEquals(new Set(lines).size, count, `seed ${seed}`);
   }
 });

@@ -1,7 +1,7 @@
 /**
  * The plan of an upload, which is committed as offset metadata before the upload starts. Rotation by
  * time or memory is not repeatable, so after a crash the plan tells the next owner of the partition
- * which objects to write. It then replaces those that exist instead of duplicating their records.
+ * which objects to write. It then keeps those that exist instead of duplicating their records.
  */
 import { z } from "zod";
 import { crc32c } from "../../../lib/crypto/crc32c.ts";
@@ -18,6 +18,9 @@ const PLAN = z.object({
   wallclockMs: z.number(),
   /** The offsets in the object names, by `objectId`. Compaction may remove those records. */
   firstOffsets: z.record(z.string(), z.int()),
+  /** Marks the objects of this upload. The plans of earlier versions have none. */
+  id: z.string().optional(),
+  restoreId: z.string().optional(),
 });
 
 const METADATA = z.object({ s3Upload: PLAN });

@@ -77,9 +77,9 @@ async function changeSourceOffsets(
   if (context.isDryRun) return isChecked;
   await withOffsetLock(context, connector, async () => {
     await host.connect.fenceTasks(name, connector.taskIdsUsed);
-    const offsets = altered ??
-      (await state.sourceOffsets()).offsets(name).map((each) => ({ ...each, offset: null }));
-    await state.writeSourceOffsets(offsets.map((offset) => offsetRecord(name, offset)));
+    const records = altered?.map((offset) => offsetRecord(name, offset)) ??
+      (await state.sourceOffsets()).tombstones(name);
+    await state.writeSourceOffsets(records);
   });
   return isChecked;
 }

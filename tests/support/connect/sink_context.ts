@@ -2,6 +2,7 @@
 import type { RawConfig } from "../../../connect/config/config_def.ts";
 import { jsonConverter } from "../../../connect/converters/json/json_converter.ts";
 import type { SchemaAndValue, SinkRecord } from "../../../connect/data/record.ts";
+import type { Restore } from "../../../connect/data/restore.ts";
 import type {
   SchemaRegistry,
   SinkPosition,
@@ -25,6 +26,7 @@ export class TestSinkContext implements SinkTaskContext {
   readonly rejected: { readonly offset: number; readonly message: string }[] = [];
   readonly commits: SinkPosition[] = [];
   partitions = 1;
+  restore?: Restore;
 
   constructor(readonly toleratesErrors = false, readonly clock: Clock = systemClock) {}
 
@@ -48,6 +50,11 @@ export class TestSinkContext implements SinkTaskContext {
     this.commits.push(...positions);
     return Promise.resolve();
   }
+}
+
+/** Returns a first restore, in which partition 0 of the topic ended at the offset. */
+export function restoredAt(endOffset: number, topic = "t"): Restore {
+  return { id: "restored", endOffsets: new Map([[topic, [endOffset]]]), isConfirmed: true };
 }
 
 /** Returns a function that decodes text as JsonConverter does. */

@@ -8,6 +8,7 @@ import { z } from "zod";
 import { sleep } from "../../../../lib/async/clock.ts";
 import { RetriableError } from "../../../data/errors.ts";
 import type { SinkRecord } from "../../../data/record.ts";
+import { survivingEnd } from "../../../data/restore.ts";
 import type { SinkPartition, SinkPosition, SinkTaskContext } from "../../../plugins/plugin.ts";
 import type { PostgresConnection } from "../connection.ts";
 
@@ -36,6 +37,7 @@ const NOTE = z.object({
     server: z.string(),
     /** The offset after the batch's last record in the partition. */
     end: z.int(),
+    restoreId: z.string().optional(),
   }),
 });
 
@@ -72,8 +74,10 @@ export class CommitNotes {
   async assigned(positions: readonly SinkPosition[]): Promise<void> {
     for (const position of positions) {
       const note = parseNote(position.metadata);
-      if (note === null || note.end <= position.offset || !await this.isCommitted(note)) continue;
-      this.skipping.set(nameOf(position), { position, end: note.end });
+      if (note === null) continue;
+      const end = survivingEnd(this.context.restore, position, note);
+      if (end <= position.offset || !await this.isCommitted(note)) continue;
+      this.skipping.set(nameOf(position), { position, end });
     }
   }
 
@@ -104,12 +108,13 @@ export class CommitNotes {
     await this.auxiliary.query(COMMIT_HIGHER_ID);
     // Through a pooler, the other connection can outlive the server that assigned the ID.
     await this.database.query("SELECT");
+    const restoreId = this.context.restore?.id;
     const runs = [...Map.groupBy(records, ({ origin }) => nameOf(origin)).values()];
     await this.context.commit(...runs.map((run) => {
       const end = run.at(-1)!.origin.offset + 1;
       return {
         ...run[0].origin,
-        metadata: JSON.stringify({ postgresCommit: { xid, server, end } }),
+        metadata: JSON.stringify({ postgresCommit: { xid, server, end, restoreId } }),
       };
     }));
     await this.database.query("COMMIT");

@@ -15,11 +15,12 @@ import {
 } from "../../../../tests/support/connect/postgres_sink.ts";
 import {
   type RecordParts,
+  restoredAt,
   sinkRecord,
   TestSinkContext,
 } from "../../../../tests/support/connect/sink_context.ts";
 import type { RawConfig } from "../../../config/config_def.ts";
-import { DataError, RetriableError } from "../../../data/errors.ts";
+import { DataError, FatalError, RetriableError } from "../../../data/errors.ts";
 import { debeziumSink } from "./connectors.ts";
 
 type Cases = Record<string, (db: SinkDatabase) => Promise<void>>;
@@ -143,7 +144,8 @@ const numbered = (...offsets: number[]) => offsets.map((id) => sinkRecord(id, ro
 
 /** Opens a new task, which starts at the last position in `previous`. */
 async function resume(db: SinkDatabase, previous: TestSinkContext, config: RawConfig = {}) {
-  const task = await debeziumSink.open(db.config(config), new TestSinkContext());
+  const context = Object.assign(new TestSinkContext(), { restore: previous.restore });
+  const task = await debeziumSink.open(db.config(config), context);
   await task.assigned!(previous.commits.slice(-1));
   return Object.assign(task, { [Symbol.asyncDispose]: () => task.close() });
 }
@@ -167,6 +169,27 @@ const RESTARTS: Cases = {
     assertEquals(await task.flush!(), first.commits);
     await task.put(numbered(1, 2));
     assertEquals([await task.flush!(), await db.rows()], [[], ["(0)", "(1)", "(2)"]]);
+  },
+  async "a note does not skip new records at the offsets that a restore has lost"(db) {
+    await db.reset(LOG);
+    const first = await db.write({}, [[row(0, {}), row(1, {})]]);
+    first.restore = restoredAt(1);
+    await using task = await resume(db, first);
+    await task.put([...numbered(0), sinkRecord(1, row(5, {}))]);
+    assertEquals(await db.rows(), ["(0)", "(1)", "(5)"]);
+  },
+  async "a restored task fails if it could repeat inserts or reuse keys"(db) {
+    const assign = async (config: RawConfig, offset: number) => {
+      const context = new TestSinkContext();
+      context.restore = { ...restoredAt(2), isConfirmed: false };
+      const task = await debeziumSink.open(db.config(config), context);
+      await using _ = { [Symbol.asyncDispose]: () => task.close() };
+      await task.assigned!([{ topic: "t", partition: 0, offset }]);
+    };
+    await assertRejects(() => assign({}, 0), FatalError, "offsets 0 to 1 of t-0");
+    await assertRejects(() => assign({ "primary.key.mode": "kafka" }, 2), FatalError, "collide");
+    await assign({}, 2);
+    await assign(UPSERT, 0);
   },
   async "a note stays if the batch that reads past it fails"(db) {
     await db.reset(LOG);

@@ -17,6 +17,7 @@ import { CommitNotes } from "./commit_notes.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import { Destinations } from "./destinations.ts";
 import { resolveKeyChanges } from "./key_changes.ts";
+import { checkRestoredPosition } from "./restore_check.ts";
 import { type RowChange, toRowChange } from "./rows.ts";
 import { isDataError, isTransient, toDataError } from "./sql_errors.ts";
 import { StepWriter } from "./step_writer.ts";
@@ -80,6 +81,7 @@ export class PostgresSinkTask implements SinkTask {
   }
 
   assigned(positions: readonly SinkPosition[]): Promise<void> {
+    for (const position of positions) checkRestoredPosition(position, this.settings, this.context);
     return this.notes.assigned(positions);
   }
 

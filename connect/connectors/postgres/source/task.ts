@@ -1,6 +1,7 @@
 /** Runs the source: it checks the slot, takes a snapshot if one is due, and then streams. */
 import type { RawConfig } from "../../../config/config_def.ts";
 import { FatalError, RetriableError } from "../../../data/errors.ts";
+import { resetCommands } from "../../../data/restore.ts";
 import type { SourceBatch, SourceTaskContext } from "../../../plugins/plugin.ts";
 import { parseSourceConfig } from "./config/source_config.ts";
 import { listTables } from "./database/catalog.ts";
@@ -63,7 +64,8 @@ async function findStart(session: Session, stored: Position | null): Promise<Sta
     }
   }
   if (config["snapshot.mode"] !== "when_needed") {
-    throw new FatalError(`${problem}, so changes may have been lost. ${START_OVER}`);
+    const commands = resetCommands(session.context.connectorName);
+    throw new FatalError(`${problem}, so changes may have been lost. ${START_OVER}: ${commands}`);
   }
   logger.warn("taking a new snapshot, as snapshot.mode allows", { problem });
   if (slot !== null) await dropSlot(catalog, config);

@@ -1,0 +1,63 @@
+/** What a task knows of its cluster's last restore, after which lost offsets are assigned to new records. */
+import type { RecordOrigin } from "./record.ts";
+
+type Partition = Omit<RecordOrigin, "offset">;
+
+export interface Restore {
+  readonly id: string;
+  readonly previousId?: string;
+  /** Where the restored logs ended, by topic and partition. It omits topics that were created later. */
+  readonly endOffsets: ReadonlyMap<string, readonly number[]>;
+  /** Whether an operator has created, changed or restarted the connector since the restore. */
+  readonly isConfirmed: boolean;
+}
+
+export function restoredEnd(restore: Restore, { topic, partition }: Partition): number {
+  return restore.endOffsets.get(topic)?.[partition] ?? 0;
+}
+
+/** Returns the ID of a restore that distinguishes the record from lost ones with the same offset. */
+export function restoreIdAt(
+  restore: Restore | undefined,
+  origin: RecordOrigin,
+): string | undefined {
+  if (restore === undefined) return undefined;
+  return origin.offset < restoredEnd(restore, origin) ? restore.previousId : restore.id;
+}
+
+/** Returns the offset up to which a sink's note on a range still describes the same records. */
+export function survivingEnd(
+  restore: Restore | undefined,
+  partition: Partition,
+  note: { readonly end: number; readonly restoreId?: string },
+): number {
+  if (note.restoreId === restore?.id) return note.end;
+  if (restore === undefined || note.restoreId !== restore.previousId) return 0;
+  return Math.min(note.end, restoredEnd(restore, partition));
+}
+
+export function restartCommand(connector: string): string {
+  return `\`takhin connector restart ${shellWord(connector)}\``;
+}
+
+/** Quotes a connector's name for a command that the operator pastes into a shell. */
+export function shellWord(name: string): string {
+  return /^[\w.-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
+}
+
+/** The commands that make a source start as if it were new. */
+export function resetCommands(connector: string): string {
+  const name = shellWord(connector);
+  return whileStopped(name, `takhin connector reset-offsets ${name} --execute`);
+}
+
+/** The commands that store a source's offsets again, which confirms them after a restore. */
+export function confirmCommands(connector: string): string {
+  const name = shellWord(connector);
+  const store = `takhin connector set-offsets ${name} - --execute`;
+  return whileStopped(name, `takhin connector offsets ${name} --json | ${store}`);
+}
+
+function whileStopped(name: string, command: string): string {
+  return `\`takhin connector stop ${name} --wait && ${command} && takhin connector resume ${name}\``;
+}

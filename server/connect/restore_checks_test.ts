@@ -1,0 +1,72 @@
+import type { TextRecord } from "../../client/sequenced_topic.ts";
+import type { RestoredTopic } from "../../cluster/image/restore_point.ts";
+import { CONNECT_OFFSETS_TOPIC } from "../../config/internal_topics.ts";
+import { FatalError } from "../../connect/data/errors.ts";
+import { OffsetPartition, offsetRecord, outputRecord } from "../../connect/store/offset_records.ts";
+import { assertEquals, assertStringIncludes } from "../../lib/testing/assert.ts";
+import { SeededRandom } from "../../lib/testing/seeded_random.ts";
+import { checkRestoredSource } from "./restore_checks.ts";
+
+const OFFSET = offsetRecord("c", { partition: {}, offset: { n: 1 } });
+
+/** Returns the message that stops the connector `c`, or an empty string. */
+function verdict(
+  restored: TextRecord[],
+  topic: Partial<RestoredTopic>,
+  later: TextRecord[] = [],
+): string {
+  const stored = new OffsetPartition();
+  [...restored, ...later].forEach((record, position) => stored.apply(record, position));
+  const topics = [
+    { name: CONNECT_OFFSETS_TOPIC, id: "offsets", endOffsets: [restored.length] },
+    { name: "a-1", id: "a", endOffsets: [], ...topic },
+  ];
+  try {
+    checkRestoredSource({ id: "r", isCopy: false, topics }, "offsets", stored, "c");
+    return "";
+  } catch (error) {
+    if (error instanceof FatalError) return error.message;
+    throw error;
+  }
+}
+
+Deno.test("a restored source resumes only if its partitions have exactly its restored commits", () => {
+  const outcomes = new Set<string>();
+  for (let seed = 0; seed < 200; seed++) {
+    const random = new SeededRandom(seed);
+    const ends = [0, 0];
+    const commits = [0, 1, random.below(2), random.below(2), random.below(2)].map((partition) => {
+      const end = ends[partition] + 1 + random.below(3);
+      ends[partition] = end + 1;
+      return { records: [OFFSET, outputRecord("c", 0, `a-1-${partition}`, end)], ends: [...ends] };
+    });
+    const restored = commits.slice(0, 2 + random.below(4));
+    const endOffsets = ends.map((_, partition) => commits[random.below(5)].ends[partition]);
+    const signs = restored.at(-1)!.ends.map((end, i) => Math.sign(endOffsets[i] - end));
+    const message = verdict(restored.flatMap(({ records }) => records), { endOffsets });
+    const reported = signs.map((_, i) =>
+      Number(message.includes(`a-1-${i} may get`)) - Number(message.includes(`a-1-${i} has lost`))
+    );
+    assertEquals([reported, message === ""], [signs, signs.join() === "0,0"], `seed ${seed}`);
+    outcomes.add(signs.join());
+  }
+  assertEquals(outcomes.size, 9);
+});
+
+Deno.test("a restored source stops at a missing topic, a hole or unknown output, until its offsets are set", () => {
+  const commit = [OFFSET, outputRecord("c", 0, "a-1-0", 5)];
+  const cases: [TextRecord[], Partial<RestoredTopic>, string][] = [
+    [commit, { name: "other" }, "restored up to offset 0"],
+    [commit, { endOffsets: [6], incomplete: [0] }, "lost records before offset 6"],
+    [[OFFSET], {}, "it is unknown"],
+  ];
+  for (const [restored, topic, expected] of cases) {
+    assertStringIncludes(verdict(restored, topic, [outputRecord("d", 0, "b-0", 1)]), expected);
+    assertEquals(verdict(restored, topic, [OFFSET]), "");
+  }
+});
+
+Deno.test("a restored source resumes after the records of another connector in its partition", () => {
+  const records = [OFFSET, outputRecord("c", 0, "a-1-0", 5), outputRecord("d", 0, "a-1-0", 9)];
+  assertEquals(verdict(records, { endOffsets: [11] }), "");
+});
