@@ -18,6 +18,8 @@ export class OvertakenError extends Error {
 export class ManifestWriter {
   /** Null before the first read, and after a write whose outcome is unknown. */
   private stored: StoredManifest | null = null;
+  /** The manifest that this leader has last read or written. */
+  private lastKnown: Manifest | null = null;
   private generation = -1;
   isStopped = false;
 
@@ -91,6 +93,20 @@ export class ManifestWriter {
       );
     }
     this.stored = stored;
+    if (this.exists) this.lastKnown = stored.manifest;
+    else await this.replaceLost();
+  }
+
+  /** Only the manifest locates evicted records. A log without any is uploaded again instead. */
+  private async replaceLost(): Promise<void> {
+    const { lastKnown: manifest, partition: { log } } = this;
+    if (manifest?.writer.generation !== this.generation) return;
+    this.context.logger.warn("replacing a manifest that the object store has lost", {
+      log: log.name,
+    });
+    if (log.logStartOffset >= log.localStartOffset) return;
+    this.stored = { manifest, tag: null };
+    await this.swap(manifest);
   }
 
   /** Makes the next `load` necessary. */
@@ -117,6 +133,7 @@ export class ManifestWriter {
     } catch (error) {
       throw isStoreError(error, "conflict") ? new OvertakenError(error.message) : error;
     }
+    this.lastKnown = manifest;
     this.view.adopt(this.stored);
     this.requireLeading();
   }

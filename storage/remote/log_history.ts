@@ -19,7 +19,7 @@ export function compareHistory(log: PartitionLog, manifest: Manifest): History {
   const last = manifest.endOffset - 1;
   if (last < Math.max(logStartOffset, manifest.startOffset)) return "contains";
   // A follower of a compacted log sees an epoch start at its first remaining batch.
-  if (log.config.compact) {
+  if (log.config.compact || manifest.rewrite.isFinal === false) {
     return lastEpoch >= epochAt(manifest.epochs, last) ? "contains" : "diverged";
   }
   return conflictsAt(log, manifest, last) ? "diverged" : "contains";

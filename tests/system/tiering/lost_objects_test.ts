@@ -74,3 +74,19 @@ TieredCluster.test(
     await topic.assertReadable(5);
   },
 );
+
+TieredCluster.test(
+  "a leader with evicted records writes a lost manifest again",
+  {},
+  async (cluster) => {
+    const topic = await cluster.topic("t");
+    await topic.writeAndEvict(11);
+    for (const trigger of [() => cluster.runTasks(AUDIT_INTERVALS), () => topic.writeAndEvict(5)]) {
+      cluster.store.objects.delete(topic.prefix + MANIFEST_NAME);
+      await trigger();
+      await topic.untilUploaded(10);
+      await cluster.untilNoProblems();
+      await topic.assertReadable();
+    }
+  },
+);
