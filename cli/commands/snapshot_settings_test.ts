@@ -1,4 +1,6 @@
 /** What a snapshot preserves in addition to the records. */
+import { commitOffsets } from "../../client/admin/group_offsets.ts";
+import { OFFSETS_RETENTION, restoreNotesOf } from "../../cluster/backup/restored_settings.ts";
 import { incarnationOf } from "../../cluster/image/incarnation.ts";
 import {
   ConfigResourceType,
@@ -119,6 +121,11 @@ Deno.test("snapshot: ACLs and quotas are always restored, and credentials only f
       0,
     ]);
     assertStringIncludes(locked.out, "No client can authenticate");
+    const scram = ["--set", "sasl.enabled.mechanisms=SCRAM-SHA-256", "--to", `${snapshot}-data`];
+    assertStringIncludes(
+      (await run("snapshot", "restore", snapshot, ...scram)).err,
+      "has no users",
+    );
     const again = await source.restore(snapshot, "--set", "initial.users=root:new");
     assertEquals(Array.from(again.image.scramCredentials.values(), ({ name }) => name), [
       "root",
@@ -153,4 +160,15 @@ Deno.test("snapshot: a restored node lacks the identity that owns the object sto
   const { image } = await source.restore(await source.create("--all-topics", ...source.live));
   const keys = [...image.configs.values()].flatMap((configs) => [...configs.keys()]);
   assertEquals(keys.filter((key) => key.includes("remote")), []);
+});
+
+Deno.test("snapshot: committed offsets keep their retention", async () => {
+  await using source = await sourceOf({
+    [OFFSETS_RETENTION]: "99999",
+    "offsets.topic.num.partitions": "1",
+  });
+  using client = source.node.broker.serviceHost.internalClient("test");
+  await commitOffsets(client, "readers", [{ topic: "orders", partition: 0, offset: 1 }]);
+  const { image } = await source.restore(await source.create("--all-topics", ...source.live));
+  assertEquals(restoreNotesOf(image).get(OFFSETS_RETENTION), "99999");
 });

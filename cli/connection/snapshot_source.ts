@@ -1,7 +1,9 @@
 /** A snapshot source that queries a running broker through the Kafka protocol. */
+import { brokerConfigs } from "../../client/admin/broker_configs.ts";
 import { allGroupOverrides } from "../../client/admin/group_configs.ts";
 import { type ClusterClient, requireNoError, type TopicMetadata } from "../../client/cluster.ts";
 import { EARLIEST, LATEST } from "../../client/consumer/reader.ts";
+import { OFFSETS_RETENTION } from "../../cluster/backup/restored_settings.ts";
 import { PROTECTIVE_TOPIC_KEYS } from "../../cluster/backup/topic_defaults.ts";
 import { IMPORTED_EPOCH_MIN } from "../../cluster/image/read_only_mode.ts";
 import { ErrorCode, errorMessage, isRetriable, KafkaError } from "../../protocol/errors.ts";
@@ -131,6 +133,14 @@ export class BrokerSource implements SnapshotSource {
       );
       return undefined;
     }
+  }
+
+  /** Needs DescribeConfigs on the cluster, as `groups` does. */
+  async offsetsRetentionMinutes(): Promise<number | undefined> {
+    const node = (await this.cluster.nodes()).find(({ id }) => id === this.nodeId);
+    const configs = node === undefined ? [] : await brokerConfigs(this.cluster, node);
+    const value = configs.find(({ name }) => name === OFFSETS_RETENTION)?.value;
+    return value ? Number(value) : undefined;
   }
 
   /**

@@ -5,6 +5,9 @@ import { partitionRecordVersion } from "../features.ts";
 import { ConfigResourceType, type MetadataImage, NO_LEADER } from "../image/metadata_image.ts";
 import { restorePointRecords } from "../image/restore_point.ts";
 
+/** The source may have assigned producer IDs after its backup. This gap skips them. */
+export const PRODUCER_ID_GAP = 1_000_000_000;
+
 export interface RestoredRecordsOptions {
   readonly topics: readonly SnapshotTopic[];
   readonly groups: readonly SnapshotGroup[];

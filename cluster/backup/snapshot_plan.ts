@@ -13,7 +13,7 @@ import type { Random } from "../../lib/random.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { includesGroups } from "../../storage/backup/create.ts";
+import { includesGroups, SnapshotError } from "../../storage/backup/create.ts";
 import type { SnapshotGroup, SnapshotTopic } from "../../storage/backup/manifest.ts";
 import { hasRemoteStorage } from "../../storage/backup/tiered_topics.ts";
 import type { VerifiedSnapshot } from "../../storage/backup/verify.ts";
@@ -22,13 +22,17 @@ import { LOG_SUFFIX } from "../../storage/segment/file_names.ts";
 import { applyRecords } from "../image/apply.ts";
 import { ConfigResourceType, configsOf, EMPTY_IMAGE } from "../image/metadata_image.ts";
 import { snapshotWarnings } from "./internal_topic_warnings.ts";
+import { PRODUCER_ID_GAP } from "./restored_records.ts";
+import {
+  OFFSETS_RETENTION,
+  publicSettingsOf,
+  restoredSettingsRecords,
+} from "./restored_settings.ts";
 import { firstSchemaIdAfter } from "./schema_ids.ts";
+import { usesScram } from "./scram_users.ts";
 import { OMITTED_USERS, readSettings } from "./snapshot_settings.ts";
 import { highestSchemaIdInFiles } from "./source_settings.ts";
 import { preservingConfigs, topicDefaultsOf } from "./topic_defaults.ts";
-
-/** The source may have assigned producer IDs after the snapshot. This gap skips them. */
-const PRODUCER_ID_GAP = 1_000_000_000;
 
 export interface SnapshotPlanOptions {
   readonly files: FileSystem;
@@ -59,7 +63,7 @@ export class SnapshotPlan {
   constructor(private readonly options: SnapshotPlanOptions) {
     const { selected, snapshot: { manifest, producerIdMax } } = options;
     this.warnOfOmissions();
-    this.settings = this.planSettings();
+    this.settings = [...this.planSettings(), ...this.planOffsetsRetention()];
     this.groups = includesGroups(selected) ? manifest.groups ?? [] : [];
     this.nextProducerId = Math.max(manifest.nextProducerId, producerIdMax + 1) + PRODUCER_ID_GAP;
     this.firstSchemaId = this.planSchemaId();
@@ -112,7 +116,7 @@ export class SnapshotPlan {
   }
 
   private planSettings(): MetadataRecord[] {
-    const { files, snapshotDirectory, snapshot: { manifest }, initialUsers } = this.options;
+    const { files, snapshotDirectory, snapshot: { manifest }, config, initialUsers } = this.options;
     const records = readSettings(files, snapshotDirectory, manifest);
     const { image } = applyRecords(EMPTY_IMAGE, records, 0, 0);
     this.defaults.setDynamic(configsOf(image, ConfigResourceType.BROKER, ""), new Map());
@@ -124,13 +128,31 @@ export class SnapshotPlan {
     }
     if (image.scramCredentials.size > 0) return records;
     if (initialUsers.length > 0) this.warnings.push("Created the users in initial.users.");
-    else if (manifest.settings?.omitted.includes(OMITTED_USERS)) {
+    else if (usesScram(image, null, publicSettingsOf(config))) {
+      throw new SnapshotError(
+        "the configuration enables SCRAM, but the snapshot has no users; set " +
+          "TAKHIN_INITIAL_USERS=NAME:PASSWORD and run the command again",
+      );
+    } else if (manifest.settings?.omitted.includes(OMITTED_USERS)) {
       this.warnings.push(
         "No client can authenticate with SCRAM. To create users, restore to a new directory " +
           "with TAKHIN_INITIAL_USERS=NAME:PASSWORD; it has no effect when the node starts.",
       );
     }
     return [...records, ...initialUsers];
+  }
+
+  private planOffsetsRetention(): MetadataRecord[] {
+    const { selected, snapshot: { manifest: { settings } } } = this.options;
+    const minutes = settings?.offsetsRetentionMinutes;
+    if (!includesGroups(selected) || minutes === this.defaults.number(OFFSETS_RETENTION)) return [];
+    if (minutes !== undefined) {
+      return restoredSettingsRecords({ [OFFSETS_RETENTION]: String(minutes) });
+    }
+    this.warnings.push(
+      `Committed offsets do not expire until you set ${OFFSETS_RETENTION}, because its old value is unknown.`,
+    );
+    return restoredSettingsRecords(null);
   }
 
   private withRetention(topic: SnapshotTopic): SnapshotTopic {

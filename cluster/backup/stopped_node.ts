@@ -2,7 +2,7 @@
  * A snapshot source that reads the log directories of a cleanly stopped node. Start and end offsets
  * come from its checkpoint files. The caller holds the directory locks, so the files cannot change.
  */
-import type { BrokerConfig } from "../../config/broker_config.ts";
+import { BrokerConfig } from "../../config/broker_config.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import {
   LOG_START_CHECKPOINT,
@@ -33,6 +33,7 @@ import {
 } from "../image/metadata_image.ts";
 import { isImportedTopic } from "../image/read_only_mode.ts";
 import { readStoredImage } from "../metadata/stored_image.ts";
+import { OFFSETS_RETENTION } from "./restored_settings.ts";
 import {
   preservingConfigs,
   type TopicDefaults,
@@ -142,6 +143,12 @@ export class StoppedNode implements SnapshotSource {
       if (type !== ConfigResourceType.GROUP) return [];
       return [{ groupId, configs: Object.fromEntries(configs) }];
     }));
+  }
+
+  offsetsRetentionMinutes(): Promise<number | undefined> {
+    const minutes = this.options.configWith(this.image).number(OFFSETS_RETENTION);
+    const isBuiltIn = minutes === new BrokerConfig(new Map()).number(OFFSETS_RETENTION);
+    return Promise.resolve(isBuiltIn ? undefined : minutes);
   }
 
   private collectOffsets(

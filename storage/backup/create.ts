@@ -69,6 +69,8 @@ export interface SnapshotSource {
   nextProducerId(): Promise<number>;
   /** Returns the groups that have configs, or undefined if the source cannot provide them. */
   groups(): Promise<readonly SnapshotGroup[] | undefined>;
+  /** Returns `offsets.retention.minutes`, or undefined if it is unknown. */
+  offsetsRetentionMinutes?(): Promise<number | undefined>;
 }
 
 /** Group configs are saved and restored together with the topic that stores the groups. */
@@ -131,7 +133,8 @@ export async function createSnapshot(options: CreateOptions): Promise<CreatedSna
     const { topics } = created;
     const groups = includesGroups(topics) ? await source.groups() : undefined;
     const read = await options.readSettings?.(topics);
-    const settings = read && writeSettings(options, read);
+    const offsetsRetentionMinutes = groups && await source.offsetsRetentionMinutes?.();
+    const settings = read && writeSettings(options, { ...read, offsetsRetentionMinutes });
     writeManifest(files, directory, { ...about, nextProducerId, topics, groups, settings });
     return created;
   });

@@ -71,6 +71,8 @@ export interface SnapshotSettings {
   readonly omittedTopics: readonly string[];
   /** Absent if the node had no readable replica of `_schemas`. */
   readonly highestSchemaId?: number;
+  /** Absent if it is unknown, or if the snapshot has no groups. */
+  readonly offsetsRetentionMinutes?: number;
 }
 
 export interface SnapshotManifest {
@@ -184,6 +186,8 @@ function parseSettings(json: Field): SnapshotSettings {
     ...json.has("crc32c") && { crc32c: json.get("crc32c").text() },
     omitted: json.get("omitted").list().map((each) => each.text()),
     omittedTopics: json.get("omittedTopics").list().map((each) => each.text()),
+    ...json.has("offsetsRetentionMinutes") &&
+      { offsetsRetentionMinutes: json.get("offsetsRetentionMinutes").count() },
     ...json.has("highestSchemaId") && { highestSchemaId: json.get("highestSchemaId").count() },
   };
 }
