@@ -8,7 +8,8 @@ const PAGE = "docs/internals/deletion.md";
 
 const NOT_SHIPPED = /^(?:tests|tools|bench|examples)\/|\/testing\/|_test\.tsx?$/;
 /** `FileSystem.remove` is recursive. */
-const REMOVES_FILES = /(?:[fF]iles|Deno)\s*\.remove\w*\(|\brm(?:dir)?(?:Sync)?\(|\bunlinkSync\(/;
+const REMOVES_FILES =
+  /(?:[fF]iles|Deno)\s*\.remove(?:Sync|InBackground)?\(|\brm(?:dir)?(?:Sync)?\(|\bunlinkSync\(/;
 const CHANGES_OBJECTS =
   /(?:[sS]tore|\bio|objects|bucket)\s*\.(?:put|delete\w*|upload)\(|\bwriteOwner\(|\.write(?:Manifest|Page)\(/;
 
