@@ -1,4 +1,5 @@
 /** The parts of `compat`, with the data that determines when and at which size each runs. */
+import { disaster } from "./disaster/drill.ts";
 import type { KafkaTools } from "./kafka_tools.ts";
 import type { Lane } from "./lanes.ts";
 import { alerts } from "./parts/alerts.ts";
@@ -278,6 +279,12 @@ export const PARTS: Readonly<Record<string, Part>> = {
       "server/monitoring/",
       "tests/compat/alerts/",
     ],
+  },
+  disaster: {
+    run: disaster,
+    lane: "parallel",
+    seconds: { small: 60, full: 60 },
+    protects: ["cluster/remote_restore/", "server/connect/", "connect/connectors/s3/"],
   },
   tiered: {
     run: tiered,

@@ -26,6 +26,14 @@ export async function guideBlocks(section: string, step: string): Promise<string
   return Array.from(text.matchAll(/```\w+\n([^`]*)```/g), ([, block]) => block);
 }
 
+/** The guide's configuration for node 1, with the first three keys changed for another node. */
+export function forMachine(block: string, id: number): string {
+  return block.replace("node.id=1", `node.id=${id}`).replace(
+    /^(advertised\.listeners|ssl\.keystore\.location)=.*$/gm,
+    (line) => line.replaceAll("kafka-1", `kafka-${id}`),
+  );
+}
+
 /** A user's working directory and shell, with `takhin` on the PATH. */
 export class GuideReader implements AsyncDisposable {
   readonly nodes: NodeProcess[] = [];

@@ -1,6 +1,6 @@
 /** Runs the commands of docs/security/secure-a-cluster.md. */
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
-import { guideBlocks, GuideReader } from "../../support/guides/security_guide.ts";
+import { forMachine, guideBlocks, GuideReader } from "../../support/guides/security_guide.ts";
 
 const ONE_NODE = "Secure one node";
 const THREE_NODES = "Secure three nodes";
@@ -16,14 +16,6 @@ async function assertAliceIsRestricted(
   assertStringIncludes(output, "hello\n");
   assertStringIncludes(output, "orders");
   assert(!output.includes("payroll"), output);
-}
-
-/** The guide's configuration for node 1, with the first three keys changed for another node. */
-function forMachine(block: string, id: number): string {
-  return block.replace("node.id=1", `node.id=${id}`).replace(
-    /^(advertised\.listeners|ssl\.keystore\.location)=.*$/gm,
-    (line) => line.replaceAll("kafka-1", `kafka-${id}`),
-  );
 }
 
 Deno.test("security guide: one node", async () => {

@@ -1,0 +1,98 @@
+/** Connectors in clusters that are restored from a snapshot, or from a copy of the object store. */
+import { cp } from "node:fs/promises";
+import { pathToFileURL } from "node:url";
+import type { StoreStatus } from "../../../cluster/remote_restore/status.ts";
+import { CONNECT_CONFIGS_TOPIC, CONNECT_TOPICS } from "../../../config/internal_topics.ts";
+import { assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
+import { until } from "../../../lib/testing/wait.ts";
+import { ConnectApi } from "../../support/connect/connect_api.ts";
+import {
+  appendLines,
+  FAST_START,
+  fileSource,
+  waitForValues,
+} from "../../support/connect/connect_node.ts";
+import { NodeProcess } from "../../support/processes/node_process.ts";
+import { freePort, HOST } from "../../support/processes/ports.ts";
+import { runProgram, startArguments } from "../../support/processes/takhin.ts";
+import { TemporaryDirectory } from "../../support/temporary_directory.ts";
+
+async function takhin(...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await runProgram(args);
+  assertEquals(code, 0, stderr);
+  return stdout;
+}
+
+async function start(
+  root: TemporaryDirectory,
+  name: string,
+  configs: Record<string, string> = {},
+): Promise<NodeProcess & { api: ConnectApi }> {
+  const address = `${HOST}:${freePort()}`;
+  const files = root.join("files");
+  await Deno.mkdir(files, { recursive: true });
+  const settings = {
+    ...FAST_START,
+    ...configs,
+    "takhin.http.address": address,
+    "takhin.connect.file.dirs": files,
+  };
+  const node = await NodeProcess.start({ dataDirectory: root.join(name), settings });
+  return Object.assign(node, { api: new ConnectApi(`http://${address}/connect`) });
+}
+
+const valuesOf = (node: NodeProcess, topic: string, count: number): Promise<(string | null)[]> =>
+  node.withClient((client) => waitForValues(client, topic, count));
+
+Deno.test("after a snapshot restore, a source resumes only if its topic was restored", async () => {
+  await using root = await TemporaryDirectory.create();
+  await using original = await start(root, "original");
+  await appendLines(root.join("files/in"), "a");
+  for (const name of ["kept", "omitted"]) {
+    await original.api.put(name, fileSource("in", name));
+    await valuesOf(original, name, 1);
+  }
+  await original.stop();
+  const [snapshot, source] = [root.join("snapshot"), root.join("original")];
+  await takhin("snapshot", "create", "--all-topics", "--to", snapshot, "--log-dirs", source);
+  const topics = [...CONNECT_TOPICS, "kept"].join();
+  await takhin("snapshot", "restore", snapshot, "--topics", topics, "--to", root.join("restored"));
+
+  await appendLines(root.join("files/in"), "b");
+  await using restored = await start(root, "restored");
+  assertEquals(await valuesOf(restored, "kept", 2), ["a", "b"]);
+  const { trace } = await restored.api.waitForTask("omitted", "FAILED");
+  assertStringIncludes(trace!, "omitted-0 has lost records");
+});
+
+Deno.test("after a restore from a copy of the store, a connector waits for its restart", async () => {
+  await using root = await TemporaryDirectory.create();
+  const urlOf = (store: string) => pathToFileURL(root.join(store)).href;
+  const tiering = (store: string) => ({
+    "remote.log.storage.system.enable": "true",
+    "remote.log.manager.task.interval.ms": "200",
+    "takhin.remote.url": urlOf(store),
+    "takhin.encryption.keys": `k=${new Uint8Array(32).toBase64()}`,
+  });
+  await using original = await start(root, "original", tiering("store"));
+  await appendLines(root.join("files/in"));
+  await original.api.put("source", fileSource("in", "lines"));
+  await original.api.waitForTask("source", "RUNNING");
+  await until(async () => {
+    const output = await takhin("remote", "status", "--url", urlOf("store"), "--json");
+    const { partitions, unknownDirectories }: StoreStatus = JSON.parse(output);
+    return unknownDirectories.length === 0 &&
+      partitions.some(({ topic, endOffset }) => topic === CONNECT_CONFIGS_TOPIC && endOffset > 0);
+  }, "the backup of the connector");
+  await original.stop();
+  await cp(root.join("store"), root.join("copy"), { recursive: true });
+  const [, ...settings] = startArguments({ ...tiering("copy"), "log.dirs": root.join("restored") });
+  await takhin("remote", "restore", ...settings, "--apply");
+
+  await appendLines(root.join("files/in"), "a");
+  await using restored = await start(root, "restored", tiering("copy"));
+  const { trace } = await restored.api.waitForTask("source", "FAILED");
+  assertStringIncludes(trace!, "`takhin connector restart source`");
+  await takhin("connector", "restart", "source", "--url", restored.api.url);
+  assertEquals(await valuesOf(restored, "lines", 1), ["a"]);
+});
