@@ -2,6 +2,7 @@
  * Appends the records of a Produce request partition by partition, with the checks that Kafka
  * performs outside the log.
  */
+import { DivergedLogError } from "../../cluster/replicas/partition_tier.ts";
 import { DiskFullError } from "../../cluster/disk_pressure/disk_pressure.ts";
 import { type MetadataImage, partitionOf } from "../../cluster/image/metadata_image.ts";
 import { ReadOnlyTopicError } from "../../cluster/replicas/imported_log.ts";
@@ -354,7 +355,9 @@ function failureResponse(
   partition: Partition | undefined,
 ): PartitionResponse {
   const response = errorResponse(index, codeOf(error));
-  if (error instanceof DiskFullError) return { ...response, errorMessage: error.detail };
+  if (error instanceof DiskFullError || error instanceof DivergedLogError) {
+    return { ...response, errorMessage: error.detail };
+  }
   if (error instanceof KafkaError && EXPECTED_ERRORS.has(error.errorName)) return response;
   const logStartOffset = partition?.log.logStartOffset ?? -1;
   if (!(error instanceof RecordValidationError)) {

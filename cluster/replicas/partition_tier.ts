@@ -15,6 +15,16 @@ export class RemotePendingError extends KafkaError {
   }
 }
 
+export class DivergedLogError extends KafkaError {
+  constructor(logName: string) {
+    super(
+      "KAFKA_STORAGE_ERROR",
+      `${logName} accepts no records, because a copy or a restore of this cluster has written to ` +
+        "the object store; see /health and `takhin remote restore`",
+    );
+  }
+}
+
 export interface RemoteRecords {
   /** Null if the first batch exceeds the size limit. */
   readonly slice: LogSlice | null;

@@ -1,6 +1,5 @@
 /** The store operations of a partition's leader in one epoch. They run one at a time. */
 import { isStoreError, StoreError } from "../../lib/object_store/object_store.ts";
-import { KafkaError } from "../../protocol/errors.ts";
 import { staysLocal } from "../../storage/log/log_config.ts";
 import { EVICTED_MARKER, UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
 import {
@@ -18,6 +17,7 @@ import {
 import { completeTransactions, rebuildAsLeader } from "../../storage/remote/rebuild_log.ts";
 import { successionOf } from "../image/incarnation.ts";
 import type { Partition } from "../replicas/partition.ts";
+import { DivergedLogError } from "../replicas/partition_tier.ts";
 import { predatesDisabling, type TieringContext } from "./context.ts";
 import type { ManifestView } from "./manifest_view.ts";
 import { ManifestWriter } from "./manifest_writer.ts";
@@ -67,12 +67,7 @@ export class LeaderWork {
   requireWritable(): void {
     if (!this.isDiverged && this.context.claim.divergence === null) return;
     const { log } = this.partition;
-    if (log.config.remote === null) return;
-    throw new KafkaError(
-      "KAFKA_STORAGE_ERROR",
-      `${log.name} accepts no records, because a copy or a restore of this cluster has written ` +
-        "to the object store. See /health and `takhin remote restore`.",
-    );
+    if (log.config.remote !== null) throw new DivergedLogError(log.name);
   }
 
   /** Performs the most urgent operation. Returns false if there is none. */

@@ -83,7 +83,7 @@ export class TieredCluster extends ScriptedCluster {
 
   /** The nodes must be stopped. */
   replaceDisks(disks: readonly MemoryFiles[]): void {
-    for (const [i, machine] of this.machines.entries()) machine.disk = disks[i].copy();
+    for (const [i, disk] of disks.entries()) this.machines[i].disk = disk.copy();
   }
 
   /** Returns a stopped cluster with the same config and store, on a separate network. */
