@@ -139,6 +139,8 @@ export interface SourceConnector extends Connector {
   readonly type: "source";
   /** Caps `tasks.max`. */
   readonly tasksMax?: number;
+  /** Set if `read` compares its offset with the external system, and then reports progress before any batch. */
+  readonly verifiesOffset?: true;
   /** Throws `DataError` unless an operator may store these offsets. */
   checkOffsets?(config: RawConfig, offsets: readonly SourceOffset[]): void;
   /** The runtime pulls batches, so it may not ask for the next one for a long time. A task that ends stays RUNNING. */

@@ -11,7 +11,7 @@ import { topicNameProblem } from "../../protocol/topic_name.ts";
 import { parseConfig, type Parsed } from "../config/config_def.ts";
 import { DataError } from "../data/errors.ts";
 import type { ConnectRecord } from "../data/record.ts";
-import type { SourceBatch, SourceConnector } from "../plugins/plugin.ts";
+import type { SourceBatch, SourceConnector, TaskProgress } from "../plugins/plugin.ts";
 import { compressionOf, PRODUCER_OVERRIDES } from "./config/client_overrides.ts";
 import { SOURCE_CONFIG } from "./config/connector_config.ts";
 import { BadRecord, ErrorPolicy, type Slot } from "./error_policy.ts";
@@ -70,11 +70,18 @@ class SourceRunner {
       await control.unlessStopped(options.confirmOwnership());
       const offset = await control.unlessStopped(options.offsets.read(control.stopSignal));
       await control.untilResumed();
-      batches = connector.read(options.config, { ...control.context, offset })
+      const verified = Promise.withResolvers<void>();
+      // A gap is likely after a restore, so the writer must not report RUNNING before the check.
+      if (options.restore === undefined || !connector.verifiesOffset) verified.resolve();
+      const report = (progress: TaskProgress) => {
+        verified.resolve();
+        control.context.report(progress);
+      };
+      batches = connector.read(options.config, { ...control.context, offset, report })
         [Symbol.asyncIterator]();
       await Promise.all([
-        writer.run().catch(fail),
-        this.read(batches, converters, writer).catch(fail),
+        verified.promise.then(() => writer.run()).catch(fail),
+        this.read(batches, converters, writer).catch(fail).finally(verified.resolve),
       ]);
     } catch (error) {
       fail(error);

@@ -9,6 +9,8 @@ export interface NodeParts {
   readonly host: NodeServiceHost;
   readonly serviceRunner: Pick<ServiceRunner, "handle">;
   readonly logger: LogOutput;
+  /** Returns an error while the object store shows that this cluster is an outdated copy or a clone. */
+  readonly storeDivergence?: () => Error | null;
 }
 
 /** The client ID of the node's own requests for Connect. */

@@ -1,4 +1,5 @@
 /** Runs one generation of a task on this node, and restarts it with backoff after a retriable failure. */
+import { RetriableError } from "../../connect/data/errors.ts";
 import type { SourceOffset } from "../../connect/data/record.ts";
 import type { Restore } from "../../connect/data/restore.ts";
 import type { Owner, StoredConnector } from "../../connect/store/connector.ts";
@@ -70,6 +71,10 @@ export class SupervisedTask {
 
   get isStopped(): boolean {
     return this.stopping.signal.aborted;
+  }
+
+  get isRunning(): boolean {
+    return this.current !== null;
   }
 
   /** Whether the connector has the same generation of this task. */
@@ -148,6 +153,12 @@ export class SupervisedTask {
   /** Returns null if the task was stopped. */
   private async attempt(): Promise<TaskFailure | null> {
     await this.unlessStopped(this.claim());
+    const divergence = this.runtime.node.storeDivergence?.();
+    if (divergence) {
+      throw new RetriableError(
+        `Connectors do not run in a copy of a cluster: ${divergence.message}`,
+      );
+    }
     const restore = this.runtime.checkRestore(this.connector);
     const lease = await this.leaseWorker();
     const { worker, started } = lease;

@@ -203,9 +203,12 @@ export class Supervisor implements TaskRuntime {
   private assignTasks(): void {
     if (this.isClosed) return;
     const owned = this.ownedTasks();
+    // A clone must not use the external systems of its original. The next task reports the reason.
+    const isDiverged = Boolean(this.node.storeDivergence?.());
     for (const [key, task] of this.tasks) {
       const connector = owned.get(key)?.connector;
-      if (task.isStopped || (connector !== undefined && task.matches(connector))) continue;
+      const isCurrent = connector !== undefined && task.matches(connector);
+      if (task.isStopped || (isCurrent && !(isDiverged && task.isRunning))) continue;
       void this.stopTask(key, task);
     }
     for (const [key, { connector, id, term }] of owned) {

@@ -9,7 +9,7 @@ import { GuideReader } from "../../support/guides/security_guide.ts";
 import { S3_SKIP_REASON, startS3Server } from "../../support/s3_server.ts";
 import type { Check, Report } from "../report.ts";
 import { SecuredCluster } from "./secured_cluster.ts";
-import { CHANGES, numbers, Workload } from "./workload.ts";
+import { CHANGES, MIRROR, numbers, Workload } from "./workload.ts";
 
 export async function disaster(report: Report): Promise<void> {
   const skipReason = S3_SKIP_REASON ?? POSTGRES_SKIP_REASON;
@@ -24,7 +24,7 @@ export async function disaster(report: Report): Promise<void> {
 
 async function process(workload: Workload, first: number, last: number): Promise<void> {
   await workload.write(first, last);
-  for (const topic of [CHANGES, "complete", "cut", "word-counts"]) {
+  for (const topic of [CHANGES, MIRROR, "complete", "cut", "word-counts"]) {
     assertEquals(await workload.values(topic, last), numbers(1, last), topic);
   }
   assertEquals(await workload.completedJobs(last), numbers(1, last));
@@ -35,7 +35,7 @@ async function process(workload: Workload, first: number, last: number): Promise
 async function delayUploads(cluster: SecuredCluster): Promise<string[]> {
   using client = cluster.client();
   const topics = (await client.metadata(null)).topics.map(({ name }) => name!)
-    .filter((name) => !name.startsWith("_") && name !== "complete");
+    .filter((name) => !name.startsWith("_") && name !== "complete" && name !== MIRROR);
   await cluster.shell(
     topics.map((name) => `takhin topic alter ${name} --config takhin.remote.lag.ms=1h`).join("\n"),
   );
@@ -72,6 +72,7 @@ function steps(cluster: SecuredCluster, workload: Workload): Record<string, Chec
       await cluster.waitForUploads(delayed);
       await cluster.destroy();
       await workload.killApplication();
+      await workload.advanceSlot("mirror");
     },
     async "the guide restores it, with its users, API key and retention"() {
       await cluster.restore();
@@ -80,10 +81,14 @@ function steps(cluster: SecuredCluster, workload: Workload): Record<string, Chec
       assertStringIncludes(await cluster.shell("takhin topic describe words"), "retention.ms=-1");
     },
     async "CDC names its gap, and the remedy captures every row"() {
-      await runRemedy(cluster, "cdc", `${CHANGES}-0 has lost records`, "reset-offsets");
+      await runRemedy(cluster, "shop", `${CHANGES}-0 has lost records`, "reset-offsets");
       await workload.values(CHANGES, 15);
       await workload.write(11, 15);
       assertEquals(await workload.values(CHANGES, 20), [...numbers(1, 5), ...numbers(1, 15)]);
+    },
+    async "CDC with a complete topic names the slot that is ahead, and the remedy works"() {
+      await runRemedy(cluster, "mirror", "ahead of the stored offset", "reset-offsets");
+      assertEquals(await workload.values(MIRROR, 25), [...numbers(1, 10), ...numbers(1, 15)]);
     },
     async "a source with a complete topic resumes exactly once"() {
       assertEquals(await workload.values("complete", 15), numbers(1, 15));

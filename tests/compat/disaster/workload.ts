@@ -2,7 +2,7 @@
 import { fileURLToPath } from "node:url";
 import { listPages } from "../../../lib/object_store/object_store.ts";
 import { S3Store } from "../../../lib/object_store/s3/s3_store.ts";
-import { eventually } from "../../../lib/testing/wait.ts";
+import { eventually, until } from "../../../lib/testing/wait.ts";
 import { connectionConfig } from "../../support/connect/cdc/connection_config.ts";
 import { appendLines, fileSource, waitForValues } from "../../support/connect/connect_node.ts";
 import type { PostgresServer } from "../../support/connect/postgres.ts";
@@ -13,6 +13,7 @@ import type { SecuredCluster } from "./secured_cluster.ts";
 /** The name ends like a topic ID, and its archive shares the directory `topics/` with tiered storage. */
 const TABLE = "customer_order_history";
 export const CHANGES = `shop.public.${TABLE}`;
+export const MIRROR = `mirror.public.${TABLE}`;
 
 const APPLICATION = fileURLToPath(new URL("application.ts", import.meta.url));
 const USER = { username: "app", password: "app-password" };
@@ -38,7 +39,8 @@ export class Workload implements AsyncDisposable {
 
   async create(): Promise<void> {
     const { cluster, cluster: { api }, s3 } = this;
-    await this.sql(`CREATE TABLE ${TABLE} (id int PRIMARY KEY)`);
+    await this.sql(`CREATE TABLE ${TABLE} (id int PRIMARY KEY);
+      CREATE PUBLICATION dbz_publication FOR ALL TABLES`);
     await cluster.shell(`
       touch files/lines
       echo ${USER.password} | takhin user add app
@@ -47,12 +49,15 @@ export class Workload implements AsyncDisposable {
       takhin acl add app all --transactional-id word-count --prefix
       for topic in jobs words word-counts ${CHANGES}; do takhin topic create $topic; done`);
     this.startApplication();
-    await api.put("cdc", {
-      "connector.class": "io.debezium.connector.postgresql.PostgresConnector",
-      "topic.prefix": "shop",
-      ...connectionConfig(this.postgres),
-      ...SCHEMALESS,
-    });
+    for (const name of ["shop", "mirror"]) {
+      await api.put(name, {
+        "connector.class": "io.debezium.connector.postgresql.PostgresConnector",
+        "topic.prefix": name,
+        "slot.name": name,
+        ...connectionConfig(this.postgres),
+        ...SCHEMALESS,
+      });
+    }
     await api.put("archive", {
       "connector.class": "io.confluent.connect.s3.S3SinkConnector",
       "topics": CHANGES,
@@ -87,13 +92,27 @@ export class Workload implements AsyncDisposable {
       seq ${first} ${last} | sed 's/.*/word/' | takhin produce words`);
   }
 
+  /** Has the effect of a commit that the connector confirmed to PostgreSQL after the last upload. */
+  async advanceSlot(name: string): Promise<void> {
+    await using connection = await this.postgres.connect();
+    await connection.query("CREATE TABLE unrelated ()");
+    const advance = `SELECT pg_replication_slot_advance(slot_name, pg_current_wal_lsn())
+      FROM pg_replication_slots WHERE slot_name = $1 AND NOT active`;
+    await until(
+      async () => (await connection.query(advance, [name])).rows.length > 0,
+      "an idle slot",
+    );
+  }
+
   /** Waits for at least `count` records. */
   async values(topic: string, count: number): Promise<number[]> {
     using client = this.cluster.client();
     const values = await waitForValues(client, topic, count).catch((error) => {
       throw new Error(`${error.message}; the application logged: ${this.application!.stderr}`);
     });
-    return values.map((value) => topic === CHANGES ? JSON.parse(value!).after.id : Number(value));
+    return values.map((value) =>
+      topic.endsWith(TABLE) ? JSON.parse(value!).after.id : Number(value)
+    );
   }
 
   completedJobs(count: number): Promise<number[]> {

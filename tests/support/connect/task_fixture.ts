@@ -125,7 +125,7 @@ export class TaskFixture implements AsyncDisposable {
     const offsets = this.offsetStore;
     const replicationFactor = (await this.cluster.nodes()).length;
     await createTopicIfMissing(this.cluster, offsets.topic, { replicationFactor });
-    return this.track(startSourceTask({ type: "source", config: {}, read }, {
+    return this.track(startSourceTask({ type: "source", config: {}, read, verifiesOffset: true }, {
       ...this.options(config),
       transactionalId: this.name,
       offsets,

@@ -13,6 +13,7 @@ import {
   TaskFixture,
   textRecord,
 } from "../../support/connect/task_fixture.ts";
+import { restoredAt } from "../../support/connect/sink_context.ts";
 import { intercepted } from "../../support/client/intercepted_client.ts";
 import { TestCluster } from "../../support/test_cluster.ts";
 import { committedRecords } from "../../support/client/topic_contents.ts";
@@ -53,6 +54,23 @@ const CASES: Record<string, (f: TaskFixture) => Promise<void>> = {
     const [first] = await committedRecords(f.cluster, f.name);
     assertEquals([first.key, first.timestamp, first.headers], ["key", 1234, [["n", "7"]]]);
     assertEquals([f.states, f.topics], [["RUNNING", "RUNNING"], [f.name, f.name]]);
+  },
+
+  async "after a restore, it is RUNNING only once the source has verified its offset"(f) {
+    const start = (hasGap: boolean) =>
+      f.startSource(
+        async function* (config, context) {
+          if (hasGap) throw new FatalError("gap");
+          context.report({});
+          yield* textSource(f, "a")(config, context);
+        },
+        {},
+        { restore: restoredAt(0) },
+      );
+    assertEquals([(await (await start(true)).ended)?.message, f.states], ["gap", []]);
+    const task = await start(false);
+    await f.until(task, () => task.counters.commits === 1);
+    assertEquals(f.states, ["RUNNING"]);
   },
 
   async "it fences its predecessor before it confirms ownership, and reads nothing without it"(f) {

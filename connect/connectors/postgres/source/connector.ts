@@ -9,6 +9,7 @@ export const postgresSource: SourceConnector = {
   type: "source",
   config: SOURCE_KEYS,
   tasksMax: 1,
+  verifiesOffset: true,
   validate,
   checkOffsets,
   read: readChanges,
