@@ -15,7 +15,7 @@ export async function uploadEncrypted(
   keys: EncryptionKeys,
   upload: (job: UploadJob) => Promise<UploadResult>,
 ): Promise<UploadResult> {
-  const segmentPath = `${job.spoolPath}.encrypted`;
+  const segmentPath = `${job.spoolPath}.encrypted.tmp`;
   files.createDirectory(parentPath(segmentPath));
   try {
     const range = writeCopy(files, new BatchCipher(random).use(keys), job, segmentPath);

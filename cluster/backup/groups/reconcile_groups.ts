@@ -17,6 +17,7 @@ import {
 import { RestoredShareGroups } from "../share_corrections.ts";
 import { decodeCommit, encodeCommit, type OffsetReset, unlessUnknown } from "./commits.ts";
 import { ConsumerOffsets, type Correction } from "./consumer_offsets.ts";
+import { memberRemovals } from "./group_members.ts";
 import {
   type LogOptions,
   RestoredLog,
@@ -50,6 +51,7 @@ export async function reconcileGroups(
   );
   for (const log of partitions) {
     await groups.correctOffsets(log, applications.get(log.partition) ?? []);
+    await log.append(memberRemovals(log, options.clock.now()));
   }
   await groups.correctShareGroups();
   updateCheckpoints(options, directory, [...logs.values()].flat());

@@ -55,6 +55,8 @@ interface Outline {
   /** Compaction has removed no record outside this inclusive range. */
   firstRemoved: number;
   lastRemoved: number;
+  /** The timestamp of the last batch up to `intactEnd`, or Infinity if the whole log is intact. */
+  intactUntilMs: number;
 }
 
 export class RestoredLog {
@@ -141,6 +143,7 @@ export class RestoredLog {
       recordsEnd: 0,
       firstRemoved: Infinity,
       lastRemoved: -1,
+      intactUntilMs: 0,
     };
     const open = new Map<number, { baseOffset: number; nextOffset: number }[]>();
     let expected = 0;
@@ -153,6 +156,7 @@ export class RestoredLog {
       if (baseOffset > expected) noteRemoval(baseOffset);
       if (batch.recordCount < nextOffset - baseOffset) noteRemoval(nextOffset);
       expected = nextOffset;
+      if (baseOffset <= this.intactEnd) outline.intactUntilMs = batch.maxTimestamp;
       const keyId = keyIdOf(batch);
       if (keyId !== null) outline.keyIds.add(keyId);
       if (batch.isControl) {
@@ -169,6 +173,9 @@ export class RestoredLog {
       } else outline.recordsEnd = nextOffset;
     }
     if (expected < this.endOffset) noteRemoval(this.endOffset);
+    if ((this.restored.abortedFrom ?? this.restored.lostFrom) === undefined) {
+      outline.intactUntilMs = Infinity;
+    }
     return outline;
   }
 

@@ -81,9 +81,10 @@ export class StreamsHistory {
       ...Map.groupBy(this.changes.filter(({ source }) => includes(source)), ({ step }) => step),
     ];
     const last = steps.at(-1)?.[0] ?? { baseOffset: -1, timeMs: 0 };
-    // A commit can depend on an earlier one that the restore has lost or aborted.
-    const isComplete = log.restored.lostFrom === undefined || log.outline.lastRemoved < 0;
-    if (isComplete && last.baseOffset < log.intactEnd) {
+    // A commit that the restore has lost or aborted may have replaced earlier ones, and later ones may depend on it.
+    const { intactEnd, outline: { intactUntilMs } } = log;
+    const isComplete = intactUntilMs === Infinity || log.hasHistoryAt(intactEnd, intactUntilMs);
+    if (isComplete && last.baseOffset < intactEnd) {
       yield { offsets, isLatest: true, timeMs: last.timeMs };
     }
     for (let i = steps.length - 1; i >= 0; i--) {
@@ -93,9 +94,10 @@ export class StreamsHistory {
         if (previous === undefined) offsets.delete(source);
         else offsets.set(source, taskOffsetOf(previous));
       }
-      const isIntact = (steps[i - 1]?.[0].baseOffset ?? -1) < log.intactEnd;
-      if (isIntact && log.hasHistoryAt(step.baseOffset, step.timeMs)) {
-        yield { offsets, isLatest: false, timeMs: step.timeMs };
+      if (i > 0 && steps[i - 1][0].baseOffset >= intactEnd) continue;
+      const timeMs = Math.min(step.timeMs, intactUntilMs);
+      if (log.hasHistoryAt(Math.min(step.baseOffset, intactEnd), timeMs)) {
+        yield { offsets, isLatest: false, timeMs };
       }
     }
   }
