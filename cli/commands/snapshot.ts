@@ -311,7 +311,7 @@ export const snapshotCreate: Command = {
     },
     ...CONFIG_OPTIONS,
     "without-secrets": {
-      summary: "Omit SCRAM users and API keys (default: included with --all-topics)",
+      summary: "Omit SCRAM users and API keys from --all-topics",
     },
     offline: { summary: "Fail unless the broker is stopped" },
     json: JSON_OPTION,
@@ -375,6 +375,14 @@ function verifyWithProgress(directory: string): Promise<VerifiedSnapshot> {
   });
 }
 
+/** `configFrom` would reject the positional argument. */
+function targetConfigFrom(args: Arguments): BrokerConfig {
+  const values = configFrom(
+    new Arguments([], { config: args.text("config"), set: args.texts("set") }),
+  );
+  return new BrokerConfig(checkBrokerConfigs(Object.entries(values)));
+}
+
 async function restore(args: Arguments): Promise<number> {
   const snapshotDirectory = onlyArgument(args, "snapshot directory");
   const dataDirectory = args.text("to");
@@ -384,10 +392,8 @@ async function restore(args: Arguments): Promise<number> {
   const nodeId = args.integer("node-id", 0) ?? DEFAULT_NODE_ID;
   const clusterId = args.text("cluster-id") ?? randomUuid(systemRandom);
   const names = args.text("topics");
-  const values = configFrom(
-    new Arguments([], { config: args.text("config"), set: args.texts("set") }),
-  );
-  const config = new BrokerConfig(checkBrokerConfigs(Object.entries(values)));
+  const config = targetConfigFrom(args);
+  const { cipher } = new NodeEncryption(config, { ...SYSTEM, logger: silentLog });
   const snapshot = await verifyWithProgress(snapshotDirectory);
   if (snapshot.problems.length > 0) {
     throw new SnapshotError("the snapshot is corrupt; nothing was restored");
@@ -410,6 +416,7 @@ async function restore(args: Arguments): Promise<number> {
     restoreSnapshot({
       ...SYSTEM,
       ...plan,
+      cipher,
       snapshotDirectory,
       dataDirectory,
       nodeId,
@@ -419,7 +426,8 @@ async function restore(args: Arguments): Promise<number> {
     })
   );
   const { createdAt } = snapshot.manifest;
-  const { warnings, expiring, firstSchemaId } = plan;
+  const { omitted, expiring, firstSchemaId } = plan;
+  const warnings = [...plan.warnings, ...restored.warnings];
   if (args.has("json")) {
     const about = { directory: dataDirectory, nodeId, clusterId, createdAt };
     printJson({
@@ -427,6 +435,7 @@ async function restore(args: Arguments): Promise<number> {
       ...restored,
       topics: topicsJson(topics),
       warnings,
+      omitted,
       expiring,
       firstSchemaId,
     });
@@ -437,15 +446,19 @@ async function restore(args: Arguments): Promise<number> {
   );
   printOmitted(topics);
   for (const warning of warnings) printLine(warning);
-  printChanges(restored);
-  if (firstSchemaId !== null) printLine(`New schemas get IDs from ${firstSchemaId}.`);
+  printChanges(plan, restored);
   printLine(
     `${dataDirectory} is now the data directory of node ${nodeId} in cluster ${clusterId}.`,
   );
   return ExitCode.OK;
 }
 
-function printChanges({ abortedTransactions, offsetResets }: RestoredSnapshot): void {
+function printChanges(
+  { omitted, firstSchemaId }: SnapshotPlan,
+  { abortedTransactions, offsetResets }: RestoredSnapshot,
+): void {
+  if (omitted.length > 0) printLine(`The snapshot omits: ${omitted.join(", ")}.`);
+  if (firstSchemaId !== null) printLine(`New schemas get IDs from ${firstSchemaId}.`);
   const changes = [
     ...abortedTransactions.map(({ topic, partition, producerId, firstOffset }) =>
       `Aborted the unfinished transaction of producer ${producerId} at offset ${firstOffset} of ${topic}-${partition}.`
@@ -491,7 +504,7 @@ export const snapshotRestore: Command = {
     "__consumer_offsets",
     "is restored too, groups keep their committed offsets and configs. Share groups also need",
     "__share_group_state. If it is interrupted, delete DATA_DIR and start again.",
-    "The configuration provides only topic defaults, and initial.users if the snapshot has no users.",
+    "The configuration provides encryption keys, and initial.users if the snapshot has no users.",
   ].join("\n"),
   run: (args) => reportingFailures(() => restore(args)),
 };

@@ -109,13 +109,16 @@ export class BrokerSource implements SnapshotSource {
     return this.offsets(topics, LATEST, READ_UNCOMMITTED);
   }
 
-  async nextProducerId(): Promise<number> {
-    const response = await this.cluster.request(InitProducerId, {
-      transactionalId: null,
-      transactionTimeoutMs: 0,
+  nextProducerId(): Promise<number> {
+    // Kafka responds with COORDINATOR_LOAD_IN_PROGRESS until it has its first block of IDs.
+    return this.cluster.withRetries(async () => {
+      const response = await this.cluster.request(InitProducerId, {
+        transactionalId: null,
+        transactionTimeoutMs: 0,
+      });
+      requireNoError(response.errorCode);
+      return response.producerId + 1;
     });
-    requireNoError(response.errorCode);
-    return response.producerId + 1;
   }
 
   /** A backup of the records must not fail because its user lacks the ACLs for group configs. */

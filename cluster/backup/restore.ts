@@ -12,6 +12,7 @@ import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { encodeMetadataRecord, type MetadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { BOOTSTRAP_FILE, snapshotBytes } from "../../raft/log/snapshot.ts";
 import { writeCleanShutdown } from "../../storage/text_formats.ts";
+import type { BatchCipher } from "../../storage/encryption/batch_cipher.ts";
 import { logConfigOf } from "../../storage/log/log_config.ts";
 import { writeMetaProperties } from "../../storage/manager/meta_properties.ts";
 import { SnapshotError } from "../../storage/backup/create.ts";
@@ -20,14 +21,17 @@ import { type RestoredLogs, restoreLogs } from "../../storage/backup/restore_log
 import { fillDirectory, isNodeFile } from "../../storage/backup/target_directory.ts";
 import { withoutTiering } from "../../storage/backup/tiered_topics.ts";
 import { bootstrapRecords } from "../controller/bootstrap.ts";
+import type { OffsetReset } from "./groups/commits.ts";
+import { reconcileGroups } from "./groups/reconcile_groups.ts";
 import { writeMetadataLog } from "./metadata_log.ts";
 import { restoredRecords } from "./restored_records.ts";
-import { type OffsetReset, reconcileShareGroups } from "./share_groups.ts";
 
 export interface RestoreOptions {
   readonly files: FileSystem;
   readonly clock: Clock;
   readonly random: Random;
+  /** Needed only to roll back a streams application that has encrypted topics. */
+  readonly cipher?: BatchCipher;
   readonly snapshotDirectory: string;
   /** The topics to restore. The snapshot must have been verified. */
   readonly topics: readonly SnapshotTopic[];
@@ -35,6 +39,8 @@ export interface RestoreOptions {
   readonly groups: readonly SnapshotGroup[];
   /** ACLs, quotas, credentials and broker configs. */
   readonly settings: readonly MetadataRecord[];
+  /** Unless set, a transaction that the restore aborts may have committed in the source. */
+  readonly hasTransactionOutcomes?: boolean;
   /** A producer ID greater than every ID in these topics. */
   readonly nextProducerId: number;
   /** The target directory, which must be empty or not exist. */
@@ -49,6 +55,7 @@ export interface RestoreOptions {
 
 export interface RestoredSnapshot extends RestoredLogs {
   readonly offsetResets: readonly OffsetReset[];
+  readonly warnings: readonly string[];
 }
 
 /**
@@ -79,9 +86,20 @@ async function populateDirectory(options: RestoreOptions): Promise<RestoredSnaps
   const configOf = ({ configs }: SnapshotTopic) =>
     logConfigOf(new TopicConfig(new Map(Object.entries(configs)), defaults), defaults);
   const restored = await restoreLogs({ ...options, configOf });
-  // A share group may have consumed records of an open transaction, which the snapshot omits.
-  const topics = restored.topics.map((topic) => ({ ...topic, config: configOf(topic) }));
-  const offsetResets = await reconcileShareGroups(options, dataDirectory, topics);
+  const cut = options.hasTransactionOutcomes
+    ? []
+    : restored.abortedTransactions.toSorted((a, b) => a.firstOffset - b.firstOffset);
+  const topics = restored.topics.map((topic) => ({
+    ...topic,
+    config: configOf(topic),
+    partitions: topic.partitions.map((partition, i) => ({
+      ...partition,
+      abortedFrom: cut.find((each) => each.topic === topic.name && each.partition === i)
+        ?.firstOffset,
+    })),
+  }));
+  // A group may have consumed records of an open transaction, which the snapshot omits.
+  const { offsetResets, warnings } = await reconcileGroups(options, dataDirectory, topics);
   options.onStep("writing the metadata log");
   const brokerEpoch = await writeMetadataLog({
     ...options,
@@ -100,5 +118,5 @@ async function populateDirectory(options: RestoreOptions): Promise<RestoredSnaps
   // Written last, because a node does not start from a directory that has logs but no
   // meta.properties.
   writeMetaProperties(files, dataDirectory, { nodeId, clusterId, directoryId }, clock.now());
-  return { ...restored, offsetResets };
+  return { ...restored, offsetResets, warnings };
 }

@@ -6,6 +6,7 @@ import {
   FIRST_SCHEMA_ID,
   SCHEMAS,
   SCHEMAS_TOPIC,
+  TRANSACTION_STATE_TOPIC,
 } from "../../config/internal_topics.ts";
 import { TopicConfig } from "../../config/topic/topic_config.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
@@ -56,12 +57,17 @@ export class SnapshotPlan {
   readonly firstSchemaId: number | null;
   /** The records that retention deletes when the node starts. */
   readonly expiring: { readonly topic: string; readonly records: number }[] = [];
+  /** Names the state that the source had, and that the snapshot lacks. */
+  readonly omitted: string[] = [];
+  readonly hasTransactionOutcomes: boolean;
   readonly warnings: string[] = [];
   /** The restored node's configs if it starts without a config file. */
   private readonly defaults = new BrokerConfig(new Map());
 
   constructor(private readonly options: SnapshotPlanOptions) {
     const { selected, snapshot: { manifest, producerIdMax } } = options;
+    this.hasTransactionOutcomes =
+      manifest.settings?.omittedTopics.includes(TRANSACTION_STATE_TOPIC) === false;
     this.warnOfOmissions();
     this.settings = [...this.planSettings(), ...this.planOffsetsRetention()];
     this.groups = includesGroups(selected) ? manifest.groups ?? [] : [];
@@ -111,8 +117,7 @@ export class SnapshotPlan {
       const backup = findInternalTopic(name, config)?.backup;
       return backup?.snapshot === "optional" ? [] : backup?.contents ?? name;
     });
-    const all = [...omitted, ...contents];
-    if (all.length > 0) warnings.push(`The snapshot omits: ${all.join(", ")}.`);
+    this.omitted.push(...omitted, ...contents);
   }
 
   private planSettings(): MetadataRecord[] {

@@ -5,6 +5,7 @@
  */
 import { errorCodeOf, type FileSystem, joinPath } from "../../lib/fs/files.ts";
 import { isBadSector } from "../segment/bad_sectors.ts";
+import { isCacheFileName } from "../segment/file_names.ts";
 import { LOG_START_CHECKPOINT, PARTITION_METADATA } from "../text_formats.ts";
 import {
   isEmptyCheckpoint,
@@ -35,8 +36,12 @@ export function removeLeftovers(files: FileSystem, directory: string): void {
     const path = joinPath(directory, name);
     if (!isDirectory) {
       if (LEFTOVER_FILE.test(name)) files.remove(path);
-    } else if (isDeletedDirectoryName(name) || name === "remote-log-index-cache") {
+    } else if (isDeletedDirectoryName(name)) {
       files.remove(path);
+    } else if (name === "remote-log-index-cache") {
+      for (const file of files.list(path)) {
+        if (isCacheFileName(file.name)) files.remove(joinPath(path, file.name));
+      }
     } else if (/-\d+$/.test(name) || parseFutureDirectoryName(name) !== null) {
       removeLeftoverFiles(files, path);
     }
