@@ -22,7 +22,8 @@ export function publicSettingsOf({ staticConfigs }: BrokerConfig): Settings {
   return Object.fromEntries(
     staticConfigs.entries().filter(([name, value]) => {
       const key = brokerConfigKey(name);
-      return key !== undefined && key.type !== "password" && key.redact === undefined &&
+      return key !== undefined && key.type !== "password" &&
+        (key.redact?.(value) ?? value) === value &&
         !URL_WITH_CREDENTIALS.test(value);
     }),
   );

@@ -87,7 +87,7 @@ async function requireStopped(options: RestoreOptions, plan: RestorePlan): Promi
   );
 }
 
-/** An empty manifest would hide the objects of a lost one, so that one is fenced when it is rebuilt. */
+/** A partition without an intact manifest is fenced later, when its manifest is written. */
 async function fencePartitions(
   { random, onStep }: RestoreOptions,
   { topics }: RestorePlan,
@@ -96,7 +96,7 @@ async function fencePartitions(
   await mapConcurrently(
     topics.flatMap(({ partitions }) => partitions),
     async ({ objects, recovery }) => {
-      if (recovery === null || recovery.rebuilt.includes(MANIFEST_NAME)) return;
+      if (!recovery?.tag || recovery.rebuilt.includes(MANIFEST_NAME)) return;
       onStep(`fencing ${objects.prefix}`);
       await fencePartition(objects, generation, random);
     },

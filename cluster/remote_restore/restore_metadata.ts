@@ -4,6 +4,7 @@
  */
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { partitionDirectoryName } from "../../storage/topic_partition.ts";
+import { PRODUCER_ID_GAP } from "../backup/restored_records.ts";
 import { UNASSIGNED_DIRECTORY } from "../directory_ids.ts";
 import { areDirectoriesAssigned, partitionRecordVersion } from "../features.ts";
 import { imageRecords } from "../image/image_records.ts";
@@ -14,9 +15,6 @@ import { storeIdOf } from "./checkpoint.ts";
 import type { RestorePlan } from "./plan.ts";
 import type { LogsRestoration } from "./restore_logs.ts";
 import type { PlannedTopic } from "./topic_plan.ts";
-
-/** The old cluster may have assigned IDs after its last checkpoint and upload. This gap skips them. */
-const PRODUCER_ID_GAP = 1_000_000_000;
 
 export interface RestoredMetadataOptions {
   readonly plan: RestorePlan;

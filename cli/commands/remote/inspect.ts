@@ -3,6 +3,7 @@ import { RestoreError } from "../../../cluster/remote_restore/restore_error.ts";
 import { readSource } from "../../../cluster/remote_restore/source.ts";
 import { readStatus, type StoreStatus } from "../../../cluster/remote_restore/status.ts";
 import { type Verification, verifyStore } from "../../../cluster/remote_restore/verify.ts";
+import type { StoreLocation } from "../../../lib/object_store/object_store.ts";
 import { pluralize } from "../../../lib/text/pluralize.ts";
 import { printable } from "../../../lib/text/printable.ts";
 import { KEYLESS } from "../../../storage/encryption/batch_cipher.ts";
@@ -57,7 +58,12 @@ function printStatus(url: string, status: StoreStatus): void {
   for (const directory of unknownDirectories) printLine(`  ${printable(directory)}`);
 }
 
-async function printConfig(io: MetadataStore, isJson: boolean): Promise<number> {
+/** The result names the store that was read, which may be a copy of the one that the old broker used. */
+async function printConfig(
+  io: MetadataStore,
+  location: StoreLocation,
+  isJson: boolean,
+): Promise<number> {
   const { checkpoint: { origin, image } } = await readSource({ io, cipher: KEYLESS }).catch(
     (error) => {
       throw error instanceof RestoreError ? new InputError(error.message) : error;
@@ -68,8 +74,14 @@ async function printConfig(io: MetadataStore, isJson: boolean): Promise<number> 
       "an earlier version wrote the checkpoint, so it has no settings; write a new config file",
     );
   }
+  const settings = Object.entries({
+    ...origin.settings,
+    "takhin.remote.url": location.url,
+    "takhin.remote.endpoint": location.endpoint,
+    "takhin.remote.region": location.region,
+  }).filter((entry): entry is [string, string] => entry[1] !== null).sort();
   if (isJson) {
-    printLine(JSON.stringify(origin.settings));
+    printLine(JSON.stringify(Object.fromEntries(settings)));
     return ExitCode.OK;
   }
   printLine("# The static settings of one broker. Add its passwords, JAAS configs and keys.");
@@ -77,7 +89,7 @@ async function printConfig(io: MetadataStore, isJson: boolean): Promise<number> 
     const listeners = endpoints.map(({ name, host, port }) => `${name}://${host}:${port}`);
     printLine(printable(`# Broker ${id} advertised ${listeners.join(",")}`));
   }
-  for (const [name, value] of Object.entries(origin.settings).sort()) {
+  for (const [name, value] of settings) {
     printLine(`${name}=${value.replaceAll("\\", "\\\\").replaceAll("\n", "\\n")}`);
   }
   return ExitCode.OK;
@@ -96,8 +108,9 @@ export const remoteStatus: Command = {
   },
   notes: `${STORE_NOTE} END is the offset after the last uploaded record.`,
   run: (args) =>
-    withStore(storeConfig(args), async (io, url) => {
-      if (args.has("print-config")) return await printConfig(io, args.has("json"));
+    withStore(storeConfig(args), async (io, location) => {
+      const { url } = location;
+      if (args.has("print-config")) return await printConfig(io, location, args.has("json"));
       const status = await readStatus(io);
       if (args.has("json")) printLine(JSON.stringify({ url, ...status }));
       else printStatus(url, status);

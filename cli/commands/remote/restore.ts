@@ -28,7 +28,7 @@ import { planJson, printPlan, printResult } from "./restore_report.ts";
 import { STORE_OPTIONS, storeConfig, SYSTEM, withStore } from "./store.ts";
 
 const WARNING =
-  "The restore takes the object store over: a cluster that still uses it can no longer upload.\n" +
+  "The restore takes the object store over: a cluster that still uses it can no longer write.\n" +
   "Records that were not uploaded are lost. Stop all old nodes first, and never start them on\n" +
   "their old disks again. See docs/operate/restore-from-object-store.md.";
 

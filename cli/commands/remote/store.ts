@@ -3,7 +3,7 @@ import { BrokerConfig, checkBrokerConfigs } from "../../../config/broker_config.
 import { remoteStoreOf } from "../../../config/remote_store.ts";
 import { systemClock } from "../../../lib/async/clock.ts";
 import { systemFiles } from "../../../lib/fs/files.ts";
-import { StoreError } from "../../../lib/object_store/object_store.ts";
+import { StoreError, type StoreLocation } from "../../../lib/object_store/object_store.ts";
 import { openStore } from "../../../lib/object_store/open_store.ts";
 import { retryingStore } from "../../../lib/object_store/retrying_store.ts";
 import { systemRandom } from "../../../lib/random.ts";
@@ -59,14 +59,14 @@ function sleep(ms: number): Promise<void> {
 /** Reports a failure of the store on one line, with its URL. */
 export async function withStore<T>(
   config: BrokerConfig,
-  use: (io: DirectIo, url: string) => Promise<T>,
+  use: (io: DirectIo, location: StoreLocation) => Promise<T>,
 ): Promise<T> {
   const location = remoteStoreOf(config);
   if (location === null) throw new ArgumentError("specify the object store with --url");
   try {
     const store = retryingStore(await openStore(location), sleep);
     const io = new DirectIo({ ...SYSTEM, store });
-    return await use(io, location.url).finally(() => io.close());
+    return await use(io, location).finally(() => io.close());
   } catch (error) {
     throw error instanceof StoreError ? new InputError(`${location.url}: ${error.message}`) : error;
   }
