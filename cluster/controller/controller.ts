@@ -36,8 +36,7 @@ import {
   type ControllerResult,
   runOperationInSteps,
 } from "./operation.ts";
-import { newTimelineRecords } from "./store_ownership.ts";
-import { firstIncarnationRecords } from "./topic_tiering.ts";
+import { firstIncarnationRecords, newTimelineRecords } from "./topic_tiering.ts";
 
 export interface ControllerOptions {
   readonly raft: Pick<

@@ -13,7 +13,7 @@ import {
   isUnfinished,
 } from "./periodic_elections.ts";
 import { CLEANUP_CHECK_MS, ReassignmentCleanup } from "./reassignment_cleanup.ts";
-import { heartbeatIntervalMs, writesToStore } from "./store_ownership.ts";
+import { heartbeatIntervalMs, writesToStore } from "./topic_tiering.ts";
 
 export interface PeriodicWorkOptions {
   readonly controller: Pick<Controller, "submit" | "inspect" | "isActive">;

@@ -1,4 +1,4 @@
-/** The controller's part in tiered storage: which topics are tiered, and the first incarnation. */
+/** The controller's part in tiered storage: which topics are tiered, and who owns the store (ADR 41). */
 import type { BrokerConfig, ConfigValues } from "../../config/broker_config.ts";
 import { CLEANUP_POLICY, findInternalTopic } from "../../config/internal_topics.ts";
 import { listOf } from "../../config/parse.ts";
@@ -7,13 +7,23 @@ import { TopicConfig } from "../../config/topic/topic_config.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { MetadataRecord } from "../../protocol/metadata_records/mod.ts";
-import { incarnationOf, incarnationRecords } from "../image/incarnation.ts";
+import {
+  incarnationOf,
+  incarnationRecords,
+  successionRecords,
+  TAKEOVER_KEY,
+} from "../image/incarnation.ts";
 import { isReadOnlyCluster, READ_ONLY_KEY, readOnlyModeRecord } from "../image/read_only_mode.ts";
 import { tieredTopics } from "../image/tiered_topics.ts";
+import { timelineRecords } from "../image/timelines.ts";
 import type { ControllerContext } from "./operation.ts";
 
 export const REMOTE_STORAGE = "remote.storage.enable";
 const DEFAULT_POLICY = "log.cleanup.policy";
+
+/** Some stores accept only one write per second and key. */
+const HEARTBEAT_MS_MIN = 1500;
+const HEARTBEAT_MS_MAX = 10_000;
 
 /**
  * Returns the records that a new active controller writes if the cluster has no incarnation yet. A
@@ -26,6 +36,33 @@ export function firstIncarnationRecords(
   if (config.boolean(READ_ONLY_KEY)) return image.features.size === 0 ? [readOnlyModeRecord()] : [];
   if (remoteStoreOf(config) === null || incarnationOf(image) !== null) return [];
   return incarnationRecords({ lineage: randomUuid(random), generation: 0 });
+}
+
+export function heartbeatIntervalMs(config: BrokerConfig): number {
+  const taskMs = config.number("remote.log.manager.task.interval.ms");
+  return Math.min(Math.max(taskMs, HEARTBEAT_MS_MIN), HEARTBEAT_MS_MAX);
+}
+
+export function writesToStore(config: BrokerConfig): boolean {
+  return remoteStoreOf(config) !== null && !config.boolean(READ_ONLY_KEY);
+}
+
+/** Returns the records with which a new active controller starts its timeline. */
+export function newTimelineRecords({ image, config, random }: ControllerContext): MetadataRecord[] {
+  const incarnation = incarnationOf(image);
+  if (incarnation === null && !writesToStore(config)) return [];
+  const requested = config.number(TAKEOVER_KEY);
+  const isTakeover = incarnation !== null && requested > incarnation.generation;
+  const generation = isTakeover ? requested : incarnation?.generation ?? 0;
+  return [
+    ...isTakeover ? successionRecords({ ...incarnation, generation }, "takeover") : [],
+    ...timelineRecords(image, {
+      id: randomUuid(random),
+      generation,
+      startOffset: image.offset + 1,
+      heartbeatMs: heartbeatIntervalMs(config),
+    }),
+  ];
 }
 
 /** Whether `takhin.remote.new.topics` applies to a new topic with these configs. */

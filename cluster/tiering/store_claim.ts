@@ -11,7 +11,7 @@ import {
   type StoreOwner,
   writeOwner,
 } from "../../storage/remote/store_owner.ts";
-import { heartbeatIntervalMs } from "../controller/store_ownership.ts";
+import { heartbeatIntervalMs } from "../controller/topic_tiering.ts";
 import { type Incarnation, incarnationOf, successionOf } from "../image/incarnation.ts";
 import { currentTimeline, historyOf, timelinesOf } from "../image/timelines.ts";
 import { readLatestCheckpoint } from "../remote_restore/checkpoint.ts";
