@@ -67,9 +67,12 @@ export class CheckpointTask implements ClusterTask {
     const bytes = await pacer.run(encodeCheckpoint(image, cipher, clock.now(), origin));
     await io.put(checkpointKey(generation, image.offset), bytes);
     // A restore that has omitted something can be repeated from an earlier generation.
-    const expired = (await listCheckpoints(io)).filter((key) =>
+    const own = (await listCheckpoints(io)).filter((key) =>
       generationOfCheckpoint(key) === generation
-    ).slice(0, -RETAINED_CHECKPOINTS);
+    );
+    // The metadata may never change again, and one lost object must not prevent a restore.
+    if (own.length === 1) await io.put(checkpointKey(generation, image.offset - 1), bytes);
+    const expired = own.slice(0, -RETAINED_CHECKPOINTS);
     if (expired.length > 0) await io.delete(expired);
     this.writtenChanges = changes;
     this.writtenKeyId = currentId;

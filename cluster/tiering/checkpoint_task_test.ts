@@ -122,3 +122,9 @@ Deno.test("CheckpointTask: retains the five newest checkpoints and earlier gener
   const newest = [4, 5, 6, 7, 8].map((offset) => checkpointKey(3, offset));
   assertEquals(await listCheckpoints(io), [checkpointKey(2, 9), ...newest]);
 });
+
+Deno.test("CheckpointTask: stores the first checkpoint of a generation twice", async () => {
+  const { io, task } = createTask();
+  await task.run();
+  assertEquals(await listCheckpoints(io), [checkpointKey(3, 0), checkpointKey(3, 1)]);
+});
