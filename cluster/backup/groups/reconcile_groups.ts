@@ -74,7 +74,10 @@ class GroupReconciliation {
       for (const { key, value } of records.flatMap((record) => decodeCommit(record) ?? [])) {
         consumers.replay({ key, value });
         const source = logs.get(key.topic)?.[key.partition];
-        if (source !== undefined) histories.get(key.group)?.replay(step, source, value);
+        const history = histories.get(key.group);
+        if (source !== undefined) history?.replay(step, source, value);
+        else if (value?.metadata) history?.missingTopics.add(key.topic);
+        else history?.missingTopics.delete(key.topic);
       }
     }
     for (const [id, history] of histories) {

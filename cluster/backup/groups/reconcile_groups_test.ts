@@ -1,6 +1,6 @@
 /** A model of a counting application, whose tasks commit concurrently, and whose logs end at random moments. */
 import { GROUP_METADATA_TOPIC as OFFSETS } from "../../../config/internal_topics.ts";
-import { assert, assertEquals } from "../../../lib/testing/assert.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { MemoryFiles } from "../../../lib/testing/memory_files.ts";
 import { SeededRandom } from "../../../lib/testing/seeded_random.ts";
@@ -228,5 +228,35 @@ Deno.test("restored groups: a consumer beyond the end never keeps the metadata o
     await model.restore(0, false);
     const { offset, metadata } = model.offsets().get("in-0")!;
     assertEquals(`${offset}:${metadata}`, expected, commits);
+  }
+});
+
+Deno.test("restored groups: state stays unchanged if its input cannot rebuild it", async () => {
+  const commitOf = (topic: string) =>
+    encodeCommit(
+      { group: "app", topic, partition: 1 },
+      { offset: 1, metadata: '{"streamTime":0}' },
+      new Map(),
+      0,
+    );
+  const cases = [
+    [commitOf("excluded"), "its source topic excluded was not restored"],
+    [{ ...commitOf("in"), value: null }, "its input cannot be read again"],
+  ] as const;
+  for (const [record, gap] of cases) {
+    const model = new Model(new SeededRandom(1), false);
+    model.run(400);
+    // An open transaction would keep the record out of the backup.
+    for (
+      const each of model.logs[OFFSETS][0].entries.slice(model.logs[OFFSETS][0].stableOffset())
+    ) {
+      model.logs[OFFSETS][0].append({ ...each, record: undefined });
+    }
+    model.produce(OFFSETS, 0, record);
+    assertStringIncludes((await model.restore(0, false)).join(), gap);
+    assertEquals(
+      [...model.read(CHANGELOG, 1)].length,
+      model.logs[CHANGELOG][1].committed(0).length,
+    );
   }
 });

@@ -71,18 +71,42 @@ export class Coverage {
     const { isLatest, timeMs } = this.point;
     const end = this.written.get(log) ?? 0;
     if (end > log.intactEnd) return shortfall(log, log.intactEnd, "written", end);
-    // Compaction may have replaced earlier records with those of a lost object.
-    if (log.outline.recordsEnd <= end && log.restored.lostFrom === undefined) return null;
-    const ahead = `${log.name} has changes after offset ${end} whose commit was not restored`;
+    if (log.outline.recordsEnd <= end && !this.hasLostChanges(log)) return null;
+    const ahead =
+      `${log.name} must return to offset ${end}, because its later commits were not restored completely`;
     if (!this.written.has(log) && this.unreported.has(log.partition)) {
       return isLatest && !this.isEverListed(log) ? null : ahead;
+    }
+    if (end === 0 && !this.hasAllInput(log.partition)) {
+      return `${ahead}, and its input cannot be read again`;
     }
     if (!log.hasHistoryAt(end, timeMs)) {
       return `${ahead}, and compaction has removed the earlier values`;
     }
+    if (log.outline.recordsEnd <= end) return null;
     if (!log.hasKeys) return `${ahead}, and the restore had no encryption key to undo them`;
     this.changelogsAhead.set(log, end);
     return null;
+  }
+
+  /** Compaction may have removed restored records in favor of the lost ones. */
+  private hasLostChanges(log: RestoredLog): boolean {
+    if (log.isFromSnapshot) return false;
+    return log.restored.lostFrom !== undefined ||
+      this.tasks.history.latest.entries().some(([{ partition }, { commit }]) =>
+        partition === log.partition &&
+        (commit?.changelogs?.[topicKey(log.topic.id)] ?? 0) > log.endOffset
+      );
+  }
+
+  /** Whether the tasks of this partition number that have no commit can build their state again. */
+  private hasAllInput(partition: number): boolean {
+    const { history, logsByKey, repartitions } = this.tasks;
+    return history.sources.every(({ topic }) => {
+      const log = logsByKey.get(topicKey(topic.id))![partition];
+      if (log === undefined || history.latest.has(log) || repartitions.includes(log)) return true;
+      return !history.sources.includes(log) && log.isBackedUp && log.restored.startOffset === 0;
+    });
   }
 
   /** Whether the library's version lists changelogs, and no tool has replaced the metadata. */

@@ -41,6 +41,8 @@ function taskOffsetOf({ offset, metadata }: CommitValue): TaskOffset {
 
 export class StreamsHistory {
   readonly latest = new Map<RestoredLog, TaskOffset>();
+  /** The source topics that have offsets, but were not restored. */
+  readonly missingTopics = new Set<string>();
   private readonly lastSteps = new Map<RestoredLog, Step>();
   /** The last deletion, reset or restore of each offset. These are never undone. */
   private readonly barriers = new Map<RestoredLog, Step>();
@@ -65,6 +67,11 @@ export class StreamsHistory {
     if (this.changes.length < COMMITS_MAX) return;
     const dropped = this.changes[COMMITS_MAX / 2].step;
     this.changes = this.changes.filter(({ step }) => step.baseOffset > dropped.baseOffset);
+  }
+
+  /** Includes the partitions whose offset was deleted. */
+  get sources(): RestoredLog[] {
+    return [...this.lastSteps.keys()];
   }
 
   /** The source partitions of the last commit. */

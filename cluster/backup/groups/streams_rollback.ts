@@ -57,7 +57,11 @@ export class StreamsRollback {
 
   private gapOfApplication(): string | undefined {
     const { history: { latest }, topics: { changelogs, repartitions, unproven } } = this;
-    const earlier = latest.values().find(({ commit }) => commit?.gap)?.commit!.gap;
+    const [missing] = this.history.missingTopics;
+    if (missing !== undefined && this.isStateful) {
+      return `its source topic ${missing} was not restored`;
+    }
+    const earlier = latest.values().find(({ commit }) => commit?.gap)?.commit?.gap;
     const orphan = [...unproven, ...latest.size === 0 ? [...changelogs, ...repartitions] : []]
       .find(({ endOffset }) => endOffset > 0);
     return earlier ??
