@@ -131,7 +131,13 @@ export class Broker {
       connect,
     });
     const serviceRunner = this.serviceRunner = this.createServiceRunner();
-    this.connect = new NodeConnect({ services, host, serviceRunner, logger: environment.logger });
+    this.connect = new NodeConnect({
+      services,
+      host,
+      serviceRunner,
+      logger: environment.logger,
+      storeDivergence: () => this.tiering?.context.claim.divergence ?? null,
+    });
     this.server = this.createServer(process, descriptors.connections);
     this.monitored = {
       services,

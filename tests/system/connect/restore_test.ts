@@ -41,6 +41,16 @@ async function start(
   return Object.assign(node, { api: new ConnectApi(`http://${address}/connect`) });
 }
 
+const urlOf = (root: TemporaryDirectory, store: string): string =>
+  pathToFileURL(root.join(store)).href;
+
+const tiering = (root: TemporaryDirectory, store: string): Record<string, string> => ({
+  "remote.log.storage.system.enable": "true",
+  "remote.log.manager.task.interval.ms": "200",
+  "takhin.remote.url": urlOf(root, store),
+  "takhin.encryption.keys": `k=${new Uint8Array(32).toBase64()}`,
+});
+
 const valuesOf = (node: NodeProcess, topic: string, count: number): Promise<(string | null)[]> =>
   node.withClient((client) => waitForValues(client, topic, count));
 
@@ -67,32 +77,48 @@ Deno.test("after a snapshot restore, a source resumes only if its topic was rest
 
 Deno.test("after a restore from a copy of the store, a connector waits for its restart", async () => {
   await using root = await TemporaryDirectory.create();
-  const urlOf = (store: string) => pathToFileURL(root.join(store)).href;
-  const tiering = (store: string) => ({
-    "remote.log.storage.system.enable": "true",
-    "remote.log.manager.task.interval.ms": "200",
-    "takhin.remote.url": urlOf(store),
-    "takhin.encryption.keys": `k=${new Uint8Array(32).toBase64()}`,
-  });
-  await using original = await start(root, "original", tiering("store"));
+  await using original = await start(root, "original", tiering(root, "store"));
   await appendLines(root.join("files/in"));
   await original.api.put("source", fileSource("in", "lines"));
   await original.api.waitForTask("source", "RUNNING");
   await until(async () => {
-    const output = await takhin("remote", "status", "--url", urlOf("store"), "--json");
+    const output = await takhin("remote", "status", "--url", urlOf(root, "store"), "--json");
     const { partitions, unknownDirectories }: StoreStatus = JSON.parse(output);
     return unknownDirectories.length === 0 &&
       partitions.some(({ topic, endOffset }) => topic === CONNECT_CONFIGS_TOPIC && endOffset > 0);
   }, "the backup of the connector");
   await original.stop();
   await cp(root.join("store"), root.join("copy"), { recursive: true });
-  const [, ...settings] = startArguments({ ...tiering("copy"), "log.dirs": root.join("restored") });
+  const [, ...settings] = startArguments({
+    ...tiering(root, "copy"),
+    "log.dirs": root.join("restored"),
+  });
   await takhin("remote", "restore", ...settings, "--apply");
 
   await appendLines(root.join("files/in"), "a");
-  await using restored = await start(root, "restored", tiering("copy"));
+  await using restored = await start(root, "restored", tiering(root, "copy"));
   const { trace } = await restored.api.waitForTask("source", "FAILED");
   assertStringIncludes(trace!, "`takhin connector restart source`");
   await takhin("connector", "restart", "source", "--url", restored.api.url);
   assertEquals(await valuesOf(restored, "lines", 1), ["a"]);
+});
+
+Deno.test("a clone that shares the store of a running node does not run its connectors", async () => {
+  await using root = await TemporaryDirectory.create();
+  const configs = tiering(root, "store");
+  await using first = await start(root, "original", configs);
+  await appendLines(root.join("files/in"));
+  await first.api.put("source", fileSource("in", "lines"));
+  await first.stop();
+  await cp(root.join("original"), root.join("clone"), { recursive: true });
+  await using original = await start(root, "original", configs);
+  await original.api.waitForTask("source", "RUNNING");
+
+  await using clone = await start(root, "clone", configs);
+  await until(async () => {
+    const { tasks: [{ trace = "" }] } = await clone.api.status("source");
+    return trace.includes("Connectors do not run in a copy");
+  }, "the clone to hold its task");
+  await appendLines(root.join("files/in"), "a");
+  assertEquals(await valuesOf(original, "lines", 1), ["a"]);
 });
