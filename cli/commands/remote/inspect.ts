@@ -79,6 +79,8 @@ async function printConfig(
     "takhin.remote.url": location.url,
     "takhin.remote.endpoint": location.endpoint,
     "takhin.remote.region": location.region,
+    // It is derived from node.id, which the operator changes for each node.
+    "broker.id": null,
   }).filter((entry): entry is [string, string] => entry[1] !== null).sort();
   if (isJson) {
     printLine(JSON.stringify(Object.fromEntries(settings)));

@@ -60,7 +60,7 @@ function steps(cluster: SecuredCluster, workload: Workload): Record<string, Chec
   let archived = new Map<string, string>();
   return {
     async "three secured nodes run CDC, an S3 sink, a queue and a streams application"() {
-      await cluster.create("log.retention.ms=-1");
+      await cluster.create();
       await workload.create();
       await process(workload, 1, 5);
       await cluster.waitForUploads();

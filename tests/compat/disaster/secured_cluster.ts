@@ -21,6 +21,8 @@ const RESTORE_GUIDE = new URL(
 );
 const SECTION = "Secure three nodes";
 const NODE_IDS = [1, 2, 3];
+const NODE_SETTINGS =
+  /^(node\.id|(advertised\.)?listeners|log\.dirs|ssl\.keystore\.location)=.*\n/gm;
 const ADMIN = { username: "admin", password: "change-me" };
 
 /** Uploads start early, and the internal topics are small. */
@@ -66,13 +68,12 @@ export class SecuredCluster {
     return clientFactory(this.connection(), "disaster")({});
   }
 
-  /** `configs` are lines that the operator will not remember after the disaster. */
-  async create(configs: string): Promise<void> {
+  async create(): Promise<void> {
     await this.reader.follow(await guideBlocks(SECTION, "1. Create certificates"));
     await this.shell(
       'umask 077; mkdir files; echo "k=$(openssl rand -base64 32)" >encryption.keys',
     );
-    await this.writeConfigs(configs);
+    await this.writeConfigs();
     await this.start(NODE_IDS, { TAKHIN_INITIAL_USERS: `${ADMIN.username}:${ADMIN.password}` });
     await this.reader.follow((await guideBlocks(SECTION, "3. Verify")).slice(0, 1));
     await this.shell(`
@@ -91,9 +92,9 @@ export class SecuredCluster {
 
   /** Runs the commands of the restore guide, and returns the output of the restore. */
   async restore(): Promise<string> {
-    await this.writeConfigs("");
-    const steps =
-      /^## Restore a cluster\n[^]*?^#/m.exec(await Deno.readTextFile(RESTORE_GUIDE))![0];
+    const guide = await Deno.readTextFile(RESTORE_GUIDE);
+    await this.recoverConfigs(/^takhin .* --print-config/m.exec(guide)![0]);
+    const steps = /^## Restore a cluster\n[^]*?^#/m.exec(guide)![0];
     const commands = steps.match(/^ +takhin remote restore .*$/gm) ?? [];
     requireTrue(commands.length === 2, `the guide has ${commands.length} restore commands`);
     const output = await this.shell(
@@ -124,9 +125,22 @@ export class SecuredCluster {
     });
   }
 
-  private async writeConfigs(extra: string): Promise<void> {
+  /** The operator adjusts the keys that differ between nodes, and loses the retention while editing. */
+  private async recoverConfigs(command: string): Promise<void> {
+    const printed = await this.shell(command.replace("my-bucket/production", this.s3.bucket));
+    const common = printed.replace(NODE_SETTINGS, "").replace(/^log\.retention\..*\n/gm, "");
     const [file] = await guideBlocks(SECTION, "2. Start the nodes");
-    const common = `${file}${FAST}${extra}
+    const own = `# server.properties\n${file.match(NODE_SETTINGS)!.join("")}`;
+    for (const id of NODE_IDS) {
+      await this.reader.follow([forMachine(own, id)], id);
+      await Deno.writeTextFile(this.path(`server-${id}.properties`), common, { append: true });
+    }
+  }
+
+  private async writeConfigs(): Promise<void> {
+    const [file] = await guideBlocks(SECTION, "2. Start the nodes");
+    const common = `${file}${FAST}
+log.retention.ms=-1
 remote.log.storage.system.enable=true
 takhin.remote.url=s3://${this.s3.bucket}
 takhin.remote.new.topics=true
