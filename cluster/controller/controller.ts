@@ -170,7 +170,10 @@ export class Controller implements RaftListener {
     if (this.committed.image.features.size === 0) {
       records.push(...activationRecords(bootstrap, config.number("min.insync.replicas")));
     }
-    records.push(...firstIncarnationRecords(this.context), ...newTimelineRecords(this.context));
+    records.push(
+      ...firstIncarnationRecords(this.context),
+      ...newTimelineRecords(this.context, this.options.raft.logEndOffset),
+    );
     if (records.length > 0) await runToCompletion(this.append(records, this.baseState));
   }
 

@@ -48,18 +48,21 @@ export function writesToStore(config: BrokerConfig): boolean {
 }
 
 /** Returns the records with which a new active controller starts its timeline. */
-export function newTimelineRecords({ image, config, random }: ControllerContext): MetadataRecord[] {
+export function newTimelineRecords(
+  { image, config, random }: ControllerContext,
+  startOffset: number,
+): MetadataRecord[] {
   const incarnation = incarnationOf(image);
   if (incarnation === null && !writesToStore(config)) return [];
   const requested = config.number(TAKEOVER_KEY);
   const isTakeover = incarnation !== null && requested > incarnation.generation;
   const generation = isTakeover ? requested : incarnation?.generation ?? 0;
   return [
-    ...isTakeover ? successionRecords({ ...incarnation, generation }, "takeover") : [],
+    ...isTakeover ? successionRecords(incarnation, generation, "takeover") : [],
     ...timelineRecords(image, {
       id: randomUuid(random),
       generation,
-      startOffset: image.offset + 1,
+      startOffset,
       heartbeatMs: heartbeatIntervalMs(config),
     }),
   ];

@@ -67,7 +67,16 @@ export function successionOf(image: MetadataImage): Succession | null {
   return succession && generation === values.get(GENERATION) ? succession as Succession : null;
 }
 
-export function successionRecords(next: Incarnation, succession: Succession): MetadataRecord[] {
-  const record = storeStateRecord(SUCCESSION, `${next.generation}:${succession}`);
-  return [...incarnationRecords(next), record];
+/** Returns the generation that this cluster had before its latest succession. */
+export function predecessorOf(image: MetadataImage): number {
+  return Number(storeStateOf(image).get(SUCCESSION)?.split(":")[2] ?? 0);
+}
+
+export function successionRecords(
+  previous: Incarnation,
+  generation: number,
+  succession: Succession,
+): MetadataRecord[] {
+  const record = storeStateRecord(SUCCESSION, `${generation}:${succession}:${previous.generation}`);
+  return [...incarnationRecords({ ...previous, generation }), record];
 }

@@ -60,8 +60,7 @@ function advanceEpoch(epoch: number, gap: number): number {
 function withNextGeneration(image: MetadataImage): MetadataImage {
   const incarnation = incarnationOf(image);
   if (incarnation === null) return image;
-  const next = { ...incarnation, generation: incarnation.generation + 1 };
-  const records = successionRecords(next, "recovery");
+  const records = successionRecords(incarnation, incarnation.generation + 1, "recovery");
   return applyRecords(image, records, image.offset, image.epoch).image;
 }
 

@@ -3,7 +3,7 @@ import { type Clock, sleepKeepingAlive } from "../../lib/async/clock.ts";
 import { MANIFEST_NAME } from "../../storage/remote/layout.ts";
 import type { MetadataStore } from "../../storage/remote/remote_io.ts";
 import { isOwnerRunning } from "../../storage/remote/store_owner.ts";
-import { generationOfCheckpoint, listCheckpoints } from "./checkpoint.ts";
+import { generationOfCheckpoint, listCheckpoints, storeIdOf } from "./checkpoint.ts";
 import { mapConcurrently } from "./concurrently.ts";
 import type { RestorePlan } from "./plan.ts";
 
@@ -24,12 +24,15 @@ export async function findRunningOwner(
 ): Promise<string | null> {
   const { io, clock, isListening } = options;
   const { owner, newest, topics, checkpointKeys } = plan;
-  if (owner.heartbeat !== undefined) {
-    return await isOwnerRunning(io, clock) ? "it is writing heartbeats to store.json" : null;
+  if (owner.heartbeat !== undefined && await isOwnerRunning(io, clock)) {
+    return "it is writing heartbeats to store.json";
   }
+  // The brokers in the checkpoint of a copied store use the original one.
+  const storeId = newest.origin?.storeId;
+  if (storeId !== undefined && storeId !== storeIdOf(plan.config)) return null;
   // An earlier restore has fenced the checkpoint's cluster, and its node has not been started.
   if (owner.generation > generationOfCheckpoint(checkpointKeys.at(-1)!)) return null;
-  // Earlier versions have no heartbeat, and write nothing while they are idle.
+  // A cluster has no heartbeat just after a crash, without a quorum, or with an earlier version.
   const endpoints = [...newest.image.brokers.values()].flatMap(({ endpoints }) => endpoints);
   const listening = await mapConcurrently(
     endpoints,

@@ -20,6 +20,8 @@ export class LeaderWork {
   verified: Manifest | null = null;
   /** Set while the manifest has a history that the log lacks. */
   private isDiverged = false;
+  private isScreened = false;
+  private readonly reconciliation: Reconciliation;
   private isReconciled = false;
   private readonly epochStartOffset: number;
 
@@ -35,6 +37,12 @@ export class LeaderWork {
     const onOrphan = () => this.cleanup.onOrphan();
     this.uploader = new Uploader(context, partition, this.writer, lag, onOrphan);
     this.epochStartOffset = partition.log.logEndOffset;
+    this.reconciliation = new Reconciliation(
+      context,
+      partition,
+      this.writer,
+      this.epochStartOffset,
+    );
   }
 
   /** Whether `step` may have work. It makes no request and reads no file. */
@@ -59,6 +67,7 @@ export class LeaderWork {
   /** Performs the most urgent operation. Returns false if there is none. */
   async step(): Promise<boolean> {
     const { writer } = this;
+    if (!this.isScreened) await this.screen();
     await writer.requireClaim();
     try {
       if (!writer.isLoaded) await this.load();
@@ -67,6 +76,19 @@ export class LeaderWork {
       if (writer.isLoaded && this.isReconciled) this.verified = writer.manifest;
     }
     return true;
+  }
+
+  /** While the claim waits for a heartbeat, a log that lacks stored records must not get new ones. */
+  private async screen(): Promise<void> {
+    const { context: { claim }, partition, reconciliation } = this;
+    // Starts the first check. The caller reports its failure.
+    await Promise.race([claim.compared, claim.require()]);
+    if (claim.isWaiting && !partition.isHeld && partition.log.config.remote !== null) {
+      const history = await reconciliation.preview();
+      this.isDiverged = history === "diverged";
+      if (history === "behind") await reconciliation.holdUntilClaimed();
+    }
+    this.isScreened = true;
   }
 
   private async change(): Promise<boolean> {
@@ -112,8 +134,8 @@ export class LeaderWork {
   }
 
   private async reconcile(): Promise<void> {
-    const { context, partition, writer, epochStartOffset } = this;
-    await new Reconciliation(context, partition, writer, epochStartOffset).run();
+    const { partition, epochStartOffset } = this;
+    await this.reconciliation.run();
     if (this.verified !== null) return;
     await this.uploader.inheritLag(Math.min(epochStartOffset, partition.log.logEndOffset));
   }

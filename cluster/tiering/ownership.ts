@@ -25,9 +25,9 @@ export function standingOf(own: Claimant, stored: StoreOwner): Standing {
   if (stored.lineage !== own.lineage) return "foreign";
   if (stored.generation > own.generation) return "replaced";
   if (stored.generation < own.generation) {
-    // A cluster without a succession was restored from another copy of the store.
-    const isEntitled = own.succession === "takeover" || (own.succession !== null && !own.wasTwin);
-    return isEntitled ? "successor" : "diverged";
+    // A cluster without a succession was restored from another copy of the store. One that was
+    // refused must not succeed at the owner's next restart.
+    return own.succession !== null && !own.wasTwin ? "successor" : "diverged";
   }
   if (stored.history === undefined) return "ahead";
   if (continues(stored.history, own.history)) return "current";

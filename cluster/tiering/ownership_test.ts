@@ -61,14 +61,14 @@ Deno.test("standingOf: a restart loop neither locks the owner out nor lets a kno
   assertEquals(standingOf({ ...claimant(image), wasTwin: true }, stored), "diverged");
 });
 
-Deno.test("standingOf: a later generation needs a recovery, or a takeover if it has been a twin", () => {
+Deno.test("standingOf: a later generation needs a recovery or a takeover that was never refused", () => {
   const stored = claimant(FIRST);
   const standings = ([null, "recovery", "takeover"] as const).map((succession) =>
     [false, true].map((wasTwin) =>
       standingOf({ ...stored, generation: 1, succession, wasTwin }, stored)
     ).join()
   );
-  assertEquals(standings, ["diverged,diverged", "successor,diverged", "successor,successor"]);
+  assertEquals(standings, ["diverged,diverged", "successor,diverged", "successor,diverged"]);
 });
 
 Deno.test("tombstones: the latest ones are retained, and their number is bounded", () => {

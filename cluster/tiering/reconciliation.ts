@@ -1,4 +1,5 @@
 /** Makes a leader's log continue the stored records, so that each offset has one history. */
+import { isCoordinatorTopic } from "../../config/internal_topics.ts";
 import { StoreError } from "../../lib/object_store/object_store.ts";
 import { staysLocal } from "../../storage/log/log_config.ts";
 import { EVICTED_MARKER, UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
@@ -7,10 +8,17 @@ import {
   type Comparison,
   haveDifferentRecords,
 } from "../../storage/remote/common_records.ts";
-import { compareHistory } from "../../storage/remote/log_history.ts";
-import { continuationOffset, emptied, extentsOf } from "../../storage/remote/manifest.ts";
+import { compareHistory, conflictsAt, type History } from "../../storage/remote/log_history.ts";
+import {
+  continuationOffset,
+  cutAfter,
+  emptied,
+  extentsOf,
+  type Manifest,
+  withCut,
+} from "../../storage/remote/manifest.ts";
 import { completeTransactions, rebuildAsLeader } from "../../storage/remote/rebuild_log.ts";
-import { successionOf } from "../image/incarnation.ts";
+import { incarnationOf, predecessorOf, successionOf } from "../image/incarnation.ts";
 import type { Partition } from "../replicas/partition.ts";
 import { predatesDisabling, type TieringContext } from "./context.ts";
 import type { ManifestWriter } from "./manifest_writer.ts";
@@ -33,14 +41,10 @@ export class Reconciliation {
     this.requireEvictedRecords();
     if (writer.isOfEarlierGeneration) await this.succeed();
     if (this.mustFence) await writer.swap(writer.manifest);
-    const history = compareHistory(partition.log, writer.manifest);
-    const isPrefix = history === "behind" && !partition.isHeld &&
-      !await haveDifferentRecords(this.comparison);
-    writer.requireLeading();
-    const hasAppended = !partition.isHeld && partition.log.logEndOffset > this.epochStartOffset;
+    const history = await this.compare(writer.manifest);
     if (history === "contains") {
       if (partition.isHeld) await this.restore(completeTransactions);
-    } else if (partition.isHeld || (isPrefix && !hasAppended)) await this.rebuild();
+    } else if (partition.isHeld || history === "behind") await this.rebuild();
     else await this.handleDivergence();
     const { log } = partition;
     const { manifest } = writer;
@@ -51,20 +55,69 @@ export class Reconciliation {
     const startOffset = hasGap ? log.localStartOffset : manifest.startOffset;
     log.raiseLogStart(Math.min(startOffset, log.highWatermark));
     log.setMarker(UNVERIFIED_MARKER, false);
-    if (partition.isHeld) {
-      partition.release();
-      this.context.onHoldChanged();
-    } else partition.notify();
+    if (partition.isHeld) this.release();
+    else partition.notify();
   }
 
-  private get comparison(): Comparison {
-    const { manifest, view: { objects } } = this.writer;
+  /** Compares the log with the store before the cluster has claimed it. */
+  async preview(): Promise<History> {
+    const { manifest } = await this.context.loads.run(() => this.writer.view.read());
+    await this.partition.truncation;
+    const image = this.context.image();
+    const isEarlier = manifest.writer.generation < incarnationOf(image)!.generation;
+    if (isEarlier && successionOf(image) === "takeover") return "contains";
+    const history = await this.compare(manifest);
+    // The crash may have lost the log start offset.
+    const { log } = this.partition;
+    if (history === "contains" && !isEarlier) {
+      log.raiseLogStart(Math.min(manifest.startOffset, log.highWatermark));
+    }
+    return history;
+  }
+
+  /** Holds the partition for `run`. If another cluster owns the store, it serves reads again. */
+  async holdUntilClaimed(): Promise<void> {
+    this.hold();
+    await this.context.claim.require().catch((error) => {
+      this.writer.requireLeading();
+      if (error instanceof StoreDivergedError) this.release();
+      throw error;
+    });
+  }
+
+  private hold(): void {
+    this.writer.requireLeading();
+    this.partition.isHeld = true;
+    this.partition.notify();
+    this.context.onHoldChanged();
+  }
+
+  private release(): void {
+    this.partition.release();
+    this.context.onHoldChanged();
+  }
+
+  /** A log that has been served is "behind" only if replacing it loses none of its records. */
+  private async compare(manifest: Manifest): Promise<History> {
+    const { partition, writer } = this;
+    writer.requireLeading();
+    const history = compareHistory(partition.log, manifest);
+    if (history !== "behind" || partition.isHeld) return history;
+    const isDifferent = await haveDifferentRecords(this.comparisonWith(manifest));
+    writer.requireLeading();
+    return isDifferent || partition.log.logEndOffset > this.epochStartOffset ? "diverged" : history;
+  }
+
+  private comparisonWith(manifest: Manifest): Comparison {
+    const { objects } = this.writer.view;
     return { log: this.partition.log, manifest, objects, io: this.context.io };
   }
 
   /** Checks the manifest of an earlier generation, which a copy of this cluster may have continued. */
   private async succeed(): Promise<void> {
-    const { partition, writer, comparison, comparison: { log, manifest, objects } } = this;
+    const { partition, writer } = this;
+    const comparison = this.comparisonWith(writer.manifest);
+    const { log, manifest, objects } = comparison;
     const later = manifest.epochs.find(({ epoch }) => epoch > writer.leaderEpoch);
     if (partition.isHeld && later === undefined) return;
     if (successionOf(this.context.image()) !== "takeover") {
@@ -75,17 +128,26 @@ export class Reconciliation {
     }
     // The other cluster's retention must not delete local records.
     const isReplaced = manifest.startOffset > Math.max(log.logStartOffset, log.localStartOffset);
+    // The other cluster may have replaced records that this one has evicted.
+    const replacedOffset = Math.min(
+      cutAfter(manifest, predecessorOf(this.context.image())),
+      manifest.epochs.find(({ startOffset }) => conflictsAt(log, manifest, startOffset))
+        ?.startOffset ?? Infinity,
+    );
     const common = partition.isHeld
       ? await objects.truncated(manifest, later!.startOffset)
       : isReplaced || staysLocal(log.config)
       ? { ...await objects.truncated(manifest, 0), startOffset: 0, endOffset: 0, epochs: [] }
-      : await objects.truncated(manifest, await commonEndOffset(comparison));
+      : await objects.truncated(
+        manifest,
+        Math.min(replacedOffset, await commonEndOffset(comparison)),
+      );
     this.requireEvictedRecords(common);
     if (common.endOffset < manifest.endOffset) {
       const fields = { log: log.name, from: common.endOffset, to: manifest.endOffset };
       this.context.logger.warn("discarding remote records after a takeover", fields);
     }
-    await writer.swap(common);
+    await writer.swap(withCut(common, incarnationOf(this.context.image())!.generation));
   }
 
   /**
@@ -115,26 +177,26 @@ export class Reconciliation {
   /** The local records have been served. They replace the stored ones only if that loses no others. */
   private async handleDivergence(): Promise<void> {
     const { partition: { log }, writer, context: { logger, clock } } = this;
-    const isBackup = !this.partition.isHeld && staysLocal(log.config) &&
-      log.logStartOffset >= log.localStartOffset;
+    const isLocal = !this.partition.isHeld && log.logStartOffset >= log.localStartOffset;
+    // A coordinator cannot be made to wait for the operator, and its backup must continue.
+    const isBackup = isLocal && isCoordinatorTopic(this.partition.topic);
     if (isBackup || extentsOf(writer.manifest).length === 0) {
       logger.warn("replacing a remote copy that differs from the log", { log: log.name });
       return await writer.swap(emptied(writer.manifest, clock.now()));
     }
     throw new StoreDivergedError(
-      `the object store and the log of ${log.name} have different records at the same offsets`,
+      `the object store and the log of ${log.name} have different records at the same offsets; ` +
+        "to keep only its local ones, disable tiered storage for the topic and enable it again",
       (await this.context.claim.require()).generation,
     );
   }
 
   private async rebuild(): Promise<void> {
-    const { logger, stats, onHoldChanged } = this.context;
+    const { logger, stats } = this.context;
     const { partition, partition: { log }, writer } = this;
     log.setMarker(UNVERIFIED_MARKER, true);
     if (!partition.isHeld) {
-      partition.isHeld = true;
-      partition.notify();
-      onHoldChanged();
+      this.hold();
       await writer.swap(writer.manifest);
     }
     logger.warn("rebuilding log from the object store, which has records that the log lacks", {

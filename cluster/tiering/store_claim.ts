@@ -13,9 +13,14 @@ import {
 } from "../../storage/remote/store_owner.ts";
 import { heartbeatIntervalMs } from "../controller/topic_tiering.ts";
 import { type Incarnation, incarnationOf, successionOf } from "../image/incarnation.ts";
-import { currentTimeline, historyOf, timelinesOf } from "../image/timelines.ts";
-import { readLatestCheckpoint } from "../remote_restore/checkpoint.ts";
+import { continues, currentTimeline, historyOf, timelinesOf } from "../image/timelines.ts";
+import {
+  checkpointKey,
+  listCheckpoints,
+  readLatestCheckpoint,
+} from "../remote_restore/checkpoint.ts";
 import type { TieringOptions } from "./context.ts";
+import { DivergenceMarker } from "./divergence_marker.ts";
 import {
   type Claimant,
   ownershipError,
@@ -34,9 +39,22 @@ const ATTEMPTS_MAX = 5;
 /** A broker whose metadata lags by fewer controller elections than this still recognizes its cluster. */
 const STORED_TIMELINES_MAX = 16;
 
+const DIVERGED_EARLIER = "the object store had another owner when this node last reached it";
+
+function withRemedy(error: unknown): never {
+  if (!isStoreError(error, "corrupt")) throw error;
+  throw new StoreError(
+    "corrupt",
+    `${error.message}; if Takhin wrote it, delete it to have it rebuilt`,
+  );
+}
+
 export class StoreClaim {
   /** Set while the store has another history. The broker then rejects records that it would upload. */
   divergence: StoreDivergedError | null = null;
+  /** Set while the broker waits for the heartbeat of another cluster. */
+  isWaiting = false;
+  private readonly marker: DivergenceMarker;
   private readonly twin: TwinNotice;
   private readonly comparison = Promise.withResolvers<void>();
   private checking: Promise<Incarnation> | null = null;
@@ -50,6 +68,10 @@ export class StoreClaim {
 
   constructor(private readonly options: TieringOptions) {
     this.twin = new TwinNotice(options);
+    this.marker = new DivergenceMarker(options);
+    if (!this.marker.isSet) return;
+    const generation = incarnationOf(options.image())?.generation ?? 0;
+    this.divergence = new StoreDivergedError(DIVERGED_EARLIER, generation);
   }
 
   /** Resolves once the first check has ended, or only waits for another owner's heartbeat. */
@@ -108,6 +130,7 @@ export class StoreClaim {
       const own = await this.tryClaim(isBeat);
       if (own === null) continue;
       this.divergence = null;
+      this.marker.update(false);
       return this.claimed = { lineage: own.lineage, generation: own.generation };
     }
     throw new StoreError("unavailable", `${STORE_KEY} keeps changing`);
@@ -117,8 +140,10 @@ export class StoreClaim {
   private async tryClaim(isBeat: boolean): Promise<Incarnation | null> {
     const { io } = this.options;
     this.requireIncarnation();
-    const [stored] = await Promise.all([readOwner(io), this.twin.read()]);
-    const owner = stored?.owner.history ? stored.owner : await this.inferOwner(stored?.owner);
+    const [stored] = await Promise.all([readOwner(io).catch(withRemedy), this.twin.read()]);
+    const owner = await this.isOutdated(stored?.owner)
+      ? await this.inferOwner(stored?.owner)
+      : stored?.owner;
     const own = this.claimant(owner);
     const standing = owner === undefined ? "ahead" : standingOf(own, owner);
     if (["diverged", "replaced", "foreign"].includes(standing)) {
@@ -147,8 +172,11 @@ export class StoreClaim {
   }
 
   private awaitHeartbeat(): Promise<boolean> {
+    this.isWaiting = true;
     this.comparison.resolve();
-    return isOwnerRunning(this.options.io, this.options.clock, sleep);
+    return isOwnerRunning(this.options.io, this.options.clock, sleep).finally(() =>
+      this.isWaiting = false
+    );
   }
 
   private requireIncarnation(): Incarnation {
@@ -163,17 +191,25 @@ export class StoreClaim {
 
   private claimant(owner: StoreOwner | undefined): Claimant {
     const { clusterId, image } = this.options;
-    const twin = owner && this.twin.timelineIn(owner.generation);
+    const twins = owner && this.twin.timelinesIn(owner.generation);
     return {
       clusterId,
       ...this.requireIncarnation(),
       history: historyOf(image()),
       succession: successionOf(image()),
-      wasTwin: timelinesOf(image()).some(({ id }) => id === twin),
+      wasTwin: timelinesOf(image()).some(({ id }) => twins?.includes(id)),
     };
   }
 
-  /** If `store.json` is lost or has no history, the newest checkpoint shows how far the owner has come. */
+  /** After a downgrade, the cluster writes checkpoints but no heartbeats. */
+  private async isOutdated(stored: StoreOwner | undefined): Promise<boolean> {
+    if (stored?.history === undefined) return true;
+    if (this.claimed !== null) return false;
+    const newest = (await listCheckpoints(this.options.io)).at(-1) ?? "";
+    return newest >= checkpointKey(stored.generation, stored.history.offset + 1);
+  }
+
+  /** If `store.json` is lost or outdated, the newest checkpoint shows how far the owner has come. */
   private async inferOwner(stored: StoreOwner | undefined): Promise<StoreOwner | undefined> {
     const { io, pacer, logger } = this.options;
     const checkpoint = await readLatestCheckpoint(io, KEYLESS, pacer).catch((error) => {
@@ -184,6 +220,7 @@ export class StoreClaim {
     const incarnation = checkpoint && incarnationOf(checkpoint.image);
     if (!incarnation || (stored && stored.generation !== incarnation.generation)) return stored;
     const history = historyOf(checkpoint.image);
+    if (stored?.history && !continues(history, stored.history)) return stored;
     return { clusterId: "(unknown ID)", ...incarnation, ...stored, history };
   }
 
@@ -191,9 +228,9 @@ export class StoreClaim {
     const error = ownershipError(standing, own, owner);
     this.claimed = this.latest = null;
     this.divergence = error instanceof StoreDivergedError ? error : null;
+    this.marker.update(this.divergence !== null);
     if (standing === "diverged") {
-      const notice = { generation: owner.generation, timeline: currentTimeline(own.history) };
-      await this.twin.write({ ...notice, heartbeat: this.heartbeat }).catch(({ message }) => {
+      await this.twin.write(owner.generation, own.history, this.heartbeat).catch(({ message }) => {
         error.message += ` (failed to notify the other cluster: ${message})`;
       });
     }

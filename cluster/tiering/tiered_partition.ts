@@ -10,12 +10,13 @@ import type { PartitionLog } from "../../storage/log/log.ts";
 import { UNVERIFIED_MARKER } from "../../storage/log/remote_markers.ts";
 import { partitionPrefix } from "../../storage/remote/layout.ts";
 import { conflictsAt } from "../../storage/remote/log_history.ts";
-import { continuationOffset, type Manifest } from "../../storage/remote/manifest.ts";
+import { continuationOffset, cutAfter, type Manifest } from "../../storage/remote/manifest.ts";
 import { PartitionObjects } from "../../storage/remote/partition_objects.ts";
 import { restartFromStore } from "../../storage/remote/rebuild_log.ts";
 import { locallyExpiredEnd, retainedStart } from "../../storage/remote/remote_retention.ts";
 import { localTail } from "../../storage/remote/upload_plan.ts";
 import type { BatchSearch, TimestampedOffset } from "../../storage/segment/segment_scan.ts";
+import { incarnationOf, predecessorOf, successionOf } from "../image/incarnation.ts";
 import type { Partition } from "../replicas/partition.ts";
 import type { ReadOptions } from "../replicas/partition_reading.ts";
 import type { PartitionTier, RemoteRecords } from "../replicas/partition_tier.ts";
@@ -320,7 +321,19 @@ export class TieredPartition implements PartitionTier {
   }
 
   read(options: ReadOptions, upperOffset: number): RemoteRecords | "pending" | "local" {
+    const { manifest } = this.view;
+    if (manifest?.cuts !== undefined && options.offset >= this.replacedOffset(manifest)) {
+      throw new KafkaError("KAFKA_STORAGE_ERROR", "Another cluster has replaced these records");
+    }
     return this.reader.read(options, upperOffset);
+  }
+
+  /** After a takeover, the manifest has the other cluster's records until the leader has written it. */
+  private replacedOffset(manifest: Manifest): number {
+    const image = this.context.image();
+    const { generation } = incarnationOf(image)!;
+    const isPending = manifest.writer.generation < generation && successionOf(image) === "takeover";
+    return cutAfter(manifest, isPending ? predecessorOf(image) : generation);
   }
 
   tieredEndOffset(): number {

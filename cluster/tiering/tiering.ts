@@ -75,6 +75,8 @@ export class Tiering implements ReplicaTiering {
 
   start(): void {
     const { clock, config } = this.context;
+    // A restore needs a checkpoint.
+    this.clusterTasks.tick();
     this.timer = every(clock, taskIntervalMs(config), () => void this.tick());
   }
 

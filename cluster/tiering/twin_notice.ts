@@ -5,14 +5,22 @@
 import { isStoreError } from "../../lib/object_store/object_store.ts";
 import { decodeDocument, encodeDocument } from "../../storage/remote/document.ts";
 import { TWIN_KEY } from "../../storage/remote/layout.ts";
-import { type Heartbeat, heartbeatTimeoutMs, isExpired } from "../../storage/remote/store_owner.ts";
+import {
+  type Heartbeat,
+  heartbeatTimeoutMs,
+  isExpired,
+  type MetadataHistory,
+} from "../../storage/remote/store_owner.ts";
+import { currentTimeline } from "../image/timelines.ts";
 import type { TieringOptions } from "./context.ts";
+
+const TWINS_MAX = 64;
 
 interface Notice {
   /** The generation in `store.json` that the twin has found. */
   readonly generation: number;
-  /** The twin's current timeline. */
-  readonly timeline: string;
+  /** The latest timeline of each twin. */
+  readonly timelines: readonly string[];
   readonly heartbeat: Heartbeat;
 }
 
@@ -25,9 +33,8 @@ export class TwinNotice {
 
   constructor(private readonly options: Pick<TieringOptions, "io" | "clock" | "logger">) {}
 
-  /** Returns the timeline of the last twin of a generation, if it has had one. */
-  timelineIn(generation: number): string | undefined {
-    return this.notice?.generation === generation ? this.notice.timeline : undefined;
+  timelinesIn(generation: number): readonly string[] {
+    return this.notice?.generation === generation ? this.notice.timelines : [];
   }
 
   /** As of the latest `read`. */
@@ -61,8 +68,12 @@ export class TwinNotice {
   }
 
   /** Requires a `read`. It does not replace an object that is not a notice. */
-  async write(notice: Notice): Promise<void> {
+  async write(generation: number, history: MetadataHistory, heartbeat: Heartbeat): Promise<void> {
     if (this.tag !== null && this.notice === null) return;
+    const own = new Set(history.timelines.map(({ id }) => id));
+    const others = this.timelinesIn(generation).filter((id) => !own.has(id));
+    const timelines = [...others, currentTimeline(history)].slice(-TWINS_MAX);
+    const notice: Notice = { generation, timelines, heartbeat };
     const condition = { version: this.tag };
     await this.options.io.put(TWIN_KEY, encodeDocument(notice), { condition }).catch((error) => {
       // Another broker has just written it.

@@ -10,6 +10,8 @@ export const PAGE_ENTRIES = 64;
 /** The newest entries stay in the manifest, because an upload may still merge them. */
 export const TAIL_ENTRIES = 16;
 
+const CUTS_MAX = 16;
+
 /** A run of complete batches in a data object, which is read with one request. */
 export interface Chunk {
   /** The offset after its last batch. */
@@ -94,6 +96,8 @@ export interface Manifest {
   readonly pages: readonly PageSummary[];
   readonly entries: readonly Entry[];
   readonly retired: readonly RetiredObject[];
+  /** The latest takeovers. From each offset on, the records are those of the generation that took over. */
+  readonly cuts?: readonly { readonly generation: number; readonly offset: number }[];
   /** When a compacted log was last uploaded in full, and up to which offset it was compacted then. */
   readonly rewrite: {
     readonly timeMs: number;
@@ -127,6 +131,16 @@ export function compareWriters(a: Writer, b: Writer): number {
 /** The offset from which the next upload continues, unless the log starts later. */
 export function continuationOffset({ startOffset, endOffset }: Manifest): number {
   return Math.max(startOffset, endOffset);
+}
+
+export function withCut(manifest: Manifest, generation: number): Manifest {
+  const cuts = [...manifest.cuts ?? [], { generation, offset: manifest.endOffset }];
+  return { ...manifest, cuts: cuts.slice(-CUTS_MAX) };
+}
+
+/** Returns the offset from which a later takeover has replaced a generation's records, or Infinity. */
+export function cutAfter({ cuts = [] }: Manifest, generation: number): number {
+  return Math.min(...cuts.filter((cut) => cut.generation > generation).map(({ offset }) => offset));
 }
 
 /** The pages and entries, in offset order. */

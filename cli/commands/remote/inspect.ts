@@ -81,6 +81,7 @@ async function printConfig(
     "takhin.remote.region": location.region,
     // It is derived from node.id, which the operator changes for each node.
     "broker.id": null,
+    "takhin.remote.takeover.generation": null,
   }).filter((entry): entry is [string, string] => entry[1] !== null).sort();
   if (isJson) {
     printLine(JSON.stringify(Object.fromEntries(settings)));

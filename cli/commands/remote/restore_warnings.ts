@@ -121,6 +121,8 @@ export function warningsOf(plan: RestorePlan): string[] {
     ...plan.metadataWarnings,
     ...storeWarnings(stored, plan.config),
     ...topics.flatMap((topic) => topic.partitions.flatMap((_, i) => partitionWarnings(topic, i))),
-    ...skippedDirectories.map((each) => `${each} is not restored. It stays in the object store.`),
+    ...skippedDirectories.map((each) =>
+      `${each} is not restored. It stays in the object store. An earlier --checkpoint may have it.`
+    ),
   ];
 }

@@ -25,6 +25,13 @@ async function assertUnwritable(topic: TieredTopic): Promise<void> {
   await assertRejects(() => topic.write(1), Error, "KAFKA_STORAGE_ERROR");
 }
 
+async function takeOver(cluster: TieredCluster, generation: number, ids = [1]): Promise<void> {
+  await cluster.stop(...ids);
+  for (const id of ids) cluster.node(id).config[TAKEOVER_KEY] = `${generation}`;
+  await cluster.start(...ids);
+  for (const id of ids) await cluster.tiering(id).claim.require();
+}
+
 TieredCluster.test("deleting a topic leaves foreign objects alone", {}, async (cluster) => {
   const [kept, deleted] = [await cluster.topic("kept"), await cluster.topic("deleted")];
   const foreign = new ForeignObjects(cluster.store);
@@ -74,6 +81,9 @@ for (const [state, prepare] of Object.entries(OWNER_STATES)) {
         await cluster.stop(1);
       }
       assertEquals(versionsOf(cluster), before);
+      cluster.store.isDown = true;
+      await cluster.start(1);
+      await assertUnwritable(rolledBack);
     },
   );
 }
@@ -127,9 +137,7 @@ for (const nodes of [1, 3] as const) {
     await clone.deleteTopic("t");
     await cluster.runTasks(20);
     clone.kill();
-    await cluster.stop(...ids);
-    for (const id of ids) cluster.node(id).config[TAKEOVER_KEY] = "1";
-    await cluster.start(...ids);
+    await takeOver(cluster, 1, ids);
     for (const topic of topics) await topic.write(30, { key: "k" });
     await topics[0].untilEvicted();
     await topics[1].untilUploaded(40);
@@ -141,19 +149,34 @@ for (const nodes of [1, 3] as const) {
   });
 }
 
-TieredCluster.test("a takeover waits until the owner has stopped", {}, async (cluster) => {
-  const topic = await cluster.topic("t");
-  await topic.writeAndEvict(11);
-  const clone = cluster.clone(cluster.copyDisks());
-  clone.node(1).config[TAKEOVER_KEY] = "1";
-  await clone.start(1);
-  await clone.untilProblem(AHEAD);
-  await cluster.runTasks(100);
-  assertEquals(healthOf(cluster), ["remoteStoreShared"]);
-  await cluster.stop(1);
-  await clone.untilNoProblems();
-  await topic.in(clone).writeAndEvict(10);
-});
+TieredCluster.test(
+  "a takeover that was refused does not happen when the owner stops",
+  {},
+  async (cluster) => {
+    const topic = await cluster.topic("t");
+    await topic.writeAndEvict(11);
+    const clone = cluster.clone(cluster.copyDisks());
+    const stale = topic.in(clone);
+    await topic.writeAndEvict(10);
+    clone.node(1).config[TAKEOVER_KEY] = "1";
+    await clone.start(1);
+    await clone.untilProblem(AHEAD);
+    await cluster.runTasks(100);
+    assertEquals(healthOf(cluster), ["remoteStoreShared"]);
+    await cluster.stop(1);
+    await cluster.runTasks(100);
+    await assertUnwritable(stale);
+    await takeOver(clone, 2);
+    await stale.writeAndEvict(30);
+    // The records that the clone has replaced are reported as lost, and are not served as the owner's.
+    clone.kill();
+    await cluster.start(1);
+    await assertRejects(() => topic.assertReadable(), Error, "KAFKA_STORAGE_ERROR");
+    await takeOver(cluster, 3);
+    await cluster.untilProblem(/offsets 10 to 19 are not on the disk/);
+    await assertRejects(() => topic.assertReadable(), Error, "KAFKA_STORAGE_ERROR");
+  },
+);
 
 TieredCluster.test(
   "a rolled-back node keeps the records that it accepted during an outage",
@@ -191,3 +214,29 @@ TieredCluster.test(
     assertEquals(topic.objects, before);
   },
 );
+
+for (const policy of ["delete", "compact"]) {
+  TieredCluster.test(
+    `after a crash, a ${policy} log that is behind the store waits for its records`,
+    {},
+    async (cluster) => {
+      const topic = await cluster.topic("t", {
+        "cleanup.policy": policy,
+        "takhin.remote.lag.ms": "0",
+      });
+      await topic.write(3, { key: "k" });
+      await topic.untilUploaded(3);
+      const disks = cluster.copyDisks();
+      const owner = cluster.store.objects.get(STORE_KEY)!;
+      await topic.write(12, { key: "k" });
+      await topic.untilUploaded(15);
+      cluster.kill();
+      cluster.store.objects.set(STORE_KEY, owner);
+      cluster.replaceDisks(disks);
+      await cluster.start(1);
+      await topic.write(1, { key: "k" });
+      assertEquals(topic.values.length, 16);
+      await topic.assertReadable();
+    },
+  );
+}
