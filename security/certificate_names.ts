@@ -2,7 +2,7 @@
  * Maps the distinguished name of a client certificate to a user name: `ssl.principal.mapping.rules`
  * (KIP-371).
  */
-import { javaPattern, javaReplace, requireGroups } from "./java_pattern.ts";
+import { JavaPattern } from "../lib/text/java_pattern.ts";
 
 /**
  * `DEFAULT`, or `RULE:pattern/replacement/` with an optional `L` or `U`. Slashes within a part are
@@ -18,13 +18,14 @@ type Rule = (name: string) => string | null;
 export type NameMapper = (distinguishedName: string) => string | null;
 
 function createRule(source: string, replacement: string, caseFlag: string): Rule {
-  requireGroups(replacement);
-  const pattern = javaPattern(source);
-  const anchored = new RegExp(`^(?:${pattern.source})$`, pattern.flags);
-  const globalPattern = new RegExp(pattern.source, `${pattern.flags}g`);
+  const pattern = new JavaPattern(source);
+  // As in Kafka, a reference to a missing group is literal text if the pattern has groups.
+  const escaped = replacement.replace(/\\.|\$(\d)/gs, (token, digit) =>
+    pattern.groupCount > 0 && Number(digit) > pattern.groupCount ? `\\${token}` : token);
+  const replace = pattern.replacer(escaped, "all");
   return (name) => {
-    if (!anchored.test(name)) return null;
-    const user = javaReplace(name, globalPattern, replacement);
+    if (!pattern.matches(name)) return null;
+    const user = replace(name);
     return caseFlag === "L" ? user.toLowerCase() : caseFlag === "U" ? user.toUpperCase() : user;
   };
 }

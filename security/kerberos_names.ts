@@ -2,7 +2,7 @@
  * Maps a Kerberos principal to a user name: `sasl.kerberos.principal.to.local.rules`, like Hadoop's
  * `auth_to_local`.
  */
-import { javaPattern, javaReplace, requireGroups } from "./java_pattern.ts";
+import { JavaPattern } from "../lib/text/java_pattern.ts";
 
 /**
  * `DEFAULT`, or `RULE:[parts:format](match)s/from/to/g/L`. Everything after the brackets is
@@ -29,14 +29,13 @@ function parseRule(text: string, defaultRealm: string | null): Rule {
   if (outOfRange !== undefined) {
     throw new SyntaxError(`"${text}": a name with ${count} components has no ${outOfRange}`);
   }
-  if (to !== undefined) requireGroups(to);
-  const accepted = match === undefined ? null : javaPattern(`^(?:${match})$`);
-  const replaced = from === undefined ? null : javaPattern(from, globalFlag);
+  const accepted = match === undefined ? null : new JavaPattern(match);
+  const replace = from === undefined ? null : new JavaPattern(from).replacer(to, globalFlag ? "all" : "first");
   return (realm, parts) => {
     if (parts.length !== Number(count)) return null;
     const base = format.replace(/\$(\d+)/g, (_, i) => [realm, ...parts][Number(i)] ?? "");
-    if (accepted !== null && !accepted.test(base)) return null;
-    const user = replaced === null ? base : javaReplace(base, replaced, to);
+    if (accepted !== null && !accepted.matches(base)) return null;
+    const user = replace?.(base) ?? base;
     return caseFlag === "L" ? user.toLowerCase() : caseFlag === "U" ? user.toUpperCase() : user;
   };
 }

@@ -23,8 +23,13 @@ Deno.test("certificate names: patterns use Java's syntax", () => {
   assertEquals(userOf("^CN=(\\p{Alpha}+).*$/$1"), "zo");
   assertEquals(userOf("^CN=([\\p{L}\\-]+).*\\,.*$/$1"), "zoë-");
   assertEquals(userOf("\\ACN=(?<user>[\\p{Alnum}ë-]+)\\Q,\\E.*\\z/${user}\\$"), "zoë-7$");
-  assertThrows(() => userOf("CN=(.*)/$"), SyntaxError, "without a group");
-  assertThrows(() => userOf("CN=([a-z&&[^b]]*)/$1"), SyntaxError, "nested character classes");
+  assertThrows(() => userOf("CN=(.*)/$"), SyntaxError, "Illegal group reference");
+  assertEquals(userOf("^CN=([a-z&&[^o]]*).*/$1"), "z");
+  assertEquals(userOf("^CN=\\h*(.*)$/$1", "CN=hadmin"), "hadmin");
+  assertEquals(userOf("(?i)^CN=(kafka),OU=\\p{Alpha}+$/$1", "CN=\u212aafka,OU=a"), null);
+  assertEquals(userOf("^CN=(\\p{XDigit}++)$/$1$2", "CN=0aF"), "0aF$2");
+  assertEquals(userOf("(?m)^CN=(admin)$/$1", "CN=admin\nx"), null);
+  assertThrows(() => userOf("CN=\\R(.*)/$1"), SyntaxError, "does not support");
 });
 
 Deno.test("kerberos names: DEFAULT takes the first component, and rules can use all of them", () => {

@@ -1,6 +1,6 @@
 /**
- * Translates the syntax of `java.util.regex.Pattern` to a JavaScript pattern for the `v` flag. Unlike the lenient
- * translation of principal mapping rules, it rejects every construct that would match differently.
+ * Translates the syntax of `java.util.regex.Pattern` to a JavaScript pattern for the `v` flag.
+ * It rejects every construct that would match differently.
  */
 
 const PATTERN_CHARACTERS_MAX = 100_000;
