@@ -15,6 +15,7 @@ import {
   ResourceType,
   WILDCARD,
 } from "./acl.ts";
+import { hostMatcher } from "./acl_host.ts";
 import { AclIndex, type AclsByPrincipal } from "./acl_index.ts";
 import { type Principal, principalText } from "./principal.ts";
 
@@ -102,6 +103,7 @@ export class ClientPermissions {
   /** The ACL version from which `operations` was computed. */
   private version = -1;
   private readonly isSuperUser: boolean;
+  private readonly matchesHost: (acl: Acl) => boolean;
 
   /** Use `Authorizer.permissionsOf`. */
   constructor(
@@ -111,6 +113,7 @@ export class ClientPermissions {
     private readonly grant: Grant | null = null,
   ) {
     this.isSuperUser = authorizer.settings.superUsers.has(user);
+    this.matchesHost = hostMatcher(host);
   }
 
   /** Returns a copy with additional permissions. */
@@ -139,10 +142,6 @@ export class ClientPermissions {
     byName.set(name, found);
     this.cachedNames++;
     return found;
-  }
-
-  private matchesHost({ host }: Acl): boolean {
-    return host === this.host || host === WILDCARD;
   }
 
   private principalAcls(acls: AclsByPrincipal): Acl[] {

@@ -1,3 +1,4 @@
+import { addressText, javaAddress } from "../lib/net/ip_address.ts";
 import { assertEquals } from "../lib/testing/assert.ts";
 import { fc } from "../lib/testing/fast_check.ts";
 import {
@@ -186,4 +187,35 @@ Deno.test("authorizer: matches the reference implementation after random ACL cha
       }
     }
   }));
+});
+
+Deno.test("authorizer: a CIDR host matches exactly the addresses of its family that have its prefix", () => {
+  const addresses = fc.constantFrom(4, 16).chain((length) =>
+    fc.tuple(
+      fc.uint8Array({ minLength: length, maxLength: length, min: 3 }),
+      fc.nat(8 * length),
+      fc.nat(8 * length - 1),
+    )
+  );
+  fc.assert(fc.property(addresses, ([bytes, bits, flipped]) => {
+    const host = `${addressText(bytes)}/${bits}`;
+    const client = bytes.with(flipped >> 3, bytes[flipped >> 3] ^ (0x80 >> flipped % 8));
+    const clients = [
+      javaAddress(addressText(client)!),
+      bytes.length === 4 ? javaAddress("::1") : HOST,
+    ];
+    const verdicts = (...drafts: AclDraft[]) =>
+      clients.map((each) =>
+        isAllowed(authorizerWith(aclsOf(...drafts)).permissionsOf(userNamed("alice"), each), "READ")
+      );
+    assertEquals(verdicts({ operation: "READ", host }), [flipped >= bits, false]);
+    const deny: AclDraft = { operation: "READ", host, permission: "DENY" };
+    assertEquals(verdicts({ operation: "READ" }, deny), [flipped < bits, true]);
+  }));
+});
+
+Deno.test("authorizer: a DENY matches its address in any notation", () => {
+  const acls = aclsOf({ operation: "ALL" }, { operation: "ALL", host: "::1", permission: "DENY" });
+  const permissions = authorizerWith(acls).permissionsOf(userNamed("alice"), javaAddress("::1"));
+  assertEquals(isAllowed(permissions, "READ"), false);
 });

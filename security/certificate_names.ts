@@ -20,8 +20,11 @@ export type NameMapper = (distinguishedName: string) => string | null;
 function createRule(source: string, replacement: string, caseFlag: string): Rule {
   const pattern = new JavaPattern(source);
   // As in Kafka, a reference to a missing group is literal text if the pattern has groups.
-  const escaped = replacement.replace(/\\.|\$(\d)/gs, (token, digit) =>
-    pattern.groupCount > 0 && Number(digit) > pattern.groupCount ? `\\${token}` : token);
+  const escaped = replacement.replace(
+    /\\.|\$(\d)/gs,
+    (token, digit) =>
+      pattern.groupCount > 0 && Number(digit) > pattern.groupCount ? `\\${token}` : token,
+  );
   const replace = pattern.replacer(escaped, "all");
   return (name) => {
     if (!pattern.matches(name)) return null;

@@ -30,7 +30,9 @@ function parseRule(text: string, defaultRealm: string | null): Rule {
     throw new SyntaxError(`"${text}": a name with ${count} components has no ${outOfRange}`);
   }
   const accepted = match === undefined ? null : new JavaPattern(match);
-  const replace = from === undefined ? null : new JavaPattern(from).replacer(to, globalFlag ? "all" : "first");
+  const replace = from === undefined
+    ? null
+    : new JavaPattern(from).replacer(to, globalFlag ? "all" : "first");
   return (realm, parts) => {
     if (parts.length !== Number(count)) return null;
     const base = format.replace(/\$(\d+)/g, (_, i) => [realm, ...parts][Number(i)] ?? "");

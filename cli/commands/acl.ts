@@ -15,11 +15,12 @@ import {
   ResourceType,
   resourceTypeText,
 } from "../../security/acl.ts";
+import { matchesNoClient } from "../../security/acl_host.ts";
 import { chunks } from "../../lib/collections/chunks.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts";
 import { CONNECT_OPTIONS, withCluster } from "../connection/connect.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
-import { printLine } from "../format/output.ts";
+import { printError, printLine } from "../format/output.ts";
 import { printResult } from "../format/result.ts";
 import { table } from "../format/table.ts";
 
@@ -42,7 +43,7 @@ const ACL_OPTIONS = {
   cluster: { summary: "Apply to the cluster resource" },
   prefix: { summary: "Match the resource name as a prefix (default: literal)" },
   deny: { summary: "Deny the operations, overriding allow ACLs (default: allow)" },
-  host: { value: "ADDRESS", summary: "Client IP address to apply to (default: all)" },
+  host: { value: "ADDRESS", summary: "Client IP address or CIDR range to apply to (default: all)" },
   json: JSON_OPTION,
 } as const;
 
@@ -159,6 +160,14 @@ export const aclAdd: Command = {
   notes: NOTES,
   run(args) {
     const acls = aclsFrom(args);
+    const { host } = acls[0];
+    if (matchesNoClient(host)) {
+      printError(
+        `Warning: --host ${
+          JSON.stringify(host)
+        } matches no client. Use an IP address or a CIDR range.`,
+      );
+    }
     const creations = acls.map(({ patternType, ...binding }) => ({
       ...binding,
       resourcePatternType: patternType,

@@ -20,6 +20,7 @@ import {
   ResourceType,
 } from "../../security/acl.ts";
 import { matchesAcl } from "../../security/acl_filter.ts";
+import { aclHostProblem } from "../../security/acl_host.ts";
 import {
   type ApiError,
   apiError,
@@ -70,7 +71,7 @@ function validateAcl(creation: Creation): string | null {
     return `Could not parse principal from \`${principal}\` (no colon is present separating the ` +
       "principal type from the principal name)";
   }
-  return null;
+  return aclHostProblem(creation.host);
 }
 
 /** Kafka returns an empty message, not null, on success. */

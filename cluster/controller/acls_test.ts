@@ -55,3 +55,17 @@ Deno.test("DeleteAcls: rejects filters with unknown codes and applies the valid 
   );
   assertEquals(cluster.image.acls.size, 0);
 });
+
+Deno.test("CreateAcls: rejects a malformed CIDR host", () => {
+  const { id: _, patternType: resourcePatternType, ...acl } = createAcl("", {});
+  const valid = ["10.0.0.1/8", "0.0.0.0/0", "2001:DB8::/128"];
+  const invalid = ["10.0.0.0/33", "10.0.0/8", "10.0.0.0/", "::/129", "::ffff:10.0.0.0/104", "a/8"];
+  const creations = [...valid, ...invalid].map((host) => ({ ...acl, resourcePatternType, host }));
+  const { results } = new TestController().submit((context) =>
+    createAcls(requestOf(CreateAclsRequest, { creations }), context)
+  );
+  assertEquals(
+    results!.map(({ errorCode }) => errorName(errorCode!)),
+    [...valid.map(() => "NONE"), ...invalid.map(() => "INVALID_REQUEST")],
+  );
+});
