@@ -118,7 +118,7 @@ export const debugBundle: Command = {
       summary: "Age of the oldest log line, such as 90m or 7d (default: 24h)",
     },
     interval: { value: "SECONDS", summary: "Time between the two metrics samples (default: 5)" },
-    anonymize: { summary: "Replace topic, group, client and host names with numbers" },
+    anonymize: { summary: "Replace names, such as of topics, users and hosts, with numbers" },
     ...CONFIG_OPTIONS,
     ...CONNECT_OPTIONS,
     ...HTTP_AUTH_OPTIONS,
@@ -139,17 +139,11 @@ export const debugBundle: Command = {
     const anonymizer = new Anonymizer();
     anonymizer.learn("host", [Deno.hostname()]);
     const target = compressedFile(path);
-    const bundle = new Bundle(target.write, (text) => {
-      if (!isAnonymous) return text;
-      anonymizer.learnFrom(text);
-      return anonymizer.text(text);
-    }, Date.now);
+    const bundle = new Bundle(target.write, isAnonymous ? anonymizer : null, Date.now);
     await withCluster(args, async (cluster) => {
       // Metrics are sampled twice so that rates can be computed.
       await bundle.add(httpPart(config, "metrics-1.txt", "/metrics", credentials));
       const intervalElapsed = new Promise<void>((resolve) => setTimeout(resolve, intervalMs));
-      // Structured parts come first, so that the anonymizer learns names before they appear in free
-      // text.
       const parts = [
         ...kafkaParts(cluster),
         ...directoryParts(systemFiles, config, sinceMs),

@@ -3,6 +3,7 @@
  * not stop the others.
  */
 import { TAR_END, tarEntry } from "../../lib/fs/tar.ts";
+import type { Anonymizer } from "./anonymizer.ts";
 
 /** The timeout for collecting one part. */
 export const PART_MS_MAX = 10_000;
@@ -24,23 +25,39 @@ export interface PartReport {
   readonly incomplete: string | null;
 }
 
+interface CollectedPart extends Omit<PartReport, "bytes"> {
+  readonly text: string;
+}
+
 const encoder = new TextEncoder();
 
 export class Bundle {
   readonly reports: PartReport[] = [];
+  /** The parts that wait for the anonymizer, because a later part can identify a name in them. */
+  private readonly pending: CollectedPart[] = [];
 
-  /** `transform` is applied to the text of each part before it is written. */
   constructor(
     private readonly write: (bytes: Uint8Array) => Promise<void>,
-    private readonly transform: (text: string) => string,
+    private readonly anonymizer: Anonymizer | null,
     private readonly now: () => number,
   ) {}
 
   async add(part: Part): Promise<void> {
-    const { text, incomplete } = await collectPart(part);
-    const content = encoder.encode(this.transform(text));
-    this.reports.push({ name: part.name, bytes: content.length, incomplete });
-    if (content.length > 0) await this.put(part.name, content);
+    const collected = await collectPart(part);
+    if (this.anonymizer === null) return await this.putPart(collected);
+    this.anonymizer.learnFrom(collected.text);
+    this.anonymizer.learnFrom(collected.incomplete ?? "");
+    this.pending.push(collected);
+  }
+
+  private anonymized(text: string): string {
+    return this.anonymizer?.text(text) ?? text;
+  }
+
+  private async putPart({ name, text, incomplete }: CollectedPart): Promise<void> {
+    const content = encoder.encode(this.anonymized(text));
+    this.reports.push({ name, bytes: content.length, incomplete });
+    if (content.length > 0) await this.put(name, content);
   }
 
   private async put(name: string, content: Uint8Array): Promise<void> {
@@ -49,15 +66,18 @@ export class Bundle {
 
   /** Writes the manifest, with `metadata` before the list of parts, and ends the archive. */
   async end(metadata: Readonly<Record<string, unknown>>): Promise<void> {
-    const manifest = JSON.stringify({ ...metadata, parts: this.reports }, null, 2);
+    for (const part of this.pending.splice(0)) await this.putPart(part);
+    const parts = this.reports.map((report) => ({
+      ...report,
+      incomplete: report.incomplete && this.anonymized(report.incomplete),
+    }));
+    const manifest = JSON.stringify({ ...metadata, parts }, null, 2);
     await this.put("manifest.json", encoder.encode(`${manifest}\n`));
     await this.write(TAR_END);
   }
 }
 
-async function collectPart(
-  { collect, bytesMax }: Part,
-): Promise<{ text: string; incomplete: string | null }> {
+async function collectPart({ name, collect, bytesMax }: Part): Promise<CollectedPart> {
   const chunks: string[] = [];
   let length = 0;
   const abort = new AbortController();
@@ -78,5 +98,5 @@ async function collectPart(
   const failed = (error: unknown) => error instanceof Error ? error.message : String(error);
   const incomplete = await Promise.race([gather().catch(failed), timeout.promise]);
   clearTimeout(timer);
-  return { text: chunks.join(""), incomplete };
+  return { name, text: chunks.join(""), incomplete };
 }
