@@ -1,6 +1,6 @@
 /** Sets up a node's TLS, authentication, authorization and auditing from its configuration. */
 import type { Controller } from "../cluster/controller/controller.ts";
-import { sweepTokens } from "../cluster/controller/delegation_tokens.ts";
+import { sweepTokens, tokenSecret } from "../cluster/controller/delegation_tokens.ts";
 import type { MetadataImage } from "../cluster/image/metadata_image.ts";
 import type { MetadataLoader } from "../cluster/metadata/metadata_loader.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
@@ -180,7 +180,7 @@ export class NodeSecurity {
       void this.reloadKeys();
       this.timers.push(every(clock, RELOAD_INTERVAL_MS, () => void this.reloadKeys()));
     }
-    if (this.config.text("delegation.token.secret.key") === null) return;
+    if (tokenSecret(this.config) === null) return;
     const sweepMs = this.config.number("delegation.token.expiry.check.interval.ms");
     this.timers.push(every(clock, sweepMs, () => this.sweepTokens(controller)));
   }

@@ -1,6 +1,6 @@
 /** Looks up SCRAM credentials and delegation tokens in the cluster metadata. */
 import { LRUCache } from "lru-cache";
-import { tokenHmac } from "../../cluster/controller/delegation_tokens.ts";
+import { tokenHmac, tokenSecret } from "../../cluster/controller/delegation_tokens.ts";
 import { scramKey } from "../../cluster/image/access.ts";
 import type { MetadataImage } from "../../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../../config/broker_config.ts";
@@ -82,7 +82,7 @@ export class MetadataScramUsers implements ScramUsers {
   async tokenOf(mechanism: ScramMechanism, id: string): Promise<TokenCredential | null> {
     const { image, config } = this.sources;
     const token = image().delegationTokens.get(id);
-    const secret = config.text("delegation.token.secret.key");
+    const secret = tokenSecret(config);
     if (token === undefined || secret === null) return null;
     const owner = parsePrincipal(token.owner);
     const revocation = () => this.tokenRevocation(id);

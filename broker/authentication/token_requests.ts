@@ -9,6 +9,7 @@ import type {
 import type { Api, Decoded, Fields, Message } from "../../protocol/schema/schema.ts";
 import { ANONYMOUS, principalText } from "../../security/principal.ts";
 import { type ApiHandler, apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
+import type { Steps } from "../../lib/async/pacer.ts";
 
 /**
  * Returns the error code if the client is anonymous or has authenticated with a token, and so may
@@ -32,7 +33,7 @@ export function tokenExpiryHandler<Q extends Fields>(
     request: Decoded<Message<Q>>,
     caller: TokenRequester,
     state: ControllerContext,
-  ) => ControllerResult<RenewDelegationTokenResponse>,
+  ) => Steps<ControllerResult<RenewDelegationTokenResponse>>,
 ): ApiHandler {
   return apiHandler({
     api,

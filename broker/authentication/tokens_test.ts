@@ -10,6 +10,7 @@ import { authenticateClient } from "../../security/sasl/client_authentication.ts
 import { SaslAuthenticationError } from "../../security/sasl/exchange.ts";
 import { SecuredBroker } from "../../tests/support/secured_broker.ts";
 import { TestBroker } from "../../tests/support/test_broker.ts";
+import { waitUntil } from "../../lib/testing/wait.ts";
 
 const CONFIGS = {
   "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256",
@@ -76,4 +77,68 @@ Deno.test("delegation tokens: an anonymous client cannot create one", async () =
   const client = await node.connect();
   const { errorCode } = await client.request(CreateDelegationToken, 3, create);
   assertEquals(errorCode, ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
+});
+
+const user = (principalName: string) => ({ principalType: "User", principalName });
+
+for (const secret of ["", "  "]) {
+  Deno.test(`delegation tokens: the secret "${secret}" disables them`, async () => {
+    await using secured = await SecuredBroker.start({
+      ...CONFIGS,
+      "delegation.token.secret.key": secret,
+    });
+    const alice = await secured.as("alice");
+    const hmac = new Uint8Array(64);
+    const responses = [
+      await alice.request(CreateDelegationToken, 3, create),
+      await alice.request(RenewDelegationToken, 2, { hmac, renewPeriodMs: 1 }),
+      await alice.request(ExpireDelegationToken, 2, { hmac, expiryTimePeriodMs: 1 }),
+      await alice.request(DescribeDelegationToken, 3, { owners: null }),
+    ];
+    for (const { errorCode } of responses) {
+      assertEquals(errorCode, ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED);
+    }
+  });
+}
+
+Deno.test("delegation tokens: the requester sees a token that it created for another user", async () => {
+  await using secured = await SecuredBroker.start(CONFIGS);
+  await secured.allow({ type: "USER", name: "User:bob", operation: "CREATE_TOKENS" });
+  const alice = await secured.as("alice");
+  const forBob = { ...create, ownerPrincipalType: "User", ownerPrincipalName: "bob" };
+  const { tokenId } = await alice.request(CreateDelegationToken, 3, forBob);
+  for (const owners of [null, [user("alice")], [user("bob")]]) {
+    const { tokens } = await alice.request(DescribeDelegationToken, 3, { owners });
+    assertEquals(tokens.map((token) => token.tokenId), [tokenId]);
+  }
+});
+
+Deno.test("delegation tokens: a token with oversized principals is rejected", async () => {
+  await using secured = await SecuredBroker.start(CONFIGS);
+  const requests = [
+    { ...create, renewers: Array.from({ length: 100 }, () => user("r".repeat(100))) },
+    { ...create, ownerPrincipalType: "User", ownerPrincipalName: "o".repeat(10_000) },
+  ];
+  for (const request of requests) {
+    const { errorCode } = await secured.admin.request(CreateDelegationToken, 3, request);
+    assertEquals(errorCode, ErrorCode.INVALID_REQUEST);
+  }
+});
+
+Deno.test("delegation tokens: an owner at the limit gets another only after one has expired", async () => {
+  await using secured = await SecuredBroker.start({
+    ...CONFIGS,
+    "takhin.tokens.per.owner.max": "2",
+  });
+  const alice = await secured.as("alice");
+  const createAs = async (client: typeof alice) =>
+    (await client.request(CreateDelegationToken, 3, create)).errorCode;
+  const { hmac } = await alice.request(CreateDelegationToken, 3, create);
+  assertEquals(await createAs(alice), ErrorCode.NONE);
+  assertEquals(await createAs(alice), ErrorCode.POLICY_VIOLATION);
+  assertEquals(await createAs(await secured.as("bob")), ErrorCode.NONE);
+  await alice.request(ExpireDelegationToken, 2, { hmac, expiryTimePeriodMs: 0 });
+  await waitUntil(async () => await createAs(alice) === ErrorCode.NONE);
+  const renewal = await alice.request(RenewDelegationToken, 2, { hmac, renewPeriodMs: 1 });
+  assertEquals(renewal.errorCode, ErrorCode.DELEGATION_TOKEN_NOT_FOUND);
 });

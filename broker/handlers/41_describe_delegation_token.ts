@@ -1,10 +1,10 @@
 /**
- * API 41, DescribeDelegationToken: returns the tokens that the caller owns, renews or may describe
- * (KIP-48, KIP-373).
+ * API 41, DescribeDelegationToken: returns the tokens that the caller owns, requested, renews or may
+ * describe (KIP-48, KIP-373).
  */
 import { filterInSteps, mapInSteps, setInSteps } from "../../lib/async/pacer.ts";
 import type { DelegationToken } from "../../cluster/image/access.ts";
-import { tokenHmac } from "../../cluster/controller/delegation_tokens.ts";
+import { tokenHmac, tokenSecret } from "../../cluster/controller/delegation_tokens.ts";
 import { ErrorCode } from "../../protocol/errors.ts";
 import { DescribeDelegationToken } from "../../protocol/messages/41_describe_delegation_token.ts";
 import { parsePrincipal, principalText } from "../../security/principal.ts";
@@ -39,7 +39,7 @@ export const describeDelegationToken = apiHandler({
     const { services: { image, config }, client: { principal } } = context;
     const errorCode = tokenRequestError(context);
     if (errorCode !== null) return { errorCode, tokens: [] };
-    const secret = config.text("delegation.token.secret.key");
+    const secret = tokenSecret(config);
     if (secret === null) return { errorCode: ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED, tokens: [] };
     const requestedOwners = owners === null ? null : await inSteps(
       context,
@@ -50,16 +50,15 @@ export const describeDelegationToken = apiHandler({
       ),
     );
     const access = Access.of(DescribeDelegationToken.name, context);
-    const isOwnerOrRenewer = ({ owner, renewers }: DelegationToken, user: string) =>
-      owner === user || renewers.includes(user);
     const isListed = (token: DelegationToken) => {
+      const users = [token.owner, token.requester, ...token.renewers];
       if (
         requestedOwners !== null &&
-        ![token.owner, ...token.renewers].some((user) => requestedOwners.has(user))
+        !users.some((user) => requestedOwners.has(user))
       ) {
         return false;
       }
-      return isOwnerOrRenewer(token, principalText(principal)) || access === null ||
+      return users.includes(principalText(principal)) || access === null ||
         access.permitsQuietly("DESCRIBE", "DELEGATION_TOKEN", token.tokenId) ||
         access.permitsQuietly("DESCRIBE_TOKENS", "USER", token.owner);
     };

@@ -17,7 +17,14 @@ import type {
 import { type MetadataRecord, metadataRecord } from "../../protocol/metadata_records/mod.ts";
 import { type Principal, principalText } from "../../security/principal.ts";
 import type { DelegationToken } from "../image/access.ts";
-import type { ControllerContext, ControllerResult } from "./operation.ts";
+import type { BrokerConfig } from "../../config/broker_config.ts";
+import { filterInSteps, type Steps } from "../../lib/async/pacer.ts";
+import { TokenIndex } from "../image/token_index.ts";
+import {
+  type ControllerContext,
+  type ControllerResult,
+  RECORDS_PER_REQUEST_MAX,
+} from "./operation.ts";
 
 /** The requesting principal and the current Unix time in milliseconds. */
 export interface TokenRequester {
@@ -27,6 +34,17 @@ export interface TokenRequester {
 
 /** The timestamp in error responses. */
 const NO_TIME = -1;
+
+/** The maximum total length of a token's owner, requester and renewers. */
+const PRINCIPAL_CHARACTERS_MAX = 8192;
+
+/** One index per node. The secret cannot change while the node runs. */
+const indexes = new WeakMap<BrokerConfig, TokenIndex>();
+
+/** Returns null if tokens are disabled. As in Kafka, an empty secret disables them too. */
+export function tokenSecret(config: Pick<BrokerConfig, "text">): string | null {
+  return config.text("delegation.token.secret.key") || null;
+}
 
 /** Returns the HMAC of the token ID, which proves possession of the token. */
 export function tokenHmac(secret: string, tokenId: string): Uint8Array {
@@ -46,11 +64,33 @@ export function tokenOwner(
     : { type: requester.type, name: requester.name };
 }
 
-export function createToken(
+/**
+ * Returns the removals of expired tokens that are needed before the owner gets another token, or
+ * null if the owner has too many unexpired ones.
+ */
+function* reclaimTokens(
+  owner: string,
+  nowMs: number,
+  { image, config }: ControllerContext,
+): Steps<MetadataRecord[] | null> {
+  const tokensMax = config.number("takhin.tokens.per.owner.max");
+  const owned = yield* filterInSteps(
+    image.delegationTokens.values(),
+    (token) => token.owner === owner,
+  );
+  if (owned.length < tokensMax) return [];
+  const expired = owned.filter((token) => isExpired(token, nowMs));
+  if (owned.length - expired.length >= tokensMax) return null;
+  return expired.slice(0, RECORDS_PER_REQUEST_MAX - 1)
+    .map(({ tokenId }) => metadataRecord("RemoveDelegationTokenRecord", 0, { tokenId }));
+}
+
+export function* createToken(
   request: CreateDelegationTokenRequest,
   { principal, nowMs }: TokenRequester,
-  { config, random }: ControllerContext,
-): ControllerResult<CreateDelegationTokenResponse> {
+  context: ControllerContext,
+): Steps<ControllerResult<CreateDelegationTokenResponse>> {
+  const { config, random } = context;
   const owner = tokenOwner(request, principal);
   const principals = {
     principalType: owner.type,
@@ -62,11 +102,19 @@ export function createToken(
     records: [],
     response: { ...principals, errorCode, ...NO_TOKEN },
   });
-  const secret = config.text("delegation.token.secret.key");
+  const secret = tokenSecret(config);
   if (secret === null) return fail(ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED);
   if (request.renewers.some(({ principalType }) => principalType !== "User")) {
     return fail(ErrorCode.INVALID_PRINCIPAL_TYPE);
   }
+  const renewers = request.renewers.map(({ principalType: type, principalName: name }) =>
+    principalText({ type, name })
+  );
+  const characters = [principalText(owner), principalText(principal), ...renewers]
+    .reduce((sum, { length }) => sum + length, 0);
+  if (characters > PRINCIPAL_CHARACTERS_MAX) return fail(ErrorCode.INVALID_REQUEST);
+  const removals = yield* reclaimTokens(principalText(owner), nowMs, context);
+  if (removals === null) return fail(ErrorCode.POLICY_VIOLATION);
   const limitMs = config.number("delegation.token.max.lifetime.ms");
   const { maxLifetimeMs } = request;
   const maxTimestampMs = nowMs +
@@ -77,9 +125,7 @@ export function createToken(
   const record = metadataRecord("DelegationTokenRecord", 0, {
     owner: principalText(owner),
     requester: principalText(principal),
-    renewers: request.renewers.map(({ principalType: type, principalName: name }) =>
-      principalText({ type, name })
-    ),
+    renewers,
     issueTimestamp: nowMs,
     maxTimestamp: maxTimestampMs,
     expirationTimestamp: expiryTimestampMs,
@@ -87,7 +133,7 @@ export function createToken(
   });
   const hmac = tokenHmac(secret, tokenId);
   return {
-    records: [record],
+    records: [...removals, record],
     response: {
       ...principals,
       errorCode: ErrorCode.NONE,
@@ -113,17 +159,16 @@ export const NO_TOKEN = {
  * Returns the token with this HMAC, or an error code if it is not found or the requester may not
  * renew it.
  */
-function findToken(
+function* findToken(
   hmac: Uint8Array,
   { principal }: TokenRequester,
   { image, config }: ControllerContext,
-): DelegationToken | number {
-  const secret = config.text("delegation.token.secret.key");
+): Steps<DelegationToken | number> {
+  const secret = tokenSecret(config);
   if (secret === null) return ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED;
-  const presented = hmac.toBase64();
-  const token = [...image.delegationTokens.values()].find(({ tokenId }) =>
-    tokenHmac(secret, tokenId).toBase64() === presented
-  );
+  const index = indexes.get(config) ?? new TokenIndex((tokenId) => tokenHmac(secret, tokenId));
+  indexes.set(config, index);
+  const token = yield* index.find(hmac, image.delegationTokens);
   if (token === undefined) return ErrorCode.DELEGATION_TOKEN_NOT_FOUND;
   const requester = principalText(principal);
   const mayRenew = token.owner === requester || token.renewers.includes(requester);
@@ -145,12 +190,12 @@ function withExpiry(token: DelegationToken, expiryMs: number) {
   };
 }
 
-export function renewToken(
+export function* renewToken(
   { hmac, renewPeriodMs }: RenewDelegationTokenRequest,
   requester: TokenRequester,
   context: ControllerContext,
-): ControllerResult<RenewDelegationTokenResponse> {
-  const token = findToken(hmac, requester, context);
+): Steps<ControllerResult<RenewDelegationTokenResponse>> {
+  const token = yield* findToken(hmac, requester, context);
   if (typeof token === "number") return errorResult(token);
   if (isExpired(token, requester.nowMs)) return errorResult(ErrorCode.DELEGATION_TOKEN_EXPIRED);
   const limitMs = context.config.number("delegation.token.expiry.time.ms");
@@ -158,12 +203,12 @@ export function renewToken(
   return withExpiry(token, requester.nowMs + periodMs);
 }
 
-export function expireToken(
+export function* expireToken(
   { hmac, expiryTimePeriodMs }: ExpireDelegationTokenRequest,
   requester: TokenRequester,
   context: ControllerContext,
-): ControllerResult<ExpireDelegationTokenResponse> {
-  const token = findToken(hmac, requester, context);
+): Steps<ControllerResult<ExpireDelegationTokenResponse>> {
+  const token = yield* findToken(hmac, requester, context);
   if (typeof token === "number") return errorResult(token);
   const { nowMs } = requester;
   if (expiryTimePeriodMs < 0) {

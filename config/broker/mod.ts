@@ -33,6 +33,7 @@ import { TAKHIN_CONFIGS } from "./takhin.ts";
 import { TELEMETRY_METRICS_CONFIGS } from "./telemetry_metrics.ts";
 import { TOPIC_CREATION_CONFIGS } from "./topics.ts";
 import { TRANSACTION_CONFIGS } from "./transaction.ts";
+import { STATE_LIMIT_CONFIGS } from "./state_limits.ts";
 
 /** Kafka's broker configs, with Kafka's defaults. */
 export const KAFKA_BROKER_CONFIGS = {
@@ -67,6 +68,7 @@ const ALL_CONFIGS = {
   ...CONNECT_CONFIGS,
   ...DEAD_LETTER_BROKER_CONFIGS,
   ...ENCRYPTION_CONFIGS,
+  ...STATE_LIMIT_CONFIGS,
   ...HTTP_PROXY_CONFIGS,
   ...REMOTE_STORE_CONFIGS,
   ...REPLICATION_THROTTLE_CONFIGS,

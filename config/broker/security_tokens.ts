@@ -44,8 +44,8 @@ export const SECURITY_TOKEN_CONFIGS = {
     ),
   }),
   "delegation.token.secret.key": password(null, {
-    doc: "Secret for signing delegation tokens. It must be the same on all nodes. If unset, " +
-      "delegation tokens are disabled.",
+    doc: "Secret for signing delegation tokens. It must be the same on all nodes. If unset " +
+      "or empty, delegation tokens are disabled.",
   }),
   "delegation.token.max.lifetime.ms": long(604_800_000, {
     doc: "Maximum lifetime of a delegation token, beyond which it cannot be renewed, in " +

@@ -32,6 +32,7 @@ import { TELEMETRY_METRICS_CONFIGS } from "../../config/broker/telemetry_metrics
 import { TOPIC_CREATION_CONFIGS } from "../../config/broker/topics.ts";
 import { TRANSACTION_CONFIGS } from "../../config/broker/transaction.ts";
 import type { ConfigKeys } from "../../config/define.ts";
+import { STATE_LIMIT_CONFIGS } from "../../config/broker/state_limits.ts";
 
 export interface ConfigCategory {
   readonly title: string;
@@ -61,7 +62,7 @@ export const CATEGORIES: readonly ConfigCategory[] = [
   { title: "Share coordinator", declarations: [SHARE_COORDINATOR_CONFIGS] },
   { title: "Dead-letter topics", declarations: [DEAD_LETTER_BROKER_CONFIGS] },
   { title: "Transactions and idempotence", declarations: [TRANSACTION_CONFIGS] },
-  { title: "Quotas", declarations: [QUOTA_CONFIGS] },
+  { title: "Quotas", declarations: [QUOTA_CONFIGS, STATE_LIMIT_CONFIGS] },
   { title: "TLS", declarations: [SECURITY_SSL_CONFIGS] },
   {
     title: "SASL authentication",

@@ -1,0 +1,29 @@
+/** Limits on replicated state. They reject growth only, so stored state above a limit still loads. */
+import { type ConfigKeys, long } from "../define.ts";
+
+const MIB = 1024 * 1024;
+
+export const STATE_LIMIT_CONFIGS = {
+  "takhin.metadata.state.max.bytes": long(64 * MIB, {
+    doc: "Maximum estimated size of each kind of cluster metadata, such as topics, ACLs or " +
+      "group configs, in bytes. Set it on the controllers.",
+    internal: true,
+    min: 1,
+  }),
+  "takhin.coordinator.state.max.bytes": long(-1, {
+    doc: "Maximum estimated size of the state of each coordinator (group, transaction and share) " +
+      "on this broker, in bytes. -1 means a quarter of the heap limit.",
+    internal: true,
+    min: -1,
+  }),
+  "takhin.registry.state.max.bytes": long(256 * MIB, {
+    doc: "Maximum estimated size of all schemas and settings in the schema registry, in bytes.",
+    internal: true,
+    min: 1,
+  }),
+  "takhin.tokens.per.owner.max": long(1000, {
+    doc: "Maximum number of unexpired delegation tokens per owner. Set it on the controllers.",
+    internal: true,
+    min: 1,
+  }),
+} as const satisfies ConfigKeys;
