@@ -21,7 +21,7 @@ export function requestBody(request: Http2ServerRequest): ReadableStream<Uint8Ar
   }, { highWaterMark: 0 });
 }
 
-const isGone = ({ closed, destroyed }: ServerHttp2Stream) => closed || destroyed;
+export const isGone = ({ closed, destroyed }: ServerHttp2Stream): boolean => closed || destroyed;
 
 function drained(response: Http2ServerResponse): Promise<void> {
   return new Promise((resolve) => {

@@ -6,6 +6,7 @@ import type {
   Http2Server as RuntimeServer,
   Http2ServerRequest,
   Http2ServerResponse,
+  ServerHttp2Stream,
 } from "node:http2";
 import type { AddressInfo } from "node:net";
 import type { Clock } from "../../lib/async/clock.ts";
@@ -15,11 +16,12 @@ import { listenError } from "../../broker/network/server.ts";
 import type { ServiceRunner } from "../service_process/service_runner.ts";
 import type { HttpAuthenticator } from "./authentication/authenticator.ts";
 import { type Encrypt, HttpConnections } from "./http_connections.ts";
-import { requestBody, sendResponse } from "./http2_bodies.ts";
+import { isGone, requestBody, sendResponse } from "./http2_bodies.ts";
 import type { HttpAddress } from "./http_server.ts";
 import type { HttpPolicy } from "./http_policy.ts";
 import { INNER_HOST } from "./loopback_relay.ts";
 import { type Exchange, INVALID_ORIGIN_MESSAGE, resolveRequestOrigin } from "./request_origin.ts";
+import { CALLS_MAX, Http2Streams, STREAMS_PER_CONNECTION_MAX } from "./http2_streams.ts";
 
 export interface Http2ServerOptions {
   readonly address: HttpAddress;
@@ -30,32 +32,30 @@ export interface Http2ServerOptions {
   /** The `HttpService.path` of the service. */
   readonly path: string;
   readonly runner: Pick<ServiceRunner, "handle">;
-  readonly authenticator: HttpAuthenticator;
+  readonly authenticator: Pick<HttpAuthenticator, "authenticate">;
   readonly policy: HttpPolicy;
   readonly isServing: () => boolean;
   readonly clock: Clock;
   readonly logger: LogOutput;
 }
 
-/**
- * Rejects a request before it reaches the service. gRPC clients map the HTTP status to a gRPC
- * status.
- */
-function reject(response: Http2ServerResponse, status: number, message: string): void {
-  response.writeHead(status, { "content-type": "text/plain; charset=utf-8" });
-  response.end(`${message}\n`);
-}
+/** How long a client has to accept the body of a rejection before its stream is reset. */
+const REJECTION_MS_MAX = 1_000;
+
+const HEADER_LIST_BYTES_MAX = 64 * 1024;
 
 /** The HTTP/2 error code for a stream that is no longer needed (RFC 9113, section 7). */
 const CANCEL = 8;
 
+function reset(stream: ServerHttp2Stream): void {
+  stream.close(CANCEL);
+  stream.destroy();
+}
+
 function createExchange({ stream }: Http2ServerResponse): Exchange {
   return {
     ended: new Promise((resolve) => stream.once("close", () => resolve())),
-    abort() {
-      stream.close(CANCEL);
-      stream.destroy();
-    },
+    abort: () => reset(stream),
   };
 }
 
@@ -63,11 +63,13 @@ export class Http2Server {
   private server: RuntimeServer | null = null;
   private readonly listener: Deno.TcpListener;
   private connections: HttpConnections | null = null;
+  private readonly streams: Http2Streams;
   private isClosed = false;
 
   /** Starts listening. Throws `ListenError` if the address cannot be bound. */
   constructor(private readonly options: Http2ServerOptions) {
-    const { address, key } = options;
+    const { address, key, clock, logger } = options;
+    this.streams = new Http2Streams(clock, logger);
     try {
       this.listener = Deno.listen({ hostname: address.host, port: address.port });
     } catch (error) {
@@ -80,7 +82,12 @@ export class Http2Server {
     // Most nodes do not enable gRPC, and start faster without this module.
     const { createServer } = await import("node:http2");
     if (this.isClosed) return;
-    const server = this.server = createServer();
+    const server = this.server = createServer({
+      settings: {
+        maxConcurrentStreams: STREAMS_PER_CONNECTION_MAX,
+        maxHeaderListSize: HEADER_LIST_BYTES_MAX,
+      },
+    });
     server.on("request", (request, response) => void this.handleRequest(request, response));
     server.listen(0, INNER_HOST, () => this.connect(server.address() as AddressInfo));
   }
@@ -104,31 +111,40 @@ export class Http2Server {
   ): Promise<void> {
     const { authenticator, policy, isServing, runner, path, logger } = this.options;
     const exchange = createExchange(response);
+    this.streams.add(exchange);
     try {
       const { remoteAddress, remotePort } = request.socket;
       const connection = this.connections?.find(remoteAddress, remotePort);
       if (connection === undefined) {
-        return reject(response, 403, "This port is for the node's internal use.");
+        return this.reject(response, 403, "This port is for the node's internal use.");
       }
+      const reject = (status: number, message: string) => {
+        this.reject(response, status, message);
+        this.streams.recordRejection(connection);
+      };
       await connection.requestStarted();
-      if (!isServing()) return reject(response, 503, "The node is not serving clients.");
+      if (isGone(response.stream)) return;
+      if (!isServing()) return reject(503, "The node is not serving clients.");
       const headers = Object.entries(request.headers)
         .filter(([name]) => !name.startsWith(":"))
         .map(([name, value]): [string, string] => [name, String(value)]);
       const root = URL.parse(`http://${request.authority || "localhost"}/`);
       const url = root && URL.parse(root.origin + request.url);
-      if (root === null || url === null) return reject(response, 400, INVALID_ORIGIN_MESSAGE);
+      if (root === null || url === null) return reject(400, INVALID_ORIGIN_MESSAGE);
       const webRequest = new Request(root, { method: "POST", headers, body: requestBody(request) });
       // The constructor rejects some methods that clients can send.
       Object.defineProperty(webRequest, "method", { value: request.method });
       // Browsers send Origin with every request that could have an effect here.
       if (webRequest.headers.has("origin")) {
-        return reject(response, 403, "Browser requests are not allowed on this port.");
+        return reject(403, "Browser requests are not allowed on this port.");
       }
       const origin = resolveRequestOrigin(webRequest, connection.peer, policy.proxies, []);
-      if (origin === null) return reject(response, 400, INVALID_ORIGIN_MESSAGE);
+      if (origin === null) return reject(400, INVALID_ORIGIN_MESSAGE);
       const caller = await authenticator.authenticate(webRequest, { ...origin, exchange });
-      if (caller instanceof Response) return reject(response, caller.status, await caller.text());
+      if (caller instanceof Response) return reject(caller.status, await caller.text());
+      if (!this.streams.startCall(exchange, connection)) {
+        return reject(503, `More than ${CALLS_MAX} calls are in flight. Retry later.`);
+      }
       const trailers = new Headers();
       const service = { path, isHttp2: true };
       const context = { service, url, base: "", caller, trailers, ended: exchange.ended };
@@ -138,8 +154,21 @@ export class Http2Server {
         error: error instanceof Error ? error.stack : String(error),
       });
       if (response.headersSent) return exchange.abort();
-      reject(response, 500, "Internal server error. See the node's log for details.");
+      this.reject(response, 500, "Internal server error. See the node's log for details.");
     }
+  }
+
+  /**
+   * Rejects a request before it reaches the service. gRPC clients map the HTTP status to a gRPC
+   * status. A client could keep the stream open by not ending its request or through flow control.
+   */
+  private reject(response: Http2ServerResponse, status: number, message: string): void {
+    const { stream } = response;
+    if (isGone(stream)) return;
+    response.writeHead(status, { "content-type": "text/plain; charset=utf-8" });
+    response.end(`${message}\n`);
+    const timer = this.options.clock.schedule(REJECTION_MS_MAX, () => reset(stream));
+    stream.once("close", () => timer.cancel());
   }
 
   /** Closes all connections immediately. */

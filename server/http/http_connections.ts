@@ -33,6 +33,8 @@ export interface HttpConnection {
   requestStarted(): Promise<void> | null;
   /** Lets the rest of the current request through, authenticated or not. */
   allowBody(): void;
+  /** See `LoopbackRelay.limitInput`. */
+  limitInput(bytes: number): void;
   /** Resolves when the connection has closed. */
   readonly closed: Promise<void>;
   /** Aborted as soon as the client closes its side, even while a handler is running. */
@@ -67,6 +69,7 @@ export class HttpConnections {
   /** Paces the other requests, so that a burst of them does not delay Kafka clients. */
   private readonly authenticatedBursts: TimeSlicer;
   private readonly http2Budget: ReadBudget;
+  private readonly frameBudget: ReadBudget;
   private isClosed = false;
 
   constructor(private readonly options: HttpConnectionsOptions) {
@@ -79,6 +82,7 @@ export class HttpConnections {
     this.bursts = new TimeSlicer(clock);
     this.authenticatedBursts = new TimeSlicer(clock);
     this.http2Budget = new ReadBudget(clock);
+    this.frameBudget = new ReadBudget(clock, 0);
     this.idleCheck = every(clock, IDLE_CHECK_MS, () => this.closeIdle());
     void this.acceptAll();
   }
@@ -134,7 +138,8 @@ export class HttpConnections {
       // macOS throws here if the client has already disconnected. The first read detects that.
     }
     const client = new Client(host, port, HTTP_LISTENER, "broker");
-    const relay = new LoopbackRelay(encrypt?.(socket, client) ?? socket, clock, this.http2Budget);
+    const transport = encrypt?.(socket, client) ?? socket;
+    const relay = new LoopbackRelay(transport, clock, this.http2Budget, this.frameBudget);
     const pending = limits.unauthenticated.add(
       `${host}:${port}`,
       HTTP_LISTENER,
@@ -159,6 +164,7 @@ export class HttpConnections {
           return relay.isHttp2 ? null : this.bursts.turn();
         },
         allowBody: () => relay.allow(Infinity),
+        limitInput: (bytes) => relay.limitInput(bytes),
         closed: closed.promise,
         disconnected: disconnect.signal,
         close: () => relay.close(),

@@ -222,7 +222,8 @@ function createExchange(
   // The runtime rejects `completed` if the client has disconnected, which also ends the exchange.
   const completed = info.completed.catch(() => {});
   const ended = status.then((code) => code === 101 ? connection.closed : completed);
-  return { ended, disconnected: connection.disconnected, abort: connection.close };
+  const { disconnected, limitInput, close: abort } = connection;
+  return { ended, disconnected, limitInput, abort };
 }
 
 function bodyRejectionResponse({ status, message, retryAfterS }: BodyRejection): Response {

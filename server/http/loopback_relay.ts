@@ -1,6 +1,12 @@
 /** Relays bytes in both directions between a client connection and a loopback connection. */
 import { awaitWithTimeout, type Clock } from "../../lib/async/clock.ts";
-import { BYTES_PER_ITERATION, type ReadBudget } from "./read_budget.ts";
+import {
+  BYTES_PER_ITERATION,
+  FRAME_BYTES,
+  FRAMES_PER_ITERATION,
+  type ReadBudget,
+} from "./read_budget.ts";
+import { Http2FrameScanner } from "./http2_frame_scanner.ts";
 
 /** The read buffer sizes of an idle and of a busy connection. */
 const IDLE_BYTES = 2 * 1024;
@@ -59,17 +65,22 @@ export class LoopbackRelay {
   /** How many more bytes may be read from the client. */
   private allowance = Infinity;
   private onAllowed: (() => void) | null = null;
+  private bytesUntilClose = Infinity;
+  private readonly frames = new Http2FrameScanner();
+  /** The latest write to the client. */
+  private responding: Promise<number> | null = null;
   /** The time of the last transfer, on the monotonic clock. */
   activeMs: number;
 
   /** Known once the client has sent something. */
   isHttp2 = false;
 
-  /** `budget` paces HTTP/2 until `liftLimits` is called. */
+  /** `budget` paces HTTP/2 until `liftLimits` is called, and `frameBudget` from then on. */
   constructor(
     private readonly client: ClientEnd,
     private readonly clock: Clock,
-    private budget: ReadBudget | null = null,
+    private budget: ReadBudget | null,
+    private readonly frameBudget: ReadBudget,
   ) {
     this.activeMs = clock.monotonic();
   }
@@ -92,9 +103,11 @@ export class LoopbackRelay {
       const { port } = server.localAddr;
       listener.opened(port);
       this.onServerClosed = () => listener.closed(port);
+      if (this.isHttp2) this.frames.scan(first.subarray(0, length), Infinity);
       await writeAll(server, first.subarray(0, length));
       const forwarding = this.forwardRequests(server).then(listener.inputEnded);
-      await this.pump(server, this.client).catch(() => {}); // One side has disconnected.
+      const write = (bytes: Uint8Array) => this.responding = this.client.write(bytes);
+      await this.pump(server, { write }).catch(() => {}); // One side has disconnected.
       // The system may give the port to another process as soon as both sides have ended.
       this.closeServer();
       this.allow(Infinity);
@@ -112,6 +125,11 @@ export class LoopbackRelay {
     this.onAllowed = null;
   }
 
+  /** Disconnects the client if it sends more than `bytes` before this is called again. */
+  limitInput(bytes: number): void {
+    this.bytesUntilClose = bytes;
+  }
+
   liftLimits(): void {
     this.budget = null;
     this.allow(Infinity);
@@ -126,6 +144,8 @@ export class LoopbackRelay {
       this.budget ? target.subarray(0, BYTES_PER_ITERATION) : target,
     );
     this.allowance -= length ?? 0;
+    this.bytesUntilClose -= length ?? 0;
+    if (this.bytesUntilClose < 0) this.close();
     if (length !== null && this.budget !== null) await this.budget.take(length);
     return length;
   }
@@ -138,7 +158,7 @@ export class LoopbackRelay {
     const write = async (bytes: Uint8Array) => {
       if (!isServerReading) return bytes.length;
       try {
-        return await server.write(bytes);
+        return await (this.isHttp2 ? this.writeFrames(server, bytes) : server.write(bytes));
       } catch {
         isServerReading = false;
         return bytes.length;
@@ -146,10 +166,23 @@ export class LoopbackRelay {
     };
     try {
       await this.pump({ read: (target) => this.readAllowed(target) }, { write });
+      // The runtime closes all streams of a connection in one iteration.
+      if (this.isHttp2) await (this.budget ?? this.frameBudget).take(BYTES_PER_ITERATION);
       await server.closeWrite();
     } catch {
       this.closeServer();
     }
+  }
+
+  /** Forwards the first few frames, and returns their length. */
+  private async writeFrames(server: Deno.TcpConn, bytes: Uint8Array): Promise<number> {
+    // Replies to PING, SETTINGS and refused streams are exempt from flow control, and would
+    // accumulate in the server if the client does not read them.
+    await this.responding;
+    const { end, frames } = this.frames.scan(bytes, FRAMES_PER_ITERATION);
+    if (this.budget === null) await this.frameBudget.take(frames * FRAME_BYTES);
+    await writeAll(server, bytes.subarray(0, end));
+    return end;
   }
 
   private async pump(

@@ -38,6 +38,8 @@ export interface Exchange {
   readonly ended: Promise<void>;
   /** Aborted when the client closes the connection. Unlike `ended`, it does not wait for the handler's response. */
   readonly disconnected?: AbortSignal;
+  /** Disconnects the client if it sends more than `bytes` before the next call. */
+  readonly limitInput?: (bytes: number) => void;
   /** Ends it immediately, whatever its handler does. */
   abort(): void;
 }

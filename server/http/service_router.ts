@@ -73,8 +73,7 @@ export class ServiceRouter {
       try {
         const caller = await this.options.authenticator.authenticate(request, origin);
         if (!(caller instanceof Response)) {
-          const { ended, disconnected, abort } = origin.exchange!;
-          const context = { ...location, service: name, caller, ended, disconnected, abort };
+          const context = { ...location, ...origin.exchange!, service: name, caller };
           return await this.options.runner.handle(request, context);
         }
         if (caller.status !== 401) return caller;

@@ -13,6 +13,9 @@ import { SocketRelay } from "./socket_relay.ts";
 /** Includes the requests of clients that have disconnected, which a blocked process has not yet seen. */
 const EXCHANGES_MAX = 20_000;
 
+/** The runtime buffers the fragments of a WebSocket message without a limit. Control frames count too. */
+const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
+
 const CREDENTIAL_HEADERS: ReadonlySet<string> = new Set([
   "authorization",
   "proxy-authorization",
@@ -28,6 +31,8 @@ export interface ForwardedContext extends HttpContext {
   readonly disconnected?: AbortSignal;
   /** Disconnects the client, if a failed response does not. */
   readonly abort?: () => void;
+  /** Disconnects the client if it sends more than `bytes` before the next call. */
+  readonly limitInput?: (bytes: number) => void;
   /** Receives the trailers before the response body ends. */
   readonly trailers?: Headers;
 }
@@ -81,7 +86,7 @@ export class NodeExchanges {
     const setTrailers = (list: HeaderList) => {
       for (const [name, value] of list) trailers?.append(name, value);
     };
-    if (body === "webSocket") return this.upgrade(id, exchange);
+    if (body === "webSocket") return this.upgrade(id, exchange, context);
     if (body === "stream") {
       // After a failed response, the runtime keeps the connection open until the request body ends.
       const onExit = () => {
@@ -115,7 +120,7 @@ export class NodeExchanges {
     }, { highWaterMark: 0 });
   }
 
-  private upgrade(id: number, exchange: Exchange): Response {
+  private upgrade(id: number, exchange: Exchange, { limitInput }: ForwardedContext): Response {
     const { channel, clock, logger } = this.options;
     let upgrade: Deno.WebSocketUpgrade;
     try {
@@ -125,6 +130,9 @@ export class NodeExchanges {
       return errorResponse(400, `Invalid WebSocket handshake: ${error.message}.`);
     }
     exchange.socket = new SocketRelay(upgrade.socket, channel, id, clock, logger);
+    const expectMessage = () => limitInput?.(MESSAGE_BYTES_MAX);
+    expectMessage();
+    upgrade.socket.addEventListener("message", expectMessage);
     upgrade.socket.onclose = () => channel.notify("endExchange", id);
     return upgrade.response;
   }
