@@ -56,7 +56,8 @@ export const CONNECT_CONFIGS = {
   }),
   "takhin.connect.secret.variables": list("", {
     doc: "Environment variables that a connector config may reference with ${env:NAME}. A " +
-      "trailing * matches a prefix. Every user who may create connectors can use these secrets.",
+      "trailing * matches a prefix, but never the node's own credentials. Every user who may " +
+      "create connectors can use these secrets.",
     check: variablesProblem,
     internal: true,
   }),
@@ -71,6 +72,11 @@ export const CONNECT_CONFIGS = {
     doc: "Maximum number of connectors that run tasks on this node, each in its own worker " +
       "process. The tasks of further connectors wait for a free slot.",
     min: 1,
+    internal: true,
+  }),
+  "takhin.mask.exempt.connectors": list("", {
+    doc: "Connectors that may read topics with masked fields (takhin.mask.fields). They export " +
+      "the fields unmasked. A trailing * matches a prefix. Set it to the same value on all brokers.",
     internal: true,
   }),
 } as const satisfies ConfigKeys;

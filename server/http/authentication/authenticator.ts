@@ -62,6 +62,8 @@ export interface HttpAuthenticatorOptions {
 export interface Identity {
   readonly principal: Principal;
   readonly role: Role;
+  /** The name of the API key, if one was presented. */
+  readonly apiKey?: string;
   /** Covers expiry as well. */
   readonly revocation: RevocationCheck;
 }
@@ -219,7 +221,8 @@ export class HttpAuthenticator {
     const logout = isCookie ? this.sessions.keyCookieLogout(remote.host, name) : null;
     const check = () => logout?.() ?? keyIdentity.revocation();
     this.logSuccess(principal, "API key", remote);
-    return { principal, role, revocation: validityCheck(check, expiresMs, this.options.clock) };
+    const revocation = validityCheck(check, expiresMs, this.options.clock);
+    return { principal, role, apiKey: name, revocation };
   }
 
   private async authenticatePassword(
