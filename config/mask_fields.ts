@@ -9,6 +9,8 @@ export interface Mask {
   readonly topic: string | null;
   /** A field name that matches at any depth, or a path from the root. */
   readonly field: string | JsonPath;
+  /** The topics that inherit the rule through `takhin.mask.sources`. */
+  readonly copies?: readonly string[];
 }
 
 /**
@@ -33,8 +35,8 @@ export function parseMask(text: string): Mask {
   return { topic, field: isPath ? parsePath(field) : field };
 }
 
-export function appliesToTopic({ topic: pattern }: Mask, topic: string): boolean {
-  if (pattern === null) return true;
+export function appliesToTopic({ topic: pattern, copies }: Mask, topic: string): boolean {
+  if (pattern === null || copies?.includes(topic)) return true;
   return pattern.endsWith("*") ? topic.startsWith(pattern.slice(0, -1)) : pattern === topic;
 }
 

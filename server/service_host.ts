@@ -22,6 +22,8 @@ import { Client } from "../broker/network/client.ts";
 import type { RequestProcessor } from "../broker/network/connection.ts";
 import { HttpAudit } from "./audit/http_audit.ts";
 import type { Services } from "../broker/dispatch/services.ts";
+import { maskSourcesOf } from "../cluster/image/mask_sources.ts";
+import type { MaskSources } from "../config/topic/mask_sources.ts";
 import { type Caller, revocationError } from "../services/host/caller.ts";
 import { CallerGuard, GuardedConnection } from "./host/caller_guard.ts";
 import type { ConnectorAccess } from "./host/connect_guard.ts";
@@ -121,6 +123,10 @@ export class NodeServiceHost implements ServiceHost {
       yield;
     }
     return isolated;
+  }
+
+  get maskSources(): MaskSources {
+    return maskSourcesOf(this.options.services.image);
   }
 
   get topicsWithConfigs(): string[] {

@@ -29,6 +29,8 @@ export interface TaskOptions {
   readonly config: RawConfig;
   /** The values of those variables, which dead-letter headers must not contain. */
   readonly secrets?: readonly string[];
+  /** Whether a topic has fields that are masked for this connector. */
+  readonly isMasked?: (topic: string) => Promise<boolean>;
   readonly findPlugin: PluginLookup;
   readonly context: PluginContext;
   readonly listener: TaskListener;

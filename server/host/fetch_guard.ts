@@ -4,7 +4,7 @@
  * masked topic (ADR 19).
  */
 import { SCHEMAS_TOPIC } from "../../config/internal_topics.ts";
-import { appliesToTopic, masksForRole } from "../../config/mask_fields.ts";
+import { appliesToTopic, type Mask, masksForRole } from "../../config/mask_fields.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { Produce } from "../../protocol/messages/00_produce.ts";
@@ -13,13 +13,15 @@ import { ShareFetch } from "../../protocol/messages/78_share_fetch.ts";
 import type { Api, Draft } from "../../protocol/schema/schema.ts";
 import { HttpAudit } from "../audit/http_audit.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
+import { maskSourcesOf } from "../../cluster/image/mask_sources.ts";
+import { withCopies } from "../../config/topic/mask_sources.ts";
 import type { Caller } from "../../services/host/caller.ts";
 import { ReadDeniedError } from "../../services/host/read_denied.ts";
 
 export interface FetchGuardOptions {
   readonly services: Services;
   readonly caller: Caller;
-  /** True only for code that masks every record before it leaves the node. */
+  /** True only for code that masks every record before it leaves the node, and for exempt connectors. */
   readonly appliesMasks: boolean;
 }
 
@@ -29,6 +31,15 @@ function nameOf(image: Services["image"], topicId: string): string {
   // The leader may know a topic that this node's metadata does not have yet.
   if (name === undefined) throw new KafkaError("UNKNOWN_TOPIC_ID");
   return name;
+}
+
+function masksOf({ services: { config, image }, caller }: FetchGuardOptions): readonly Mask[] {
+  return withCopies(masksForRole(config, caller.role), () => maskSourcesOf(image));
+}
+
+/** Whether the guard denies reads of a topic. */
+export function isMasked(options: FetchGuardOptions, topic: string): boolean {
+  return !options.appliesMasks && masksOf(options).some((mask) => appliesToTopic(mask, topic));
 }
 
 export class FetchGuard {
@@ -50,8 +61,8 @@ export class FetchGuard {
   }
 
   private requireUnmasked(request: Draft<typeof Fetch.request>): void {
-    const { services: { config, image }, caller } = this.options;
-    const masks = masksForRole(config, caller.role);
+    const { services: { image } } = this.options;
+    const masks = masksOf(this.options);
     if (masks.length === 0) return;
     // A session returns records of topics that the request does not name.
     if ((request.sessionId ?? 0) !== 0) {
