@@ -16,7 +16,8 @@ import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { AddPartitionsToTxn } from "../../protocol/messages/24_add_partitions_to_txn.ts";
 import { SaslAuthenticate } from "../../protocol/messages/36_sasl_authenticate.ts";
 import { CreatePartitions } from "../../protocol/messages/37_create_partitions.ts";
-import { connectAs, connectTls, HOST, type Ports } from "./target.ts";
+import { connectAs, connectTls, HOST, type OverloadCase, type Ports } from "./target.ts";
+import { LIMIT_CASES } from "./limit_cases.ts";
 
 /** How long a case keeps up its load, once its requests are built or its connections are open. */
 const FLOOD_MS = 2_000;
@@ -25,12 +26,6 @@ const REQUESTS_MS = 500;
 const TRICKLE_INTERVAL_MS = 200;
 const ANNOUNCED_BYTES = 500_000;
 const LONG_NAME_BYTES = 400_000;
-
-export interface OverloadCase {
-  readonly name: string;
-  /** Returns the number of responses received, or of connections opened. */
-  run(ports: Ports): Promise<number>;
-}
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 
@@ -246,4 +241,5 @@ export const CASES: readonly OverloadCase[] = [
   stalled("stalled TLS handshakes", 3000, to("tls"), Uint8Array.of(22, 3, 1, 0, 200)),
   stalled("TLS handshakes that stall after the first message", 3000, to("tls"), CLIENT_HELLO),
   lateHandshakes,
+  ...LIMIT_CASES,
 ];

@@ -1,6 +1,6 @@
-/** Runs one overload case and prints its count: `load.ts CASE_INDEX PORTS_JSON`. */
+/** Runs one overload case and prints its count: `load.ts CASE_INDEX PORTS_JSON SECRET_DIRECTORY`. */
 import { CASES } from "./cases.ts";
 
-const [index, ports] = Deno.args;
-console.log(await CASES[Number(index)].run(JSON.parse(ports)));
+const [index, ports, secretDirectory] = Deno.args;
+console.log(await CASES[Number(index)].run(JSON.parse(ports), secretDirectory));
 Deno.exit(0);

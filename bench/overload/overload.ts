@@ -18,12 +18,14 @@ import { atMost, type Figure, Results, TAKHIN } from "../results.ts";
 import { CASES } from "./cases.ts";
 import {
   authenticate,
+  basicAuthorization,
   connectAs,
   connectTls,
   HOST,
   nodeConfigs,
-  passwordOf,
   type Ports,
+  SECRET_BYTES,
+  SECRET_FILE,
 } from "./target.ts";
 
 const TOPIC = "probe";
@@ -89,7 +91,7 @@ class OverloadRun {
       const response = await fetch(`http://${HOST}:${this.ports.http}/api/v1/topics?dryRun=true`, {
         method: "POST",
         headers: {
-          "authorization": `Basic ${btoa(`admin:${passwordOf("admin")}`)}`,
+          "authorization": basicAuthorization("admin"),
           "content-type": "application/json",
         },
         body: JSON.stringify({ name: "other" }),
@@ -106,7 +108,7 @@ class OverloadRun {
     await authenticate(client, "producer");
   }
 
-  async measure(index: number): Promise<void> {
+  async measure(index: number, secretDirectory: string): Promise<void> {
     const { name } = CASES[index];
     const program = [
       Deno.execPath(),
@@ -114,9 +116,12 @@ class OverloadRun {
       "--allow-all",
       joinPath(PROJECT, "bench/overload/load.ts"),
     ];
-    const load = outputOf([...program, String(index), JSON.stringify(this.ports)], {
-      timeoutMs: TIMEOUT_MS,
-    }).finally(() => sleep(COOLDOWN_MS));
+    const load = outputOf(
+      [...program, String(index), JSON.stringify(this.ports), secretDirectory],
+      {
+        timeoutMs: TIMEOUT_MS,
+      },
+    ).finally(() => sleep(COOLDOWN_MS));
     this.httpFailures = 0;
     const [count, produceMs, connectMs] = await Promise.all([
       load,
@@ -149,7 +154,13 @@ export async function overloadResults(directory: string, only: string): Promise<
     http: freePort(),
     grpc: freePort(),
   };
-  const kind = takhin(TAKHIN, PROJECT, () => nodeConfigs(ports));
+  // The path must be short, so that 2,000 references to it fit in a connector config.
+  const secretDirectory = await Deno.makeTempDir();
+  await using _cleanup = {
+    [Symbol.asyncDispose]: () => Deno.remove(secretDirectory, { recursive: true }),
+  };
+  await Deno.writeTextFile(joinPath(secretDirectory, SECRET_FILE), "s".repeat(SECRET_BYTES));
+  const kind = takhin(TAKHIN, PROJECT, () => nodeConfigs(ports, secretDirectory));
   const node = await Broker.start(kind, directory, ports.plaintext);
   try {
     using admin = await connectAs("admin", ports);
@@ -162,7 +173,7 @@ export async function overloadResults(directory: string, only: string): Promise<
     await overload.post();
     await overload.produce();
     for (const [index, { name }] of CASES.entries()) {
-      if (name.includes(only)) await overload.measure(index);
+      if (name.includes(only)) await overload.measure(index, secretDirectory);
     }
     const memory = { name: "final resident memory of the node", unit: "MiB" };
     overload.record(memory, memoryUsage(node.pid).residentBytes / MIB);

@@ -16,15 +16,31 @@ export interface Ports {
   readonly grpc: number;
 }
 
+export interface OverloadCase {
+  readonly name: string;
+  /** Returns the number of responses received, or of connections opened. */
+  run(ports: Ports, secretDirectory: string): Promise<number>;
+}
+
+/** A large secret that connector configs may reference. */
+export const SECRET_FILE = "s";
+export const SECRET_BYTES = 200_000;
+
 /** `admin` is a super user, `producer` may write to one topic, and `guest` has no ACLs. */
 export type User = "admin" | "producer" | "guest";
 
 export const passwordOf = (user: User) => `${user}-secret`;
 
+export const basicAuthorization = (user: User): string =>
+  `Basic ${btoa(`${user}:${passwordOf(user)}`)}`;
+
 const AUTHORITY = await readTestText("tls/ca.crt");
 
 /** The PLAINTEXT listener is added by the launcher. */
-export function nodeConfigs({ sasl, tls, controller, http, grpc }: Ports): Configs {
+export function nodeConfigs(
+  { sasl, tls, controller, http, grpc }: Ports,
+  secretDirectory: string,
+): Configs {
   const users = (["admin", "producer", "guest"] as const)
     .map((user) => `user_${user}="${passwordOf(user)}"`).join(" ");
   const credentials = `username="admin" password="${passwordOf("admin")}"`;
@@ -51,6 +67,8 @@ export function nodeConfigs({ sasl, tls, controller, http, grpc }: Ports): Confi
     "takhin.registry.address": "",
     "takhin.proxy.address": "",
     "takhin.connect.address": "",
+    "takhin.connect.secret.dirs": secretDirectory,
+    "delegation.token.secret.key": "token-secret",
   };
 }
 

@@ -18,6 +18,9 @@ import {
 import { Http2Server } from "./http2_server.ts";
 import { httpPolicy } from "./http_policy.ts";
 
+/** The timeout for unauthenticated connections would also close the streams, but only after 75 s. */
+const BEFORE_IDLE_TIMEOUT = { timeoutMs: 30_000 };
+
 /** The password "right" starts a call that lasts until the client ends it. Checking "slow" takes as long. */
 class Fixture implements Disposable {
   calls = 0;
@@ -94,14 +97,14 @@ for (const initialWindowSize of [0, 65_535]) {
     const stream = fixture.session({ initialWindowSize }).request({ ":method": "POST" }).resume();
     const [headers] = await once(stream, "response");
     assertEquals(headers[":status"], 401);
-    await waitUntil(() => stream.closed, "the stream to be reset");
+    await waitUntil(() => stream.closed, "the stream to be reset", BEFORE_IDLE_TIMEOUT);
   });
 }
 
 Deno.test("gRPC listener: a connection that keeps failing authentication is closed", async () => {
   using fixture = new Fixture();
   const socket = fixture.send(repeated(150, openStream));
-  await waitUntil(() => socket.destroyed, "the connection to close");
+  await waitUntil(() => socket.destroyed, "the connection to close", BEFORE_IDLE_TIMEOUT);
 });
 
 Deno.test("gRPC listener: a client that ignores the stream limit gets no more calls", async () => {
@@ -123,7 +126,7 @@ Deno.test("gRPC listener: streams that await authentication are evicted for a ne
   await once(session, "remoteSettings");
   await new Promise((resolve) => session.ping(resolve));
   for (let i = 0; i < 6; i++) fixture.send(repeated(200, (n) => openStream(n, "slow")));
-  await waitUntil(() => oldest.closed, "the oldest stream to be reset");
+  await waitUntil(() => oldest.closed, "the oldest stream to be reset", BEFORE_IDLE_TIMEOUT);
   fixture.send(openStream(0, "right"));
   await waitUntil(() => fixture.calls === 1);
 });
