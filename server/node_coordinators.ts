@@ -20,6 +20,8 @@ import { AddPartitionsToTxnManager } from "../broker/transactions/add_partitions
 import { MarkerChannel } from "../broker/transactions/marker_channel.ts";
 import { markerWriter } from "../broker/transactions/write_markers.ts";
 import type { Environment } from "./environment.ts";
+import { coordinatorBytesMax } from "../coordinator/runtime/state_budget.ts";
+import { heapLimitBytes } from "../lib/os/heap_limit.ts";
 
 export interface NodeCoordinatorsOptions {
   readonly nodeId: number;
@@ -60,6 +62,7 @@ export class NodeCoordinators {
       logger,
       pacer,
       defer: inNextIteration,
+      stateBytesMax: () => coordinatorBytesMax(config, heapLimitBytes),
     };
     const forGroups = { ...common, logger: areas.of("group") };
     this.shareCoordinator = new ShareCoordinator(forGroups);

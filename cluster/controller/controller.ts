@@ -37,6 +37,7 @@ import {
   runOperationInSteps,
 } from "./operation.ts";
 import { firstIncarnationRecords, newTimelineRecords } from "./topic_tiering.ts";
+import { METADATA_LIMIT_KEY, MetadataLimits } from "../metadata/metadata_limits.ts";
 
 export interface ControllerOptions {
   readonly raft: Pick<
@@ -94,6 +95,7 @@ export class Controller implements RaftListener {
   private uncommitted: ControllerState[] = [];
   /** Tracks the open metadata transaction in the committed log. */
   private transaction = new MetadataTransaction();
+  private limits = new MetadataLimits();
   private active = false;
   /**
    * For each broker in controlled shutdown, the log end offset after its leaderships were moved.
@@ -147,6 +149,7 @@ export class Controller implements RaftListener {
 
   handleLeaderChange({ leaderId }: LeaderAndEpoch): void {
     this.uncommitted = [];
+    this.limits = new MetadataLimits();
     this.lastCommit = Promise.resolve();
     this.controlledShutdownOffsets.clear();
     this.active = leaderId === this.options.nodeId;
@@ -211,11 +214,13 @@ export class Controller implements RaftListener {
 
   /** Runs an operation, then appends and applies its records. */
   private *runOperation<R>(operation: ControllerOperation<R>): Steps<Outcome<R>> {
-    const { baseState, baseState: { epoch }, lastCommit } = this;
+    const { baseState, baseState: { epoch }, lastCommit, limits, context } = this;
     const withoutRecords = { epoch, hasRecords: false, committed: lastCommit };
     let operationResult: ControllerResult<R>;
     try {
-      operationResult = yield* runOperationInSteps(operation, this.context);
+      operationResult = yield* runOperationInSteps(operation, context);
+      const bytesMax = context.config.number(METADATA_LIMIT_KEY);
+      yield* limits.admit(operationResult.records, context.image, bytesMax);
     } catch (error) {
       const result = () => {
         throw error;

@@ -42,6 +42,8 @@ function translateError(error: unknown): unknown {
 
 export interface GroupCoordinatorOptions {
   readonly config: BrokerConfig;
+  /** The limit of the `StateBudget` (default: none). */
+  readonly stateBytesMax?: () => number;
   readonly replicas: ReplicaManager;
   readonly image: () => MetadataImage;
   readonly clock: Clock;

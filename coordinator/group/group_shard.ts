@@ -20,6 +20,7 @@ import { OffsetManager } from "./offsets/offset_manager.ts";
 import { repairReplacedGroups } from "./replaced_groups.ts";
 import { ShareGroups } from "./share/share_groups.ts";
 import { StreamsGroups } from "./streams/streams_groups.ts";
+import { GroupUsage } from "./group_usage.ts";
 
 const EXPIRATION_TIMER = "expire offsets";
 const DELETED_TOPICS_TIMER = "delete offsets of deleted topics";
@@ -35,6 +36,7 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
   readonly share: ShareGroups;
   readonly streams: StreamsGroups;
   readonly offsets: OffsetManager;
+  readonly usage: GroupUsage;
   /**
    * Deleted topics whose offsets still need tombstones. Only commits before `endOffset` in the log
    * are deleted.
@@ -60,9 +62,11 @@ export class GroupShard implements CoordinatorShard<GroupRecord> {
       createGroup: (groupId) => this.classic.getOrCreate(groupId),
       onCommitted: (group, memberId) => this.classic.onOffsetCommitted(group, memberId),
     });
+    this.usage = new GroupUsage(this.groups, this.offsets);
   }
 
   replay(record: GroupRecord, offset: number, producerId: number): void {
+    this.usage.replay(record);
     switch (record.type) {
       case "LegacyOffsetCommit":
       case "OffsetCommit":

@@ -8,7 +8,12 @@ import type { GroupSettings } from "./group_settings.ts";
 /** The constructor of a group type, which also identifies its instances. */
 export type GroupClass<G extends Group> = new (groupId: string) => G;
 
+/** The estimated size of an empty group. */
+const GROUP_BYTES = 1024;
+
 export class GroupStore {
+  /** The estimated size of the groups, without their members and offsets. */
+  bytes = 0;
   private readonly groups = new Map<string, Group>();
   /** Groups that lost their ID to another group type and still lack their tombstones. */
   private readonly replaced = new Map<string, Group[]>();
@@ -71,11 +76,12 @@ export class GroupStore {
     if (before !== undefined && needsTombstones(before.kind, kind)) {
       this.replaced.set(groupId, [...this.replaced.get(groupId) ?? [], before]);
     }
+    if (before === undefined) this.bytes += GROUP_BYTES + groupId.length;
     this.groups.set(groupId, group);
   }
 
   remove(groupId: string): void {
-    this.groups.delete(groupId);
+    if (this.groups.delete(groupId)) this.bytes -= GROUP_BYTES + groupId.length;
   }
 
   /** See `repairReplacedGroups`. */

@@ -18,11 +18,14 @@ import type {
   ProducerIdAndEpoch,
   TransactionMarker,
 } from "./shard.ts";
+import { StateBudget } from "./state_budget.ts";
 
 export interface CoordinatorRuntimeOptions<T, S extends CoordinatorShard<T>>
   extends RuntimeEnvironment<T, S> {
   /** The internal topic that stores the state. */
   readonly topic: string;
+  /** The limit of the `StateBudget` (default: none). */
+  readonly stateBytesMax?: () => number;
   /** Returns a partition's log, or undefined if this broker is not its leader. */
   readonly leaderLog: (partition: number) => CoordinatorLog | undefined;
 }
@@ -31,9 +34,13 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
   private readonly runtimes = new Map<number, PartitionRuntime<T, S>>();
   /** Partitions are loaded one at a time. */
   private loading: Promise<void> = Promise.resolve();
+  private readonly budget: StateBudget<T>;
   private closed = false;
 
-  constructor(private readonly options: CoordinatorRuntimeOptions<T, S>) {}
+  constructor(private readonly options: CoordinatorRuntimeOptions<T, S>) {
+    const { topic, stateBytesMax = () => Infinity, logger, clock } = options;
+    this.budget = new StateBudget(topic, stateBytesMax, logger, clock);
+  }
 
   /** Returns the partition that owns a key, or undefined if the topic does not exist. */
   partitionOf(key: string): number | undefined {
@@ -87,7 +94,7 @@ export class CoordinatorRuntime<T, S extends CoordinatorShard<T>> {
       this.options.defer(() => {
         if (!this.closed && !this.runtimes.has(partition)) this.syncPartition(partition);
       });
-    });
+    }, this.budget);
     this.runtimes.set(partition, runtime);
     this.loading = this.loading.then(() => runtime.load());
   }

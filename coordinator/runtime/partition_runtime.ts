@@ -25,6 +25,7 @@ import {
 } from "./shard.ts";
 import { CoordinatorTimers } from "./timers.ts";
 import { DeferredResponses, type OnCommitted } from "./deferred_responses.ts";
+import type { StateBudget } from "./state_budget.ts";
 
 /** How long a timer is postponed while the log is not writable, in milliseconds. */
 const TIMER_RETRY_MS = 500;
@@ -56,13 +57,14 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
      * Called after a failed append or a repair. The runtime is then closed, and must be replaced.
      */
     private readonly onFailed: (runtime: PartitionRuntime<T, S>) => void,
+    private readonly budget?: StateBudget<T>,
   ) {
     const { clock, random, logger, image, createShard, commitTimeoutMs } = environment;
     const currentLog = () => this.log;
     this.waiting = new DeferredResponses(clock, commitTimeoutMs);
     this.timers = new CoordinatorTimers(clock, (key, command) => {
       if (!this.log.isWritable) return this.timers.schedule(key, TIMER_RETRY_MS, command);
-      this.write(() => command()).catch((error) => {
+      this.write(() => command(), { isLimited: false }).catch((error) => {
         // The new leader will run this timer.
         if (error instanceof KafkaError && error.errorName === "NOT_COORDINATOR") return;
         logger.warn("coordinator timer failed", { partition, key, error: String(error) });
@@ -80,6 +82,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
       random,
       logger,
       timers: this.timers,
+      admitNewId: () => budget?.admitNewId(),
       whenCommitted: (done) => this.whenCommitted(done),
       writeInBackground: (parts) => void this.writeInBackground(parts),
     });
@@ -165,6 +168,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
       this.writer.nextOffset = log.endOffset;
       this.attach(log);
       this.state = "active";
+      if (shard.usage !== undefined) this.budget?.shards.add(shard.usage);
       shard.onLoaded();
       if (records > 0) {
         const elapsedMs = Math.round(clock.monotonic() - startMs);
@@ -191,6 +195,10 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
       this.unload(new KafkaError("NOT_COORDINATOR"));
       this.onFailed(this);
     });
+  }
+
+  private admit(records: readonly T[]): void {
+    if (this.shard.usage !== undefined) this.budget?.admit(this.shard.usage, records);
   }
 
   private requireActive(): void {
@@ -229,11 +237,12 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
    * COORDINATOR_LOAD_IN_PROGRESS, NOT_COORDINATOR, MESSAGE_TOO_LARGE, REQUEST_TIMED_OUT or the
    * append error.
    */
-  write<R>(command: (shard: S) => CoordinatorResult<T, R>): Promise<R> {
+  write<R>(command: (shard: S) => CoordinatorResult<T, R>, { isLimited = true } = {}): Promise<R> {
     return this.execute(command, (result, resolve, reject) => {
       const { records, response, onCommitted, nonAtomic, ephemeral } = result;
       if (ephemeral === true && records.length === 0) return resolve(response);
       try {
+        if (isLimited) this.admit(records);
         if (nonAtomic === true) this.writer.appendNonAtomic(records);
         else this.writer.append(records);
       } catch (error) {
@@ -276,6 +285,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     command: (shard: S) => CoordinatorResult<T, R>,
   ): Promise<R> {
     return this.execute(command, ({ records, response }, resolve, reject) => {
+      this.admit(records);
       this.writer.appendTransactional(records, producer, { guard, markerVersion: 0 });
       this.whenCommitted((error) => error === null ? resolve(response) : reject(error));
     });
@@ -386,6 +396,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
     if (this.state === "closed") return;
     this.state = "closed";
     this.unwatch();
+    if (this.shard.usage !== undefined) this.budget?.shards.delete(this.shard.usage);
     this.writer.abandon();
     this.shard.onUnloaded(error);
     this.waiting.failAll(error);

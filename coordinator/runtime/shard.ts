@@ -12,6 +12,7 @@ import type { Random } from "../../lib/random.ts";
 import type { KafkaError } from "../../protocol/errors.ts";
 import type { CoordinatorTimers } from "./timers.ts";
 import type { OnCommitted } from "./deferred_responses.ts";
+import type { StateUsage } from "./state_budget.ts";
 
 /** The result of a command. */
 export interface CoordinatorResult<T, R = void> {
@@ -52,6 +53,8 @@ export interface ShardContext<T> {
   readonly random: Random;
   readonly logger: LogOutput;
   readonly timers: CoordinatorTimers<T>;
+  /** See `StateBudget.admitNewId`. It is for commands that have effects before their records are written. */
+  readonly admitNewId?: () => void;
   /**
    * Calls `done` with null once all records so far are committed. The error is REQUEST_TIMED_OUT on
    * a timeout, and NOT_COORDINATOR if the shard is unloaded or the broker is isolated.
@@ -67,6 +70,9 @@ export interface ShardContext<T> {
 
 /** The state machine of one partition. */
 export interface CoordinatorShard<T> {
+  /** If absent, the state is not limited. */
+  readonly usage?: StateUsage<T>;
+
   /**
    * Applies the record at `offset`. `producerId` identifies its transaction, or is -1. Inconsistent
    * records must be skipped, because they stay in the log and would fail every load.

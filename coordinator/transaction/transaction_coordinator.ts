@@ -45,6 +45,8 @@ const RETRIABLE: ReadonlySet<string> = new Set(["COORDINATOR_NOT_AVAILABLE", "NO
 
 export interface TransactionCoordinatorOptions {
   readonly config: BrokerConfig;
+  /** The limit of the `StateBudget` (default: none). */
+  readonly stateBytesMax?: () => number;
   readonly replicas: ReplicaManager;
   readonly image: () => MetadataImage;
   readonly clock: Clock;

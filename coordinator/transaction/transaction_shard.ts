@@ -41,6 +41,7 @@ import {
   requireNotPrepared,
   requireOwner,
 } from "./transitions.ts";
+import { TransactionUsage } from "./transaction_usage.ts";
 
 const ABORT_TIMER = "abort timed-out transactions";
 const EXPIRATION_TIMER = "expire transactional ids";
@@ -107,6 +108,7 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
    * With the stored timestamps, a clock step would abort every transaction, or none.
    */
   private readonly sinceMs = new Map<string, number>();
+  readonly usage: TransactionUsage = new TransactionUsage(this.transactions);
   private unloaded = false;
 
   constructor(
@@ -124,7 +126,9 @@ export class TransactionShard implements CoordinatorShard<TransactionRecord> {
     return !this.unloaded && this.transactions.get(transactionalId) === prepared;
   }
 
-  replay({ transactionalId, metadata }: TransactionRecord): void {
+  replay(record: TransactionRecord): void {
+    const { transactionalId, metadata } = record;
+    this.usage.bytes += this.usage.growthOf(record);
     if (metadata === null) {
       this.transactions.delete(transactionalId);
       this.sinceMs.delete(transactionalId);

@@ -231,3 +231,19 @@ Deno.test("ServiceRunner: known schema IDs need no registry, until they are dele
   await call("DELETE", "t-value?permanent=true");
   assertEquals(await produce(id), "INVALID_RECORD");
 });
+
+Deno.test("ServiceRunner: a WebSocket's size limit applies to each message, not to their sum", async () => {
+  await using fixture = await start(serviceOf((_, { upgradeWebSocket }) => {
+    const { socket, response } = upgradeWebSocket();
+    socket.onmessage = () => socket.send("received");
+    return response;
+  }));
+  const socket = new WebSocket(fixture.url);
+  await new Promise((resolve) => socket.onopen = resolve);
+  const send = (mib: number) =>
+    new Promise<string>((resolve) => {
+      socket.onmessage = socket.onclose = ({ type }: Event) => resolve(type);
+      socket.send(new Uint8Array(mib * 1024 * 1024));
+    });
+  assertEquals([await send(3), await send(3), await send(5)], ["message", "message", "close"]);
+});

@@ -20,6 +20,7 @@ import { ScanPendingError, VersionScans } from "./core/version_scans.ts";
 import { parserOf, withParsers } from "./schemas/parsers.ts";
 import { SchemasTopic } from "./store/schemas_topic.ts";
 import { requireSafeWrite, StateWithFirstId } from "./store/write_safety.ts";
+import { REGISTRY_LIMIT_KEY, requireCapacity } from "./core/state_limit.ts";
 
 /** The maximum number of attempts for a change that conflicts with writes from other nodes. */
 const ATTEMPTS_MAX = 50;
@@ -39,7 +40,10 @@ interface OperationView extends RegistryView {
 /** Runs `compute` synchronously on the current state, as often as needed to get a result. */
 type Operation = <T>(compute: (view: OperationView) => T) => Promise<T>;
 
-export type RegistryOptions = Omit<SequencedTopicOptions, "reader">;
+export interface RegistryOptions extends Omit<SequencedTopicOptions, "reader"> {
+  /** The limit of `RegistryState.bytes` (default: none). */
+  readonly stateBytesMax?: number;
+}
 
 export class Registry implements SequencedReader {
   private state = new StateWithFirstId();
@@ -147,6 +151,7 @@ export class Registry implements SequencedReader {
           state.firstId = status?.configs?.firstId ?? 0;
           const result = computeChange(view);
           if (status !== null) requireSafeWrite(result.changes, state, status);
+          requireCapacity(result.changes, state, this.options.stateBytesMax ?? Infinity);
           return [result, this.topic.lastSequence] as const;
         });
         if (changes.length === 0) return response;
@@ -216,6 +221,7 @@ export function sharedRegistry(serviceHost: ServiceHost): Registry {
       clock,
       pacer,
       logger,
+      stateBytesMax: config.number(REGISTRY_LIMIT_KEY),
       replicationFactor: config.number("offsets.topic.replication.factor"),
     });
     registries.set(serviceHost, registry);

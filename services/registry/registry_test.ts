@@ -101,3 +101,18 @@ Deno.test("registry: a schema above the topic's batch limit is stored compressed
   );
   assertEquals(JSON.parse(stored!.text).doc.length, 2_000_000);
 });
+
+Deno.test("registry: it stops growing at its limit, and loads above it", async () => {
+  const key = "takhin.registry.state.max.bytes";
+  await using node = await TestBroker.start({ [key]: "2200" });
+  const registry = () => sharedRegistry(node.broker.serviceHost);
+  const { id } = await register(registry(), "a", "A");
+  await register(registry(), "b", "B");
+  await assertRejects(() => register(registry(), "c", "C"), RegistryError, key);
+  const deletion = { kind: "SCHEMA", subject: "b", version: 1, value: null } as const;
+  await registry().change(() => ({ changes: [deletion], response: null }));
+  await register(registry(), "c", "C");
+  await node.restart({ configs: { [key]: "1" } });
+  assertEquals((await register(registry(), "a", "A")).id, id);
+  await assertRejects(() => register(registry(), "d", "D"), RegistryError, key);
+});

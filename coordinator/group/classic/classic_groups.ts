@@ -127,6 +127,7 @@ export class ClassicGroups {
     respond: JoinCallback,
   ): Result {
     const { context } = this.environment;
+    if (replaced === undefined) context.admitNewId?.();
     const group = new ClassicGroup(request.groupId, { stateSinceMs: context.now() });
     const record = this.records.newGroupRecord(group);
     this.joins.join({ origin, request, group, respond });

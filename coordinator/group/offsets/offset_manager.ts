@@ -51,6 +51,15 @@ export class OffsetManager {
     return this.store.size;
   }
 
+  /** See `OffsetStore.bytes`. */
+  get bytes(): number {
+    return this.store.bytes;
+  }
+
+  growthOf(record: OffsetRecord): number {
+    return this.store.growthOf(record);
+  }
+
   /** Calls `visit` for each committed offset of a group. */
   visitGroup(groupId: string, visit: VisitOffset): void {
     this.store.visitGroup(groupId, visit);

@@ -7,6 +7,12 @@ import { type CommittedOffset, committedOffset, type OffsetRecord } from "./comm
 import { type OffsetEntry, OffsetTable, type VisitOffset } from "./offset_table.ts";
 import { type GroupPartitions, PartitionTable } from "./partition_table.ts";
 
+/** The estimated size of an offset without its metadata. */
+const OFFSET_BYTES = 80;
+
+const bytesOf = (offset: { readonly metadata: string } | null | undefined) =>
+  offset ? OFFSET_BYTES + offset.metadata.length : 0;
+
 export class OffsetStore {
   private readonly table = new OffsetTable();
   /** The offsets of open transactions, keyed by producer ID. */
@@ -14,6 +20,18 @@ export class OffsetStore {
   /** The producers with pending offsets for each partition. The sets are never empty. */
   private readonly producers = new PartitionTable<Set<number>>();
   private end = 0;
+  private pendingBytes = 0;
+
+  /** The estimated size of all committed and pending offsets. */
+  get bytes(): number {
+    return this.table.size * OFFSET_BYTES + this.table.metadataLength + this.pendingBytes;
+  }
+
+  /** A partition's first pending offset counts as a replacement, so that transactions continue at the limit. */
+  growthOf({ key: { group, topic, partition }, value }: OffsetRecord): number {
+    if (this.hasPending(group, topic, partition)) return bytesOf(value);
+    return bytesOf(value) - bytesOf(this.find(group, topic, partition));
+  }
 
   /** The number of committed offsets. */
   get size(): number {
@@ -92,6 +110,7 @@ export class OffsetStore {
   private delete(group: string, topic: string, partition: number): void {
     this.table.delete(group, topic, partition);
     for (const producerId of this.producers.get(group, topic, partition) ?? []) {
+      this.pendingBytes -= bytesOf(this.findPending(producerId, group, topic, partition));
       this.pending.get(producerId)?.delete(group, topic, partition);
     }
     this.producers.delete(group, topic, partition);
@@ -106,6 +125,7 @@ export class OffsetStore {
   ): void {
     let offsets = this.pending.get(producerId);
     if (offsets === undefined) this.pending.set(producerId, offsets = new PartitionTable());
+    this.pendingBytes += bytesOf(offset) - bytesOf(offsets.get(group, topic, partition));
     offsets.set(group, topic, partition, offset);
     const producers = this.producers.get(group, topic, partition);
     if (producers === undefined) {
@@ -123,6 +143,7 @@ export class OffsetStore {
     for (const [group, topics] of offsets.all) {
       for (const [topic, partitions] of topics) {
         for (const [partition, offset] of partitions) {
+          this.pendingBytes -= bytesOf(offset);
           this.removePending(producerId, group, topic, partition);
           if (committed) this.commitPending(group, topic, partition, offset);
         }

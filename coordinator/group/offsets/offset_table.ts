@@ -42,6 +42,8 @@ const INTEGERS = 4;
 const NO_ROW = -1;
 
 export class OffsetTable {
+  /** The total length of all metadata strings. */
+  metadataLength = 0;
   private readonly groups = new NameInterner();
   private readonly topics = new NameInterner();
   private readonly topicIds = new NameInterner();
@@ -100,6 +102,7 @@ export class OffsetTable {
     const integer = row * INTEGERS;
     this.integers[integer + LEADER_EPOCH] = offset.leaderEpoch;
     this.integers[integer + TOPIC_ID] = topicId;
+    this.metadataLength += offset.metadata.length - (this.metadata[row]?.length ?? 0);
     this.metadata[row] = offset.metadata;
   }
 
@@ -163,6 +166,7 @@ export class OffsetTable {
     this.groups.release(groupNumber);
     this.topics.release(this.index.topicOf(row));
     this.topicIds.release(this.integers[row * INTEGERS + TOPIC_ID]);
+    this.metadataLength -= this.metadata[row].length;
     this.metadata[row] = "";
     this.index.remove(row);
     this.free.push(row);

@@ -31,6 +31,8 @@ export interface ShareCoordinatorOptions extends
     "image" | "clock" | "random" | "logger" | "pacer" | "defer"
   > {
   readonly config: BrokerConfig;
+  /** The limit of the `StateBudget` (default: none). */
+  readonly stateBytesMax?: () => number;
   readonly replicas: Pick<ReplicaManager, "find">;
 }
 

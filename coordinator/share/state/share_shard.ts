@@ -51,6 +51,10 @@ export class ShareShard implements CoordinatorShard<ShareRecord> {
     });
   }
 
+  get usage(): ShareStates {
+    return this.states;
+  }
+
   replay(record: ShareRecord, offset: number): void {
     this.states.replay(record, offset);
     this.endOffset = offset + 1;

@@ -16,6 +16,7 @@ import {
 } from "../persister.ts";
 import { coordinatorKey } from "./keys.ts";
 import { mergeBatches } from "./merge.ts";
+import type { StateUsage } from "../../runtime/state_budget.ts";
 
 /** An epoch in a request that fences nothing and is not checked. */
 const NO_EPOCH = -1;
@@ -100,8 +101,18 @@ function requireEpoch(
   if (epoch !== NO_EPOCH && epoch < highest) throw new StateRequestError(error);
 }
 
+/** The estimated sizes of a share-partition's state, and of each of its batches. */
+const STATE_BYTES = 512;
+const BATCH_BYTES = 64;
+
+function bytesOf(state: ShareState | undefined): number {
+  if (state === undefined) return 0;
+  return STATE_BYTES + state.key.groupId.length + state.value.stateBatches.length * BATCH_BYTES;
+}
+
 /** Each command throws `StateRequestError` if it rejects the request. */
-export class ShareStates {
+export class ShareStates implements StateUsage<ShareRecord> {
+  bytes = 0;
   private readonly states = new Map<string, ShareState>();
 
   constructor(private readonly options: ShareStatesOptions) {}
@@ -114,8 +125,24 @@ export class ShareStates {
     return this.states.values();
   }
 
+  /** Acknowledgements never count as growth, because only they can shrink the state again. */
+  growthOf({ key, value }: ShareRecord): number {
+    return value === null || this.states.has(coordinatorKey(key)) ? 0 : STATE_BYTES;
+  }
+
+  /** The group coordinator creates share groups. */
+  createsId(): boolean {
+    return false;
+  }
+
   replay(record: ShareRecord, offset: number): void {
     const id = coordinatorKey(record.key);
+    this.bytes -= bytesOf(this.states.get(id));
+    this.apply(id, record, offset);
+    this.bytes += bytesOf(this.states.get(id));
+  }
+
+  private apply(id: string, record: ShareRecord, offset: number): void {
     if (record.value === null) {
       if (record.type === "ShareSnapshot") this.states.delete(id);
       return;

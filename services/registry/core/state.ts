@@ -11,6 +11,7 @@ import {
   prefixOf,
   qualifySubject,
 } from "./subjects.ts";
+import { estimatedBytes } from "../../../lib/collections/estimated_bytes.ts";
 
 /** A stored schema version. */
 export interface StoredSchema extends SchemaVersion {
@@ -43,7 +44,20 @@ const NO_VERSIONS: ReadonlyMap<number, StoredSchema> = new Map();
 const identityKey = ({ type, guid }: Pick<StoredSchema, "type" | "guid">) => `${type} ${guid}`;
 const versionKey = (subject: string, version: number) => `${version} ${subject}`;
 
+/** The estimated size of the map entries behind a version, a setting or a context. */
+const ENTRY_BYTES = 512;
+
+const entryBytes = (name: string | null, value: unknown) =>
+  value ? ENTRY_BYTES + estimatedBytes(name) + estimatedBytes(value) : 0;
+
+const schemaBytes = (schema: SchemaVersion | null | undefined) =>
+  schema
+    ? entryBytes(schema.subject, [schema.text, schema.references, schema.metadata, schema.ruleSet])
+    : 0;
+
 export class RegistryState {
+  /** The estimated size, including soft-deleted versions. */
+  bytes = 0;
   private readonly schemas = new Map<string, Versions>();
   private readonly ids = new Map<string, Ids>();
   private readonly configs = new Map<string | null, Config>();
@@ -55,6 +69,28 @@ export class RegistryState {
   /** Counts the versions that were permanently deleted or overwritten. References may then resolve differently. */
   discardedVersions = 0;
 
+  /** Returns by how many bytes a change would grow the state. */
+  growthOf(change: Change): number {
+    switch (change.kind) {
+      case "SCHEMA":
+        return schemaBytes(change.value) -
+          schemaBytes(this.versions(change.subject).get(change.version));
+      case "CONFIG":
+        return entryBytes(change.subject, change.value) -
+          entryBytes(change.subject, this.configs.get(change.subject));
+      case "MODE":
+        // All modes have the same size, so that a full registry can leave READONLY for deletions.
+        return entryBytes(change.subject, change.value !== null) -
+          entryBytes(change.subject, this.modes.has(change.subject));
+      // A context is created with its first schema, and counted from then on.
+      case "CONTEXT":
+      case "HIGHEST_ID":
+      case "DELETE_SUBJECT":
+      case "CLEAR_SUBJECT":
+        return 0;
+    }
+  }
+
   apply(change: Change, timestampMs: number): void {
     switch (change.kind) {
       case "SCHEMA": {
@@ -65,8 +101,10 @@ export class RegistryState {
         return;
       }
       case "CONFIG":
+        this.bytes += this.growthOf(change);
         return void set(this.configs, change.subject, change.value);
       case "MODE":
+        this.bytes += this.growthOf(change);
         return void set(this.modes, change.subject, change.value);
       case "DELETE_SUBJECT":
         for (const schema of this.versions(change.subject).values()) {
@@ -97,6 +135,7 @@ export class RegistryState {
     if (ids === undefined) {
       ids = { versions: new Map(), byIdentity: new Map(), highest: 0 };
       this.ids.set(context, ids);
+      this.bytes += ENTRY_BYTES + context.length;
     }
     return ids;
   }
@@ -109,6 +148,7 @@ export class RegistryState {
       this.sorted = null;
     }
     versions.set(version, schema);
+    this.bytes += schemaBytes(schema);
     const context = contextOf(subject);
     const ids = this.idsOf(context);
     ids.highest = Math.max(ids.highest, id);
@@ -129,6 +169,7 @@ export class RegistryState {
     if (versions === undefined || schema === undefined) return;
     if (schema.guid !== replacementGuid) this.discardedVersions++;
     versions.delete(version);
+    this.bytes -= schemaBytes(schema);
     if (versions.size === 0) {
       this.schemas.delete(subject);
       this.sorted = null;
