@@ -3,6 +3,7 @@ import { boolean, type ConfigKeys, string } from "./define.ts";
 
 export const DEAD_LETTER_TOPIC = "errors.deadletterqueue.topic.name";
 export const DEAD_LETTER_COPY = "errors.deadletterqueue.copy.record.enable";
+export const DEAD_LETTER_OWNER = "takhin.deadletterqueue.owner";
 export const DEAD_LETTER_CONSENT = "errors.deadletterqueue.group.enable";
 export const DEAD_LETTER_PREFIX = "errors.deadletterqueue.topic.name.prefix";
 export const DEAD_LETTER_AUTO_CREATE = "errors.deadletterqueue.auto.create.topics.enable";
@@ -26,6 +27,12 @@ export const DEAD_LETTER_GROUP_CONFIGS = {
   [DEAD_LETTER_COPY]: boolean(false, {
     doc: "Whether a dead letter includes the key, value and headers of the original record, and " +
       "not only its topic, partition and offset.",
+    internal: true,
+  }),
+  [DEAD_LETTER_OWNER]: string("", {
+    doc:
+      "Principal and address of the client that last set the group's dead-letter configs. Each " +
+      "dead letter is authorized for it. The controller sets this value.",
     internal: true,
   }),
 } as const satisfies ConfigKeys;

@@ -64,7 +64,7 @@ export class NodeSecurity {
   /** Responds to a request with an error. Set once the request handlers exist. */
   reject: RejectRequest | null = null;
   /** The authorization and audit services for request handlers. */
-  readonly authorization: Pick<Services, "authorizer" | "denialLog" | "audit">;
+  readonly authorization: Pick<Services, "authorizer" | "denialLog" | "audit" | "hasUser">;
   /** Null if `takhin.audit.topic` is not set. */
   readonly auditTopic: AuditTopic | null;
   readonly authenticationLog: AuthenticationLog;
@@ -109,7 +109,8 @@ export class NodeSecurity {
     const audit = new AuditLog(config, { files, clock, logger, topic: this.auditTopic });
     this.authenticationLog = new AuthenticationLog(audit.output);
     const denialLog = new DenialLog(audit.output, clock);
-    this.authorization = { authorizer: createAuthorizer(config), denialLog, audit };
+    const hasUser = (name: string) => this.httpCredentials.hasUser(name);
+    this.authorization = { authorizer: createAuthorizer(config), denialLog, audit, hasUser };
     this.peers = new PeerSecurity(config, environment);
     const { authorizer } = this.authorization;
     this.peerIdentity = new ClusterPeers(config, authorizer, image);

@@ -92,6 +92,8 @@ export interface Services {
   readonly quotas: QuotaManagers;
   /** Null if authorization is disabled. */
   readonly authorizer: Authorizer | null;
+  /** Whether a SCRAM or PLAIN user exists. */
+  readonly hasUser: (name: string) => boolean;
   readonly denialLog: DenialLog;
   readonly audit: AuditLog;
   readonly counts: NodeCounters;

@@ -61,6 +61,8 @@ export class Client {
   private identity = ANONYMOUS;
   /** Whether the client is this node itself, which bypasses authorization. */
   isNode = false;
+  /** Whether the client is a Connect task of this node. */
+  isConnector = false;
   /**
    * The client's cached permissions. Null until the first check, or if authorization is disabled.
    */

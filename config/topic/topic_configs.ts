@@ -14,6 +14,7 @@ import {
 } from "../define.ts";
 import { CONFLUENT_TOPIC_CONFIGS } from "./confluent_configs.ts";
 import { ENCRYPTION_TOPIC_CONFIGS } from "./encryption_configs.ts";
+import { MASKING_TOPIC_CONFIGS } from "./mask_sources.ts";
 import { REMOTE_TOPIC_CONFIGS } from "./remote_configs.ts";
 import { SCHEMAS_TOPIC_CONFIGS } from "./schemas_configs.ts";
 
@@ -199,6 +200,7 @@ export const TOPIC_CONFIGS = {
   ...CONFLUENT_TOPIC_CONFIGS,
   ...DEAD_LETTER_TOPIC_CONFIGS,
   ...ENCRYPTION_TOPIC_CONFIGS,
+  ...MASKING_TOPIC_CONFIGS,
   ...REMOTE_TOPIC_CONFIGS,
   ...SCHEMAS_TOPIC_CONFIGS,
 } as const satisfies ConfigKeys;
