@@ -132,7 +132,7 @@ function requireLocalRetention(
 
 function requireConnectionLimits(config: BrokerConfig): void {
   const overrides = config.text("max.connections.per.ip.overrides")?.trim() ?? "";
-  for (const entry of overrides.split(/\s*,\s*/).filter((each) => each !== "")) {
+  for (const entry of overrides.split(",").map((each) => each.trim()).filter(Boolean)) {
     const colon = entry.lastIndexOf(":");
     const count = entry.slice(colon + 1).trim();
     const ok = colon >= 0 && HOST_PATTERN.test(entry.slice(0, colon).trim()) &&

@@ -54,7 +54,7 @@ function checkInterval(intervalMs: number): void {
 
 function checkMatch(pattern: string): void {
   // Java's `split` drops trailing empty strings.
-  const [attribute, regex, ...rest] = pattern.replace(/=+$/, "").split("=");
+  const [attribute, regex, ...rest] = pattern.replace(/(?<!=)=+$/, "").split("=");
   const isKnownAttribute = MATCH_ATTRIBUTES.includes(attribute.trim());
   if (isKnownAttribute && regex !== undefined && rest.length === 0 && isRegex(regex.trim())) return;
   throw new ConfigError("match", `Illegal client matching pattern: ${pattern}`);

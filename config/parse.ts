@@ -80,7 +80,7 @@ function canonicalInteger(key: ConfigKey, text: string, fail: Fail): string {
 }
 
 function canonicalDouble(key: ConfigKey, text: string, fail: Fail): string {
-  if (!/^[+-]?(Infinity|(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?)$/.test(text)) {
+  if (!/^[+-]?(Infinity|(\d+(\.\d*)?|\.\d+)([eE][+-]?\d+)?)$/.test(text)) {
     fail(notANumber(key, text));
   }
   const value = Number(text);
@@ -95,7 +95,7 @@ function checkRange(key: ConfigKey, value: number, fail: Fail): void {
 }
 
 function canonicalList(name: string, key: ConfigKey, text: string, fail: Fail): string {
-  const elements = text === "" ? [] : text.split(/\s*,\s*/);
+  const elements = listOf(text).map((element) => element.trim());
   const mayRepeat = REPEATING_LISTS.has(name);
   const values = mayRepeat ? elements : [...new Set(elements)];
   if (key.nonEmpty && values.length === 0) fail("Value must not be empty");

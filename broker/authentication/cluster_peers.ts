@@ -29,7 +29,7 @@ export class ClusterPeers implements PeerIdentity {
 
   /** Without an authorizer, any client of these listeners may already send a node's requests. */
   isPeer({ listener, role, principal, host }: Client, clientId: string): boolean {
-    const id = Number(/\d+$/.exec(clientId)?.[0] ?? 0);
+    const id = Number(/(?<!\d)\d+$/.exec(clientId)?.[0] ?? 0);
     if (clientId !== nodeClientId(id) || !this.usesListener({ name: listener, role })) return false;
     const { brokers, controllers } = this.image();
     // A node connects to the controllers before it is registered.

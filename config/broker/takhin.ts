@@ -8,7 +8,7 @@ import { listOf } from "../parse.ts";
 const HTTP_ADDRESS = /^(?:(?:https?:\/\/)?(?:[\w.-]+|\[[\da-fA-F:.]+\]):\d{1,5})?$/;
 
 function addressProblem(value: string): string | null {
-  const port = Number(/\d*$/.exec(value)![0]);
+  const port = Number(/(?<!\d)\d*$/.exec(value)![0]);
   return HTTP_ADDRESS.test(value) && port <= 65_535
     ? null
     : "expected host:port, such as 127.0.0.1:8080 or https://[::1]:8080, or an empty value";
