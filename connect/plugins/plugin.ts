@@ -128,6 +128,8 @@ export interface SinkTask {
 
 interface Configurable {
   readonly config: ConfigDef;
+  /** Matches the undeclared keys that the plugin itself either applies or rejects (ADR 16). */
+  readonly dynamicKeys?: RegExp;
 }
 
 interface Connector extends Configurable {

@@ -1,5 +1,6 @@
 /** Loads and configures the converters, transforms and predicates that a connector's config names. */
 import { type RawConfig, withoutPrefix } from "../config/config_def.ts";
+import { requireSecurityOptions } from "../config/security_options.ts";
 import { ConfigError } from "../data/errors.ts";
 import type { Plugin } from "../plugins/plugin.ts";
 import type { TaskOptions } from "./task.ts";
@@ -31,6 +32,7 @@ export async function loadPlugin<T extends Plugin["type"], R>(
     throw new ConfigError(classKey, message);
   }
   const plugin = await entry.load() as Extract<Plugin, { type: T }>;
+  requireSecurityOptions(plugin, config, prefix);
   try {
     return { className: entry.className, instance: create(plugin, withoutPrefix(config, prefix)) };
   } catch (error) {

@@ -11,6 +11,7 @@ import { CONNECT_TOPICS } from "../../config/internal_topics.ts";
 import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { codeOf, ErrorCode } from "../../protocol/errors.ts";
 import { parseConfig, type Parsed } from "../config/config_def.ts";
+import { requireSecurityOptions } from "../config/security_options.ts";
 import { RetriableError } from "../data/errors.ts";
 import type { SinkConnector, SinkPartition, SinkPosition, SinkTask } from "../plugins/plugin.ts";
 import { CONSUMER_OVERRIDES } from "./config/client_overrides.ts";
@@ -49,6 +50,7 @@ const RESET_POSITIONS = { earliest: "beginning", latest: "end", none: null } as 
 
 export function startSinkTask(connector: SinkConnector, options: TaskOptions): RunningTask {
   return new TaskControl("sink", options, async (control) => {
+    requireSecurityOptions(connector, options.config);
     const errors = new ErrorPolicy(control);
     const transforms = new TransformChain(errors);
     try {

@@ -9,6 +9,7 @@ import { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
 import { Compression } from "../../protocol/records/compression/compression.ts";
 import { topicNameProblem } from "../../protocol/topic_name.ts";
 import { parseConfig, type Parsed } from "../config/config_def.ts";
+import { requireSecurityOptions } from "../config/security_options.ts";
 import { DataError } from "../data/errors.ts";
 import type { ConnectRecord } from "../data/record.ts";
 import type { SourceBatch, SourceConnector, TaskProgress } from "../plugins/plugin.ts";
@@ -38,11 +39,10 @@ export function startSourceTask(
   connector: SourceConnector,
   options: SourceTaskOptions,
 ): RunningTask {
-  return new TaskControl(
-    "source",
-    options,
-    (control) => new SourceRunner(control, options).run(connector),
-  );
+  return new TaskControl("source", options, (control) => {
+    requireSecurityOptions(connector, options.config);
+    return new SourceRunner(control, options).run(connector);
+  });
 }
 
 class SourceRunner {

@@ -1,5 +1,10 @@
 /** Validates the converters, transforms and predicates that a connector's config names. */
 import { customKey, key } from "../config/config_def.ts";
+import {
+  checkSecurityOptions,
+  isProtectionKey,
+  type PluginKeys,
+} from "../config/security_options.ts";
 import { ConfigError } from "../data/errors.ts";
 import type { Catalog, PluginKind, PluginOf } from "../plugins/catalog.ts";
 import type { PluginContext } from "../plugins/plugin.ts";
@@ -27,6 +32,27 @@ export function addPluginError(
   if (!(error instanceof Error)) throw error;
   const name = error instanceof ConfigError ? prefix + error.key : classKey;
   check.addValueProblems([{ key: name, severity: "error", message: error.message }]);
+}
+
+/** Validates a plugin's keys, and rejects ineffective security settings. Returns whether all are valid. */
+export function checkPlugin(
+  check: ConfigCheck,
+  plugin: PluginKeys,
+  prefix = "",
+  group?: string,
+): boolean {
+  const problems = checkSecurityOptions(plugin, check.resolved, prefix);
+  for (const [name, { isUnsupported }] of Object.entries(plugin.config)) {
+    const key = prefix + name;
+    if (isUnsupported || !isProtectionKey(name)) continue;
+    if (!check.raw[key]?.trim() || check.resolved[key].trim() !== "") continue;
+    const message = `The variable in ${key} is empty, which would disable the setting. ` +
+      "Set the variable, or remove the key.";
+    problems.push({ key, severity: "error", message });
+  }
+  for (const problem of problems) check.add(problem);
+  return check.checkKeys(plugin.config, prefix, group) &&
+    problems.every(({ severity }) => severity !== "error");
 }
 
 /** Returns null if the key is not set, or after reporting why its class is unusable. */
@@ -88,7 +114,7 @@ export async function checkConverters(validation: Validation): Promise<void> {
       const shown = check.raw[classKey];
       const reason = `Class ${shown} cannot convert record ${part}s.`;
       check.addError(classKey, `Invalid value ${shown} for configuration ${classKey}: ${reason}`);
-    } else if (check.checkKeys(plugin.config, prefix)) {
+    } else if (checkPlugin(check, plugin, prefix)) {
       const create = async () => {
         const config = check.configOf(prefix);
         plugin.create(config, part, context);
@@ -150,7 +176,8 @@ export async function checkTransforms(validation: Validation): Promise<void> {
     const plugin = await loadPlugin(validation, "transformation", classKey);
     if (plugin === null) continue;
     checkPredicateUse(check, prefix);
-    if (!check.checkKeys({ ...plugin.config, ...TRANSFORM_CONFIG }, prefix, group)) continue;
+    const config = { ...plugin.config, ...TRANSFORM_CONFIG };
+    if (!checkPlugin(check, { ...plugin, config }, prefix, group)) continue;
     const create = () => plugin.create(check.configOf(prefix), context).close?.();
     await checkCreation(check, { classKey, prefix }, create);
   }
@@ -164,7 +191,7 @@ export async function checkPredicates(validation: Validation): Promise<void> {
     const group = `Predicates: ${alias}`;
     check.checkKeys(classKeys(validation, "predicate", alias), prefix, group);
     const plugin = await loadPlugin(validation, "predicate", classKey);
-    if (plugin === null || !check.checkKeys(plugin.config, prefix, group)) continue;
+    if (plugin === null || !checkPlugin(check, plugin, prefix, group)) continue;
     await checkCreation(check, { classKey, prefix }, () => plugin.create(check.configOf(prefix)));
   }
 }

@@ -184,7 +184,12 @@ function checkUrl(text: string): string | undefined {
   }
 }
 
-function checkCertificates(pem: string): string | undefined {
+function checkCertificates(pem: string, config: HttpConfig): string | undefined {
+  const usesOAuth2 = config["http.authorization.type"] === "oauth2";
+  const urls = [config["http.url"], usesOAuth2 ? config["oauth2.access.token.url"] : null];
+  if (!urls.some((url) => URL.parse(url ?? "")?.protocol === "https:")) {
+    return "Has no effect without TLS; use an https: URL, or remove it";
+  }
   try {
     new X509Certificate(pem);
   } catch {
@@ -215,6 +220,11 @@ function checkOAuth2(config: HttpConfig): Errors {
   };
 }
 
+function checkUnusedSecret(config: HttpConfig): Errors {
+  if (config["http.authorization.type"] !== "none" || !config["oauth2.client.secret"]) return {};
+  return { "oauth2.client.secret": "Must not be present when http.authorization.type = none" };
+}
+
 function checkAuthorizationHeader(config: HttpConfig): string | undefined {
   const [type, header] = [config["http.authorization.type"], config["http.headers.authorization"]];
   if (type === "none" && header) {
@@ -222,6 +232,7 @@ function checkAuthorizationHeader(config: HttpConfig): string | undefined {
   }
   if (type !== "static") return;
   if (!header) return "Must be present when http.authorization.type = static";
+  if (/^(?:Basic|Bearer)$/i.test(header)) return "Must have a credential after its scheme";
   if (!HEADER_VALUE.test(header)) return INVALID_HEADER_VALUE;
 }
 
@@ -235,7 +246,11 @@ export function checkHttpConfig(config: HttpConfig): Errors {
       ? undefined
       : INVALID_HEADER_VALUE,
     "http.headers.additional": checkAdditionalHeaders(config),
-    "http.ssl.truststore.certificates": certificates ? checkCertificates(certificates) : undefined,
-    ...config["http.authorization.type"] === "oauth2" ? checkOAuth2(config) : {},
+    "http.ssl.truststore.certificates": certificates
+      ? checkCertificates(certificates, config)
+      : undefined,
+    ...config["http.authorization.type"] === "oauth2"
+      ? checkOAuth2(config)
+      : checkUnusedSecret(config),
   };
 }

@@ -11,7 +11,7 @@ import {
   quoteIdentifier,
   quoteLiteral,
 } from "./connection.ts";
-import { readTlsFiles } from "./tls_files.ts";
+import { readTls, readTlsFiles } from "./tls_files.ts";
 
 const CA = authority({ name: "CA" });
 const SERVER = certificate({ name: "db", issuer: CA, extensions: [altNames("127.0.0.1")] });
@@ -189,4 +189,14 @@ Deno.test("readTlsFiles() reads PEM text and allowed files, and no other file", 
     ConfigError,
     "Set both",
   );
+});
+
+Deno.test("readTls() verifies the server in the optional modes if CAs are configured", async () => {
+  const access = { fileDirectories: [], protectedPaths: [] };
+  for (const mode of ["allow", "prefer"] as const) {
+    for (const [sslrootcert, expected] of [[CA.pem, "verify-ca"], [null, mode]]) {
+      const values = { sslrootcert, sslcert: null, sslkey: null, sslpassword: null };
+      assertEquals((await readTls(mode, values, "db.", access)).sslMode, expected);
+    }
+  }
 });

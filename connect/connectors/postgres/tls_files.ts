@@ -5,7 +5,7 @@ import { pemCertificates, pemPrivateKey } from "../../../security/tls/pem.ts";
 import type { FileAccess } from "../../config/file_access.ts";
 import { ConfigError } from "../../data/errors.ts";
 import { openAllowedFile } from "../file/allowed_file.ts";
-import type { ServerAddress } from "./transport.ts";
+import type { ServerAddress, SslMode } from "./transport.ts";
 
 const FILE_BYTES_MAX = 1024 * 1024;
 const PEM_START = "-----BEGIN ";
@@ -74,4 +74,21 @@ export async function readTlsFiles(
   }
   if (key === null && certificates === null) return { authorities, identity: null };
   throw new ConfigError(`${prefix}sslcert`, `Set both ${prefix}sslcert and ${prefix}sslkey`);
+}
+
+/** Returns the TLS settings of a connection, in which configured CAs always apply. Throws `ConfigError`. */
+export async function readTls(
+  sslMode: SslMode,
+  values: TlsValues,
+  prefix: string,
+  access: FileAccess,
+): Promise<Pick<ServerAddress, "sslMode" | "authorities" | "identity">> {
+  const files = await readTlsFiles(values, prefix, access);
+  if (sslMode === "verify-ca" && !files.authorities) {
+    const message = `sslmode verify-ca requires ${prefix}sslrootcert, because the system's CAs ` +
+      "sign certificates for anyone. Set it, or use verify-full.";
+    throw new ConfigError(`${prefix}sslrootcert`, message);
+  }
+  const isOptional = sslMode === "allow" || sslMode === "prefer";
+  return { ...files, sslMode: isOptional && files.authorities ? "verify-ca" : sslMode };
 }

@@ -42,7 +42,9 @@ async function negotiateTls(socket: Socket, address: ServerAddress): Promise<Soc
   if (response[0] !== TLS_ACCEPTED) throw new Error("no valid response to the TLS request");
   // The modes below `verify-ca` are defined to encrypt without authenticating the server.
   const verifies = sslMode.startsWith("verify") || (sslMode === "require" && authorities !== null);
-  const settings = { authorities, identity, checksHost: sslMode === "verify-full" };
+  // The system's CAs sign certificates for anyone, so they prove nothing without the host name.
+  const checksHost = sslMode === "verify-full" || (verifies && authorities === null);
+  const settings = { authorities, identity, checksHost };
   return await secureAsClient(socket, host, { ...settings, skipsVerification: !verifies });
 }
 

@@ -11,6 +11,7 @@ export const avroConverter: ConverterPlugin = {
   type: "converter",
   roles: ["converter"],
   config: AVRO_CONFIG,
+  dynamicKeys: /^request\.header\./,
 
   create(raw, part, context) {
     const config = parseConfig(AVRO_CONFIG, raw);

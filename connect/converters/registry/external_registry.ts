@@ -71,6 +71,18 @@ export const EXTERNAL_REGISTRY_CONFIG = {
   "schema.registry.ssl.keystore.location": key.unsupported(USE_PEM),
   "schema.registry.ssl.enabled.protocols": key.unsupported(USE_DEFAULT_TLS, "TLSv1.2,TLSv1.3"),
   "schema.registry.ssl.cipher.suites": key.unsupported(USE_DEFAULT_TLS),
+  "schema.registry.ssl.protocol": key.unsupported(USE_DEFAULT_TLS, "TLS", "TLSv1.2", "TLSv1.3"),
+  "schema.registry.ssl.truststore.type": key.unsupported(USE_PEM, "PEM", "JKS", "PKCS12"),
+  "schema.registry.ssl.keystore.type": key.unsupported(USE_PEM, "PEM", "JKS", "PKCS12"),
+  "schema.registry.basic.auth.credentials.source": key.unsupported(
+    "Use basic.auth.credentials.source.",
+    "URL",
+    "USER_INFO",
+  ),
+  "ssl.endpoint.identification.algorithm": key.unsupported(
+    "Add the prefix schema.registry.",
+    "https",
+  ),
   "ssl.truststore.location": key.unsupported(USE_PEM),
   "ssl.keystore.location": key.unsupported(USE_PEM),
   "ssl.truststore.certificates": key.unsupported("Add the prefix schema.registry."),
@@ -84,14 +96,14 @@ const basic = (credentials: string) => `Basic ${new TextEncoder().encode(credent
 function authorizationOf(config: Config, url: URL): string | null {
   const token = config["bearer.auth.token"];
   if (token) return `Bearer ${token}`;
-  if (config["basic.auth.credentials.source"] === "URL") {
-    return url.username === ""
-      ? null
-      : basic(decodeURIComponent(`${url.username}:${url.password}`));
+  const prefersUrl = config["basic.auth.credentials.source"] === "URL";
+  if (prefersUrl && url.username !== "") {
+    return basic(decodeURIComponent(`${url.username}:${url.password}`));
   }
   const credentials = config["basic.auth.user.info"] ||
     config["schema.registry.basic.auth.user.info"];
   if (credentials) return basic(credentials);
+  if (prefersUrl) return null;
   throw new ConfigError("basic.auth.user.info", "USER_INFO requires basic.auth.user.info");
 }
 
@@ -102,6 +114,9 @@ function headersOf(config: Config, url: URL, raw: RawConfig): Record<string, str
     headers.set("content-type", MEDIA_TYPE);
     const authorization = authorizationOf(config, url);
     if (authorization !== null) headers.set("authorization", authorization);
+    if (raw["bearer.auth.credentials.source"]?.trim() && !headers.has("authorization")) {
+      throw new ConfigError("bearer.auth.token", "STATIC_TOKEN requires bearer.auth.token");
+    }
     return Object.fromEntries(headers);
   } catch (error) {
     if (error instanceof ConfigError) throw error;
@@ -113,15 +128,21 @@ function headersOf(config: Config, url: URL, raw: RawConfig): Record<string, str
   }
 }
 
-function tlsOf(config: Config): HttpRequest["tls"] {
+function tlsOf(config: Config, url: URL): HttpRequest["tls"] {
   const key = config["schema.registry.ssl.keystore.key"];
   const certificates = config["schema.registry.ssl.keystore.certificate.chain"];
   if (!key !== !certificates) {
     const name = "schema.registry.ssl.keystore.key";
     throw new ConfigError(name, `Set both ${name} and its certificate chain, or neither`);
   }
+  const authorities = config["schema.registry.ssl.truststore.certificates"] || null;
+  if (url.protocol !== "https:" && (authorities || key)) {
+    const message =
+      `The schema.registry.ssl keys have no effect without TLS. Use https:// in ${URL_KEY}, or remove them`;
+    throw new ConfigError(URL_KEY, message);
+  }
   return {
-    authorities: config["schema.registry.ssl.truststore.certificates"] || null,
+    authorities,
     identity: key && certificates ? { key, certificates } : null,
     checksHost: config["schema.registry.ssl.endpoint.identification.algorithm"] !== "",
   };
@@ -141,7 +162,7 @@ export class ExternalRegistry {
       url: url.origin + url.pathname.replace(/\/+$/, ""),
       request: {
         headers: headersOf(config, url, raw),
-        tls: tlsOf(config),
+        tls: tlsOf(config, url),
         timeoutMs: config["http.read.timeout.ms"],
         bodyBytesMax: RESPONSE_BYTES_MAX,
       },

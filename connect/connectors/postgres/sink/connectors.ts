@@ -2,8 +2,12 @@
 import type { ConfigDef, ConfigProblem, RawConfig } from "../../../config/config_def.ts";
 import { ConfigError, FatalError, RetriableError } from "../../../data/errors.ts";
 import type { PluginContext, SinkConnector } from "../../../plugins/plugin.ts";
-import { CONFLUENT_KEYS, confluentSettings } from "./config/confluent_keys.ts";
-import { DEBEZIUM_KEYS, debeziumSettings } from "./config/debezium_keys.ts";
+import {
+  CONFLUENT_DRIVER_KEYS,
+  CONFLUENT_KEYS,
+  confluentSettings,
+} from "./config/confluent_keys.ts";
+import { DEBEZIUM_DRIVER_KEYS, DEBEZIUM_KEYS, debeziumSettings } from "./config/debezium_keys.ts";
 import type { SinkSettings } from "./config/settings.ts";
 import { connect, PostgresSinkTask } from "./sink_task.ts";
 
@@ -29,10 +33,15 @@ async function checkConnection(
   }
 }
 
-function sinkConnector(keys: ConfigDef, parse: (config: RawConfig) => SinkSettings): SinkConnector {
+function sinkConnector(
+  keys: ConfigDef,
+  dynamicKeys: RegExp,
+  parse: (config: RawConfig) => SinkSettings,
+): SinkConnector {
   return {
     type: "sink",
     config: keys,
+    dynamicKeys,
     async validate(config, context) {
       try {
         return await checkConnection(parse(config), context);
@@ -45,5 +54,13 @@ function sinkConnector(keys: ConfigDef, parse: (config: RawConfig) => SinkSettin
   };
 }
 
-export const debeziumSink: SinkConnector = sinkConnector(DEBEZIUM_KEYS, debeziumSettings);
-export const confluentSink: SinkConnector = sinkConnector(CONFLUENT_KEYS, confluentSettings);
+export const debeziumSink: SinkConnector = sinkConnector(
+  DEBEZIUM_KEYS,
+  DEBEZIUM_DRIVER_KEYS,
+  debeziumSettings,
+);
+export const confluentSink: SinkConnector = sinkConnector(
+  CONFLUENT_KEYS,
+  CONFLUENT_DRIVER_KEYS,
+  confluentSettings,
+);

@@ -10,7 +10,7 @@ import type {
   SinkTaskContext,
 } from "../../../plugins/plugin.ts";
 import { type ConnectionContext, PostgresConnection, quoteIdentifier } from "../connection.ts";
-import { readTlsFiles } from "../tls_files.ts";
+import { readTls } from "../tls_files.ts";
 import { type BisectOptions, writeBisecting } from "./bisect.ts";
 import { toChange } from "./changes.ts";
 import { CommitNotes } from "./commit_notes.ts";
@@ -41,8 +41,8 @@ export async function connect(
   { connection, tls, searchPath }: SinkSettings,
   context: ConnectionContext & PluginContext,
 ): Promise<PostgresConnection> {
-  const certificates = await readTlsFiles(tls, "connection.", context);
-  const database = await PostgresConnection.open({ ...connection, ...certificates }, context);
+  const security = await readTls(connection.sslMode, tls, "connection.", context);
+  const database = await PostgresConnection.open({ ...connection, ...security }, context);
   try {
     await database.query(`${DURABLE_COMMITS}; ${IDLE_LIMITS}`);
     const schemas = searchPath?.map((name) => quoteIdentifier(name)).join(", ");

@@ -8,6 +8,7 @@ import { validate } from "./validation.ts";
 export const postgresSource: SourceConnector = {
   type: "source",
   config: SOURCE_KEYS,
+  dynamicKeys: /^(?:column\.(?:mask|truncate)|snapshot\.select\.statement\.overrides|driver)\./,
   tasksMax: 1,
   verifiesOffset: true,
   validate,

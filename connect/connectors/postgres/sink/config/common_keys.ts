@@ -7,6 +7,7 @@ import {
   type RawConfig,
 } from "../../../../config/config_def.ts";
 import { ConfigError } from "../../../../data/errors.ts";
+import { SSL_MODES } from "../../transport.ts";
 import { type DriverProperty, parseConnection } from "./jdbc_url.ts";
 import type { SinkSettings } from "./settings.ts";
 
@@ -30,8 +31,12 @@ export const COMMON_KEYS = {
     default: null,
     importance: "HIGH",
   }),
+  "connection.sslmode": key.oneOf(SSL_MODES, {
+    doc: "Whether to use TLS and verify the server (default: the URL's sslmode, or prefer).",
+    default: null,
+  }),
   "connection.sslrootcert": key.string({
-    doc: `Trusted CAs, ${PEM_OR_FILE} (default: the system's).`,
+    doc: `Trusted CAs, ${PEM_OR_FILE} (default: the system's, with verify-full).`,
     default: null,
   }),
   "connection.sslcert": key.string({ doc: `Client certificate, ${PEM_OR_FILE}.`, default: null }),
@@ -55,17 +60,15 @@ export const COMMON_KEYS = {
   }),
 };
 
-/** The Java connectors pass the other keys with a prefix to the driver, so those must not be ignored. */
+/** Returns the undeclared keys that match `driverKeys`. Their last part is a property of the driver. */
 export function driverProperties(
   config: RawConfig,
-  prefix: string,
+  driverKeys: RegExp,
   declared: ConfigDef,
 ): DriverProperty[] {
   return Object.entries(config)
-    .filter(([key]) => key.startsWith(prefix) && !Object.hasOwn(declared, key))
-    .map(([key, value]) => ({ key, name: key.slice(prefix.length), value }))
-    // No property of the driver has a dot or one of these names.
-    .filter(({ name }) => !/\.|^(?:attempts|username|url|provider_class)$/.test(name));
+    .filter(([key]) => driverKeys.test(key) && !Object.hasOwn(declared, key))
+    .map(([key, value]) => ({ key, name: key.slice(key.lastIndexOf(".") + 1), value }));
 }
 
 export function commonSettings(
@@ -74,10 +77,14 @@ export function commonSettings(
   user: string | null,
   properties: readonly DriverProperty[],
 ): Pick<SinkSettings, "connection" | "tls" | "searchPath" | "insertMode" | "placeholder"> {
+  const declared = (["sslmode", "sslrootcert"] as const).flatMap((name) => {
+    const value = values[`connection.${name}`];
+    return value ? [{ key: `connection.${name}`, name, value }] : [];
+  });
   const connection = parseConnection({
     url: values["connection.url"],
     user,
-    properties,
+    properties: [...declared, ...properties],
     password: values["connection.password"],
     tls: {
       sslrootcert: values["connection.sslrootcert"],

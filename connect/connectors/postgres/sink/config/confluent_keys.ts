@@ -52,6 +52,9 @@ export const CONFLUENT_KEYS = {
   ),
 };
 
+/** The Java connector passes these keys to the driver, which has no property with the excluded names. */
+export const CONFLUENT_DRIVER_KEYS = /^connection\.(?!(?:attempts|username|provider_class)$)[^.]*$/;
+
 const KEY_NAMES: KeyNames = {
   keyMode: "pk.mode",
   keyFields: "pk.fields",
@@ -63,7 +66,7 @@ const KEY_NAMES: KeyNames = {
 /** Throws `ConfigError`. */
 export function confluentSettings(config: RawConfig): SinkSettings {
   const values = parseConfig(CONFLUENT_KEYS, config);
-  const properties = driverProperties(config, "connection.", CONFLUENT_KEYS);
+  const properties = driverProperties(config, CONFLUENT_DRIVER_KEYS, CONFLUENT_KEYS);
   const included = new Set(values["fields.whitelist"]);
   const user = values["connection.user"];
   return checked({

@@ -71,6 +71,12 @@ export const DEBEZIUM_KEYS = {
   ),
 };
 
+/** The keys that Hibernate passes to the driver, and the TLS keys of Confluent's class. */
+export const DEBEZIUM_DRIVER_KEYS = new RegExp(
+  "^(?:hibernate\\.connection\\.(?!(?:attempts|username|url|provider_class)$)[^.]*|" +
+    "connection\\.(?:ssl|sslNegotiation|channelBinding|gssEncMode))$",
+);
+
 const KEY_NAMES: KeyNames = {
   keyMode: "primary.key.mode",
   keyFields: "primary.key.fields",
@@ -101,7 +107,7 @@ export function debeziumSettings(config: RawConfig): SinkSettings {
   const values = parseConfig(DEBEZIUM_KEYS, config);
   const evolves = values["schema.evolution"] === "basic";
   const formerFormat = "collection.name.format" in config ? null : values["table.name.format"];
-  const properties = driverProperties(config, "hibernate.connection.", DEBEZIUM_KEYS);
+  const properties = driverProperties(config, DEBEZIUM_DRIVER_KEYS, DEBEZIUM_KEYS);
   return checked({
     ...commonSettings(values, "connection.username", values["connection.username"], properties),
     keyMode: values["primary.key.mode"],

@@ -110,6 +110,26 @@ function parseSslMode(parameters: ReadonlyMap<string, string>): SslMode {
   return mode;
 }
 
+/** A parameter can be set in several places, and the one that applies must not weaken another. */
+function requireConsistentTls(
+  properties: readonly DriverProperty[],
+  parameters: ReadonlyMap<string, string>,
+): void {
+  const strength = SSL_MODES.indexOf(parseSslMode(parameters));
+  const isWeakened = ({ name, value }: DriverProperty): boolean => {
+    if (name === "sslrootcert") return value !== "" && value !== parameters.get(name);
+    const requested = SSL_MODES.indexOf(parseSslMode(new Map([[name, value]])));
+    const required = SSL_MODES.indexOf("require");
+    // Hosted services recommend ssl=true together with sslmode=require.
+    return requested >= required && strength < (name === "ssl" ? required : requested);
+  };
+  const weakened = properties.find(isWeakened);
+  if (weakened === undefined) return;
+  const message = `Invalid ${weakened.key}: another key or URL parameter overrides its ` +
+    `${weakened.name}. Set sslmode and sslrootcert only once.`;
+  throw new ConfigError(weakened.key, message);
+}
+
 /** Returns undefined if the parameter is missing. */
 function timeoutMs(parameters: ReadonlyMap<string, string>, name: string): number | undefined {
   const seconds = parameters.get(name);
@@ -134,7 +154,12 @@ export function parseConnection(
     throw invalid("expected jdbc:postgresql://HOST:PORT/DATABASE. Only PostgreSQL is supported.");
   }
   const [, address = "", database, query = ""] = match;
-  const parameters = checkedParameters([...keys.properties, ...parseQuery(query)]);
+  // Otherwise the parameters would become part of the database's name.
+  if (/[;&]ssl\w*=/i.test(database)) throw invalid('its parameters must start with "?".');
+  if (/[;?]ssl\w*=/i.test(query)) throw invalid('its parameters must be separated by "&".');
+  const properties = [...keys.properties, ...parseQuery(query)];
+  const parameters = checkedParameters(properties);
+  requireConsistentTls(properties, parameters);
   const user = parameters.get("user") || keys.user;
   if (!user) throw new ConfigError(userKey, `Set ${userKey} to the name of a database user.`);
   const connection: ConnectionSettings = {
@@ -148,7 +173,7 @@ export function parseConnection(
       timeoutMs(parameters, "connectTimeout") || undefined,
     queryTimeoutMs: timeoutMs(parameters, "socketTimeout") ?? DEFAULT_QUERY_TIMEOUT_MS,
   };
-  const tlsValue = (name: keyof TlsValues) => parameters.get(name) ?? keys.tls[name];
+  const tlsValue = (name: keyof TlsValues) => parameters.get(name) || keys.tls[name];
   const tls: TlsValues = {
     sslrootcert: tlsValue("sslrootcert"),
     sslcert: tlsValue("sslcert"),

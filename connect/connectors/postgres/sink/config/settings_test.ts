@@ -62,3 +62,12 @@ Deno.test("PostgreSQL sink config: invalid combinations and unsupported keys are
     assertEquals(assertThrows(() => parse(config), ConfigError).key, key);
   }
 });
+
+Deno.test("PostgreSQL sink config: both classes honor connection.sslmode and connection.ssl", () => {
+  for (const parse of [debezium, confluent]) {
+    const modeOf = (config: RawConfig) => parse(config).connection.sslMode;
+    assertEquals(modeOf({ "connection.sslmode": "verify-full" }), "verify-full");
+    assertEquals(modeOf({ "connection.ssl": "true" }), "verify-full");
+    assertEquals(modeOf({ "connection.url": `${URL}?ssl=true&sslmode=require` }), "require");
+  }
+});

@@ -106,7 +106,7 @@ export const SUPPORTED_KEYS = {
   "database.sslrootcert": key.string(
     connection(
       null,
-      "The trusted CAs, as PEM text or a file in takhin.connect.file.dirs (default: the system's).",
+      "The trusted CAs, as PEM text or a file in takhin.connect.file.dirs (default: the system's, with verify-full).",
     ),
   ),
   "database.sslcert": key.string(

@@ -65,6 +65,7 @@ export const UNSUPPORTED_KEYS: ConfigDef = {
   "database.ssl": key.unsupported(USE_SSL_MODE, "false"),
   "database.sslfactory": key.unsupported(USE_SSL_MODE, "org.postgresql.ssl.LibPQFactory"),
   "database.sslhostnameverifier": key.unsupported(USE_SSL_MODE),
+  "database.sslNegotiation": key.unsupported(USE_SSL_MODE, "postgres"),
   "database.channelBinding": key.unsupported(USE_SSL_MODE, "disable", "prefer"),
   "database.gssEncMode": key.unsupported(USE_SSL_MODE, "disable", "allow", "prefer"),
   "database.requireAuth": key.unsupported("Restrict the methods in pg_hba.conf."),

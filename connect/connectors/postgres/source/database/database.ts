@@ -5,7 +5,7 @@ import {
   type ConnectionSettings,
   PostgresConnection,
 } from "../../connection.ts";
-import { readTlsFiles } from "../../tls_files.ts";
+import { readTls } from "../../tls_files.ts";
 import type { SourceConfig } from "../config/source_config.ts";
 
 /**
@@ -63,7 +63,7 @@ export class Database {
       user: config["database.user"],
       password: config["database.password"],
       sslMode,
-      ...sslMode === "disable" ? {} : await readTlsFiles(values, "database.", context),
+      ...sslMode === "disable" ? {} : await readTls(sslMode, values, "database.", context),
       applicationName: `Takhin CDC ${config["slot.name"]}`,
       initialStatements: splitStatements(config["database.initial.statements"]),
       queryTimeoutMs: config["database.query.timeout.ms"],
