@@ -1,4 +1,5 @@
 /** Starts a node for the command line, for tests, and for programs that embed a broker. */
+import { warnOfCleartextCredentials } from "../broker/authentication/cleartext_listeners.ts";
 import { type Clock, systemClock } from "../lib/async/clock.ts";
 import { type FileLock, lockFile } from "../lib/fs/file_lock.ts";
 import { type FileSystem, isDiskFailure, isOutOfSpace, systemFiles } from "../lib/fs/files.ts";
@@ -14,6 +15,7 @@ import {
   type IgnoredKey,
   type NodeConfig,
 } from "../broker/configs/node_config.ts";
+import { isLoopback } from "./http/request_origin.ts";
 import { NodeEncryption } from "./node_encryption.ts";
 import { metadataDirectoryError } from "./node_failure.ts";
 import { NodeSecurity } from "./node_security.ts";
@@ -113,6 +115,8 @@ async function prepareNode(
 ): Promise<NodeConfig & { readonly security: NodeSecurity }> {
   const checked = checkNodeConfig(configs);
   checkReadOnlyConfig(checked.config);
+  const exposed = checked.specs.filter(({ host }) => !isLoopback(host));
+  warnOfCleartextCredentials(checked.config, exposed, environment.logger);
   // The constructor reads and validates the encryption keys.
   new NodeEncryption(checked.config, environment);
   return {

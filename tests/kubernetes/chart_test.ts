@@ -59,11 +59,22 @@ HELM.test("Helm chart: invalid values are rejected with the fix", async () => {
     [{ image: {} }, "image.repository is required"],
     [{ replicas: 1 }, "set both to 1"],
     [{ config: { "listeners": "PLAINTEXT://:9092" } }, "the chart sets listeners"],
-    [{ auth: { existingSecret: "a" }, config: { "super.users": "User:x" } }, "sets super.users"],
+    [{ auth: { existingSecret: "a" } }, "set tls.existingSecret, or auth.allowPlaintext"],
+    [
+      { auth: { existingSecret: "a", allowPlaintext: true }, config: { "super.users": "User:x" } },
+      "sets super.users",
+    ],
     // A misspelled key must not leave the cluster unsecured.
     [{ auth: { enabled: true } }, "enabled"],
   ];
   for (const [values, message] of cases) {
     await assertRejects(() => helm("template takhin", values), Error, message);
   }
+});
+
+HELM.test("Helm chart: auth without tls warns if it is allowed, and can still be upgraded", async () => {
+  const auth = { existingSecret: "a" };
+  const allowed = { auth: { ...auth, allowPlaintext: true } };
+  assertStringIncludes(await helm("install takhin --dry-run=client", allowed), "TLS is off");
+  assertStringIncludes(await helm("template takhin --is-upgrade", { auth }), "SASL_PLAINTEXT");
 });

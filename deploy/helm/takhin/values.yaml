@@ -34,6 +34,9 @@ auth:
   # It needs the keys `admin`, and `node`, which the nodes use for each other.
   existingSecret: ""
   superUsers: [admin]
+  # Allows `auth` without `tls`. The nodes then send their super user's password unencrypted, so
+  # set it only if the pod network is encrypted, as by a service mesh.
+  allowPlaintext: false
 
 rack:
   # A label of the Kubernetes nodes, such as topology.kubernetes.io/zone. Pods are spread over its

@@ -37,6 +37,10 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- if lt (int .Values.replicas) (int .Values.controllers) -}}
 {{- fail (printf "replicas (%d) is less than controllers (%d); for a single node, set both to 1" (int .Values.replicas) (int .Values.controllers)) -}}
 {{- end -}}
+{{- /* A rolling update cannot turn on TLS, so an existing release only gets the warning in NOTES.txt. */ -}}
+{{- if and .Release.IsInstall .Values.auth.existingSecret (not .Values.tls.existingSecret) (not .Values.auth.allowPlaintext) -}}
+{{- fail "auth without tls sends the password of the nodes' super user unencrypted; set tls.existingSecret, or auth.allowPlaintext=true if the pod network is encrypted" -}}
+{{- end -}}
 {{- $installed := (lookup "v1" "ConfigMap" .Release.Namespace (include "takhin.name" .)).data | default dict -}}
 {{- range $name, $value := include "takhin.fixedValues" . | fromYaml -}}
 {{- if and (hasKey $installed $name) (ne (get $installed $name) $value) -}}
