@@ -56,9 +56,9 @@ export async function readPassword(path: string | undefined): Promise<string> {
   });
   const isTyped = path === undefined && Deno.stdin.isTerminal();
   const password = isTyped ? await prompt() : await firstLine(source.readable);
-  if (password !== "" && password.length <= PASSWORD_LENGTH_MAX) return password;
+  if (password.trim() !== "" && password.length <= PASSWORD_LENGTH_MAX) return password;
   throw new ArgumentError(
     `expected a password of 1 to ${PASSWORD_LENGTH_MAX} characters on the first line of ` +
-      "standard input or --password-file",
+      "standard input or --password-file; it must not be blank",
   );
 }

@@ -69,6 +69,10 @@ export async function setPassword(
   password: string,
   change: PasswordChange = {},
 ): Promise<void> {
+  // The broker receives only a hash, so it cannot check this.
+  if (password.trim() === "") {
+    throw new KafkaError("UNACCEPTABLE_CREDENTIAL", "The password must not be blank");
+  }
   const { mechanism: only, iterations = SCRAM_ITERATIONS_MIN } = change;
   // Clients treat a failed authentication as fatal, so a known credential is replaced without a gap.
   const existing = only === undefined ? [] : await describedMechanisms(cluster, name);

@@ -10,7 +10,7 @@ import { SocketTransport } from "../../security/sasl/socket_transport.ts";
 import type { ConnectionOptions, SaslOptions, TlsOptions } from "../connection.d.ts";
 import { portableClock } from "./clock.ts";
 import { nodeConnect } from "./node_connect.ts";
-import { requireKnownOptions } from "./options.ts";
+import { requireKnownOptions, requireNotBlank } from "./options.ts";
 
 export const CONNECTION_OPTIONS = ["bootstrapServers", "clientId", "tls", "sasl"] as const;
 
@@ -61,7 +61,11 @@ async function closingOnAbort<T>(
 async function credentialsOf(sasl: SaslOptions): Promise<SaslCredentials> {
   const { mechanism } = sasl;
   return mechanism === "OAUTHBEARER"
-    ? { mechanism, user: "", password: await sasl.token() }
+    ? {
+      mechanism,
+      user: "",
+      password: requireNotBlank("The result of sasl.token", await sasl.token()),
+    }
     : { mechanism, user: sasl.username, password: sasl.password };
 }
 
@@ -76,7 +80,23 @@ function withSasl(connect: Connect, sasl: SaslOptions): Connect {
   };
 }
 
+function requireValidTls(tls: TlsOptions): void {
+  const names = ["ca", "cert", "key"] as const;
+  requireKnownOptions("tls", tls, names);
+  // Node.js takes an empty `ca` as unset, and would trust every public CA.
+  for (const name of names) requireNotBlank(`tls.${name}`, tls[name]);
+  if ((tls.cert === undefined) !== (tls.key === undefined)) {
+    throw new TypeError("Mutual TLS requires both tls.cert and tls.key");
+  }
+}
+
 function requireValidSasl(sasl: SaslOptions): void {
+  requireKnownOptions<Record<string, unknown>>("sasl", sasl, [
+    "mechanism",
+    "username",
+    "password",
+    "token",
+  ]);
   if (!MECHANISMS.includes(sasl.mechanism)) {
     throw new TypeError(
       `Invalid sasl.mechanism "${sasl.mechanism}": use one of ${MECHANISMS.join(", ")}`,
@@ -88,6 +108,7 @@ function requireValidSasl(sasl: SaslOptions): void {
   }
   for (const name of ["username", "password"] as const) {
     if (typeof sasl[name] !== "string") throw new TypeError(`sasl.${name} must be a string`);
+    requireNotBlank(`sasl.${name}`, sasl[name]);
   }
 }
 
@@ -102,11 +123,8 @@ export function clientFactory(
     throw new TypeError("bootstrapServers must be a string of comma-separated host:port addresses");
   }
   bootstrapServers.split(",").forEach(parseAddress);
-  const tls = options.tls === true ? {} : options.tls || null;
-  if (tls !== null) requireKnownOptions("tls", tls, ["ca", "cert", "key"]);
-  if ((tls?.cert === undefined) !== (tls?.key === undefined)) {
-    throw new TypeError("Mutual TLS requires both tls.cert and tls.key");
-  }
+  const tls = options.tls === true ? {} : requireNotBlank("tls", options.tls) || null;
+  if (tls !== null) requireValidTls(tls);
   if (sasl !== undefined) requireValidSasl(sasl);
   const transport = typeof Deno === "undefined" ? nodeConnect(tls) : denoConnect(tls);
   const connect = sasl === undefined ? transport : withSasl(transport, sasl);

@@ -13,3 +13,9 @@ export function requireKnownOptions<T extends object>(
   if (unknown === undefined) return;
   throw new TypeError(`Unknown option "${unknown}" of ${subject}: use ${names.join(", ")}`);
 }
+
+/** Returns `value`. Throws `TypeError` for a blank string, which usually comes from an unset variable. */
+export function requireNotBlank<T>(name: string, value: T): T {
+  if (typeof value !== "string" || value.trim() !== "") return value;
+  throw new TypeError(`${name} must not be blank: check the variable or file that it comes from`);
+}

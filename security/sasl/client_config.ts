@@ -1,20 +1,22 @@
 /** The SASL credentials of a command, or of a node that connects to another node. */
-import type { ListenerConfig } from "../../config/listener_config.ts";
 import { hasGssapi } from "../../lib/crypto/gssapi.ts";
 import type { SaslCredentials } from "./client_authentication.ts";
 import { jaasModule } from "./jaas_modules.ts";
+import { keytabProblem } from "./keytab.ts";
 import { type RetrieverSources, tokenRetriever } from "./oauth/retriever.ts";
 
 /** Authenticates with a keytab, or with a ticket from a credential cache. */
 function kerberosCredentials(
   options: ReadonlyMap<string, string>,
-  config: ListenerConfig,
+  { config, files }: RetrieverSources,
 ): SaslCredentials {
   const reject = (problem: string): never => config.reject("sasl.jaas.config", problem);
   if (!hasGssapi()) reject("GSSAPI requires the system library libgssapi_krb5");
   const keytab = options.get("keyTab") ?? null;
   const user = options.get("principal") ?? "";
   if (keytab !== null && user === "") reject('keyTab requires the option principal="NAME"');
+  const problem = keytab === null ? null : keytabProblem(keytab, null, files);
+  if (problem !== null) reject(problem);
   const option = options.get("serviceName");
   const service = config.text("sasl.kerberos.service.name") ?? option ?? "kafka";
   if (option !== undefined && option !== service) {
@@ -39,13 +41,14 @@ export async function readSaslCredentials(
     return async () => ({ mechanism, user: "", password: await retrieve() });
   }
   if (mechanism === "GSSAPI") {
-    const credentials = kerberosCredentials(options, config);
+    const credentials = kerberosCredentials(options, sources);
     return () => credentials;
   }
   const [user, password] = [options.get("username"), options.get("password")];
   if (user === undefined || password === undefined) {
     return config.reject("sasl.jaas.config", "it must have username and password");
   }
+  if (password.trim() === "") config.reject("sasl.jaas.config", "its password must not be blank");
   const isToken = options.get("tokenauth")?.toLowerCase() === "true";
   return () => ({ mechanism, user, password, isToken });
 }

@@ -15,6 +15,7 @@ import {
   digest,
   hmac,
   saltPassword,
+  SCRAM_ITERATIONS_MIN,
   SCRAM_MECHANISMS,
   type ScramMechanism,
   serverKeyOf,
@@ -83,6 +84,13 @@ async function* scram(
   if (!nonce.startsWith(clientNonce) || nonce === clientNonce || iterations > ITERATIONS_MAX) {
     throw new SaslAuthenticationError(
       "the server's first SCRAM message has an invalid nonce or too many iterations",
+    );
+  }
+  // A false server could otherwise obtain a proof that is cheap to crack.
+  if (iterations < SCRAM_ITERATIONS_MIN) {
+    throw new SaslAuthenticationError(
+      `Requested iterations ${iterations} is less than the minimum ${SCRAM_ITERATIONS_MIN} for ` +
+        `${mechanism.name}; check that the address is that of your broker`,
     );
   }
   const salted = await saltPassword(mechanism, password, salt, iterations);

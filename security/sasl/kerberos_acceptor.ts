@@ -3,9 +3,11 @@
  */
 import type { ListenerConfig } from "../../config/listener_config.ts";
 import { defaultRealm, hasGssapi, useKeytab } from "../../lib/crypto/gssapi.ts";
+import type { FileSystem } from "../../lib/fs/files.ts";
 import { kerberosMapper } from "../kerberos_names.ts";
 import type { SaslMechanism } from "../sasl_server_authenticator.ts";
 import { gssapiExchange } from "./gssapi.ts";
+import { keytabProblem } from "./keytab.ts";
 
 const RULES = "sasl.kerberos.principal.to.local.rules";
 
@@ -13,17 +15,20 @@ const RULES = "sasl.kerberos.principal.to.local.rules";
 export function kerberosAcceptor(
   config: ListenerConfig,
   options: ReadonlyMap<string, string>,
+  files: FileSystem,
 ): Pick<SaslMechanism, "createExchange" | "warnings"> {
   const reject = (problem: string) => config.reject("sasl.jaas.config", problem);
+  const keytab = options.get("keyTab");
+  if (keytab === undefined) return reject('it must specify the keytab of the node: keyTab="FILE"');
+  const principal = options.get("principal") ?? "*";
+  const problem = keytabProblem(keytab, principal === "*" ? null : principal, files);
+  if (problem !== null) return reject(problem);
   if (!hasGssapi()) {
     config.reject("sasl.enabled.mechanisms", "GSSAPI requires the system library libgssapi_krb5");
   }
-  const keytab = options.get("keyTab");
-  if (keytab === undefined) return reject('it must specify the keytab of the node: keyTab="FILE"');
   if (!useKeytab(keytab)) {
     return reject("all listeners and KRB5_KTNAME must use the same keyTab");
   }
-  const principal = options.get("principal") ?? "*";
   const nodeRealm = principal.split("@").at(1);
   const realm = defaultRealm() ?? nodeRealm ?? null;
   const rules = config.list(RULES);

@@ -5,7 +5,6 @@ import { SERVER_HANDLERS } from "../../config/sasl_classes.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { Random } from "../../lib/random.ts";
 import type { SaslMechanism } from "../sasl_server_authenticator.ts";
-import type { SaslExchange } from "./exchange.ts";
 import { jaasModule } from "./jaas_modules.ts";
 import { kerberosAcceptor } from "./kerberos_acceptor.ts";
 import type { ActiveValidator, ActiveValidators } from "./oauth/active_validators.ts";
@@ -26,10 +25,11 @@ interface ConfiguredMechanism extends SaslMechanism {
   readonly validator?: ActiveValidator;
 }
 
-type CreateExchange = () => SaslExchange;
-
 /** PLAIN users are the JAAS options `user_NAME="password"`. */
-function plain(config: ListenerConfig, options: ReadonlyMap<string, string>): CreateExchange {
+function plain(
+  config: ListenerConfig,
+  options: ReadonlyMap<string, string>,
+): Pick<SaslMechanism, "createExchange" | "warnings"> {
   const users = new Map(
     [...options].filter(([name]) => name.startsWith("user_"))
       .map(([name, password]) => [name.slice("user_".length), password]),
@@ -40,7 +40,9 @@ function plain(config: ListenerConfig, options: ReadonlyMap<string, string>): Cr
       'PLAIN has no users; add them with: PlainLoginModule required user_NAME="password";',
     );
   }
-  return () => plainExchange(users);
+  const warnings = [...users].filter(([, password]) => password.trim() === "")
+    .map(([name]) => `a PLAIN user with a blank password cannot authenticate; set user_${name}`);
+  return { createExchange: () => plainExchange(users), warnings };
 }
 
 /** Throws `ConfigError` if the handler that is set for this mechanism belongs to another one. */
@@ -68,8 +70,8 @@ function configure(
   const module = jaasModule(config, mechanism, sources.files);
   const options = module?.options ?? new Map<string, string>();
   requireMatchingHandler(config, mechanism);
-  if (mechanism === "PLAIN") return { createExchange: plain(config, options) };
-  if (mechanism === "GSSAPI") return kerberosAcceptor(config, options);
+  if (mechanism === "PLAIN") return plain(config, options);
+  if (mechanism === "GSSAPI") return kerberosAcceptor(config, options, sources.files);
   if (mechanism === "OAUTHBEARER") {
     // A listener never reads the unprefixed key, so any restrictions in it would be lost.
     if (

@@ -32,7 +32,7 @@ export function plainExchange(
       }
       const [authorizationId, user, password] = parts;
       if (user === "") reject("Authentication failed: username not specified");
-      if (password === "") reject("Authentication failed: password not specified");
+      if (password.trim() === "") reject("Authentication failed: password not specified");
       const expected = passwords.get(user);
       if (!isSameSecret(password, expected ?? "") || expected === undefined) {
         reject("Authentication failed: Invalid username or password");

@@ -97,7 +97,13 @@ export async function readAuthorities(
   const { config } = source;
   const store = loadStore(source, "truststore");
   const text = config.text("ssl.truststore.certificates");
-  if (store === null && text === null) return null;
+  if (store === null && text === null) {
+    if (config.valueOf("ssl.truststore.certificates") === null) return null;
+    config.reject(
+      "ssl.truststore.certificates",
+      "it is empty; set it, or remove it to trust the system's CAs",
+    );
+  }
   if (store !== null && text !== null) {
     config.reject(
       "ssl.truststore.certificates",

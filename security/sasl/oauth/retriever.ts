@@ -15,6 +15,7 @@ import {
 } from "./options.ts";
 
 const HANDLER = "sasl.login.callback.handler.class";
+const CLIENT_SECRET = "sasl.oauthbearer.client.credentials.client.secret";
 const TOKEN_URL = "sasl.oauthbearer.token.endpoint.url";
 
 /** Options that are claims of an unsigned token. */
@@ -66,10 +67,13 @@ async function kafkaRetriever(options: OAuthOptions, files: FileSystem): Promise
   await endpoint.readTls();
   const setting = (key: Parameters<typeof config.text>[0], option: string) =>
     config.text(key) ?? options.values.get(option);
+  const secret = setting(CLIENT_SECRET, "clientSecret") ?? config.valueOf(CLIENT_SECRET);
+  if (secret?.trim() === "" && !endpoint.isFile) {
+    config.reject(CLIENT_SECRET, "the client secret is blank; set it, or remove it");
+  }
   const grant = {
     clientId: setting("sasl.oauthbearer.client.credentials.client.id", "clientId") ?? "",
-    clientSecret: setting("sasl.oauthbearer.client.credentials.client.secret", "clientSecret") ??
-      "",
+    clientSecret: secret ?? "",
     scope: setting("sasl.oauthbearer.scope", "scope") ?? null,
   };
   return () => fetchToken(endpoint, grant);

@@ -1,0 +1,33 @@
+import { ConfigError } from "../../config/parse.ts";
+import { systemFiles } from "../../lib/fs/files.ts";
+import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
+import { checkStart } from "../../server/start_broker.ts";
+import { TemporaryDirectory } from "../../tests/support/temporary_directory.ts";
+import { keytabProblem } from "./keytab.ts";
+
+/** One entry for kafka/host@R, with a made-up key. */
+const KEYTAB = "\x05\x02\0\0\0\x2f\0\x02\0\x01R\0\x05kafka\0\x04host" +
+  "\0\0\0\x01\0\0\0\0\x01\0\x11\0\x100123456789abcdef";
+
+Deno.test("a keytab that is missing, empty, invalid or for another principal fails startup", async () => {
+  await using directory = await TemporaryDirectory.create();
+  const path = directory.join("keytab");
+  const config = {
+    "listeners": "SASL_PLAINTEXT://127.0.0.1:0",
+    "inter.broker.listener.name": "SASL_PLAINTEXT",
+    "sasl.enabled.mechanisms": "GSSAPI",
+    "listener.name.sasl_plaintext.gssapi.sasl.jaas.config":
+      `Krb5LoginModule required keyTab="${path}" principal="kafka/other@R";`,
+  };
+  const cases = [[null, "cannot read"], ["", "empty"], ["BQIA", "not a"], [
+    KEYTAB,
+    "no key",
+  ]] as const;
+  for (const [content, message] of cases) {
+    if (content !== null) await Deno.writeTextFile(path, content);
+    await assertRejects(() => checkStart({ config }), ConfigError, message);
+  }
+  for (const principal of [null, "kafka/host", "kafka/HOST@R"]) {
+    assertEquals(keytabProblem(`FILE:${path}`, principal, systemFiles), null);
+  }
+});
