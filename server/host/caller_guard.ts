@@ -13,7 +13,7 @@ import type { Api, Decoded, Draft, Fields, Message } from "../../protocol/schema
 import { revocationError } from "../../services/host/caller.ts";
 import { ReadDeniedError } from "../../services/host/read_denied.ts";
 import { HttpAudit } from "../audit/http_audit.ts";
-import { type ConnectorAccess, deniedConnectAccess } from "./connect_guard.ts";
+import { type ConnectorAccess, deniedConnectAccess, TopicNames } from "./connect_guard.ts";
 import { explainDecryptionFailures } from "./decryption_failures.ts";
 import { FetchGuard, type FetchGuardOptions } from "./fetch_guard.ts";
 import { requireRole } from "./roles.ts";
@@ -35,9 +35,11 @@ export interface CallerGuardOptions extends FetchGuardOptions {
 
 export class CallerGuard {
   private readonly fetchGuard: FetchGuard;
+  private readonly topicNames: TopicNames;
 
   constructor(private readonly options: CallerGuardOptions) {
     this.fetchGuard = new FetchGuard(options);
+    this.topicNames = new TopicNames(options.services);
   }
 
   /** Throws `KafkaError` if the request must not be sent. */
@@ -56,7 +58,7 @@ export class CallerGuard {
 
   private protectConnectTopics(api: Api, body: object): void {
     const { services, caller, connector } = this.options;
-    const denied = deniedConnectAccess(api, body, services.image, connector);
+    const denied = deniedConnectAccess(api, body, this.topicNames, connector);
     if (denied === null) return;
     const { operation, topic } = denied;
     new HttpAudit(services, caller)
