@@ -1,16 +1,26 @@
 /** Finds the node's own files, which a broad `takhin.connect.file.dirs` or `secret.dirs` must not expose. */
+import { readdir } from "node:fs/promises";
+import { homedir } from "node:os";
+import { isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
 import { listOf } from "../../config/parse.ts";
 import { remoteStoreOf } from "../../config/remote_store.ts";
 import type { FileAccess } from "../../connect/config/file_access.ts";
 import { jaasOptions } from "../../security/jaas_config.ts";
+import { isNodeVariable } from "./node_variables.ts";
 
 const FILES_KEY = "takhin.connect.file.dirs";
 const SECRETS_KEY = "takhin.connect.secret.dirs";
 
-/** It has the environment and the memory of the node's process. */
-const PROCESS_DIRECTORY = "/proc";
+/** The memory of the node's process, and the default locations of its Kerberos and Kubernetes credentials. */
+const SYSTEM_PATHS = [
+  "/proc",
+  "/etc/krb5.keytab",
+  "/var/run/secrets/kubernetes.io/serviceaccount",
+  "/var/run/secrets/eks.amazonaws.com/serviceaccount",
+  "/var/run/secrets/pods.eks.amazonaws.com/serviceaccount",
+];
 
 /** The environment variables that name the node's Kerberos credentials and trusted CAs. */
 const PATH_VARIABLES = [
@@ -21,6 +31,12 @@ const PATH_VARIABLES = [
   "NODE_EXTRA_CA_CERTS",
   "AWS_CA_BUNDLE",
 ];
+
+/** Matches the node's other variables that name a file, such as `AWS_WEB_IDENTITY_TOKEN_FILE`. */
+const PATH_SUFFIX = /_(?:FILE|LOCATION)$/;
+
+/** A line of an AWS profile or a CLI profile. */
+const PROFILE_ENTRY = /^[ \t]*([\w.]+)[ \t]*[=:](.*)$/gm;
 
 const JAAS_PATH_OPTION = /^(?:keyTab|ticketCache)$|\.(?:location|file)$/;
 
@@ -33,7 +49,7 @@ function pathOfUrl(text: string): string[] {
 }
 
 /** A file that the node cannot read names no credentials that it uses. */
-async function readJaasFile(path: string): Promise<string> {
+async function readIfPossible(path: string): Promise<string> {
   const info = await Deno.stat(path).catch(() => null);
   return info?.isFile ? await Deno.readTextFile(path).catch(() => "") : "";
 }
@@ -49,11 +65,60 @@ async function configuredPaths(key: string, value: string): Promise<string[]> {
   if (key.endsWith("sasl.jaas.config")) return jaasPaths(value);
   if (key.endsWith(".url")) return pathOfUrl(value);
   if (key.endsWith("java.security.auth.login.config")) {
-    return [value, ...jaasPaths(await readJaasFile(value))];
+    return [value, ...jaasPaths(await readIfPossible(value))];
   }
   const declared = brokerConfigKey(key);
   if (!declared?.isPath) return [];
   return declared.type === "list" ? listOf(value) : [value];
+}
+
+/** Returns the profile, which may be a link out of its directory, and the files that it names. */
+async function profilePaths(path: string): Promise<string[]> {
+  const entries = [...(await readIfPossible(path)).matchAll(PROFILE_ENTRY)];
+  const named = entries.flatMap(([, key, text]) => {
+    const value = text.trim();
+    if (key === "credential_process") return value.split(/[\s"'=]+/).filter(isAbsolute);
+    if (key === "sasl.jaas.config") return jaasPaths(value);
+    return /[._](?:file|location|bundle)$/.test(key) ? value : pathOfUrl(value);
+  });
+  return [path, ...named];
+}
+
+/** The credentials that the AWS SDK, Kerberos and the CLI find through the environment. */
+async function environmentPaths(variables: Readonly<Record<string, string>>): Promise<string[]> {
+  const { HOME, USERPROFILE, APPDATA, XDG_CONFIG_HOME } = variables;
+  const home = HOME || USERPROFILE || accountHome();
+  const aws = join(home, ".aws");
+  const cli = [XDG_CONFIG_HOME, APPDATA, join(home, ".config")].filter(Boolean)
+    .map((base) => join(base, "takhin", "profiles"));
+  const profiles = [join(aws, "credentials"), join(aws, "config")];
+  for (const directory of cli) {
+    // A directory that the node cannot list has no profile that it uses.
+    const names = await readdir(directory).catch(() => []);
+    profiles.push(...names.map((name) => join(directory, name)));
+  }
+  const expand = (path: string): string => path.startsWith("~/") ? join(home, path.slice(2)) : path;
+  profiles.push(
+    ...[variables.AWS_CONFIG_FILE, variables.AWS_SHARED_CREDENTIALS_FILE].filter(Boolean).map(
+      expand,
+    ),
+  );
+  const named = Object.keys(variables)
+    .filter((name) =>
+      PATH_VARIABLES.includes(name) || (isNodeVariable(name) && PATH_SUFFIX.test(name))
+    )
+    .map((name) => withoutKerberosType(variables[name]));
+  const referenced = (await Promise.all(profiles.map(profilePaths))).flat();
+  return [aws, ...cli, ...named, ...referenced].map(expand);
+}
+
+/** The AWS SDK falls back to this directory. If the lookup fails, the SDK finds no profile either. */
+function accountHome(): string {
+  try {
+    return homedir() || "/";
+  } catch {
+    return "/";
+  }
 }
 
 /** The data and plugin directories, and each config file, credential and log of the node. */
@@ -63,8 +128,8 @@ async function nodePaths(config: BrokerConfig): Promise<string[]> {
     ...config.logDirs,
     ...(await Promise.all(configured)).flat(),
     ...pathOfUrl(remoteStoreOf(config)?.url ?? ""),
-    ...PATH_VARIABLES.map((name) => withoutKerberosType(Deno.env.get(name) ?? "")),
-    PROCESS_DIRECTORY,
+    ...await environmentPaths(Deno.env.toObject()),
+    ...SYSTEM_PATHS,
   ].filter((path) => path !== "");
 }
 

@@ -71,3 +71,37 @@ Deno.test("protected paths: the environment of a process is inaccessible", async
   const config = new BrokerConfig(new Map([["takhin.connect.secret.dirs", "/"]]));
   assertEquals(await accessTo("/proc/1/environ", await secretFileAccess(config)), "protected");
 });
+
+Deno.test("protected paths: AWS credentials and CLI profiles are inaccessible, as are the files that they name", async () => {
+  await using root = await TemporaryDirectory.create();
+  const names = [
+    "AWS_SHARED_CREDENTIALS_FILE",
+    "AWS_CONFIG_FILE",
+    "AWS_WEB_IDENTITY_TOKEN_FILE",
+    "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
+  ];
+  // Changing the real HOME would affect the tests that run in parallel.
+  const { toObject } = Deno.env;
+  using _ = { [Symbol.dispose]: () => void (Deno.env.toObject = toObject) };
+  Deno.env.toObject = () =>
+    Object.fromEntries(
+      [...names, "HOME", "XDG_CONFIG_HOME"].map((name) => [name, root.join(name)]),
+    );
+  await Deno.writeTextFile(
+    root.join(names[1]),
+    `web_identity_token_file = ${root.join("token")}\r\n`,
+  );
+  await Deno.writeTextFile(root.join("linked"), `ssl.keystore.location=${root.join("keystore")}`);
+  await Deno.mkdir(root.join("XDG_CONFIG_HOME/takhin/profiles"), { recursive: true });
+  await Deno.symlink(
+    root.join("linked"),
+    root.join("XDG_CONFIG_HOME/takhin/profiles/pod.properties"),
+  );
+  const defaults = [
+    "HOME/.aws/credentials",
+    "HOME/.aws/sso/cache/a",
+    "HOME/.config/takhin/profiles/a",
+  ];
+  const files = [...names, ...defaults, "token", "linked", "keystore", "HOME/input"];
+  assertEquals(await accessible(root, {}, files), ["HOME/input"]);
+});
