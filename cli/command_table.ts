@@ -247,7 +247,7 @@ export const COMMAND_TABLE: readonly CommandEntry[] = [
   },
   {
     name: "user remove",
-    summary: "Remove a SCRAM user and close their connections and sessions",
+    summary: "Remove a SCRAM user and end their connections, sessions and connectors",
     load: async () => (await import("./commands/user.ts")).userRemove,
   },
   {

@@ -71,8 +71,12 @@ export class DirectAuthenticator {
     });
   }
 
+  hasPlainUser(user: string): boolean {
+    return this.options.listeners.hasPlainUser(user);
+  }
+
   hasUser(user: string): boolean {
-    return this.options.listeners.hasPlainUser(user) || this.scramCredentials(user).length > 0;
+    return this.hasPlainUser(user) || this.scramCredentials(user).length > 0;
   }
 
   /** Throws `SaslAuthenticationError` or `TooManyAuthenticationsError`. */

@@ -136,6 +136,7 @@ export class Broker {
       host,
       serviceRunner,
       logger: environment.logger,
+      users: security.httpCredentials,
       storeDivergence: () => this.tiering?.context.claim.divergence ?? null,
     });
     this.server = this.createServer(process, descriptors.connections);

@@ -60,8 +60,17 @@ export interface ServiceHost {
   /** Returns a predicate that is true for the topics or groups that the caller may describe. */
   describeFilter(caller: Caller, type: "TOPIC" | "GROUP"): (name: string) => boolean;
 
-  /** Whether the ACLs allow the caller an operation. It ignores the caller's role and logs no denial. */
-  permits(caller: Caller, operation: AclOperationName, type: AclResource, name: string): boolean;
+  /**
+   * Whether the ACLs allow the caller an operation. It ignores the caller's role and logs no denial.
+   * With `requiresAcl`, `allow.everyone.if.no.acl.found` does not apply.
+   */
+  permits(
+    caller: Caller,
+    operation: AclOperationName,
+    type: AclResource,
+    name: string,
+    options?: { readonly requiresAcl: boolean },
+  ): boolean;
 
   /**
    * Rejects with SASL_AUTHENTICATION_FAILED if the caller's credential is no longer valid, and with

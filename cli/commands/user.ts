@@ -66,7 +66,7 @@ export const userAdd: Command = {
 
 export const userRemove: Command = {
   name: "user remove",
-  summary: "Remove a SCRAM user and close their connections and sessions",
+  summary: "Remove a SCRAM user and end their connections, sessions and connectors",
   usage: "user remove NAME [OPTION]...",
   options: { ...CONNECT_OPTIONS, json: JSON_OPTION },
   run(args) {

@@ -4,7 +4,7 @@
  * environment variable. The prefixes are the names in `config.providers`.
  */
 import { ConfigError } from "../../config/parse.ts";
-import { PROVIDER_REFERENCE } from "../../config/provider_references.ts";
+import { replaceReferences } from "../../config/provider_references.ts";
 import { joinPath } from "../../lib/fs/files.ts";
 import { parseProperties } from "../../lib/text/properties.ts";
 
@@ -57,20 +57,17 @@ export function referenceResolver(
     }),
   );
   return (key, value) =>
-    value.replace(
-      PROVIDER_REFERENCE,
-      (reference, name: string, path: string | undefined, variable: string) => {
-        const provider = providers.get(name);
-        if (provider === undefined) return reference;
-        let found: string | undefined;
-        let reason = "value not found";
-        try {
-          found = provider(path ?? "", variable, { environment, read });
-        } catch (error) {
-          reason = (error as Error).message;
-        }
-        if (found !== undefined) return found;
-        throw new ConfigError(key, `${key}: cannot resolve ${reference}: ${reason}`);
-      },
-    );
+    replaceReferences(value, ({ text: reference, provider: name, path, key: variable }) => {
+      const provider = providers.get(name);
+      if (provider === undefined) return reference;
+      let found: string | undefined;
+      let reason = "value not found";
+      try {
+        found = provider(path, variable, { environment, read });
+      } catch (error) {
+        reason = (error as Error).message;
+      }
+      if (found !== undefined) return found;
+      throw new ConfigError(key, `${key}: cannot resolve ${reference}: ${reason}`);
+    });
 }

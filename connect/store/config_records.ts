@@ -35,8 +35,16 @@ function isTask(task: unknown): boolean {
     Number(task.partition) >= 0 && Number(task.partition) < CONNECT_STATUS_PARTITIONS;
 }
 
+/** An unknown kind is readable, and is treated as revoked. */
+function isCredential(credential: unknown): boolean {
+  if (!isObject(credential)) return credential === undefined;
+  const { kind, name, fingerprint, fingerprints } = credential;
+  if (kind === "apiKey") return areStrings(name, fingerprint);
+  return kind !== "scram" || (Array.isArray(fingerprints) && fingerprints.length > 0);
+}
+
 function isOwner(owner: unknown): boolean {
-  return isObject(owner) && isObject(owner.principal) &&
+  return isObject(owner) && isObject(owner.principal) && isCredential(owner.credential) &&
     areStrings(owner.host, owner.principal.type, owner.principal.name);
 }
 

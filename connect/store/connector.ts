@@ -8,11 +8,22 @@ import { CONNECT_STATUS_PARTITIONS } from "../../config/internal_topics.ts";
 export const TARGET_STATES = ["RUNNING", "PAUSED", "STOPPED"] as const;
 export type TargetState = typeof TARGET_STATES[number];
 
+/** Identifies the credential with which a config was written. The tasks run only while it is valid. */
+export type OwnerCredential =
+  | { readonly kind: "apiKey"; readonly name: string; readonly fingerprint: string }
+  | { readonly kind: "scram"; readonly fingerprints: readonly string[] }
+  | { readonly kind: "plain" }
+  /** The cluster does not store the identity: an OAuth token, a certificate, or an anonymous caller. */
+  | { readonly kind: "external" }
+  | { readonly kind: "removed" };
+
 /** The caller that last wrote the config. The tasks run with its ACLs and quotas. */
 export interface Owner {
   readonly principal: { readonly type: string; readonly name: string };
   /** The caller's address, for ACLs that name a host. */
   readonly host: string;
+  /** Absent in the records of earlier versions. */
+  readonly credential?: OwnerCredential;
 }
 
 export interface TaskAssignment {

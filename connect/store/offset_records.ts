@@ -78,7 +78,8 @@ export function connectorOfOffsetKey(key: string): string | null {
 
 /** The source offsets of all connectors. Values are parsed on demand, because most are soon replaced. */
 export class OffsetPartition {
-  private readonly values = new Map<string, string>();
+  /** By record key. Only `apply` changes it. */
+  readonly values = new Map<string, string>();
   private readonly lastPositions = new Map<string | null, number>();
 
   apply({ key, value }: TextRecord, position = 0): void {

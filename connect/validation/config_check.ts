@@ -1,4 +1,5 @@
 /** Collects the key definitions and problems of one config, and builds the report from them. */
+import { hasReference } from "../../config/provider_references.ts";
 import {
   checkConfig,
   type ConfigDef,
@@ -20,8 +21,6 @@ const LITERAL_KEYS = [
   "topic.creation.groups",
 ];
 
-const VARIABLE = /\$\{[^}:]*:[^}]*\}/;
-
 export class ConfigCheck {
   private readonly definitions = new Map<string, ConfigKey<unknown>>();
   private readonly problems: ConfigProblem[] = [];
@@ -37,7 +36,7 @@ export class ConfigCheck {
   async resolveVariables(environment: Pick<JobEnvironment, "resolve">): Promise<void> {
     const resolved = new Map(Object.entries(this.raw));
     for (const [name, text] of resolved) {
-      if (!VARIABLE.test(text)) continue;
+      if (!hasReference(text)) continue;
       try {
         const value = (await environment.resolve({ [name]: text }))[name];
         if (value !== text && LITERAL_KEYS.includes(name)) {
@@ -93,7 +92,7 @@ export class ConfigCheck {
   addValueProblems(problems: readonly ConfigProblem[]): void {
     for (const problem of problems) {
       const { key } = problem;
-      const inheritsVariable = VARIABLE.test(this.definitions.get(key)?.default ?? "") &&
+      const inheritsVariable = hasReference(this.definitions.get(key)?.default ?? "") &&
         !Object.hasOwn(this.raw, key);
       if (this.raw[key] === this.resolved[key] && !inheritsVariable) this.add(problem);
       else {

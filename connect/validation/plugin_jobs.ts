@@ -34,7 +34,12 @@ export type PluginJob =
   | { readonly kind: "listPlugins" }
   | { readonly kind: "describeKeys"; readonly plugin: string }
   | { readonly kind: "describeConnector"; readonly plugin: string }
-  | { readonly kind: "validate"; readonly config: ConfigEntries }
+  | {
+    readonly kind: "validate";
+    readonly config: ConfigEntries;
+    /** The topics that a sink must not read. A trailing `*` matches a prefix. */
+    readonly maskedTopics?: readonly string[];
+  }
   | {
     readonly kind: "checkOffsets";
     readonly config: readonly (readonly [name: string, value: string])[];
@@ -103,7 +108,7 @@ function run(job: PluginJob, catalog: Catalog, environment: JobEnvironment): Pro
     case "describeConnector":
       return describeConnector(job.plugin, catalog);
     case "validate":
-      return validateConfig(job.config, catalog, environment);
+      return validateConfig(job.config, catalog, environment, job.maskedTopics);
     case "checkOffsets":
       return checkOffsets(job, catalog, environment);
   }

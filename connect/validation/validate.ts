@@ -10,6 +10,7 @@ import {
 } from "../tasks/config/connector_config.ts";
 import { ConfigCheck } from "./config_check.ts";
 import type { ValidationReport } from "./key_info.ts";
+import { checkMaskedTopics } from "./masked_topics.ts";
 import {
   addPluginError,
   checkConverters,
@@ -51,6 +52,7 @@ export async function validateConfig(
   entries: ConfigEntries,
   catalog: Catalog,
   environment: JobEnvironment,
+  maskedTopics: readonly string[] = [],
 ): Promise<ValidationResult> {
   const raw = Object.fromEntries(
     entries.flatMap(([name, value]) => value === null ? [] : [[name, value]]),
@@ -67,6 +69,7 @@ export async function validateConfig(
   // Some defaults are copied from other keys, so the definitions must not see resolved values.
   check.define(connectorKeys(plugin.type, raw));
   check.addValueProblems(checkConnectorConfig(plugin.type, check.resolved));
+  if (plugin.type === "sink") checkMaskedTopics(check, maskedTopics);
 
   const validation = { check, catalog, context: environment.context };
   await checkTransforms(validation);

@@ -1,6 +1,7 @@
 /** A node's Kafka Connect runtime. It loads nothing but this file until Connect is used in the cluster. */
 import type { MetadataLoader } from "../../cluster/metadata/metadata_loader.ts";
 import { CONNECT_CONFIGS_TOPIC } from "../../config/internal_topics.ts";
+import type { OwnerCredential } from "../../connect/store/connector.ts";
 import type { Caller, ClusterTaskReports, ConnectHost, TaskReport } from "../../services/host.ts";
 import type { WorkerReport } from "../monitoring/node_view.ts";
 import type { Jobs } from "./jobs.ts";
@@ -40,6 +41,10 @@ export class NodeConnect implements ConnectHost {
     this.jobs ??= new Jobs(this.node);
     if (this.isClosed) await this.jobs.close();
     return await this.jobs.run(caller, job);
+  }
+
+  async credentialOf(caller: Caller): Promise<OwnerCredential> {
+    return (await import("./owner_credentials.ts")).callerCredential(this.node, caller);
   }
 
   async fenceTasks(connector: string, taskCount: number): Promise<void> {

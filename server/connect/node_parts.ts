@@ -3,8 +3,9 @@ import type { Services } from "../../broker/dispatch/services.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { NodeServiceHost } from "../service_host.ts";
 import type { ServiceRunner } from "../service_process/service_runner.ts";
+import type { CredentialSources } from "./owner_credentials.ts";
 
-export interface NodeParts {
+export interface NodeParts extends CredentialSources {
   readonly services: Services;
   readonly host: NodeServiceHost;
   readonly serviceRunner: Pick<ServiceRunner, "handle">;

@@ -4,16 +4,25 @@
  */
 import { join } from "node:path";
 import type { BrokerConfig } from "../../config/broker_config.ts";
-import { PROVIDER_REFERENCE } from "../../config/provider_references.ts";
+import {
+  type ProviderReference,
+  providerReferences,
+  replaceReferences,
+} from "../../config/provider_references.ts";
 import type { RawConfig } from "../../connect/config/config_def.ts";
 import { accessTo } from "../../connect/config/file_access.ts";
+import { matchesName } from "../../connect/config/mask_exemption.ts";
 import { redactor } from "../../connect/config/redactor.ts";
 import { ConfigError } from "../../connect/data/errors.ts";
 import { parseProperties } from "../../lib/text/properties.ts";
+import { literalSecrets } from "./literal_secrets.ts";
+import { isNodeSecret, isNodeVariable } from "./node_variables.ts";
 import { secretFileAccess } from "./protected_paths.ts";
 
 const FILE_BYTES_MAX = 1024 * 1024;
 const REFERENCES_MAX = 100;
+/** The total length of the values that replace the variables of one config, including repetitions. */
+const RESOLVED_LENGTH_MAX = 1024 * 1024;
 
 const DIRECTORIES_KEY = "takhin.connect.secret.dirs";
 const VARIABLES_KEY = "takhin.connect.secret.variables";
@@ -49,12 +58,17 @@ async function readProperty(path: string, key: string, config: BrokerConfig): Pr
 }
 
 function readVariable(_path: string, name: string, config: BrokerConfig): string {
-  const isAllowed = /^\w+$/.test(name) &&
-    config.list(VARIABLES_KEY)
-      .some((each) => each.endsWith("*") ? name.startsWith(each.slice(0, -1)) : name === each);
+  const listed = config.list(VARIABLES_KEY);
+  const isAllowed = /^\w+$/.test(name) && listed.some((pattern) => matchesName(pattern, name));
   if (!isAllowed) throw new UnresolvedError(`${name} is not listed in ${VARIABLES_KEY}`);
   const value = Deno.env.get(name);
   if (value === undefined) throw new UnresolvedError(`the node has no variable ${name}`);
+  if (!listed.includes(name) && (isNodeVariable(name) || isNodeSecret(config, value))) {
+    throw new UnresolvedError(
+      `${name} may be one of the node's own credentials, so a prefix in ${VARIABLES_KEY} does ` +
+        "not cover it; use another variable, or list its full name",
+    );
+  }
   return value;
 }
 
@@ -70,41 +84,68 @@ const PROVIDERS: ReadonlyMap<string, Provider> = new Map<string, Provider>([
   ["env", readVariable],
 ]);
 
+/** The variables of one config. Validation resolves each key separately, and the limits apply to all together. */
+export class Resolution {
+  readonly values = new Map<string, string>();
+  /** Includes the lookups that failed. */
+  private lookups = 0;
+  private length = 0;
+
+  /** Throws `UnresolvedError`. */
+  async add(
+    { text, provider, path, key }: ProviderReference,
+    config: BrokerConfig,
+  ): Promise<string> {
+    if (!this.values.has(text) && ++this.lookups > REFERENCES_MAX) {
+      throw new UnresolvedError(`a config may have at most ${REFERENCES_MAX} variables`);
+    }
+    const value = this.values.get(text) ?? await PROVIDERS.get(provider)!(path, key, config);
+    if ((this.length += value.length) > RESOLVED_LENGTH_MAX) {
+      throw new UnresolvedError(
+        `the variables of a config may resolve to at most ${RESOLVED_LENGTH_MAX} characters in total`,
+      );
+    }
+    this.values.set(text, value);
+    return value;
+  }
+}
+
 export class Secrets {
-  /** The values that were resolved so far. */
+  /** The values that were resolved so far, and the literal credentials of their configs. */
   readonly values = new Set<string>();
-  /** Replaces every value that was resolved so far. */
-  redact = redactor([]);
+  private redactor: ((text: string) => string) | null = null;
 
   constructor(private readonly config: BrokerConfig) {}
 
-  /** Throws `ConfigError` for the first variable that is not allowed or not found. */
-  async resolve(config: RawConfig): Promise<RawConfig> {
-    const values = new Map<string, string>();
+  /** Replaces each of `values`. */
+  readonly redact = (text: string): string => (this.redactor ??= redactor(this.values))(text);
+
+  /** Throws `ConfigError` for the first variable that is not allowed, is not found or exceeds a limit. */
+  async resolve(config: RawConfig, resolution = new Resolution()): Promise<RawConfig> {
     for (const [key, text] of Object.entries(config)) {
-      for (const [reference, name, path = "", variable] of text.matchAll(PROVIDER_REFERENCE)) {
-        const provider = PROVIDERS.get(name);
-        if (provider === undefined || values.has(reference)) continue;
+      for (const reference of providerReferences(text)) {
+        if (!PROVIDERS.has(reference.provider)) continue;
         try {
-          if (values.size === REFERENCES_MAX) {
-            throw new UnresolvedError(`a config may have at most ${REFERENCES_MAX} variables`);
-          }
-          values.set(reference, this.hide(await provider(path, variable, this.config)));
+          this.hide(await resolution.add(reference, this.config));
         } catch (error) {
           if (!(error instanceof UnresolvedError)) throw error;
-          throw new ConfigError(key, `Failed to resolve ${reference} in ${key}: ${error.message}`);
+          const message = `Failed to resolve ${reference.text} in ${key}: ${error.message}`;
+          throw new ConfigError(key, message);
         }
       }
     }
-    const replace = (text: string) =>
-      text.replace(PROVIDER_REFERENCE, (reference) => values.get(reference) ?? reference);
+    const replace = (value: string) =>
+      replaceReferences(value, ({ text }) => resolution.values.get(text) ?? text);
     return Object.fromEntries(Object.entries(config).map(([key, text]) => [key, replace(text)]));
   }
 
-  private hide(value: string): string {
+  hideLiterals(resolved: RawConfig): void {
+    for (const value of literalSecrets(resolved)) this.hide(value);
+  }
+
+  private hide(value: string): void {
+    if (!this.values.has(value)) this.redactor = null;
     this.values.add(value);
-    this.redact = redactor(this.values);
-    return value;
   }
 
   /** Redacts the strings in a plain value: all of them, or only those below the properties in `only`. */

@@ -58,3 +58,63 @@ Deno.test("secrets: only the listed variables are resolved, and their values are
     { name: "5432", items: [{ errors: ["port [hidden]"] }] },
   );
 });
+
+Deno.test("secrets: a value with 250,000 unclosed variables stays as it is", async () => {
+  // A quadratic scan of this value takes a quarter of an hour.
+  const text = "${a:b}" + "${a:".repeat(250_000);
+  assertEquals(await resolve(secretsWith([]), text), text);
+});
+
+Deno.test("secrets: repetitions of a variable count toward the resolved size", async () => {
+  await using root = await TemporaryDirectory.create();
+  await Deno.writeTextFile(root.join("large"), "x".repeat(200_000));
+  const [secrets, variable] = [secretsWith([root.path]), `\${dir:${root.path}:large}`];
+  assertEquals((await resolve(secrets, variable.repeat(5))).length, 1_000_000);
+  const config = { a: variable.repeat(3), b: variable.repeat(3) };
+  await assertRejects(() => secrets.resolve(config), ConfigError, "may resolve to at most");
+});
+
+Deno.test("secrets: a prefix does not cover the node's own variables, but a full name does", async () => {
+  const variables = {
+    AWS_SECRETS_TEST: "a",
+    APP_KEYSTORE: "store",
+    APP_JAAS: "jaas",
+    APP_DB: "db",
+  };
+  using cleanup = new DisposableStack();
+  for (const [name, value] of Object.entries(variables)) {
+    Deno.env.set(name, value);
+    cleanup.defer(() => Deno.env.delete(name));
+  }
+  const secrets = new Secrets(
+    new BrokerConfig(
+      new Map([
+        ["takhin.connect.secret.variables", "A*"],
+        ["ssl.keystore.password", "store"],
+        ["listener.name.x.plain.sasl.jaas.config", 'M required username="db" password="jaas";'],
+      ]),
+    ),
+  );
+  for (const name of ["AWS_SECRETS_TEST", "APP_KEYSTORE", "APP_JAAS"]) {
+    await assertRejects(() => resolve(secrets, `\${env:${name}}`), ConfigError, "node's own");
+  }
+  assertEquals(await resolve(secrets, "${env:APP_DB}"), "db");
+  assertEquals(
+    await resolve(secretsWith([], ["AWS_SECRETS_TEST"]), "${env:AWS_SECRETS_TEST}"),
+    "a",
+  );
+});
+
+Deno.test("secrets: literal credentials in keys, URLs and headers are redacted", () => {
+  const secrets = secretsWith([]);
+  secrets.hideLiterals({
+    "database.password": "one",
+    "http.headers.authorization": "Bearer two",
+    "http.url": "https://user:three@host/?access_token=four&page=five",
+    "http.headers.additional": "x-key:sixsixsix,x-debug:true",
+  });
+  assertEquals(
+    secrets.redact("one two three four sixsixsix five true user"),
+    "[hidden] ".repeat(5) + "five true user",
+  );
+});

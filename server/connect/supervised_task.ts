@@ -1,14 +1,16 @@
 /** Runs one generation of a task on this node, and restarts it with backoff after a retriable failure. */
-import { RetriableError } from "../../connect/data/errors.ts";
+import { maskExemptionHint } from "../../connect/config/mask_exemption.ts";
+import { FatalError, RetriableError } from "../../connect/data/errors.ts";
 import type { SourceOffset } from "../../connect/data/record.ts";
 import type { Restore } from "../../connect/data/restore.ts";
-import type { Owner, StoredConnector } from "../../connect/store/connector.ts";
+import type { StoredConnector } from "../../connect/store/connector.ts";
 import { classifyFailure, type TaskFailure } from "../../connect/tasks/failure.ts";
 import { STOP_TIMEOUT_MS } from "../../connect/tasks/task.ts";
 import { awaitWithTimeout } from "../../lib/async/clock.ts";
 import { principalText } from "../../security/principal.ts";
 import type { TaskReport } from "../../services/host.ts";
 import { DELAY_MS_MAX, RestartBackoff } from "../local_cluster/restart_backoff.ts";
+import { fenceTasks } from "./cluster_operations.ts";
 import type { NodeParts } from "./node_parts.ts";
 import { fenceEarlierTasks, fencePredecessor } from "./source_fencing.ts";
 import type { StatusTopic } from "./status_topic.ts";
@@ -23,6 +25,9 @@ const SLOT_POLL_MS = 500;
 /** How long a shutdown waits for the last status. */
 const LAST_STATUS_MS_MAX = 1_000;
 
+/** The text of a data error may quote a record, which the log must not contain. */
+const OMITTED_ERROR = "failed to process a record; see the task's status for details";
+
 /** What all tasks of a node share. */
 export interface TaskRuntime {
   readonly node: NodeParts;
@@ -35,11 +40,18 @@ export interface TaskRuntime {
   readOffsets(connector: string): Promise<SourceOffset[]>;
 }
 
-/** Kafka's authorization errors do not say whose ACLs are missing. */
-function withPrincipal(failure: TaskFailure, { principal }: Owner): TaskFailure {
+/** The broker's errors specify neither whose ACLs are missing, nor how to exempt a connector from masking. */
+function withHints(
+  failure: TaskFailure,
+  { name, owner: { principal } }: StoredConnector,
+): TaskFailure {
   const hint = `The task runs as ${principalText(principal)}; add the ACL, and restart the task.`;
   const explain = (text: string) =>
-    text.replace(/(?:Topic|Group) authorization failed\./, (error) => `${error} ${hint}`);
+    text.replace(/(?:Topic|Group) authorization failed\./, (error) => `${error} ${hint}`)
+      .replace(
+        /has masked fields.*/,
+        () => `has masked fields (takhin.mask.fields). ${maskExemptionHint(name)}`,
+      );
   return { ...failure, message: explain(failure.message), trace: explain(failure.trace) };
 }
 
@@ -53,11 +65,15 @@ export class SupervisedTask {
   private term: string | null = null;
   private current: { readonly run: TaskRun; readonly lease: WorkerLease } | null = null;
 
-  /** @param predecessor Resolves when the task's previous generation on this node has ended. */
+  /**
+   * @param revocation Why the owner's credential is invalid. If it is set, the task only reports it.
+   * @param predecessor Resolves when the task's previous generation on this node has ended.
+   */
   constructor(
     private readonly runtime: TaskRuntime,
     private connector: StoredConnector,
     private readonly task: number,
+    readonly revocation: string | null,
     predecessor?: Promise<void>,
   ) {
     this.state = new LocalTaskState(connector.tasks[task].isRestart ? "RESTARTING" : "UNASSIGNED");
@@ -141,7 +157,7 @@ export class SupervisedTask {
         : null;
       this.state.fail(failure, restartDelayMs === null ? null : clock.now() + restartDelayMs);
       this.publisher.publish();
-      const error = failure.message;
+      const error = failure.kind === "data" ? OMITTED_ERROR : failure.message;
       if (restartDelayMs === null) return logger.error("task failed", { ...fields, error });
       logger.warn("task failed and will be restarted", { ...fields, error, restartDelayMs });
       await this.delay(restartDelayMs);
@@ -153,6 +169,15 @@ export class SupervisedTask {
   /** Returns null if the task was stopped. */
   private async attempt(): Promise<TaskFailure | null> {
     await this.unlessStopped(this.claim());
+    if (this.revocation !== null) {
+      const { name, type } = this.connector;
+      // The killed worker's open transaction would block consumers until it timed out.
+      if (type === "source") await fenceTasks(this.runtime.node, name, this.task, this.task + 1);
+      throw new FatalError(
+        `The credential of the connector's owner is no longer valid: ${this.revocation}. Review ` +
+          "the config and write it again, which makes the connector run with your credential.",
+      );
+    }
     const divergence = this.runtime.node.storeDivergence?.();
     if (divergence) {
       throw new RetriableError(
@@ -164,7 +189,9 @@ export class SupervisedTask {
     const { worker, started } = lease;
     try {
       await this.unlessStopped(started);
-      const config = await this.unlessStopped(worker.secrets.resolve(this.connector.config));
+      const config = await this.unlessStopped(
+        worker.resolveTaskConfig(this.connector.config, this.stopping.signal),
+      );
       this.stopping.signal.throwIfAborted();
       const { name: connectorName, type, tasks: { length: taskCount }, targetState } =
         this.connector;
@@ -177,7 +204,7 @@ export class SupervisedTask {
       this.current = { run, lease };
       const { failure, sample } = await run.outcome;
       this.state.onSample(sample);
-      const explained = failure && withPrincipal(failure, this.connector.owner);
+      const explained = failure && withHints(failure, this.connector);
       return worker.secrets.redactValue(explained, ["message", "trace"]);
     } catch (error) {
       return worker.secrets.redactValue(classifyFailure(error), ["message", "trace"]);

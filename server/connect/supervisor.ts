@@ -11,7 +11,7 @@ import { FatalError } from "../../connect/data/errors.ts";
 import type { SourceOffset } from "../../connect/data/record.ts";
 import type { Restore } from "../../connect/data/restore.ts";
 import { ConfigStore } from "../../connect/store/config_store.ts";
-import { activeTasks, type StoredConnector } from "../../connect/store/connector.ts";
+import { activeTasks, type Owner, type StoredConnector } from "../../connect/store/connector.ts";
 import { OffsetPartition } from "../../connect/store/offset_records.ts";
 import { PartitionReplay } from "../../connect/store/partition_replay.ts";
 import type { StatusPartition } from "../../connect/store/status_records.ts";
@@ -20,6 +20,7 @@ import { RateLimitedWarning } from "../../lib/logging/rate_limited_warning.ts";
 import type { TaskReport } from "../../services/host.ts";
 import { createConnectTopics } from "./cluster_operations.ts";
 import { type NodeParts, RUNTIME_CLIENT_ID } from "./node_parts.ts";
+import { currentCredential, ownerRevocation } from "./owner_credentials.ts";
 import { checkRestoredConnector, checkRestoredSource } from "./restore_checks.ts";
 import { StatusTopic } from "./status_topic.ts";
 import { SupervisedTask, type TaskRuntime } from "./supervised_task.ts";
@@ -37,6 +38,8 @@ interface OwnedTask {
   readonly id: number;
   /** The term of its status partition. */
   readonly term: string;
+  /** Why the owner's credential is invalid, or null. */
+  readonly revocation: string | null;
 }
 
 export class Supervisor implements TaskRuntime {
@@ -51,6 +54,8 @@ export class Supervisor implements TaskRuntime {
   private readonly swept = new Map<number, string>();
   /** The ID of the config topic, once it has been read to the end. */
   private loadedTopicId: string | undefined;
+  /** Cached until the next check, because the start of each task reassigns all of them. */
+  private readonly revocations = new Map<Owner, string | null>();
   private stoppingTasks = 0;
   private isRefreshing = false;
   private isRefreshDue = false;
@@ -133,11 +138,13 @@ export class Supervisor implements TaskRuntime {
 
   private check(): void {
     if (this.isClosed) return;
+    this.revocations.clear();
     this.assignTasks();
+    this.workers.killRevoked();
     this.isRefreshDue = this.isRefreshing;
     if (this.isRefreshing) return;
     this.isRefreshing = true;
-    this.refresh().catch((error) => {
+    this.refresh().then(() => this.storeCredentials()).catch((error) => {
       if (!this.isClosed) this.failure.log({ error: String(error) });
     }).finally(() => {
       this.isRefreshing = false;
@@ -157,6 +164,29 @@ export class Supervisor implements TaskRuntime {
         this.swept.delete(partition);
         throw error;
       });
+    }
+  }
+
+  /** Stores inferred and removed credentials, so that a new user with the owner's name revives no connector. */
+  private async storeCredentials(): Promise<void> {
+    const led = this.statuses.ledPartitions();
+    for (const connector of [...this.configs.connectors.values()]) {
+      const { name, owner, tasks } = connector;
+      if (!tasks.some(({ partition }) => led.has(partition))) continue;
+      const credential = currentCredential(this.node, owner);
+      if (credential === owner.credential || this.awaitsConfirmation(connector)) continue;
+      const next = { ...connector, owner: { ...owner, credential } };
+      await this.configs.change(name, (all) => all.get(name) === connector ? next : undefined);
+    }
+  }
+
+  /** After a restore, any write of a connector is treated as the operator's confirmation. */
+  private awaitsConfirmation(connector: StoredConnector): boolean {
+    try {
+      return this.checkRestore(connector)?.isConfirmed === false;
+    } catch (error) {
+      if (error instanceof FatalError) return true;
+      throw error;
     }
   }
 
@@ -187,14 +217,23 @@ export class Supervisor implements TaskRuntime {
     this.checkSoon();
   }
 
+  private revocationOf({ owner }: StoredConnector): string | null {
+    if (!this.revocations.has(owner)) {
+      this.revocations.set(owner, ownerRevocation(this.node, owner));
+    }
+    return this.revocations.get(owner) ?? null;
+  }
+
   private ownedTasks(): Map<string, OwnedTask> {
     const owned = new Map<string, OwnedTask>();
     if (this.loadedTopicId !== this.configTopicId) return owned;
     const led = this.statuses.ledPartitions();
     for (const connector of this.configs.connectors.values()) {
+      const revocation = this.revocationOf(connector);
       for (const [id, { partition }] of activeTasks(connector).entries()) {
         const term = led.get(partition);
-        if (term !== undefined) owned.set(`${id}:${connector.name}`, { connector, id, term });
+        if (term === undefined) continue;
+        owned.set(`${id}:${connector.name}`, { connector, id, term, revocation });
       }
     }
     return owned;
@@ -206,15 +245,17 @@ export class Supervisor implements TaskRuntime {
     // A clone must not use the external systems of its original. The next task reports the reason.
     const isDiverged = Boolean(this.node.storeDivergence?.());
     for (const [key, task] of this.tasks) {
-      const connector = owned.get(key)?.connector;
-      const isCurrent = connector !== undefined && task.matches(connector);
+      const next = owned.get(key);
+      // A credential can also become valid, if this node's metadata lagged behind the config.
+      const isCurrent = next?.revocation === task.revocation && task.matches(next.connector);
       if (task.isStopped || (isCurrent && !(isDiverged && task.isRunning))) continue;
       void this.stopTask(key, task);
     }
-    for (const [key, { connector, id, term }] of owned) {
+    for (const [key, { connector, id, term, revocation }] of owned) {
       let task = this.tasks.get(key);
       if (task === undefined || task.isStopped) {
-        this.tasks.set(key, task = new SupervisedTask(this, connector, id, task?.ended));
+        task = new SupervisedTask(this, connector, id, revocation, task?.ended);
+        this.tasks.set(key, task);
       }
       task.update(connector, term);
     }

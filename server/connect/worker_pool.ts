@@ -1,8 +1,10 @@
 /** The worker processes of a node's tasks. Tasks with the same config and owner share one, until the last has ended. */
+import { isMaskExempt } from "../../connect/config/mask_exemption.ts";
 import type { StoredConnector } from "../../connect/store/connector.ts";
 import type { WorkerReport } from "../monitoring/node_view.ts";
 import { connectorAccess } from "./connector_access.ts";
 import type { NodeParts } from "./node_parts.ts";
+import { currentCredential, ownerRevocation } from "./owner_credentials.ts";
 import { WorkerProcess } from "./worker_process.ts";
 
 const NO_SLOT = "The task waits for a free worker process. Increase takhin.connect.workers.max.";
@@ -21,6 +23,7 @@ interface Entry {
   readonly key: string;
   readonly worker: WorkerProcess;
   readonly started: Promise<void>;
+  readonly revocation: () => string | null;
   leases: number;
 }
 
@@ -33,9 +36,10 @@ export class WorkerPool {
   /** Returns the reason if the node starts no process for now. Throws if the process cannot be created. */
   lease(connector: StoredConnector): WorkerLease | string {
     if (!this.node.services.config.boolean("takhin.connect.enable")) return DISABLED;
-    const key = JSON.stringify([connector.id, connector.owner, connector.config]);
+    const owner = { ...connector.owner, credential: currentCredential(this.node, connector.owner) };
+    const key = JSON.stringify([connector.id, owner, connector.config]);
     const entry = this.entries.values().find((each) => each.key === key && each.worker.isAlive) ??
-      this.spawn(connector, key);
+      this.spawn({ ...connector, owner }, key);
     if (entry === null) return NO_SLOT;
     const { worker, started } = entry;
     entry.leases++;
@@ -49,10 +53,17 @@ export class WorkerPool {
     const { logger, services: { config } } = this.node;
     const alive = [...this.entries].filter(({ worker }) => worker.isAlive);
     if (alive.length >= config.number("takhin.connect.workers.max")) return null;
-    const caller = { ...owner, role: "admin" as const, port: 0, clientId: `connector-${name}` };
-    const identity = { caller, connector: connectorAccess(name) };
+    const { principal, host } = owner;
+    const revocation = () => ownerRevocation(this.node, owner);
+    const clientId = `connector-${name}`;
+    const caller = { principal, host, role: "admin" as const, port: 0, clientId, revocation };
+    const identity = {
+      caller,
+      connector: connectorAccess(name),
+      isMaskExempt: isMaskExempt(config, name),
+    };
     const worker = new WorkerProcess(this.node, identity, { connector: name });
-    const entry = { connector: name, key, worker, started: worker.start(), leases: 0 };
+    const entry = { connector: name, key, worker, revocation, started: worker.start(), leases: 0 };
     this.entries.add(entry);
     void worker.exited.then(() => this.entries.delete(entry));
     logger.info("started a Connect worker", { connector: name, pid: worker.pid });
@@ -64,6 +75,14 @@ export class WorkerPool {
     const reports = [...this.entries]
       .flatMap(({ connector, worker: { usage } }) => usage ? { connector, ...usage } : []);
     return [...new Map(reports.map((report) => [report.connector, report])).values()];
+  }
+
+  /** A graceful stop would let a sink deliver the records that it has buffered. */
+  killRevoked(): void {
+    for (const { worker, revocation } of this.entries) {
+      const reason = worker.isAlive ? revocation() : null;
+      if (reason !== null) worker.kill(reason);
+    }
   }
 
   async killAll(): Promise<void> {

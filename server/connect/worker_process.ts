@@ -1,4 +1,5 @@
 /** The node's side of one worker process: it starts it, serves its calls, and kills it if it hangs or grows too large. */
+import type { RawConfig } from "../../connect/config/config_def.ts";
 import { FatalError, RetriableError } from "../../connect/data/errors.ts";
 import type { SourceOffset } from "../../connect/data/record.ts";
 import { pluginVariables } from "../../connect/plugins/typescript/discovery.ts";
@@ -12,7 +13,8 @@ import {
   WORKER_FLAG,
   type WorkerCalls,
 } from "../../connect/worker/protocol.ts";
-import { every } from "../../lib/async/clock.ts";
+import { every, sleep } from "../../lib/async/clock.ts";
+import { SerialQueue } from "../../lib/async/serial_queue.ts";
 import { Channel, ChannelClosedError } from "../../lib/ipc/channel.ts";
 import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
 import { residentBytesOf } from "../../lib/os/process_usage.ts";
@@ -20,7 +22,7 @@ import { VERSION } from "../../lib/version.ts";
 import { type Child, spawnChild } from "../child_process/spawn.ts";
 import type { NodeParts } from "./node_parts.ts";
 import { connectorFileAccess } from "./protected_paths.ts";
-import { Secrets } from "./secrets.ts";
+import { Resolution, Secrets } from "./secrets.ts";
 import { workerLog } from "./worker_log.ts";
 import { type WorkerIdentity, WorkerRequests } from "./worker_requests.ts";
 
@@ -80,6 +82,7 @@ export class WorkerProcess {
   private readonly channel: Channel<WorkerCalls>;
   private readonly requests: WorkerRequests;
   private readonly runs = new Map<number, RunHandler>();
+  private readonly resolutions = new SerialQueue();
   private lastRun = 0;
   private missedHeartbeats = 0;
   private killCause: string | null = null;
@@ -124,6 +127,17 @@ export class WorkerProcess {
     return this.orExit(this.channel.call("runJob", job));
   }
 
+  /** Resolves one task's config per event loop iteration, because hundreds of tasks may start together. */
+  resolveTaskConfig(config: RawConfig, signal: AbortSignal): Promise<RawConfig> {
+    return this.resolutions.run(async () => {
+      signal.throwIfAborted();
+      await sleep(this.node.services.clock, 0);
+      const resolved = await this.secrets.resolve(config);
+      this.secrets.hideLiterals(resolved);
+      return resolved;
+    });
+  }
+
   runTask(spec: TaskSpec, handler: RunHandler): TaskRun {
     const { channel, runs } = this;
     const run = ++this.lastRun;
@@ -155,6 +169,8 @@ export class WorkerProcess {
 
   private calls(logger: LogOutput): NodeCalls {
     const { requests, runs } = this;
+    // Only a job resolves variables this way, and it has one config.
+    const resolution = new Resolution();
     const handlerOf = (run: number) => {
       if (!runs.has(run)) throw new RetriableError("The task has ended.");
       return runs.get(run)!;
@@ -165,7 +181,7 @@ export class WorkerProcess {
       request: (id, frame) => requests.request(id, frame),
       disconnect: (id) => requests.disconnect(id),
       requestRegistry: (path, body) => requests.requestRegistry(path, body),
-      resolveConfig: (config) => this.secrets.resolve(config),
+      resolveConfig: (config) => this.secrets.resolve(config, resolution),
       taskState: (run, state) => runs.get(run)?.onState(state),
       taskTopic: (run, topic) => runs.get(run)?.onTopic(topic),
       confirmOwnership: (run) => handlerOf(run).confirmOwnership(),

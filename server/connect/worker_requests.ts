@@ -19,6 +19,8 @@ export interface WorkerIdentity {
   readonly caller: Caller;
   /** Absent for a job. */
   readonly connector?: ConnectorAccess;
+  /** Whether it may read topics with masked fields. */
+  readonly isMaskExempt?: boolean;
 }
 
 export class WorkerRequests {
@@ -53,7 +55,11 @@ export class WorkerRequests {
       throw new RangeError(`it opened more than ${CONNECTIONS_MAX} connections`);
     }
     const caller = { ...this.identity.caller, clientId };
-    const identity = { ...this.identity, caller, appliesMasks: false };
+    const identity = {
+      ...this.identity,
+      caller,
+      appliesMasks: this.identity.isMaskExempt ?? false,
+    };
     this.connections.set(id, this.node.host.frameConnection(address, identity));
   }
 

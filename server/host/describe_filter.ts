@@ -10,9 +10,14 @@ export function permits(
   operation: AclOperationName,
   type: AclResource,
   name: string,
+  { requiresAcl } = { requiresAcl: false },
 ): boolean {
-  return authorizer?.permissionsOf(principal, javaAddress(host))
-    .permits(AclOperation[operation], ResourceType[type], name) ?? true;
+  if (authorizer === null) return true;
+  const permissions = authorizer.permissionsOf(principal, javaAddress(host));
+  const access = [AclOperation[operation], ResourceType[type], name] as const;
+  if (!permissions.permits(...access)) return false;
+  const mayBeDefault = requiresAcl && authorizer.settings.allowIfNoAcl;
+  return !mayBeDefault || permissions.explain(...access).rule !== "DefaultAllow";
 }
 
 /** Returns a predicate that is true for the topics or groups that the caller may describe. */

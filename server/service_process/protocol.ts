@@ -8,6 +8,7 @@ import type { Address } from "../../client/address.ts";
 import type { PartitionImage } from "../../cluster/image/metadata_image.ts";
 import type { ConfigValues } from "../../config/broker_config.ts";
 import type { LogFields, LogOutput } from "../../lib/logging/log_output.ts";
+import type { OwnerCredential } from "../../connect/store/connector.ts";
 import type { Acl } from "../../security/acl.ts";
 import type { AuthorizerSettings } from "../../security/authorizer.ts";
 import type {
@@ -152,6 +153,7 @@ export interface NodeCalls {
   createConnectTopics(): Promise<void>;
   runConnectJob(caller: CallerRef, job: unknown): Promise<unknown>;
   fenceConnectTasks(connector: string, taskCount: number): Promise<void>;
+  connectCredentialOf(caller: CallerRef): Promise<OwnerCredential>;
   connectTaskReports(): Promise<ClusterTaskReports>;
 
   /** Returns the next chunk, or null at the end. */

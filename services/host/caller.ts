@@ -13,6 +13,8 @@ export type AclResource = "TOPIC" | "GROUP" | "CLUSTER";
 export interface Caller {
   readonly principal: Principal;
   readonly role: Role;
+  /** The name of the API key, if the caller presented one. */
+  readonly apiKey?: string;
   /** The caller's remote address. */
   readonly host: string;
   readonly port: number;

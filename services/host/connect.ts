@@ -1,5 +1,6 @@
 /** What a node's Kafka Connect runtime offers to its services. */
 import type { TaskProgress } from "../../connect/plugins/plugin.ts";
+import type { OwnerCredential } from "../../connect/store/connector.ts";
 import type { TaskCounters } from "../../connect/tasks/counters.ts";
 import type { FailureKind } from "../../connect/tasks/failure.ts";
 import type { Caller } from "./caller.ts";
@@ -43,6 +44,8 @@ export interface ConnectHost {
    * Rejects with REQUEST_TIMED_OUT if the job takes too long or too many jobs are waiting.
    */
   runJob(caller: Caller, job: unknown): Promise<unknown>;
+  /** Identifies the caller's credential. Rejects with SASL_AUTHENTICATION_FAILED if it is no longer valid. */
+  credentialOf(caller: Caller): Promise<OwnerCredential>;
   /** Fences the producers of a source connector's tasks, and aborts their open transactions. */
   fenceTasks(connector: string, taskCount: number): Promise<void>;
   /** Returns the tasks of all brokers. */

@@ -34,8 +34,9 @@ export class CredentialHandles {
   }
 
   refOf(caller: Caller): CallerRef {
-    const { principal, role, host, port, clientId } = caller;
-    return { principal, role, host, port, clientId, credential: this.handleOf(caller)?.id ?? null };
+    const { principal, role, host, port, clientId, apiKey } = caller;
+    const credential = this.handleOf(caller)?.id ?? null;
+    return { principal, role, host, port, clientId, credential, ...apiKey && { apiKey } };
   }
 
   /** Keeps the caller's handle valid until the returned function is first called. */

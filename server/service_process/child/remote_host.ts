@@ -55,6 +55,7 @@ function remoteConnect(channel: Channel<NodeCalls>, handles: CredentialHandles):
     createTopics: () => channel.call("createConnectTopics"),
     runJob: (caller, job) => channel.call("runConnectJob", handles.refOf(caller), job),
     fenceTasks: (connector, taskCount) => channel.call("fenceConnectTasks", connector, taskCount),
+    credentialOf: (caller) => channel.call("connectCredentialOf", handles.refOf(caller)),
     taskReports: () => channel.call("connectTaskReports"),
   };
 }

@@ -17,10 +17,10 @@ export class CredentialTable {
   private lastId = 0;
 
   /** The service process releases the handle. */
-  issue({ principal, role, host, port, clientId, revocation }: Caller): CallerRef {
+  issue({ principal, role, host, port, clientId, apiKey, revocation }: Caller): CallerRef {
     const credential = revocation === undefined ? null : ++this.lastId;
     if (credential !== null) this.credentials.set(credential, { check: revocation });
-    return { principal, role, host, port, clientId, credential };
+    return { principal, role, host, port, clientId, credential, ...apiKey && { apiKey } };
   }
 
   /** An unknown handle counts as revoked. */

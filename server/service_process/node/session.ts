@@ -81,6 +81,7 @@ export class Session {
       createConnectTopics: () => host.connect.createTopics(),
       runConnectJob: (caller, job) => host.connect.runJob(credentials.callerOf(caller), job),
       fenceConnectTasks: (connector, taskCount) => host.connect.fenceTasks(connector, taskCount),
+      connectCredentialOf: (caller) => host.connect.credentialOf(credentials.callerOf(caller)),
       connectTaskReports: () => host.connect.taskReports(),
       readRequest: (id) => exchanges.readRequest(id),
       cancelRequest: (id) => exchanges.cancelRequest(id),

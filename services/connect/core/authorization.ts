@@ -11,7 +11,6 @@ import { forbidden } from "./errors.ts";
 
 const PERMISSIONS = {
   Describe: { role: "view", operation: "DESCRIBE" },
-  // A config may contain passwords.
   DescribeConfigs: { role: "admin", operation: "DESCRIBE_CONFIGS" },
   AlterConfigs: { role: "admin", operation: "ALTER_CONFIGS" },
 } as const;
@@ -37,8 +36,9 @@ export function hasPermission(
   name: string,
 ): boolean {
   const { role, operation } = PERMISSIONS[permission];
+  // A new name has no ACL, so the default rule would let every user use the nodes' secrets and network.
   const permits = (each: typeof operation) =>
-    host.permits(caller, each, "GROUP", sinkGroupId(name));
+    host.permits(caller, each, "GROUP", sinkGroupId(name), { requiresAcl: true });
   // A principal that may change a connector must also be able to see its status.
   return roleIncludes(caller.role, role) && (permits(operation) || permits("ALTER_CONFIGS"));
 }
@@ -81,9 +81,9 @@ export function requireOwner(context: ConnectContext, connector: StoredConnector
 }
 
 const OMITTED_ERROR = "The error is omitted, because it may quote a config value or a record. " +
-  "Reading it requires the admin role and the DescribeConfigs permission.";
+  "Reading it requires the admin role and the AlterConfigs permission.";
 
 /** Returns the error text of a task, or a notice if the caller may see only its state. */
 export function visibleError(context: ConnectContext, connector: string, error: string): string {
-  return hasPermission(context, "DescribeConfigs", connector) ? error : OMITTED_ERROR;
+  return hasPermission(context, "AlterConfigs", connector) ? error : OMITTED_ERROR;
 }

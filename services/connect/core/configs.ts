@@ -11,12 +11,11 @@ import type { ValidationReport } from "../../../connect/validation/key_info.ts";
 import { hasPermission, isOwner, requirePermission } from "./authorization.ts";
 import { changeConnector, type ConnectContext, findConnector } from "./context.ts";
 import { badRequest, conflict, type ConnectError, connectorNotFound } from "./errors.ts";
+import { requireConnectorCapacity } from "./limits.ts";
 import { type RequestedConfig, runValidation } from "./plugins.ts";
+import { visibleConfig } from "./visible_config.ts";
 
 const NAME_LENGTH_MAX = 249;
-/** Every node holds all configs in memory. */
-const CONNECTORS_MAX = 1000;
-export const CONFIG_BYTES_MAX = 256 * 1024;
 /** Each attempt that loses to a write of another node validates again. */
 const PATCH_ATTEMPTS_MAX = 20;
 
@@ -34,10 +33,10 @@ export interface WriteResult {
   readonly warnings: readonly string[];
 }
 
-export function infoOf(connector: StoredConnector): ConnectorInfo {
-  const { name, config, type } = connector;
+export function infoOf(context: ConnectContext, connector: StoredConnector): ConnectorInfo {
+  const { name, type } = connector;
   const tasks = activeTasks(connector).map((_, task) => ({ connector: name, task }));
-  return { name, config, tasks, type };
+  return { name, config: visibleConfig(context, connector), tasks, type };
 }
 
 /** Returns the connectors that the caller may describe, sorted by name. */
@@ -55,7 +54,7 @@ export function unreadableConnectors(context: ConnectContext): string[] {
 
 export async function connectorInfo(context: ConnectContext, name: string): Promise<ConnectorInfo> {
   requirePermission(context, "DescribeConfigs", name);
-  return infoOf(await findConnector(context, name));
+  return infoOf(context, await findConnector(context, name));
 }
 
 /** Checks what validation does not: that the name can be stored, and used in a URL. */
@@ -109,14 +108,11 @@ async function validateWrite(
   requireUsableName(name);
   const named = withName(name, requested);
   const config = Object.fromEntries(named) as RawConfig;
-  const bytes = new TextEncoder().encode(JSON.stringify(config)).length;
-  if (bytes > CONFIG_BYTES_MAX) {
-    throw badRequest(`The config has ${bytes} bytes, but the maximum is ${CONFIG_BYTES_MAX}`);
-  }
   const { report, connector } = await runValidation(context, named);
   if (connector === null) throw invalidConfig(report);
   const { principal, host } = context.caller;
-  const owner = { principal: { type: principal.type, name: principal.name }, host };
+  const credential = await context.host.connect.credentialOf(context.caller);
+  const owner = { principal: { type: principal.type, name: principal.name }, host, credential };
   const warnings = report.configs.flatMap(({ value }) => value.warnings ?? []);
   return { spec: { ...connector, name, config, owner }, warnings };
 }
@@ -132,11 +128,10 @@ async function writeConfig(context: ConnectContext, write: ConfigWrite): Promise
     requirePermission(context, "AlterConfigs", name);
     precondition?.(current);
     isCreated = current === undefined;
-    if (isCreated && all.size >= CONNECTORS_MAX) {
-      throw badRequest(`The cluster has the maximum of ${CONNECTORS_MAX} connectors. Delete one.`);
-    }
+    requireConnectorCapacity(all, spec);
     // Tools that reconcile configs repeat their writes, which must not restart the tasks.
     const isUnchanged = current !== undefined && isOwner(context, current) &&
+      JSON.stringify(current.owner.credential) === JSON.stringify(spec.owner.credential) &&
       isSameConfig(current.config, spec.config) && current.tasks.length === spec.taskCount;
     if (isUnchanged) return current;
     return withConfig(all, spec, { id: crypto.randomUUID(), targetState: initialState });
@@ -144,7 +139,7 @@ async function writeConfig(context: ConnectContext, write: ConfigWrite): Promise
   for (const warning of context.isDryRun ? [] : warnings) {
     context.host.logger.warn("connector config has a warning", { connector: name, warning });
   }
-  return { info: infoOf(stored), isCreated, warnings };
+  return { info: infoOf(context, stored), isCreated, warnings };
 }
 
 export function createConnector(

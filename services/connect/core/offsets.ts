@@ -6,6 +6,7 @@ import { sleep } from "../../../lib/async/clock.ts";
 import { requireOwner, requirePermission } from "./authorization.ts";
 import { audited, type ConnectContext, findConnector, runJob } from "./context.ts";
 import { badRequest } from "./errors.ts";
+import { requireOffsetCapacity } from "./limits.ts";
 import { withOffsetLock } from "./offset_lock.ts";
 import {
   deleteSinkOffsets,
@@ -77,8 +78,10 @@ async function changeSourceOffsets(
   if (context.isDryRun) return isChecked;
   await withOffsetLock(context, connector, async () => {
     await host.connect.fenceTasks(name, connector.taskIdsUsed);
+    const stored = await state.sourceOffsets();
     const records = altered?.map((offset) => offsetRecord(name, offset)) ??
-      (await state.sourceOffsets()).tombstones(name);
+      stored.tombstones(name);
+    requireOffsetCapacity(stored, records);
     await state.writeSourceOffsets(records);
   });
   return isChecked;

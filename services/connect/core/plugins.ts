@@ -1,15 +1,24 @@
 /** Lists plugins, describes their keys and validates configs. */
+import { providerReferences } from "../../../config/provider_references.ts";
 import type { KeyInfo, ValidationReport } from "../../../connect/validation/key_info.ts";
 import type { PluginInfo } from "../../../connect/validation/plugin_jobs.ts";
 import type { ValidationResult } from "../../../connect/validation/validate.ts";
+import { truncate } from "../../../lib/logging/log_limits.ts";
 import { requirePermission } from "./authorization.ts";
-import { type ConnectContext, runJob } from "./context.ts";
+import { AUDIT_REQUEST, type ConnectContext, runJob } from "./context.ts";
 import { badRequest, notFound } from "./errors.ts";
+import { requireConfigSize } from "./limits.ts";
+import { maskedTopics } from "./masked_topics.ts";
 
 /** A config as a request has it. Validation rejects null values. */
 export type RequestedConfig = ReadonlyMap<string, string | null>;
 
 const CLASS_KEY = "connector.class";
+
+/** The providers that the node resolves. Other text in braces may be part of a password. */
+const SECRET_PROVIDER = /^(?:file|dir|directory|env)$/;
+const AUDITED_VARIABLES_MAX = 100;
+const AUDITED_NAME_BYTES_MAX = 256;
 
 export async function listPlugins(
   context: ConnectContext,
@@ -28,15 +37,37 @@ export async function pluginKeys(
   return keys;
 }
 
+/** A validation can send a secret to a server even if the config is rejected or never stored. */
+function auditVariables(
+  { host, caller }: ConnectContext,
+  name: string,
+  config: RequestedConfig,
+): void {
+  const references = config.values().flatMap((value) => providerReferences(value ?? ""))
+    .filter(({ provider }) => SECRET_PROVIDER.test(provider)).map(({ text }) => text);
+  const shorten = (text: string): string => truncate(text, AUDITED_NAME_BYTES_MAX);
+  const variables = [...new Set(references)].slice(0, AUDITED_VARIABLES_MAX).map(shorten);
+  if (variables.length === 0) return;
+  const event = { operation: "validate", connector: shorten(name), variables };
+  host.auditOf(caller).changed(AUDIT_REQUEST, event);
+}
+
 /** The caller must be authorized, because validation resolves secrets and opens connections. */
 export function runValidation(
   context: ConnectContext,
   config: RequestedConfig,
 ): Promise<ValidationResult> {
+  requireConfigSize(config);
   if (typeof config.get(CLASS_KEY) !== "string") {
     throw badRequest(`Connector config contains no connector type. Set ${CLASS_KEY}.`);
   }
-  return runJob(context, { kind: "validate", config: [...config] });
+  const name = config.get("name") ?? "";
+  auditVariables(context, name, config);
+  return runJob(context, {
+    kind: "validate",
+    config: [...config],
+    maskedTopics: maskedTopics(context, name),
+  });
 }
 
 const withoutSuffix = (className: string) => className.replace(/(?<=.)Connector$/s, "");

@@ -4,8 +4,8 @@ import { TARGET_STATES, type TargetState } from "../../../connect/store/connecto
 import { fromExactJson } from "../../../connect/store/offset_records.ts";
 import { isExactNumber, parseExactJson } from "../../../lib/text/exact_json.ts";
 import { readBody } from "../../http/body.ts";
-import { CONFIG_BYTES_MAX } from "../core/configs.ts";
 import { badRequest, ConnectError } from "../core/errors.ts";
+import { CONFIG_BYTES_MAX } from "../core/limits.ts";
 import type { RequestedConfig } from "../core/plugins.ts";
 import type { RequestedOffset } from "../core/sink_offsets.ts";
 

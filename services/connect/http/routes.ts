@@ -111,7 +111,7 @@ async function expandedConnectors(context: ConnectContext, expansions: readonly 
     const showsInfo = hasInfo && hasPermission(context, "DescribeConfigs", connector.name);
     return [connector.name, {
       ...statuses && { status: statusOf(context, connector, statuses) },
-      ...showsInfo && { info: infoOf(connector) },
+      ...showsInfo && { info: infoOf(context, connector) },
       ...progressOf && { progress: progressOf(connector) },
     }];
   });

@@ -47,7 +47,7 @@ async function tryAsBob(secured: SecuredBroker, topic: string): Promise<number[]
 async function checkWildcards(secured: SecuredBroker): Promise<void> {
   const denied = new Array(3).fill(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
   for (const topic of CONNECT_TOPICS) assertEquals(await tryAsBob(secured, topic), denied);
-  assertEquals(await tryAsBob(secured, "masked"), [0, 0, 0]);
+  assertEquals(await tryAsBob(secured, "other"), [0, 0, 0]);
   const { errorCode } = await (await secured.as("bob")).request(InitProducerId, 4, {
     transactionalId: connectTransactionalId("source", 0),
     transactionTimeoutMs: 1_000,
@@ -57,7 +57,6 @@ async function checkWildcards(secured: SecuredBroker): Promise<void> {
 
 async function checkDeniedTopics(admin: ConnectApi, file: string): Promise<void> {
   const cases = [
-    [fileSink(file, "masked"), "masked fields"],
     [fileSink(file, CONNECT_CONFIGS_TOPIC), "internal to Kafka Connect"],
     [fileSource(file, CONNECT_CONFIGS_TOPIC), "internal to Kafka Connect"],
   ] as const;
@@ -93,7 +92,6 @@ Deno.test("connect authorization: tasks run with their owner's ACLs", async (t) 
     ...FAST_START,
     "takhin.http.address": "127.0.0.1:0",
     "takhin.connect.file.dirs": files.path,
-    "takhin.mask.fields": "masked:email",
   }, { mounts: HTTP_SERVICES });
   const { broker } = secured.node;
   const apiOf = (user: string) =>
@@ -101,7 +99,7 @@ Deno.test("connect authorization: tasks run with their owner's ACLs", async (t) 
   const alice = apiOf("alice");
   const [input, output] = [files.join("in"), files.join("out")];
   using client = broker.serviceHost.internalClient("test");
-  for (const topic of ["lines", "masked"]) await createTopic(secured.admin, topic);
+  for (const topic of ["lines", "other"]) await createTopic(secured.admin, topic);
   await appendLines(input, "a");
   await secured.allow(
     { type: "GROUP", name: "connect-", pattern: "PREFIXED", operation: "ALL" },
@@ -142,7 +140,7 @@ Deno.test("connect authorization: tasks run with their owner's ACLs", async (t) 
     () => checkDeniedDeadLetters(secured, alice, output),
   );
   await t.step(
-    "a super user's tasks reach neither masked fields nor the configs",
+    "a super user's tasks cannot reach the configs",
     () => checkDeniedTopics(apiOf("admin"), input),
   );
   await t.step(

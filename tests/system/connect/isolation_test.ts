@@ -114,9 +114,15 @@ async function deadLettersHideSecrets(fixture: Fixture): Promise<void> {
   assertStringIncludes(await fixture.rejection(internal), "internal to Kafka Connect");
 }
 
-async function tracesNeedDescribeConfigs(fixture: Fixture): Promise<void> {
+async function tracesNeedAlterConfigs(fixture: Fixture): Promise<void> {
   const { broker } = fixture;
   await createTopic(broker.admin, "private");
+  await broker.allow({
+    user: "bob",
+    type: "GROUP",
+    name: "connect-failed",
+    operation: "DESCRIBE_CONFIGS",
+  });
   await fixture.api("alice").put("failed", fileSink(`${PRIVATE_VALUE}/out`, "private"));
   const { trace } = await fixture.api("alice").waitForTask("failed", "FAILED");
   assertStringIncludes(trace!, PRIVATE_VALUE);
@@ -221,7 +227,7 @@ Deno.test("connect isolation: a node with an authorizer", async (t) => {
     "Create on the cluster does not cover the internal topics": clusterAclsDoNotCreateTopics,
     "the node's data, keys and plugins are not accessible": nodeFilesAreProtected,
     "dead-letter headers contain no secrets": deadLettersHideSecrets,
-    "without DescribeConfigs, no status quotes the error": tracesNeedDescribeConfigs,
+    "without AlterConfigs, no status quotes the error": tracesNeedAlterConfigs,
     "removing an ACL fails a running task": revokedAclStopsTask,
     "a connector that cannot start is FAILED until it is restarted": plainRestartRevivesConnector,
     "the configs are encrypted on disk, and the log has no secrets": configsAreEncrypted,

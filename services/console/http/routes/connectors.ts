@@ -90,8 +90,7 @@ const read = operation({
   path,
   tag,
   summary: "Get a connector's tasks and topics",
-  description:
-    "`error`, `trace` and `lastError` are hidden without the DescribeConfigs permission.",
+  description: "`error`, `trace` and `lastError` are hidden without the AlterConfigs permission.",
   role: "view",
   params,
   response: ConnectorDetails,

@@ -9,6 +9,7 @@ import { type ConnectContext, findConnector } from "../../../connect/core/contex
 import { connectorNotFound } from "../../../connect/core/errors.ts";
 import { connectorOffsets } from "../../../connect/core/offsets.ts";
 import { activeTopics, readStatuses } from "../../../connect/core/statuses.ts";
+import { visibleConfig } from "../../../connect/core/visible_config.ts";
 import { topicNameProblem } from "../../../host.ts";
 import { type List, PAGE_LIMIT } from "../../api/common.ts";
 import {
@@ -182,9 +183,9 @@ export async function connectorConfig(
 ): Promise<ConnectorConfig> {
   requirePermission(context, "DescribeConfigs", name);
   const connector = await findConnector(context, name);
-  const { config, owner: { principal } } = connector;
+  const { principal } = connector.owner;
   const owner = `${principal.type}:${principal.name}`;
-  return { config, owner, isOwner: isOwner(context, connector) };
+  return { config: visibleConfig(context, connector), owner, isOwner: isOwner(context, connector) };
 }
 
 export async function offsetsOf(context: ConnectContext, name: string): Promise<ConnectorOffsets> {

@@ -17,7 +17,7 @@ const useText = texts({
   unknown: (ids: readonly number[]) => `${tasksOf(ids)}: state unknown`,
   walRetained: (ids: readonly number[]) => `${tasksOf(ids)}: WAL is accumulating`,
   nextAttempt: (time: string) => `Next attempt: ${time}`,
-  errorHidden: "Viewing the error requires the admin role and the DescribeConfigs permission.",
+  errorHidden: "Viewing the error requires the admin role and the AlterConfigs permission.",
   trace: "Stack trace",
   restart: "Restart now",
   brokers: "View brokers",
@@ -30,7 +30,7 @@ const useText = texts({
   unknown: (ids: readonly number[]) => `任务 ${ids.join(", ")} 状态未知`,
   walRetained: (ids: readonly number[]) => `任务 ${ids.join(", ")} 的 WAL 正在堆积`,
   nextAttempt: (time: string) => `下次尝试：${time}`,
-  errorHidden: "查看错误需要 admin 角色和 DescribeConfigs 权限。",
+  errorHidden: "查看错误需要 admin 角色和 AlterConfigs 权限。",
   trace: "堆栈跟踪",
   restart: "立即重启",
   brokers: "查看 Broker",
@@ -98,7 +98,7 @@ function ProblemNotice({ connector, commands, tasks }: ProblemsProps & { tasks: 
   return (
     <Notice kind={code === "failed" ? "bad" : "warn"}>
       <div className="issue-message">{text[code](ids)}</div>
-      <div>{hasFailed && !connector.canReadConfig ? text.errorHidden : error ?? common[code]}</div>
+      <div>{hasFailed && !connector.canAlter ? text.errorHidden : error ?? common[code]}</div>
       <div className="muted">{remedies[remedyOf(first, connector.type)]}</div>
       {first.trace?.includes("\n") && (
         <details className="disclosure">

@@ -1,0 +1,14 @@
+/** Lists the topics that a sink must not read because of field masking. */
+import { appliesToTopic, masksForRole } from "../../../config/mask_fields.ts";
+import { isMaskExempt } from "../../../connect/config/mask_exemption.ts";
+import type { ConnectContext } from "./context.ts";
+
+/** Returns the existing topics, which `topics.regex` may match, and the names and prefixes of the rules. */
+export function maskedTopics({ host, caller }: ConnectContext, connector: string): string[] {
+  const masks = masksForRole(host.config, caller.role);
+  if (masks.length === 0 || isMaskExempt(host.config, connector)) return [];
+  const existing = host.topics.keys()
+    .filter((topic) => masks.some((mask) => appliesToTopic(mask, topic)))
+    .filter(host.describeFilter(caller, "TOPIC"));
+  return [...existing, ...masks.map(({ topic }) => topic ?? "*")];
+}
