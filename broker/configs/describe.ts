@@ -27,6 +27,7 @@ import {
   topicConfigSynonyms,
 } from "../../config/topic/topic_config.ts";
 import { ConfigResourceType, configsOf } from "../../cluster/image/metadata_image.ts";
+import { MASK_SOURCES } from "../../protocol/derived_topic.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { DescribeConfigsResponse } from "../../protocol/messages/32_describe_configs.ts";
 import { topicNameProblem } from "../../storage/topic_partition.ts";
@@ -116,8 +117,10 @@ function topicEntries(topic: string, services: Services, options: DescribeOption
   const overrides = configsOf(image, ConfigResourceType.TOPIC, topic);
   const defaults = options.shared.getOrCreate("topics", () => defaultTopicEntries(config, options));
   const values = new TopicConfig(overrides, config);
+  // Clients name this key to detect whether the broker supports it (ADR 45).
+  const isProbe = (name: string) => options.hasKeys && name === MASK_SOURCES;
   return TOPIC_CONFIG_NAMES
-    .filter((name) => !topicConfigKey(name)!.internal || overrides.has(name))
+    .filter((name) => !topicConfigKey(name)!.internal || overrides.has(name) || isProbe(name))
     .map((name) => {
       if (!overrides.has(name)) return defaults.get(name)!;
       const value = values.canonicalText(name);
