@@ -2,6 +2,9 @@
 
 /** Items such as nulls take no bytes, so a value may have this many more items than bytes. */
 const EMPTY_ITEMS_MAX = 100_000;
+/** Records take no bytes either, and a short schema can nest billions of them in one value. */
+const EMPTY_FIELDS_MAX = 250_000;
+const FIELDS_PER_BYTE_MAX = 32;
 export const VARINT_BYTES_MAX = 10;
 /** Up to this many bytes of a varint, zigzag arithmetic is exact in a double. */
 const EXACT_VARINT_BYTES_MAX = 7;
@@ -12,9 +15,11 @@ const scratchView = new DataView(scratch.buffer);
 /** Checks every length, so that corrupt bytes cannot exhaust time or memory. */
 export abstract class AvroInput {
   private itemsLeft: number;
+  private fieldsLeft: number;
 
   constructor(private readonly source: Uint8Array, private position = 0) {
     this.itemsLeft = source.length + EMPTY_ITEMS_MAX;
+    this.fieldsLeft = FIELDS_PER_BYTE_MAX * source.length + EMPTY_FIELDS_MAX;
   }
 
   /** Returns the error to throw for corrupt data. */
@@ -96,6 +101,12 @@ export abstract class AvroInput {
     this.itemsLeft -= Math.abs(count);
     if (this.itemsLeft < 0) throw this.invalid("it has more items than its size allows");
     return Math.abs(count);
+  }
+
+  /** Call it before reading a record. */
+  countFields(count: number): void {
+    this.fieldsLeft -= count;
+    if (this.fieldsLeft < 0) throw this.invalid("it has more fields than its size allows");
   }
 
   private byte(): number {

@@ -268,28 +268,33 @@ class ReaderCompiler {
     ]);
     return {
       schema: { type: "struct", optional: false, fields, parameters },
-      bind: (schema) => (input) =>
-        new Struct(schema as StructSchema, readers.map(({ read }) => read(input))),
+      bind: (schema) => (input) => {
+        input.countFields(readers.length);
+        return new Struct(schema as StructSchema, readers.map(({ read }) => read(input)));
+      },
     };
   }
 
   private unionShape({ members }: AvroUnion): Shape {
     const fields: Field[] = [];
+    const names = new Set<string>();
     const choices = members.map((member) => {
       if (member.kind === "null") return null;
       const fullName = isNamed(member) ? member.name : member.kind;
       const name = this.options["enhanced.avro.schema.support"] ? fullName : simpleName(fullName);
-      if (fields.some((field) => field.name === name)) {
+      if (names.has(name)) {
         throw new DataError(
           `two members of a union are named ${name}. Set enhanced.avro.schema.support=true.`,
         );
       }
+      names.add(name);
       const { schema, read } = this.reader(member, { optional: true });
       return { index: fields.push({ name, schema }) - 1, read };
     });
     const bind = (schema: Schema): Read => (input) => {
       const choice = input.choice(choices);
       if (choice === null) return null;
+      input.countFields(fields.length);
       const values = fields.map((_, index) => index === choice.index ? choice.read(input) : null);
       return new Struct(schema as StructSchema, values);
     };

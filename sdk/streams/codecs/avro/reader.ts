@@ -60,8 +60,9 @@ function readSafeLong(input: Input): number {
 }
 
 function readEnum(writer: AvroEnum, reader: AvroEnum): Read {
+  const known = new Set(reader.symbols);
   const symbols = writer.symbols.map((written): Read => {
-    const symbol = reader.symbols.includes(written) ? written : reader.default;
+    const symbol = known.has(written) ? written : reader.default;
     return symbol === undefined ? failing(`${reader.name} has no symbol ${written}`) : () => symbol;
   });
   return (input) => input.choice(symbols)(input);
@@ -80,7 +81,12 @@ class Resolver {
   /** `location` names the field in errors. */
   compile(writer: AvroType, reader: AvroType, location: string): Read {
     if (writer.kind === "union") {
-      const branches = writer.branches.map((branch) => this.compile(branch, reader, location));
+      // A skipped field is resolved against itself, and a search for each branch would take quadratic time.
+      const readerOf = (branch: AvroType) =>
+        writer === reader ? { ...writer, branches: [branch] } : reader;
+      const branches = writer.branches.map((branch) =>
+        this.compile(branch, readerOf(branch), location)
+      );
       return (input) => input.choice(branches)(input);
     }
     const read = reader.kind === "union"
@@ -156,6 +162,7 @@ class Resolver {
       if (++input.depth > DEPTH_MAX) {
         throw invalidData(`it has more than ${DEPTH_MAX} levels of records`);
       }
+      input.countFields(writer.fields.length);
       const record = { ...template };
       for (const { name, read } of steps) {
         const value = read(input);
@@ -166,10 +173,11 @@ class Resolver {
     };
     this.records.set(writer, known.set(reader, readRecord));
 
+    const byName = new Map(reader.fields.map((field) => [field.name, field]));
     const missing = new Set(reader.fields);
     const writtenNames = new Set(writer.fields.map(({ name }) => name));
     for (const { name, type } of writer.fields) {
-      const field = reader.fields.find((field) => field.name === name) ??
+      const field = byName.get(name) ??
         [...missing].find((field) => field.aliases.includes(name) && !writtenNames.has(field.name));
       if (field !== undefined) missing.delete(field);
       const resolver = field === undefined ? this.skipper : this;

@@ -16,6 +16,8 @@ const PRIMITIVES = [
   "bytes",
   "string",
 ] as const;
+/** The same limit as in Java's JSON parser. */
+const DEPTH_MAX = 1000;
 const NAME = /^[A-Za-z_]\w*$/;
 const TEMPORAL_TYPE = /^(?:date|(?:time|timestamp|local-timestamp)-(?:millis|micros|nanos))$/;
 
@@ -97,16 +99,29 @@ function listOf(json: Json, attribute: string): unknown[] {
 }
 
 function requireDistinct(what: string, names: readonly string[]): void {
-  if (new Set(names).size === names.length) return;
-  throw invalid(`duplicate ${what} "${names.find((name, index) => names.indexOf(name) < index)}"`);
+  const seen = new Set<string>();
+  for (const name of names) {
+    if (seen.has(name)) throw invalid(`duplicate ${what} "${name}"`);
+    seen.add(name);
+  }
+}
+
+/** `String` would throw for an object with a member named `toString`. */
+const textOf = (json: unknown): string =>
+  typeof json === "object" ? JSON.stringify(json) : String(json);
+
+function requireShallow(json: unknown, depth = 0): void {
+  if (typeof json !== "object" || json === null) return;
+  if (depth >= DEPTH_MAX) throw invalid(`it is nested more than ${DEPTH_MAX} levels deep`);
+  for (const member of Object.values(json)) requireShallow(member, depth + 1);
 }
 
 const aliasesOf = (json: Json) =>
-  json.aliases === undefined ? [] : listOf(json, "aliases").map(String);
+  json.aliases === undefined ? [] : listOf(json, "aliases").map(textOf);
 
 function unitOf({ logicalType, scale = 0 }: Json): string | undefined {
-  if (logicalType === "decimal") return `decimal with scale ${scale}`;
-  return TEMPORAL_TYPE.exec(String(logicalType))?.[0];
+  if (logicalType === "decimal") return `decimal with scale ${textOf(scale)}`;
+  return TEMPORAL_TYPE.exec(textOf(logicalType))?.[0];
 }
 
 function parseField(json: unknown, namespace: string, names: Names): AvroField {
@@ -119,7 +134,7 @@ function parseNamed(json: Json, enclosing: string, names: Names): AvroType {
   if (typeof json.name !== "string" || !NAME.test(simpleName(json.name))) {
     throw invalid(`${JSON.stringify(json.name)} is not a valid name for a ${json.type}`);
   }
-  const name = qualify(json.name, String(json.namespace ?? enclosing));
+  const name = qualify(json.name, textOf(json.namespace ?? enclosing));
   const namespace = name.slice(0, Math.max(0, name.lastIndexOf(".")));
   const named = { name, aliases: aliasesOf(json) };
   const define = <T extends AvroType>(type: T): T => {
@@ -132,7 +147,7 @@ function parseNamed(json: Json, enclosing: string, names: Names): AvroType {
     return define({ kind: "fixed", ...named, size, unit: unitOf(json) });
   }
   if (json.type === "enum") {
-    const symbols = listOf(json, "symbols").map(String);
+    const symbols = listOf(json, "symbols").map(textOf);
     requireDistinct("symbol", symbols);
     const fallback = symbols.find((symbol) => symbol === json.default);
     return define({ kind: "enum", ...named, symbols, default: fallback });
@@ -185,7 +200,9 @@ export function parseAvroSchema(text: string, references: readonly string[] = []
   const names: Names = new Map();
   const parse = (source: string) => {
     try {
-      return parseType(JSON.parse(source), "", names);
+      const json = JSON.parse(source);
+      requireShallow(json);
+      return parseType(json, "", names);
     } catch (error) {
       throw error instanceof SyntaxError ? invalid(error.message) : error;
     }

@@ -16,6 +16,15 @@ const DEPTH_MAX = 500;
  */
 const EMPTY_ELEMENTS_MAX = 100_000;
 
+/**
+ * Limits the names of fields, symbols and branches in the JSON. They come from the schema, which can repeat them
+ * billions of times for a few bytes. Each also counts with an overhead, which limits the number of short names.
+ */
+const NAME_CHARACTERS_BASE = 4 * 1024 * 1024;
+const NAME_CHARACTERS_PER_BYTE = 256;
+const NAME_CHARACTERS_MAX = 256 * 1024 * 1024;
+const NAME_OVERHEAD_CHARACTERS = 16;
+
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Throws `SchemaDataError`. */
@@ -44,9 +53,14 @@ class DataReader {
   private readonly view: DataView;
   private at = 0;
   private emptyElements = 0;
+  private nameCharactersLeft: number;
 
   constructor(private readonly bytes: Uint8Array, private readonly logicalTypes: boolean) {
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.nameCharactersLeft = Math.min(
+      NAME_CHARACTERS_BASE + NAME_CHARACTERS_PER_BYTE * bytes.length,
+      NAME_CHARACTERS_MAX,
+    );
   }
 
   private fail(what: string): never {
@@ -94,6 +108,13 @@ class DataReader {
     return utf8.decode(this.take(this.length("A string")));
   }
 
+  private quoteName(name: string): string {
+    const quoted = JSON.stringify(name);
+    this.nameCharactersLeft -= quoted.length + NAME_OVERHEAD_CHARACTERS;
+    if (this.nameCharactersLeft < 0) this.fail("The JSON is too large for the size of the data");
+    return quoted;
+  }
+
   bytesValue(type: AvroType, length: number): string {
     const bytes = this.take(length);
     const codec = this.logicalTypes ? bytesCodecOf(type) : null;
@@ -133,7 +154,7 @@ class DataReader {
         if (symbol === undefined) {
           this.fail(`Invalid symbol index ${index} for enum "${type.name}"`);
         }
-        return JSON.stringify(symbol);
+        return this.quoteName(symbol);
       }
       case "union": {
         const index = Number(this.long());
@@ -142,7 +163,7 @@ class DataReader {
           this.fail(`Invalid branch index ${index} for a union of ${type.branches.length} types`);
         }
         const json = this.value(branch, depth + 1);
-        return branch.kind === "null" ? json : `{${JSON.stringify(fullName(branch))}:${json}}`;
+        return branch.kind === "null" ? json : `{${this.quoteName(fullName(branch))}:${json}}`;
       }
       case "array":
         return `[${this.blocks(() => this.value(type.items, depth + 1)).join(",")}]`;
@@ -154,7 +175,7 @@ class DataReader {
       }
       case "record": {
         const fields = type.fields.map((field) =>
-          `${JSON.stringify(field.name)}:${this.value(field.type, depth + 1)}`
+          `${this.quoteName(field.name)}:${this.value(field.type, depth + 1)}`
         );
         return `{${fields.join(",")}}`;
       }
