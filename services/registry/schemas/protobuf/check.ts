@@ -23,6 +23,10 @@ import { join } from "./types.ts";
 /** The field numbers that are reserved for the Protobuf implementation. */
 const IMPLEMENTATION_TAGS: TagRange = { start: 19_000, end: 19_999, isRange: true };
 const INVALID_KEY_TYPES = ["bytes", "double", "float"];
+/** Each declaration repeats the name of its scope, and each lookup visits its parts. protoc has such limits too. */
+const FULL_NAME_CHARACTERS_MAX = 1024;
+const PACKAGE_PARTS_MAX = 101;
+const NAME_CHARACTERS_SHOWN = 40;
 
 function fail(location: string, message: string): never {
   throw new InvalidSchemaError(`${location}: ${message}`);
@@ -30,6 +34,37 @@ function fail(location: string, message: string): never {
 
 function isWithin(tag: number, { start, end }: TagRange): boolean {
   return tag >= start && tag <= end;
+}
+
+/** Returns the members whose numbers are in one of the ranges, without comparing every pair. */
+function membersWithin<T extends { readonly tag: number }>(
+  members: readonly T[],
+  ranges: readonly TagRange[],
+): Set<T> {
+  const sorted = ranges.toSorted((a, b) => a.start - b.start);
+  let next = 0;
+  return new Set(
+    members.toSorted((a, b) => a.tag - b.tag).filter(({ tag }) => {
+      while (next < sorted.length && sorted[next].end < tag) next++;
+      return next < sorted.length && isWithin(tag, sorted[next]);
+    }),
+  );
+}
+
+function checkFullName(name: string): void {
+  if (name.length <= FULL_NAME_CHARACTERS_MAX) return;
+  fail(
+    `${name.slice(0, NAME_CHARACTERS_SHOWN)}...`,
+    `a full name must have at most ${FULL_NAME_CHARACTERS_MAX} characters`,
+  );
+}
+
+/** Throws `InvalidSchemaError`. */
+export function checkPackage(name = ""): void {
+  checkFullName(name);
+  if (name.split(".").length > PACKAGE_PARTS_MAX) {
+    fail(name, `a package name must have at most ${PACKAGE_PARTS_MAX} parts`);
+  }
 }
 
 /** Rejects duplicate names. */
@@ -55,6 +90,7 @@ class Checker {
 
   check(): void {
     const { file } = this;
+    checkPackage(file.package);
     const names = new Names(file.package ?? "the schema");
     for (const { name } of file.services) names.add(name, "a service");
     this.types(file, names, file.package ?? "");
@@ -77,6 +113,7 @@ class Checker {
     for (const type of [...parent.types, ...groups]) {
       names.add(type.name, `${type.kind === "enum" ? "an" : "a"} ${type.kind}`);
       const location = join(scope, type.name);
+      checkFullName(location);
       if (type.kind === "message") this.message(type, location);
       else {
         this.enum(type, location);
@@ -98,7 +135,9 @@ class Checker {
     this.types(message, names, location);
     const tags = new Map<number, string>();
     const extensions = message.extensions.flatMap(({ ranges }) => ranges);
-    for (const { name, tag } of members) {
+    const inExtensions = membersWithin(members, extensions);
+    for (const member of members) {
+      const { name, tag } = member;
       if (tag < 1 || tag > TAG_MAX) {
         fail(location, `the field number of ${name} must be between 1 and ${TAG_MAX}, got ${tag}`);
       }
@@ -108,7 +147,7 @@ class Checker {
       const other = tags.get(tag);
       if (other !== undefined) fail(location, `${other} and ${name} have the same number, ${tag}`);
       tags.set(tag, name);
-      if (extensions.some((range) => isWithin(tag, range))) {
+      if (inExtensions.has(member)) {
         fail(location, `field ${name} uses number ${tag}, which is in an extension range`);
       }
     }
@@ -157,9 +196,11 @@ function checkReserved(
   const values = reserved.flat();
   const names = new Set(values.filter((value) => typeof value === "string"));
   const ranges = values.filter((value) => typeof value !== "string");
-  for (const { name, tag } of members) {
+  const inRanges = membersWithin(members, ranges);
+  for (const member of members) {
+    const { name, tag } = member;
     if (names.has(name)) fail(location, `the name ${name} is reserved`);
-    if (ranges.some((range) => isWithin(tag, range))) {
+    if (inRanges.has(member)) {
       fail(location, `${name} uses reserved number ${tag}`);
     }
   }

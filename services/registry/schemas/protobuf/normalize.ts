@@ -22,6 +22,9 @@ import { toValueList } from "./syntax/parse_options.ts";
 import { parseInteger } from "./syntax/reader.ts";
 import { join, type TypeInfo, type Types } from "./types.ts";
 
+/** Merging the assignments to one option takes time that is quadratic in their number. */
+const ASSIGNMENTS_MAX = 1000;
+
 const order = (a: string, b: string) => a < b ? -1 : a > b ? 1 : 0;
 
 export class Normalizer {
@@ -118,7 +121,13 @@ export class Normalizer {
       const type = member && messageOf(member, this.types);
       const values = same.map(({ value }) => value);
       // Assignments to different fields of one option are merged into one value.
-      const merged = member === undefined || member.field.label === "repeated"
+      const isList = member === undefined || member.field.label === "repeated";
+      if (!isList && values.length > ASSIGNMENTS_MAX) {
+        throw new InvalidSchemaError(
+          `option (${name}) is assigned more than ${ASSIGNMENTS_MAX} times: assign one { ... } value`,
+        );
+      }
+      const merged = isList
         ? values
         : [values.reduce((before, after) => this.#merge(type, before, after, scope))];
       const isAbsolute = member && !this.isLegacy && this.types.isShadowed(name, scope);

@@ -214,16 +214,17 @@ export class Types {
 
   /**
    * Resolves a field type to a scalar, map, message or enum. Returns undefined if the type is not
-   * defined.
+   * defined. A map's value is never a map, even if it is marked as a map entry, which may refer to itself.
    */
-  describe(type: string, scope: string): FieldType | undefined {
+  describe(type: string, scope: string, isMapValue = false): FieldType | undefined {
     if (SCALARS.has(type)) return { kind: "scalar", name: type };
     const found = mapTypes(type) === undefined ? this.type(type, scope) : undefined;
     const map = mapTypes(found?.mapType ?? type);
-    if (map !== undefined) {
+    if (map !== undefined && !isMapValue) {
       const value = this.within(found?.file ?? this.file).describe(
         map[1],
         found?.fullName ?? scope,
+        true,
       );
       return value && { kind: "map", key: map[0], value };
     }

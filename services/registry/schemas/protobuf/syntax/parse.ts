@@ -62,6 +62,7 @@ class Parser {
         case "package":
           if (packageName !== undefined) reader.fail("multiple package statements", start);
           packageName = reader.qualifiedName();
+          this.#noteName(packageName);
           reader.expect(";");
           break;
         case "import": {
@@ -71,7 +72,9 @@ class Parser {
             weak: weakImports,
             option: optionImports,
           };
-          lists[this.#importKind(start)].push(reader.string());
+          const [kind, path] = [this.#importKind(start), reader.string()];
+          lists[kind].push(path);
+          if (kind === "plain" || kind === "public") this.#noteName(path);
           reader.expect(";");
           break;
         }
@@ -82,10 +85,6 @@ class Parser {
           extend.push(this.#extend(0));
           break;
         case "service":
-          this.#mayUseStreamPackage = reader.mode.isLegacy ||
-            [packageName ?? "", ...imports, ...publicImports].some((name) =>
-              /\bstream\b/.test(name)
-            );
           services.push(this.#service());
           break;
         default:
@@ -299,6 +298,10 @@ class Parser {
     };
   }
 
+  #noteName(packageOrPath: string): void {
+    this.#mayUseStreamPackage ||= /\bstream\b/.test(packageOrPath);
+  }
+
   #range(): TagRange {
     const reader = this.#reader;
     const start = reader.integer();
@@ -371,7 +374,8 @@ class Parser {
     const reader = this.#reader;
     reader.expect("(");
     // protoc reads `stream.a.B` as a stream, but Confluent accepts it as a name in a package called `stream`.
-    const word = reader.word(this.#mayUseStreamPackage ? undefined : /^stream(?=\.)/);
+    const mayBeName = reader.mode.isLegacy || this.#mayUseStreamPackage;
+    const word = reader.word(mayBeName ? undefined : /^stream(?=\.)/);
     const isStream = word === "stream" && reader.peek() !== ")";
     const type = reader.qualifiedName(isStream ? undefined : word);
     reader.expect(")");
