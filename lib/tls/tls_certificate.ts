@@ -113,8 +113,18 @@ export function readSubject(der: Uint8Array): Uint8Array {
   return readIssuerAndSubject(derValues(signed.content)).subject.encoded;
 }
 
-/** Throws if `der` is not a certificate. */
+/** Throws `SyntaxError` if `der` is not a certificate. */
 export function parseCertificate(der: Uint8Array): Certificate {
+  try {
+    return readCertificate(der);
+  } catch (cause) {
+    // A missing element fails wherever it is used, and the runtime's parser has other errors.
+    if (cause instanceof SyntaxError) throw cause;
+    throw new SyntaxError("it is not a valid X.509 certificate", { cause });
+  }
+}
+
+function readCertificate(der: Uint8Array): Certificate {
   const [signed, algorithm, signature] = derValues(derValues(der)[0].content);
   const fields = derValues(signed.content);
   const { issuer, subject } = readIssuerAndSubject(fields);

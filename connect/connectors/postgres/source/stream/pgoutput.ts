@@ -65,10 +65,13 @@ function unexpected(what: string, tag: string): FatalError {
   return new FatalError(`the replication stream has an unknown ${what}: ${JSON.stringify(tag)}`);
 }
 
+const truncated = () => new FatalError("the replication stream has a truncated message");
+
 /** Reads the messages in one buffer. The results do not refer to the buffer. */
 export class MessageReader {
   private readonly view: DataView;
   private at = 0;
+  private end = 0;
 
   constructor(private readonly bytes: Buffer) {
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -77,6 +80,7 @@ export class MessageReader {
   /** Throws `FatalError` unless the bytes from `start` to `end` are one message. */
   read(start: number, end: number): Message {
     this.at = start;
+    this.end = end;
     const message = this.replicationMessage();
     if (this.at === end) return message;
     throw new FatalError(`the replication stream has a ${message.kind} message of invalid length`);
@@ -115,6 +119,7 @@ export class MessageReader {
       case "T": {
         const length = this.uint32();
         this.at++;
+        if (this.at + 4 * length > this.end) throw truncated();
         return { kind: "truncate", lsn, oids: Array.from({ length }, () => this.uint32()) };
       }
       case "O":
@@ -146,7 +151,7 @@ export class MessageReader {
       const tag = this.tag();
       if (tag === "t") {
         const length = this.uint32();
-        tuple[i] = this.bytes.toString("utf8", this.at, this.at += length);
+        tuple[i] = this.bytes.toString("utf8", this.advance(length), this.at);
       } else if (tag === "n" || tag === "u") {
         tuple[i] = tag === "n" ? null : UNCHANGED;
       } else {
@@ -176,29 +181,36 @@ export class MessageReader {
     const lsn = this.uint64();
     const prefix = this.string();
     const length = this.uint32();
-    const content = new Uint8Array(this.bytes.subarray(this.at, this.at += length));
+    const content = new Uint8Array(this.bytes.subarray(this.advance(length), this.at));
     return { kind: "message", lsn, isTransactional, prefix, content };
   }
 
+  /** Consumes `length` bytes, and returns their start. */
+  private advance(length: number): number {
+    if (this.at + length > this.end) throw truncated();
+    return (this.at += length) - length;
+  }
+
   private tag(): string {
-    return String.fromCharCode(this.bytes[this.at++]);
+    return String.fromCharCode(this.bytes[this.advance(1)]);
   }
 
   private uint16(): number {
-    return this.view.getUint16((this.at += 2) - 2);
+    return this.view.getUint16(this.advance(2));
   }
 
   private uint32(): number {
-    return this.view.getUint32((this.at += 4) - 4);
+    return this.view.getUint32(this.advance(4));
   }
 
   private uint64(): bigint {
-    return this.view.getBigUint64((this.at += 8) - 8);
+    return this.view.getBigUint64(this.advance(8));
   }
 
   private string(): string {
     const start = this.at;
     this.at = this.bytes.indexOf(0, start) + 1;
+    if (this.at === 0 || this.at > this.end) throw truncated();
     return this.bytes.toString("utf8", start, this.at - 1);
   }
 }
