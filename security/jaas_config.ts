@@ -6,9 +6,11 @@ export interface JaasModule {
   readonly options: ReadonlyMap<string, string>;
 }
 
-/** Whitespace or a comment, a quoted string, a word, or a single symbol. */
-const TOKEN =
-  /(?:[\0-\x20]+|\/\*[^]*?\*\/|\/.*)|"((?:\\.|[^"\\\n\r])*)"|'((?:\\.|[^'\\\n\r])*)'|([\w.$\x80-\uffff-]+)|([^])/y;
+/** Whitespace or a line comment, a word, or a single symbol. */
+const TOKEN = /[\0-\x20]+|\/.*|([\w.$\x80-\uffff-]+)|([^])/y;
+
+/** The content of a quoted string. It ends before the closing quote, if there is one. */
+const QUOTED = { '"': /(?:\\.|[^"\\\n\r])*/y, "'": /(?:\\.|[^'\\\n\r])*/y };
 
 const FLAGS = ["required", "requisite", "sufficient", "optional"];
 
@@ -37,13 +39,27 @@ interface Token {
 
 function tokenize(text: string): Token[] {
   const tokens: Token[] = [];
-  TOKEN.lastIndex = 0;
-  for (let found = TOKEN.exec(text); found !== null; found = TOKEN.exec(text)) {
-    const [, double, single, word, symbol] = found;
-    const quoted = double ?? single;
-    if (quoted !== undefined) tokens.push({ text: unescape(quoted), isSymbol: false });
-    else if (word !== undefined) tokens.push({ text: word, isSymbol: false });
-    else if (symbol !== undefined) tokens.push({ text: symbol, isSymbol: true });
+  // These prevent repeated searches for an end that does not exist, which would take quadratic time.
+  const lastCommentEnd = text.lastIndexOf("*/");
+  const unclosedUntil = { '"': 0, "'": 0 };
+  for (let at = 0; at < text.length;) {
+    const first = text[at];
+    if (text.startsWith("/*", at) && at + 2 <= lastCommentEnd) {
+      at = text.indexOf("*/", at + 2) + 2;
+    } else if ((first === '"' || first === "'") && at >= unclosedUntil[first]) {
+      QUOTED[first].lastIndex = at + 1;
+      const [content] = QUOTED[first].exec(text)!;
+      const end = QUOTED[first].lastIndex;
+      if (text[end] === first) {
+        tokens.push({ text: unescape(content), isSymbol: false });
+        at = end + 1;
+      } else unclosedUntil[first] = end;
+    } else {
+      TOKEN.lastIndex = at;
+      const [, word, symbol] = TOKEN.exec(text)!;
+      if (word ?? symbol) tokens.push({ text: word ?? symbol, isSymbol: word === undefined });
+      at = TOKEN.lastIndex;
+    }
   }
   return tokens;
 }
@@ -61,23 +77,26 @@ export function jaasOptions(text: string): [key: string, value: string][] {
   );
 }
 
+/** The parser's tokens are in reverse order, so that removing the next ones takes constant time. */
+const take = (tokens: Token[], count: number): Token[] => tokens.splice(-count).reverse();
+
 /** Parses one module and removes its tokens. Throws `SyntaxError`. */
 function takeModule(tokens: Token[]): JaasModule {
-  const [{ text: module, isSymbol: isInvalid }, flag] = tokens.splice(0, 2);
+  const [{ text: module, isSymbol: isInvalid }, flag] = take(tokens, 2);
   if (isInvalid) throw new SyntaxError(`expected a login module, got "${module}"`);
   if (flag === undefined || !FLAGS.includes(flag.text.toLowerCase())) {
     throw new SyntaxError(`expected "required" after ${module}`);
   }
   const options = new Map<string, string>();
-  while (!isSymbol(tokens[0], ";")) {
-    const [key, equals, value] = tokens.splice(0, 3);
+  while (!isSymbol(tokens.at(-1), ";")) {
+    const [key, equals, value] = take(tokens, 3);
     if (key === undefined) throw new SyntaxError("it must end with a semicolon");
     if (key.isSymbol || !isSymbol(equals, "=") || value === undefined || value.isSymbol) {
       throw new SyntaxError(`expected a quoted value after "${key.text}="`);
     }
     options.set(key.text, value.text);
   }
-  tokens.shift();
+  tokens.pop();
   return { module, options };
 }
 
@@ -86,7 +105,7 @@ function takeModule(tokens: Token[]): JaasModule {
  * secret.
  */
 function parseJaasConfig(text: string): JaasModule[] {
-  const tokens = tokenize(text);
+  const tokens = tokenize(text).reverse();
   const modules: JaasModule[] = [];
   while (tokens.length > 0) modules.push(takeModule(tokens));
   return modules;
@@ -94,16 +113,16 @@ function parseJaasConfig(text: string): JaasModule[] {
 
 /** Parses a JAAS file into its modules by section. Throws `SyntaxError`. */
 export function parseJaasFile(text: string): Map<string, JaasModule[]> {
-  const tokens = tokenize(text);
+  const tokens = tokenize(text).reverse();
   const sections = new Map<string, JaasModule[]>();
   while (tokens.length > 0) {
-    const [name, brace] = tokens.splice(0, 2);
+    const [name, brace] = take(tokens, 2);
     if (name.isSymbol || !isSymbol(brace, "{")) {
       throw new SyntaxError(`expected a section such as "KafkaServer {" at "${name.text}"`);
     }
     const modules: JaasModule[] = [];
-    while (tokens.length > 0 && !isSymbol(tokens[0], "}")) modules.push(takeModule(tokens));
-    const [end, semicolon] = tokens.splice(0, 2);
+    while (tokens.length > 0 && !isSymbol(tokens.at(-1), "}")) modules.push(takeModule(tokens));
+    const [end, semicolon] = take(tokens, 2);
     if (end === undefined || !isSymbol(semicolon, ";")) {
       throw new SyntaxError(`section ${name.text} must end with "};"`);
     }

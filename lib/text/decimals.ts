@@ -17,7 +17,7 @@ function parseDecimal(text: string): Decimal {
   const leading = all.length - digits.length;
   return {
     negative: sign === "-",
-    digits: digits.replace(/0+$/, ""),
+    digits: digits.replace(/(?<!0)0+$/, ""),
     exponent: Number(exponent) + integer.length - leading,
   };
 }

@@ -23,9 +23,14 @@ const INEXACT = /[\d.]{16}|\d[eE]|\.\d*0(?!\d)|\.0{6}|-0(?![\d.])/;
 /** Throws `SyntaxError`. */
 export function parseExactJson(text: string): unknown {
   if (!INEXACT.test(text)) return JSON.parse(text);
-  return parse(text, (_, value, { source }) => {
-    return typeof value === "number" && String(value) !== source ? rawJSON(source) : value;
-  });
+  try {
+    return parse(text, (_, value, { source }) => {
+      return typeof value === "number" && String(value) !== source ? rawJSON(source) : value;
+    });
+  } catch (error) {
+    // With a reviver, the runtime's parser recurses.
+    throw error instanceof RangeError ? new SyntaxError("The JSON is nested too deeply") : error;
+  }
 }
 
 /** Whether a value is a number whose source text `parseExactJson` preserved. */

@@ -9,6 +9,17 @@ export interface PatternOptions {
 /** A parsed replacement string: literal text and group numbers. */
 type Replacement = readonly (string | number)[];
 
+/** The runtime compiles an expression at its first use. Past the start, an anchored one fails without backtracking. */
+function requireCompilable(anchored: RegExp): void {
+  try {
+    anchored.lastIndex = 1;
+    // For Latin-1 text, the runtime would compile only the parts that can match it.
+    anchored.test("\u0100");
+  } catch (cause) {
+    throw new SyntaxError("it is too large to compile; shorten it", { cause });
+  }
+}
+
 export class JavaPattern {
   readonly #translation: Translation;
   readonly #whole: RegExp;
@@ -17,7 +28,8 @@ export class JavaPattern {
   constructor(readonly source: string, { ignoreCase = false }: PatternOptions = {}) {
     try {
       this.#translation = translatePattern(source, ignoreCase);
-      this.#whole = new RegExp(`^(?:${this.#translation.source})$`, "v");
+      this.#whole = new RegExp(`^(?:${this.#translation.source})$`, "vy");
+      requireCompilable(this.#whole);
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
       throw this.invalid(`Invalid regex: ${error.message}`);
@@ -34,6 +46,7 @@ export class JavaPattern {
 
   /** Whether the pattern matches the whole text. */
   matches(text: string): boolean {
+    this.#whole.lastIndex = 0;
     return this.#whole.test(text);
   }
 
@@ -68,8 +81,10 @@ export class JavaPattern {
         throw this.invalid(`Illegal group reference or escape; write \\${token} for ${token}`);
       }
       // Further digits belong to the reference only while they form an existing group's number.
-      let length = digits.length;
-      while (length > 1 && Number(digits.slice(0, length)) > groups.length) length--;
+      let length = Math.max(1, /^0*/.exec(digits)![0].length);
+      while (length < digits.length && Number(digits.slice(0, length + 1)) <= groups.length) {
+        length++;
+      }
       return [this.#checkGroup(Number(digits.slice(0, length)), token), digits.slice(length)];
     });
   }

@@ -5,6 +5,8 @@
 
 const PATTERN_CHARACTERS_MAX = 100_000;
 const NESTING_MAX = 100;
+/** The runtime's compiler takes time that is quadratic in the number of groups. */
+const GROUPS_MAX = 1000;
 
 const LINE_ENDS = "\\n\\r\\x85\\u2028\\u2029";
 const END = "(?![\\s\\S])";
@@ -94,7 +96,8 @@ function unsupported(construct: string): SyntaxError {
 class Translator {
   readonly #groups: CapturingGroup[] = [];
   /** The closed groups that have certainly matched at the current position. */
-  #matched: number[] = [];
+  readonly #matched = new Set<number>();
+  readonly #numbersByName = new Map<string, number>();
   #position = 0;
   #depth = 0;
   #lookbehinds = 0;
@@ -107,6 +110,9 @@ class Translator {
   translate(): Translation {
     const { source } = this.#alternatives();
     if (this.#position < this.pattern.length) throw new SyntaxError("unmatched closing ')'");
+    if (this.#groups.length + this.#atomicGroups > GROUPS_MAX) {
+      throw unsupported(`more than ${GROUPS_MAX} capturing or atomic groups; use (?:...)`);
+    }
     if (this.#isAmbiguous && (this.#atomicGroups > 0 || this.#hasReferences)) {
       throw unsupported("repeating a group that can be empty in such a pattern");
     }
@@ -129,15 +135,18 @@ class Translator {
   }
 
   #markOptional(firstGroup: number): void {
-    for (const group of this.#groups.slice(firstGroup)) group.isOptional = true;
-    this.#matched = this.#matched.filter((index) => index < firstGroup);
+    for (let index = firstGroup; index < this.#groups.length; index++) {
+      this.#groups[index].isOptional = true;
+      this.#matched.delete(index);
+    }
   }
 
   #alternatives(): Part {
-    const firstGroup = this.#groups.length;
+    let firstGroup = this.#groups.length;
     const parts = [this.#sequence()];
     while (this.#read(/\|/y)) {
       this.#markOptional(firstGroup);
+      firstGroup = this.#groups.length;
       parts.push(this.#sequence());
     }
     if (parts.length > 1) this.#markOptional(firstGroup);
@@ -231,13 +240,13 @@ class Translator {
   #backreference(): string | null {
     const match = this.#read(/\\(?:([1-9])|k<(\w+)>)/y);
     if (match === null) return null;
-    let number = Number(match[1] ?? this.#groups.findIndex(({ name }) => name === match[2]) + 1);
+    let number = Number(match[1] ?? this.#numbersByName.get(match[2]) ?? 0);
     while (
       match[1] && number * 10 + parseInt(this.pattern[this.#position]) <= this.#groups.length
     ) {
       number = number * 10 + Number(this.pattern[this.#position++]);
     }
-    if (!this.#matched.includes(number - 1) || this.#groups[number - 1].isInexact) {
+    if (!this.#matched.has(number - 1) || this.#groups[number - 1].isInexact) {
       throw unsupported(`${match[0]}, a reference to a group that may not have matched`);
     }
     if (this.flags.includes("i") || this.#lookbehinds > 0) {
@@ -254,9 +263,10 @@ class Translator {
       /\?(<?[=!]|>)|\?<([a-zA-Z][a-zA-Z0-9]*)>|\?([a-zA-Z]*)(?:-([a-zA-Z]*))?:|/y,
     )!;
     const captures = kind === undefined && added === undefined;
-    if (name !== undefined && this.#groups.some((group) => group.name === name)) {
+    if (name !== undefined && this.#numbersByName.has(name)) {
       throw new SyntaxError(`the group name ${name} is already defined`);
     }
+    if (name !== undefined) this.#numbersByName.set(name, index + 1);
     if (captures) this.#groups.push({ name, isOptional: false, isInexact: false });
     if (added !== undefined) this.#setFlags(added, removed);
     const isLookbehind = kind?.startsWith("<");
@@ -265,7 +275,7 @@ class Translator {
     if (isLookbehind) this.#lookbehinds--;
     if (!this.#read(/\)/y)) throw new SyntaxError("unclosed group");
     this.flags = flags;
-    if (captures) this.#matched.push(index);
+    if (captures) this.#matched.add(index);
     if (kind === undefined) {
       return { ...body, source: `(${captures ? `?<g${index + 1}>` : "?:"}${body.source})` };
     }

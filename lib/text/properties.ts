@@ -39,10 +39,10 @@ function logicalLines(text: string): LogicalLine[] {
     const part: string = natural.replace(/^[ \t\f]+/, "");
     if (pending === null && (part === "" || part.startsWith("#") || part.startsWith("!"))) continue;
     const { text: before, line }: LogicalLine = pending ?? { text: "", line: i + 1 };
-    const joined: string = before + part;
-    const backslashes = /\\*$/.exec(joined)![0].length;
-    pending = backslashes % 2 === 1 ? { text: joined.slice(0, -1), line } : null;
-    if (pending === null) lines.push({ text: joined, line });
+    // The earlier parts end in an even number of backslashes, so only this one decides.
+    const backslashes = /(?<!\\)\\*$/.exec(part)![0].length;
+    pending = backslashes % 2 === 1 ? { text: before + part.slice(0, -1), line } : null;
+    if (pending === null) lines.push({ text: before + part, line });
   }
   if (pending !== null) lines.push(pending);
   return lines;

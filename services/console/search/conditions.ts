@@ -2,6 +2,7 @@
 import { compareDecimals } from "../../../lib/text/decimals.ts";
 import { parseExactJson } from "../../../lib/text/exact_json.ts";
 import {
+  isContainer,
   isExactNumber,
   type JsonPath,
   PathError,
@@ -80,6 +81,8 @@ export function parseCondition(text: string): Condition {
   }
   if (operand === "") throw new ConditionError(`Missing value to compare with in "${text}"`);
   const value = parseOperand(operand);
+  // An object or an array equals nothing, so `contains [1]` can only mean that text.
+  if (operator === "contains" && isContainer(value)) return { path, operator, operand };
   if (operator !== "matches") return { path, operator, operand: value };
   const pattern = parsePattern(typeof value === "string" ? value : operand);
   return { path, operator, operand: value, pattern };

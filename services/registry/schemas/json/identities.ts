@@ -7,7 +7,7 @@ function numberKey(number: JsonNumber): string {
   const [, sign, integer, fraction = "", exponent = "0"] = /^(-?)(\d+)(?:\.(\d+))?(?:E([+-]?\d+))?$/
     .exec(number.text)!;
   const digits = (integer + fraction).replace(/^0+/, "");
-  const significant = digits.replace(/0+$/, "");
+  const significant = digits.replace(/(?<!0)0+$/, "");
   if (significant === "") return "0";
   const power = Number(exponent) - fraction.length + digits.length - significant.length;
   // Write an integer in full unless it would be very long.
