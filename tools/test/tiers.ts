@@ -14,6 +14,7 @@ export type Tier = typeof TIERS[number];
 export const TIER_BY_PREFIX: readonly (readonly [prefix: string, tier: Tier])[] = [
   ["tests/sim/core/", "quick"],
   ["tests/sim/one_seed_test.ts", "model"],
+  ["tests/fuzz/", "model"],
   ["tests/sim/", "simulation"],
   ["tests/damage/matrix_test.ts", "simulation"],
   // A real node, from produce to consume.
