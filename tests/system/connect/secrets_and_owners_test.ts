@@ -1,6 +1,7 @@
 /** Connect widens no permission, and a connector does not outlive its owner's credential. */
 import { assert, assertEquals, assertStringIncludes } from "../../../lib/testing/assert.ts";
 import { waitFor } from "../../../lib/testing/wait.ts";
+import { buildBatch } from "../../../protocol/records/builder.ts";
 import { HTTP_SERVICES } from "../../../server/service_process/services.ts";
 import { sharedConnectState } from "../../../services/connect/core/connect_state.ts";
 import { ConnectApi, POLL } from "../../support/connect/connect_api.ts";
@@ -12,9 +13,10 @@ import {
   Credentials,
   plainJaas,
 } from "../../support/credentials.ts";
+import { produceBatch } from "../../support/wire_records.ts";
 import { SecuredBroker } from "../../support/secured_broker.ts";
 import { TemporaryDirectory } from "../../support/temporary_directory.ts";
-import { createTopic, produce } from "../../support/test_broker.ts";
+import { createTopic } from "../../support/test_broker.ts";
 
 const SECRET = "canary-0123456789";
 const JAAS_KEY = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
@@ -24,6 +26,12 @@ interface Fixture {
   readonly secured: SecuredBroker;
   readonly files: TemporaryDirectory;
   api(user: string | AuthHeaders, base?: string): ConnectApi;
+}
+
+async function produce({ admin }: SecuredBroker, topic: string, text: string): Promise<void> {
+  const record = { key: null, value: new TextEncoder().encode(text), timestamp: Date.now() };
+  const { errorCode } = await produceBatch(admin, topic, buildBatch([record]), { version: 9 });
+  assertEquals(errorCode, 0);
 }
 
 async function hidesValues({ secured, api }: Fixture): Promise<void> {
@@ -89,7 +97,7 @@ async function requiresExemption({ secured, api, files }: Fixture): Promise<void
     assertEquals(status, 400);
     assertStringIncludes(JSON.stringify(body), "add masked to takhin.mask.exempt.connectors");
   }
-  await produce(secured.admin, "orders", '{"email":"a"}');
+  await produce(secured, "orders", '{"email":"a"}');
   await api("admin").put("exempt-1", named);
   assertEquals(await waitForLines(named.file, (lines) => lines.length > 0), ['{"email":"a"}']);
   await api("admin").delete("exempt-1");
@@ -140,14 +148,14 @@ async function stopsOnRevocation(fixture: Fixture): Promise<void> {
   );
   await storeLegacy(fixture, "legacy", "carol");
   await storeLegacy(fixture, "orphan", "dave");
-  await produce(secured.admin, "lines", "before");
+  await produce(secured, "lines", "before");
   const running = [...Object.keys(owners), "legacy"];
   for (const name of running) await waitForLines(files.join(name), (lines) => lines.length > 0);
 
   await credentials.setScram("carol", null);
   await credentials.revokeKey("key");
   await credentials.setConfig(JAAS_KEY, plainJaas({ admin: "admin-secret" }));
-  await produce(secured.admin, "lines", "after");
+  await produce(secured, "lines", "after");
   await requireRevoked(fixture);
   for (const name of running) assertEquals(await Deno.readTextFile(files.join(name)), "before\n");
 
