@@ -14,6 +14,7 @@ import { checkMaskedTopics } from "./masked_topics.ts";
 import {
   addPluginError,
   checkConverters,
+  checkPlugin,
   checkPredicates,
   checkTransforms,
   recommendConverters,
@@ -37,7 +38,7 @@ async function checkConnector(
   { check, context }: Validation,
   plugin: SourceConnector | SinkConnector,
 ): Promise<void> {
-  if (!check.checkKeys(plugin.config)) return;
+  if (!checkPlugin(check, plugin)) return;
   try {
     for (const problem of await plugin.validate?.(check.resolved, context) ?? []) {
       check.add(problem);
