@@ -8,6 +8,7 @@
 import type { ClusterClient } from "../client/cluster.ts";
 import type { TopicImage } from "../cluster/image/metadata_image.ts";
 import type { BrokerConfig } from "../config/broker_config.ts";
+import type { MaskSources } from "../config/topic/mask_sources.ts";
 import type { Clock } from "../lib/async/clock.ts";
 import type { Pacer } from "../lib/async/pacer.ts";
 import type { LogFields, LogOutput } from "../lib/logging/log_output.ts";
@@ -53,6 +54,7 @@ export interface ServiceHost {
   readonly topics: ReadonlyMap<string, TopicImage>;
   /** The names of the topics that have config overrides. */
   readonly topicsWithConfigs: string[];
+  readonly maskSources: MaskSources;
 
   /** The partitions that this node leads in its metadata, but is too isolated to serve. */
   isolatedLeaders(): Promise<IsolatedLeaders>;

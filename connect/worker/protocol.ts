@@ -83,6 +83,8 @@ export interface NodeCalls {
 
   /** Sends an HTTP request to the schema registry: a POST if it has a body, and otherwise a GET. */
   requestRegistry(path: string, body: string | null): Promise<RegistryResponse>;
+  /** Whether a topic has fields that are masked for the worker's connector. */
+  isMasked(topic: string): boolean;
   resolveConfig(config: RawConfig): Promise<RawConfig>;
 
   taskState(run: number, state: "RUNNING" | "PAUSED"): void;

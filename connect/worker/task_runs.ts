@@ -110,6 +110,7 @@ export class TaskRuns {
     return {
       ...{ connectorName, taskId, taskCount, config, secrets, restore, isPaused: run.isPaused },
       client: this.connections.clientOptions(`connector-${role}-${connectorName}-${taskId}`),
+      isMasked: (topic) => channel.call("isMasked", topic),
       findPlugin(name, type) {
         const entry = catalog.find(kindOf({ type }), name);
         return entry?.type === type ? entry : null;

@@ -181,6 +181,7 @@ export class WorkerProcess {
       request: (id, frame) => requests.request(id, frame),
       disconnect: (id) => requests.disconnect(id),
       requestRegistry: (path, body) => requests.requestRegistry(path, body),
+      isMasked: (topic) => requests.isMasked(topic),
       resolveConfig: (config) => this.secrets.resolve(config, resolution),
       taskState: (run, state) => runs.get(run)?.onState(state),
       taskTopic: (run, topic) => runs.get(run)?.onTopic(topic),

@@ -7,6 +7,7 @@ import { ConnectionError } from "../../peers/connection.ts";
 import type { Caller } from "../../services/host.ts";
 import { REGISTRY } from "../../services/registry/mount.ts";
 import type { ConnectorAccess } from "../host/connect_guard.ts";
+import { isMasked } from "../host/fetch_guard.ts";
 import type { FrameConnection } from "../host/frame_connection.ts";
 import type { NodeParts } from "./node_parts.ts";
 
@@ -82,6 +83,11 @@ export class WorkerRequests {
   disconnect(id: number): void {
     this.connections.get(id)?.close();
     this.connections.delete(id);
+  }
+
+  isMasked(topic: string): boolean {
+    const { caller, isMaskExempt: appliesMasks = false } = this.identity;
+    return isMasked({ services: this.node.services, caller, appliesMasks }, topic);
   }
 
   async requestRegistry(path: string, body: string | null): Promise<RegistryResponse> {

@@ -53,7 +53,12 @@ export type StateChange =
   /** Belongs to the preceding topic. */
   | { readonly kind: "partition"; readonly index: number; readonly partition: PartitionImage }
   | { readonly kind: "topicRemoved"; readonly name: string }
-  | { readonly kind: "topicConfigs"; readonly name: string; readonly hasConfigs: boolean }
+  | {
+    readonly kind: "topicConfigs";
+    readonly name: string;
+    readonly hasConfigs: boolean;
+    readonly maskSources?: string;
+  }
   | { readonly kind: "acl"; readonly id: string; readonly acl: Acl | null }
   | { readonly kind: "config"; readonly defaults: ConfigValues; readonly perBroker: ConfigValues };
 

@@ -1,6 +1,7 @@
 /** The service process's copy of the node's topics, ACLs and configuration (`node/state_mirror.ts`). */
 import type { PartitionImage, TopicImage } from "../../../cluster/image/metadata_image.ts";
 import { BrokerConfig } from "../../../config/broker_config.ts";
+import type { MaskSources } from "../../../config/topic/mask_sources.ts";
 import { VersionedMap } from "../../../lib/collections/versioned_map.ts";
 import type { Acl } from "../../../security/acl.ts";
 import { Authorizer } from "../../../security/authorizer.ts";
@@ -12,6 +13,7 @@ export class MirroredState {
   readonly authorizer: Authorizer | null;
   readonly topicsWithConfigs = new Set<string>();
   topics: ReadonlyMap<string, TopicImage> = VersionedMap.empty();
+  maskSources: MaskSources = new Map();
   private readonly staged: (readonly StateChange[])[] = [];
 
   constructor({ staticConfigs, authorizer }: NodeSettings) {
@@ -28,10 +30,15 @@ export class MirroredState {
     this.applyTopics(changes);
     const acls = new Map<string, Acl>();
     const changedAcls: string[] = [];
+    let maskSources: Map<string, string> | undefined;
     for (const change of changes) {
       if (change.kind === "config") this.config.setDynamic(change.defaults, change.perBroker);
       else if (change.kind === "topicConfigs") {
         this.topicsWithConfigs[change.hasConfigs ? "add" : "delete"](change.name);
+        if (change.maskSources === this.maskSources.get(change.name)) continue;
+        this.maskSources = maskSources ??= new Map(this.maskSources);
+        if (change.maskSources === undefined) maskSources.delete(change.name);
+        else maskSources.set(change.name, change.maskSources);
       } else if (change.kind === "acl") {
         changedAcls.push(change.id);
         if (change.acl !== null) acls.set(change.id, change.acl);

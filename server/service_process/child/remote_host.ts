@@ -95,6 +95,10 @@ export class RemoteHost implements ServiceHost {
     return this.state.topics;
   }
 
+  get maskSources(): ServiceHost["maskSources"] {
+    return this.state.maskSources;
+  }
+
   get topicsWithConfigs(): string[] {
     return [...this.state.topicsWithConfigs];
   }

@@ -13,6 +13,7 @@ import {
 import { brokerConfigKey, type ConfigValues } from "../../../config/broker_config.ts";
 import type { Steps } from "../../../lib/async/pacer.ts";
 import { type Channel, ignoreClosed } from "../../../lib/ipc/channel.ts";
+import { MASK_SOURCES } from "../../../protocol/derived_topic.ts";
 import type { ChildCalls, StateChange } from "../protocol.ts";
 
 /** Serializing a message of this size takes less than a millisecond. */
@@ -58,7 +59,8 @@ function* imageChanges(
   for (const key of configKeys) {
     const { type, name } = configResourceOf(key);
     if (type !== ConfigResourceType.TOPIC) continue;
-    yield { kind: "topicConfigs", name, hasConfigs: image.configs.has(key) };
+    const maskSources = image.configs.get(key)?.get(MASK_SOURCES);
+    yield { kind: "topicConfigs", name, hasConfigs: image.configs.has(key), maskSources };
   }
   for (const id of aclIds) yield { kind: "acl", id, acl: image.acls.get(id) ?? null };
 }
