@@ -66,7 +66,6 @@ function commit(
   check: CommitPartitionCheck,
   { groupId, topics }: TxnOffsetCommitRequest,
 ): CoordinatorResult<GroupRecord, TxnOffsetCommitResponse> {
-  if (group === undefined) environment.context.admitNewId?.();
   const commitTimeMs = environment.context.now();
   const image = environment.context.image();
   const records: GroupRecord[] = [];
