@@ -2,6 +2,7 @@
 import { BROKER_CONFIGS, type BrokerConfigName } from "../../config/broker/mod.ts";
 import { BrokerConfig, brokerConfigKey, checkBrokerConfigs } from "../../config/broker_config.ts";
 import { REQUIRED } from "../../config/define.ts";
+import { hideUrlCredentials } from "../../lib/text/url_credentials.ts";
 import { type Command, ExitCode, JSON_OPTION, noArguments } from "../command.ts";
 import { environmentName } from "../config/keys.ts";
 import { CONFIG_OPTIONS, loadRawConfig, runStartupChecks } from "../config/options.ts";
@@ -53,7 +54,7 @@ function effectiveValues(rawConfig: RawConfig): EffectiveValue[] {
       : null;
     const value = config.value(name);
     const isSecret = value !== null && brokerConfigKey(name)!.type === "password";
-    return { name, value: isSecret ? null : value, isSecret, origin };
+    return { name, value: isSecret ? null : value && hideUrlCredentials(value), isSecret, origin };
   });
 }
 

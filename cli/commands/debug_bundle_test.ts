@@ -121,3 +121,13 @@ Deno.test("debug bundle: collects the on-disk state if the node is down", async 
   assertMatch(files.get("metadata_log.jsonl")!, /"name":"orders"/);
   assertMatch(files.get("manifest.json")!, /"name": "kafka\/topics.jsonl",\s+"bytes": 0/);
 });
+
+Deno.test("debug bundle: hides the credentials in a URL, like config show", async () => {
+  await using fixture = await observedNode();
+  const setting = "--set=sasl.oauthbearer.jwks.endpoint.url=https://id:s3cret@127.0.0.1/k?t=s3cret";
+  assertEquals((await fixture.bundle(setting)).code, 0);
+  const shown = await run("config", "show", "--given", setting);
+  for (const text of [(await unpack(fixture.to)).get("config.jsonl")!, shown.out]) {
+    assertMatch(text, /https:\/\/\[hidden\]@127.0.0.1\/k\?\[hidden\]/);
+  }
+});

@@ -2,6 +2,7 @@
 import { cpus, loadavg, release, totalmem, uptime } from "node:os";
 import { BrokerConfig, brokerConfigKey } from "../../config/broker_config.ts";
 import { readProcFile } from "../../lib/os/proc_file.ts";
+import { hideUrlCredentials } from "../../lib/text/url_credentials.ts";
 import { VERSION } from "../../lib/version.ts";
 import { originText, type RawConfig } from "../config/sources.ts";
 import type { Part } from "./bundle.ts";
@@ -26,7 +27,8 @@ function* configLines(rawConfig: RawConfig): Generator<string> {
   for (const [name, { origin }] of rawConfig) {
     const key = brokerConfigKey(name);
     const isPublic = key !== undefined && key.type !== "password";
-    const value = isPublic ? config.value(name) : "(hidden)";
+    const text = isPublic ? config.value(name) : "(hidden)";
+    const value = text && hideUrlCredentials(text);
     yield `${JSON.stringify({ name, value, from: originText(origin) })}\n`;
   }
 }

@@ -2,6 +2,7 @@
 import { brokerConfigKey } from "../../config/broker_config.ts";
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { type FileSystem, joinPath } from "../../lib/fs/files.ts";
+import { hideUrlCredentials } from "../../lib/text/url_credentials.ts";
 import { toJson } from "../../protocol/codec/json.ts";
 import {
   decodeMetadataRecord,
@@ -26,7 +27,8 @@ function withoutSecrets(record: MetadataRecord): MetadataRecord {
   const key = brokerConfigKey(name);
   const isPublic = resourceType !== ConfigResourceType.BROKER ||
     (key !== undefined && key.type !== "password");
-  return isPublic ? record : { ...record, data: { ...record.data, value: "(hidden)" } };
+  const value = isPublic ? hideUrlCredentials(record.data.value) : "(hidden)";
+  return { ...record, data: { ...record.data, value } };
 }
 
 /** Yields one line for each record in the directory's snapshots and segments. */
