@@ -30,7 +30,7 @@ const TUNING = /\b(?:timeout|cache|backoff)\b/;
 const URL_WITH_TLS = /[?&;]ssl(?:mode)?=/i;
 
 /** Turning a protection off requests nothing, unless the key itself names a weakening. */
-const OFF = /^(?:false|none|disabled?|plaintext)$/i;
+const OFF = /^(?:false|none|disabled?|plaintext|-1)$/i;
 const WEAKENING = anyWord("insecure|allow|skip|disable|ignore|trust|plaintext|no\\b");
 
 /** The Java connectors' own Kafka clients, whose connections Takhin never opens. */

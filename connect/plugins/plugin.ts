@@ -37,6 +37,8 @@ export interface RegisteredSchema {
   readonly schema: string;
   /** The definitions of the schemas that it refers to, dependencies first. */
   readonly references: readonly string[];
+  /** Set if a data contract rule requires writers to encrypt fields or the payload. */
+  readonly requiresEncryption?: true;
 }
 
 /** What the node grants to plugins. */

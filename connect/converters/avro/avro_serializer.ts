@@ -1,7 +1,7 @@
 /** Writes records in the schema registry's wire format: a zero byte, the schema ID in 4 bytes, and the value. */
 import { LRUCache } from "lru-cache";
 import { mismatch } from "../../data/check_value.ts";
-import { DataError } from "../../data/errors.ts";
+import { DataError, FatalError } from "../../data/errors.ts";
 import type { Schema } from "../../data/schema.ts";
 import type { Value } from "../../data/value.ts";
 import type { Awaitable, RegisteredSchema, SchemaRegistry } from "../../plugins/plugin.ts";
@@ -147,6 +147,12 @@ export class AvroSerializer {
     if (registered === null) {
       const missing = id >= 0 ? `schema ${id}` : `subject ${subject}`;
       throw new DataError(`${missing} not found in the schema registry. Register it first.`);
+    }
+    if (registered.requiresEncryption) {
+      throw new FatalError(
+        `Schema ${registered.id} has an encryption rule, which Takhin cannot apply. Run the ` +
+          "connector on the Java runtime, or remove the rule.",
+      );
     }
     this.pinned.set(subject, registered);
     return registered;

@@ -24,6 +24,17 @@ interface SchemaBody {
   readonly schema: string;
   readonly schemaType?: string;
   readonly references?: readonly { readonly subject: string; readonly version: number }[];
+  readonly ruleSet?: { readonly domainRules?: Rule[]; readonly encodingRules?: Rule[] };
+}
+
+interface Rule {
+  readonly type?: string;
+  readonly disabled?: boolean;
+}
+
+function hasEncryptionRule({ ruleSet }: SchemaBody): boolean {
+  return [ruleSet?.domainRules, ruleSet?.encodingRules].flat()
+    .some((rule) => /^ENCRYPT/i.test(rule?.type ?? "") && !rule?.disabled);
 }
 
 function subjectPath(subject: string): string {
@@ -121,7 +132,13 @@ export class RegistryClient implements SchemaRegistry {
       }
     };
     await visit(root);
-    return { id: root.id, type: root.schemaType ?? "AVRO", schema: root.schema, references };
+    const schema = {
+      id: root.id,
+      type: root.schemaType ?? "AVRO",
+      schema: root.schema,
+      references,
+    };
+    return hasEncryptionRule(root) ? { ...schema, requiresEncryption: true } : schema;
   }
 
   private async lookUp(path: string, body: string | null = null): Promise<SchemaBody | null> {
