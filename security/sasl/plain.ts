@@ -79,9 +79,13 @@ export class PlainUsers {
     return this.users.has(user);
   }
 
+  passwordOf(user: string): string | undefined {
+    return this.users.get(user)?.password;
+  }
+
   exchange(): SaslExchange {
     return plainExchange(
-      { get: (user) => this.users.get(user)?.password },
+      { get: (user) => this.passwordOf(user) },
       (user) => this.users.get(user)!.revocation,
     );
   }
