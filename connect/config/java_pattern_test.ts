@@ -52,3 +52,9 @@ Deno.test("parsePatternList: splits at unescaped commas and ignores case", () =>
   assertEquals(patterns.map(({ source }) => source), ["public\\.orders", "x{1,2}"]);
   assertEquals(patterns.map((pattern) => pattern.matches("Public.ORDERS")), [true, false]);
 });
+
+Deno.test("JavaPattern: rejects a pattern that is too large before its first match", () => {
+  assertEquals(new JavaPattern("(a)|".repeat(1000)).matches("a"), true);
+  assertThrows(() => new JavaPattern("(a)|".repeat(1001)), InvalidValue, "more than 1000");
+  assertThrows(() => new JavaPattern("a".repeat(65_536)), InvalidValue, "too large");
+});

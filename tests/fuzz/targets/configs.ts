@@ -2,6 +2,7 @@ import { BROKER_CONFIGS } from "../../../config/broker/mod.ts";
 import type { ConfigKey } from "../../../config/define.ts";
 import { GROUP_CONFIGS } from "../../../config/group_configs.ts";
 import { canonicalValue, ConfigError } from "../../../config/parse.ts";
+import { replaceReferences } from "../../../config/provider_references.ts";
 import { TOPIC_CONFIGS } from "../../../config/topic/topic_configs.ts";
 import { parseMask } from "../../../config/mask_fields.ts";
 import { InvalidValue, parseList } from "../../../connect/config/config_def.ts";
@@ -12,8 +13,10 @@ import { ManualClock } from "../../../lib/testing/manual_clock.ts";
 import { PathError } from "../../../lib/text/json_path.ts";
 import { parseProperties } from "../../../lib/text/properties.ts";
 import { parseBytes, parseDurationMs } from "../../../lib/text/units.ts";
+import { aclHostProblem } from "../../../security/acl_host.ts";
 import { nameMapper } from "../../../security/certificate_names.ts";
 import { parseJaasFile } from "../../../security/jaas_config.ts";
+import { kerberosMapper } from "../../../security/kerberos_names.ts";
 import { KIB, MIB, type Target } from "../harness.ts";
 
 const DATE_PATTERN = "EEE yyyy-MMM-dd'T'HH:mm:ss.SSS Z";
@@ -45,6 +48,22 @@ export const CONFIG_TARGETS: readonly Target[] = [{
     "1@[::1]:9093",
     "User:a;192.0.2.0/24",
   ],
+}, {
+  name: "provider reference",
+  parse: (input) => replaceReferences(input, ({ key }) => key),
+  errors: [],
+  samples: ["a⟦${file:/b:c}⟧${env:D}${e}"],
+  regressions: [["${a:b}⟦${a:⟧", 2 * MIB]],
+}, {
+  name: "ACL host",
+  parse: aclHostProblem,
+  errors: [],
+  samples: ["192.0.2.0/24", "2001:db8::/32"],
+}, {
+  name: "Kerberos mapping rule",
+  parse: (input) => kerberosMapper([input], "A"),
+  errors: [SyntaxError],
+  samples: ["RULE:[2:$1@$0](.*@A)s/@.*//g/L", "DEFAULT"],
 }, {
   name: "Java pattern",
   // The runtime compiles a pattern at its first use, and may reject it only then.

@@ -11,6 +11,10 @@ import { readResponse } from "../../../lib/net/keep_alive/response_reader.ts";
 import { elements, textOf } from "../../../lib/object_store/s3/xml.ts";
 import { SaslAuthenticationError } from "../../../security/sasl/exchange.ts";
 import * as scram from "../../../security/sasl/scram_messages.ts";
+import {
+  CredentialsError,
+  parseCredentials,
+} from "../../../server/http/authentication/credentials.ts";
 import { bytesOf, MIB, type Target } from "../harness.ts";
 
 const PACKET_BYTES = 61;
@@ -55,6 +59,13 @@ export const NETWORK_TARGETS: readonly Target[] = [
       "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n⟦2;a=b\r\nab\r\n⟧0\r\nA: b\r\n\r\n",
       "HTTP/1.0 500\r\nConnection: close\r\n\r\n⟦a⟧",
     ],
+  },
+  {
+    name: "Authorization header",
+    parse: (input) =>
+      parseCredentials(new Headers({ authorization: input.replace(/[^ -\xff]/g, "") }), 1),
+    errors: [CredentialsError],
+    samples: ["Basic ⟦YWJj⟧YTpi", "Bearer a.b.c"],
   },
   {
     name: "S3 XML",

@@ -1,5 +1,7 @@
 import { readRecordFile } from "../../../client/record_files/read/read.ts";
 import { type ReadOptions, RecordFileError } from "../../../client/record_files/types.ts";
+import { DataError } from "../../../connect/data/errors.ts";
+import { parseNumber } from "../../../connect/transforms/kafka/numbers.ts";
 import { CsvParser, CsvSyntaxError } from "../../../lib/text/csv_parser.ts";
 import { compilePattern, PatternError } from "../../../lib/text/re2.ts";
 import { JsonMasker } from "../../../services/console/records/json_masker.ts";
@@ -58,6 +60,11 @@ export const RECORD_TARGETS: readonly Target[] = [{
     '$.a contains {"toString":1}',
     1,
   ], ["$.a contains ⟦[⟧1⟦]⟧", 64 * KIB]],
+}, {
+  name: "Java number",
+  parse: (input) => [parseNumber(input, "int64"), parseNumber(input, "float32")],
+  errors: [DataError],
+  samples: ["-⟦0⟧12", " 16777217.⟦0⟧e0f "],
 }, {
   name: "RE2 pattern",
   parse: compilePattern,
