@@ -9,6 +9,7 @@ export const SIZE_LIMIT = "max.message.bytes";
 export const TIERING = "remote.storage.enable";
 export const UPLOAD_LAG = "takhin.remote.lag.ms";
 const TIERING_DISABLED = "remote.log.delete.on.disable";
+const ACCEPTS_DEAD_LETTERS = "errors.deadletterqueue.group.enable";
 
 /** The configs that `derivedConfigs` reads. */
 export const INHERITED_KEYS: readonly string[] = [
@@ -18,6 +19,7 @@ export const INHERITED_KEYS: readonly string[] = [
   TIERING,
   UPLOAD_LAG,
   TIERING_DISABLED,
+  ACCEPTS_DEAD_LETTERS,
 ];
 
 const KAFKA_SIZE_LIMIT = 1_048_588;
@@ -87,7 +89,9 @@ function masking(sources: Sources, existing?: DescribedTopic): TopicConfigs {
   );
   if (listed.has("*") || sources.every(({ name }) => listed.has(name))) return {};
   const list = [...new Set([...listed, ...sources.map(({ name }) => name)])].sort().join(",");
-  return { [MASK_SOURCES]: list.length > MASK_SOURCES_LENGTH_MAX ? "*" : list };
+  // Dead letters can come from any topic, and state does not keep their origin headers.
+  const hasAnyOrigin = sources.some(({ overrides }) => overrides[ACCEPTS_DEAD_LETTERS] === "true");
+  return { [MASK_SOURCES]: hasAnyOrigin || list.length > MASK_SOURCES_LENGTH_MAX ? "*" : list };
 }
 
 /** Returns the configs for a new topic, or those that the `existing` one lacks. It never weakens a topic. */

@@ -1,5 +1,6 @@
 /** Sends dead letters as Produce requests of this node, whichever broker leads their partition. */
 import type { ProduceBatch } from "../broker/share/dead_letters/dead_letter_writer.ts";
+import { requireEncryptingLeader } from "../client/admin/derived_topics.ts";
 import { type ClusterClient, requireNoError } from "../client/cluster.ts";
 import { ACKS_ALL } from "../cluster/replicas/partition.ts";
 import { Produce } from "../protocol/messages/00_produce.ts";
@@ -11,9 +12,10 @@ const TIMEOUT_MS = 10_000;
 /** The client is created on first use, and closed with the host. */
 export function deadLetterProducer(host: () => NodeServiceHost): ProduceBatch {
   let client: ClusterClient | null = null;
-  return async ({ name, id: topicId }, index, records) => {
+  return async ({ name, id: topicId }, index, records, isEncrypted) => {
     if (client === null) host().share(client = host().internalClient("share-dead-letters"));
     try {
+      if (isEncrypted) await requireEncryptingLeader(client, name, index);
       const { responses } = await client.sendToLeader(name, index, Produce, {
         acks: ACKS_ALL,
         timeoutMs: TIMEOUT_MS,

@@ -35,6 +35,7 @@ import type { PeerConnections } from "../peers/peer_connections.ts";
 import { DeadLetterWriter } from "../broker/share/dead_letters/dead_letter_writer.ts";
 import { deadLetterProducer } from "./dead_letter_producer.ts";
 import type { Environment } from "./environment.ts";
+import { shareGroupTopics } from "./share_group_topics.ts";
 
 export interface NodeComponents {
   readonly nodeId: number;
@@ -153,7 +154,11 @@ function createShareServices(
   const { shareCoordinator, sharePersister } = parts.coordinators;
   const logger = areas.of("group");
   const produce = deadLetterProducer(parts.serviceHost);
-  const deadLetters = new DeadLetterWriter({ clock, logger, services, produce });
+  const groupTopics = async (groupId: string) => {
+    using client = parts.serviceHost().internalClient("share-dead-letters");
+    return await shareGroupTopics(client, groupId);
+  };
+  const deadLetters = new DeadLetterWriter({ clock, logger, services, produce, groupTopics });
   const shareLeader = new ShareLeader({
     config,
     clock,

@@ -246,6 +246,7 @@ export class NodeServiceHost implements ServiceHost {
     const client = new Client(host, port, this.options.listener, "broker");
     client.identify(principal);
     client.isNode = !("caller" in identity);
+    client.isConnector = "caller" in identity && Boolean(identity.connector);
     client.clientId = clientId;
     return client;
   }

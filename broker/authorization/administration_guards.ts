@@ -4,11 +4,13 @@ import { apiKeyNameOf } from "../../config/api_keys.ts";
 import { CONNECT_TOPICS } from "../../config/internal_topics.ts";
 import { duplicatesInSteps, filterInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { ZERO_UUID } from "../../protocol/codec/uuid.ts";
+import { INHERITED_KEYS } from "../../protocol/derived_topic.ts";
 import { ErrorCode, errorMessage } from "../../protocol/errors.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
 import { DeleteTopics } from "../../protocol/messages/20_delete_topics.ts";
 import {
   DescribeConfigs,
+  type DescribeConfigsRequest,
   type DescribeConfigsResponse,
 } from "../../protocol/messages/32_describe_configs.ts";
 import { AlterConfigs } from "../../protocol/messages/33_alter_configs.ts";
@@ -17,6 +19,7 @@ import type { Api, Fields } from "../../protocol/schema/schema.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../storage/topic_partition.ts";
 import { reportedGroup } from "../share/leader/in_flight_report.ts";
 import type { Access } from "./access.ts";
+import { DEAD_LETTER_KEYS } from "./dead_letter_changes.ts";
 import { authorizeEach, type Guard, guard, withDenied } from "./guard.ts";
 
 const { TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED } =
@@ -160,7 +163,17 @@ function* withVisibleTopics(
   return { ...response, results: [{ ...result, configs: [header, ...visible] }] };
 }
 
+/** A sink task must know the configs that its dead-letter topic inherits, even if its owner may not describe them. */
+function isInheritanceQuery({ resources }: DescribeConfigsRequest, access: Access): boolean {
+  if (!access.context.client.isConnector || resources.length !== 1) return false;
+  const [{ resourceType, resourceName, configurationKeys: keys }] = resources;
+  return resourceType === ConfigResourceType.TOPIC && keys?.length === INHERITED_KEYS.length &&
+    keys.every((key) => INHERITED_KEYS.includes(key)) &&
+    access.permitsQuietly("DESCRIBE", "TOPIC", resourceName);
+}
+
 const describeConfigs = guard(DescribeConfigs, function* (request, access) {
+  if (isInheritanceQuery(request, access)) return { request };
   const groupId = reportedGroup(request);
   if (groupId !== undefined) {
     access.require("DESCRIBE", "GROUP", groupId);
@@ -184,6 +197,11 @@ function mayAlterApiKeys({ configs }: AlteredResource, access: Access): boolean 
     access.permits("ALTER", "CLUSTER");
 }
 
+/** A relayed request has this node's principal, which would become the owner of the dead letters. */
+function relaysDeadLetters({ configs }: AlteredResource, { context }: Access): boolean {
+  return context.isRelayed === true && configs.some(({ name }) => DEAD_LETTER_KEYS.includes(name));
+}
+
 /** The guard for both AlterConfigs and IncrementalAlterConfigs. */
 const alterConfigsGuard = <Q extends Fields, S extends Fields>(api: Api<Q, S>): Guard =>
   guard(api as unknown as typeof AlterConfigs, function* (request, access) {
@@ -195,7 +213,7 @@ const alterConfigsGuard = <Q extends Fields, S extends Fields>(api: Api<Q, S>): 
     const errorCode = CLUSTER_AUTHORIZATION_FAILED;
     const [resources, denied] = yield* authorizeEach(
       allowed,
-      (resource) => mayAlterApiKeys(resource, access),
+      (resource) => mayAlterApiKeys(resource, access) && !relaysDeadLetters(resource, access),
       ({ resourceType, resourceName }) => ({
         resourceType,
         resourceName,

@@ -8,6 +8,10 @@ import { type ApiError, checkRecordLimit } from "../../cluster/controller/operat
 import { ConfigResourceType } from "../../cluster/image/metadata_image.ts";
 import { forEachInSteps, mapInSteps, type Steps } from "../../lib/async/pacer.ts";
 import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
+import {
+  authorizeDeadLetterChange,
+  withDeadLetterOwner,
+} from "../authorization/dead_letter_changes.ts";
 import type { RequestContext } from "../dispatch/api_handler.ts";
 import { localOrForwarded } from "../dispatch/forwarding.ts";
 import { inSteps } from "../dispatch/incremental.ts";
@@ -125,7 +129,13 @@ function applyRemaining<R>(
 ): Promise<ApiError[]> {
   return localOrForwarded(
     context,
-    () => decide([...changes.values()]),
+    async () =>
+      decide(
+        await inSteps(
+          context,
+          mapInSteps([...changes.values()], (change) => withDeadLetterOwner(change, context)),
+        ),
+      ),
     async () => (await forward([...changes.keys()])).responses,
   );
 }
@@ -134,7 +144,7 @@ function applyRemaining<R>(
 interface Prepared<R> {
   readonly done: Map<R, { readonly errorCode: number; readonly errorMessage: string | null }>;
   readonly changes: Map<R, ResourceChange>;
-  /** At most two: for this broker and for all brokers. */
+  /** For this broker, for all brokers, and for each group whose dead-letter configs change. */
   readonly dryRuns: Map<R, DryRun>;
 }
 
@@ -160,7 +170,9 @@ function* prepare<R extends AlteredResource>(
         throw new KafkaError("INVALID_REQUEST", "Each resource must appear at most once.");
       }
       const change = preprocess(resource);
-      const dryRun = change && (yield* checkSecurityChange(change, replacesAll, context));
+      const dryRun = change &&
+        (authorizeDeadLetterChange(change, replacesAll, context) ??
+          (yield* checkSecurityChange(change, replacesAll, context)));
       if (dryRun !== null) dryRuns.set(resource, dryRun);
       if (change === null) done.set(resource, { errorCode: ErrorCode.NONE, errorMessage: null });
       else changes.set(resource, change);

@@ -7,9 +7,11 @@ import { StatusCode } from "../../coordinator/group/streams/topology/status.ts";
 import type { TopicInfo } from "../../coordinator/group/streams/topology/topology.ts";
 import { abbreviate } from "../../coordinator/group/streams/topology/topology_check.ts";
 import { filterInSteps } from "../../lib/async/pacer.ts";
+import type { TopicConfigs } from "../../protocol/derived_topic.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { StreamsGroupHeartbeat } from "../../protocol/messages/88_streams_group_heartbeat.ts";
 import { Access } from "../authorization/access.ts";
+import { inheritedConfigs } from "../configs/inherited.ts";
 import { apiHandler, type RequestContext } from "../dispatch/api_handler.ts";
 import { CONTROLLER_DEFAULT } from "./shared/auto_topic_creation.ts";
 import { onBehalfOfClient } from "./shared/forwarded_creation.ts";
@@ -26,11 +28,27 @@ async function unauthorizedTopics(names: string[], context: RequestContext): Pro
   return await context.services.pacer.run(denied);
 }
 
+/** Only a join has the topology, so the sources are read from the group. */
+async function configsFromSources(
+  groupId: string,
+  { services }: RequestContext,
+): Promise<TopicConfigs> {
+  const { topology } = await services.groups.readInSteps(
+    groupId,
+    ({ streams }) => streams.describe(groupId),
+  );
+  const sources = new Set(
+    topology?.subtopologies?.flatMap(({ sourceTopics = [] }) => sourceTopics),
+  );
+  return inheritedConfigs("state", [...sources], services);
+}
+
 /**
  * Starts creating the topics without waiting, or none of them if the client may not create all.
  * Returns the problem to report to the client, or null.
  */
 async function createInternalTopics(
+  groupId: string,
   topics: readonly TopicInfo[],
   backoffMs: number,
   context: RequestContext,
@@ -40,12 +58,18 @@ async function createInternalTopics(
   if (denied.length > 0) {
     return `Unauthorized to CREATE on topics ${abbreviate(denied.join(", "))}.`;
   }
+  const inherited = Object.entries(await configsFromSources(groupId, context));
   const definitions = topics.map(({ name, partitions, replicationFactor, topicConfigs }) => ({
     name,
     numPartitions: partitions,
     replicationFactor: replicationFactor || CONTROLLER_DEFAULT,
     assignments: [],
-    configs: topicConfigs.map(({ key, value }) => ({ name: key, value })),
+    configs: [
+      ...topicConfigs.map(({ key, value }) => ({ name: key, value })),
+      ...inherited.filter(([name]) => !topicConfigs.some(({ key }) => key === name)).map((
+        [name, value],
+      ) => ({ name, value })),
+    ],
   }));
   const { autoTopics } = context.services;
   const errors = autoTopics.createWithBackoff(definitions, onBehalfOfClient(context), backoffMs);
@@ -68,7 +92,7 @@ export const streamsGroupHeartbeat = apiHandler({
     );
     if (missingTopics.length === 0) return response;
     const backoffMs = BACKOFF_HEARTBEATS * response.heartbeatIntervalMs;
-    const problem = await createInternalTopics(missingTopics, backoffMs, context);
+    const problem = await createInternalTopics(request.groupId, missingTopics, backoffMs, context);
     if (problem === null) return response;
     const status = response.status.map((each) =>
       each.statusCode === StatusCode.MISSING_INTERNAL_TOPICS

@@ -3,6 +3,7 @@ import { partitionName } from "../../client/admin/group_offsets.ts";
 import type { Record as KafkaRecord } from "../../protocol/records/read.ts";
 import type { ConnectRecord, RecordOrigin, SinkRecord } from "../data/record.ts";
 import type { SinkPartition, SinkPosition, SinkTask } from "../plugins/plugin.ts";
+import { requireUnmaskedOrigins } from "./dead_letter_origins.ts";
 import type { DeadLetterWriter } from "./dead_letter_writer.ts";
 import {
   BadRecord,
@@ -87,6 +88,8 @@ export class SinkDelivery {
     const { control, converters, transforms } = this.options;
     const { topic, partition, records } = run;
     control.useTopic(topic);
+    const { isMasked } = control.options;
+    if (isMasked !== undefined) await requireUnmaskedOrigins(topic, records, isMasked);
     const slots: Slot<ConnectRecord>[] = await converters.decode(topic, partition, records);
     await transforms.apply(slots);
     for (let i = 0; i < slots.length; i++) {

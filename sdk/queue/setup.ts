@@ -1,7 +1,12 @@
 /** Creates a queue's topics and configures its share group. */
 import { createTopicIfMissing } from "../../client/admin/create_topic.ts";
-import { isTieringRejected, TIERING, tieringOf } from "../../client/admin/tiering.ts";
+import {
+  describeInherited,
+  inheritConfigs,
+  withSupportedConfigs,
+} from "../../client/admin/derived_topics.ts";
 import { type ClusterClient, requireNoError } from "../../client/cluster.ts";
+import { derivedConfigs } from "../../protocol/derived_topic.ts";
 import { ErrorCode, errorMessage, KafkaError } from "../../protocol/errors.ts";
 import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
 import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
@@ -116,25 +121,28 @@ function awaitOffsetReset(cluster: ClusterClient, group: string, expected: strin
   });
 }
 
-/** The topic is tiered if the queue is, because a restored group does not deliver its failed jobs again. */
+/** The queue's topic may not exist yet, so the requested configs count as a source too. */
 async function setUpDeadLetters(
   cluster: ClusterClient,
   name: string,
   source: string,
-  { replicationFactor, topicConfigs: sourceConfigs }: SetupOptions,
+  { replicationFactor, topicConfigs: sourceConfigs = {} }: SetupOptions,
 ): Promise<void> {
-  const setUp = async (topicConfigs: Configs) => {
-    if (await createIfMissing(cluster, name, { partitions: 1, replicationFactor, topicConfigs })) {
-      return;
-    }
-    await setConfigs(cluster, TOPIC_RESOURCE, name, topicConfigs);
-  };
-  const isTiered = String(sourceConfigs?.[TIERING]) === "true" ||
-    await tieringOf(cluster, source) !== null;
-  await setUp({ ...DEAD_LETTER_CONSENT, ...isTiered && { [TIERING]: "true" } }).catch((error) => {
-    if (!isTiered || !isTieringRejected(error)) throw error;
-    return setUp(DEAD_LETTER_CONSENT);
-  });
+  const requested = entriesOf(sourceConfigs).map((
+    { name, value },
+  ) => [name, value.trim().toLowerCase()]);
+  const sources = [
+    await describeInherited(cluster, source, { mayBeMissing: true }),
+    { name: source, overrides: Object.fromEntries(requested) },
+  ];
+  const isCreated = await withSupportedConfigs(
+    { ...DEAD_LETTER_CONSENT, ...derivedConfigs("dead-letters", sources) },
+    (topicConfigs) =>
+      createIfMissing(cluster, name, { partitions: 1, replicationFactor, topicConfigs }),
+  );
+  if (isCreated) return;
+  await setConfigs(cluster, TOPIC_RESOURCE, name, DEAD_LETTER_CONSENT);
+  await inheritConfigs(cluster, "dead-letters", sources, name);
 }
 
 /** The topic is created last, so that a running worker cannot fetch from it with the old configs. */

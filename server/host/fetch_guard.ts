@@ -15,6 +15,9 @@ import { HttpAudit } from "../audit/http_audit.ts";
 import type { Services } from "../../broker/dispatch/services.ts";
 import { maskSourcesOf } from "../../cluster/image/mask_sources.ts";
 import { withCopies } from "../../config/topic/mask_sources.ts";
+import { MASK_SOURCES } from "../../protocol/derived_topic.ts";
+import { AlterConfigs } from "../../protocol/messages/33_alter_configs.ts";
+import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import type { Caller } from "../../services/host/caller.ts";
 import { ReadDeniedError } from "../../services/host/read_denied.ts";
 
@@ -49,6 +52,9 @@ export class FetchGuard {
   check({ key }: Api, body: object): void {
     if (!this.options.appliesMasks && (key === Fetch.key || key === ShareFetch.key)) {
       this.requireUnmasked(body as Draft<typeof Fetch.request>);
+    }
+    if (key === AlterConfigs.key || key === IncrementalAlterConfigs.key) {
+      this.protectMaskSources(body as Draft<typeof AlterConfigs.request>, key === AlterConfigs.key);
     }
     if (key === Produce.key) this.denySchemaTopicWrites(body as Draft<typeof Produce.request>);
   }
@@ -94,6 +100,23 @@ export class FetchGuard {
       `Writing to ${SCHEMAS_TOPIC} could bypass takhin.mask.fields. Use the schema registry's API, ` +
         "or a role that takhin.mask.exempt.role exempts.",
     );
+  }
+
+  private protectMaskSources(
+    { resources = [] }: Draft<typeof AlterConfigs.request>,
+    replacesAll: boolean,
+  ): void {
+    const { services: { config, image }, caller } = this.options;
+    if (masksForRole(config, caller.role).length === 0) return;
+    for (const { resourceName = "", configs = [] } of resources) {
+      const isChanged = configs.some(({ name }) => name === MASK_SOURCES) ||
+        (replacesAll && maskSourcesOf(image).has(resourceName));
+      if (!isChanged) continue;
+      this.logDenial("AlterConfigs", "ALTER_CONFIGS", resourceName);
+      throw new ReadDeniedError(
+        `Changing ${MASK_SOURCES} could bypass takhin.mask.fields. Use \`takhin topic alter\`.`,
+      );
+    }
   }
 
   private logDenial(request: string, operation: string, topic: string): void {

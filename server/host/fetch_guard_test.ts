@@ -2,8 +2,10 @@ import { fetchBatches } from "../../client/consumer/fetch.ts";
 import { assertEquals, assertRejects } from "../../lib/testing/assert.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
+import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
 import { ANONYMOUS } from "../../security/principal.ts";
 import { type Caller, ReadDeniedError } from "../../services/host.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
 import { TestCluster } from "../../tests/support/test_cluster.ts";
 
 const CALLER: Caller = {
@@ -44,4 +46,15 @@ Deno.test("fetch guard: a masked topic needs a masking client, by name or ID and
       await assertRejects(() => plain.sendToNode(node, Fetch, request, version), ReadDeniedError);
     }
   }
+});
+
+Deno.test("fetch guard: a caller with masks cannot remove a topic's inherited rules", async () => {
+  await using node = await TestBroker.start({ "takhin.mask.fields": "orders:email" });
+  using client = node.broker.serviceHost.clientOf({ ...CALLER, role: "admin" });
+  const configs = [{ name: "takhin.mask.sources", value: null, configOperation: 1 }];
+  const resources = [{ resourceType: 2, resourceName: "changelog", configs }];
+  await assertRejects(
+    () => client.request(IncrementalAlterConfigs, { resources }),
+    ReadDeniedError,
+  );
 });

@@ -5,36 +5,31 @@
 import type { TopicImage } from "../../../cluster/image/metadata_image.ts";
 import type { Partition } from "../../../cluster/replicas/partition.ts";
 import type { ReplicaManager } from "../../../cluster/replicas/replica_manager.ts";
-import {
-  DEAD_LETTER_AUTO_CREATE,
-  DEAD_LETTER_CONSENT,
-} from "../../../config/dead_letter_configs.ts";
+import { GROUP_METADATA_TOPIC } from "../../../config/internal_topics.ts";
 import type {
   DeadLetterRange,
   DeadLetterSink,
 } from "../../../coordinator/share/dead_letter_sink.ts";
 import type { SharePartitionKey } from "../../../coordinator/share/persister.ts";
 import { coordinatorKey } from "../../../coordinator/share/state/keys.ts";
-import { type Clock, sleep } from "../../../lib/async/clock.ts";
+import type { Clock } from "../../../lib/async/clock.ts";
 import { ConcurrencyLimit } from "../../../lib/async/concurrency_limit.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { RateLimitedWarning } from "../../../lib/logging/rate_limited_warning.ts";
-import { ErrorCode, errorName, KafkaError } from "../../../protocol/errors.ts";
-import { CreateTopics } from "../../../protocol/messages/19_create_topics.ts";
+import { KafkaError } from "../../../protocol/errors.ts";
 import { BatchBuilder } from "../../../protocol/records/builder.ts";
-import type { ControllerChannel } from "../../dispatch/controller_channel.ts";
 import {
   copiesRecords,
   DeadLetterTopicError,
   deadLetterTopicOf,
   type Destination,
   findDestination,
-  type Metadata,
-  requireAllowedName,
 } from "./destination.ts";
 import { DeadLetterFailures } from "./failures.ts";
 import { type Content, deadLetter, type Omission, type Origin, sizeOf } from "./letters.ts";
+import { authorizeCopy } from "./owner.ts";
 import { type ReaderServices, SourceReader, type SourceRecord } from "./source_reader.ts";
+import { createIfMissing, type SetupServices, updateExisting } from "./topic_setup.ts";
 
 /** How many share-partitions write at a time. Each holds one source batch and a few MiB of copies. */
 const JOBS_MAX = 8;
@@ -43,20 +38,16 @@ const JOBS_MAX = 8;
 const BATCH_BYTES = 256 * 1024;
 const OFFSETS_PER_BATCH_MAX = 500;
 
-/** How long a write waits for a topic that it has created to appear in this broker's metadata. */
-const CREATION_WAIT_MS_MAX = 5000;
-const CREATION_POLL_MS = 10;
-
 /** Appends a batch with acks=all, on any broker. Rejects if it may not be committed. */
 export type ProduceBatch = (
   topic: TopicImage,
   partition: number,
   batch: Uint8Array,
+  isEncrypted: boolean,
 ) => Promise<void>;
 
-export interface WriterServices extends ReaderServices, Metadata {
+export interface WriterServices extends ReaderServices, SetupServices {
   readonly replicas: ReplicaManager;
-  readonly controllerChannel: ControllerChannel;
 }
 
 export interface DeadLetterWriterOptions {
@@ -65,6 +56,7 @@ export interface DeadLetterWriterOptions {
   /** Not called before the first dead letter or `isEnabled`. */
   readonly services: () => WriterServices;
   readonly produce: ProduceBatch;
+  readonly groupTopics: (groupId: string) => Promise<string[]>;
 }
 
 interface Request extends PromiseWithResolvers<void> {
@@ -100,16 +92,35 @@ export class DeadLetterWriter implements DeadLetterSink {
   /** The jobs that still accept ranges. */
   private readonly gathering = new Map<string, Job>();
   private readonly omissions: RateLimitedWarning;
+  private readonly failedUpdates: RateLimitedWarning;
+  private readonly failedLookups: RateLimitedWarning;
 
   constructor(private readonly options: DeadLetterWriterOptions) {
     const { clock, logger } = options;
     this.jobs = new ConcurrencyLimit(JOBS_MAX, clock);
     this.failures = new DeadLetterFailures(clock, (groupId) => this.isEnabled(groupId));
     this.omissions = new RateLimitedWarning("dead letter written without a copy", logger, clock);
+    this.failedUpdates = new RateLimitedWarning(
+      "failed to update dead-letter topic",
+      logger,
+      clock,
+    );
+    this.failedLookups = new RateLimitedWarning("failed to list share group topics", logger, clock);
   }
 
   isEnabled(groupId: string): boolean {
     return deadLetterTopicOf(groupId, this.options.services().image) !== "";
+  }
+
+  /** Returns none if the coordinator is unavailable. That is safe, because every write is authorized too. */
+  async sourcesOf(groupId: string): Promise<string[]> {
+    if (!this.options.services().image.topicsByName.has(GROUP_METADATA_TOPIC)) return [];
+    try {
+      return await this.options.groupTopics(groupId);
+    } catch (error) {
+      this.failedLookups.log({ group: groupId, error: String(error) });
+      return [];
+    }
   }
 
   /** Ranges that are passed together share their reads and their batches. */
@@ -157,40 +168,16 @@ export class DeadLetterWriter implements DeadLetterSink {
     if (partition?.topicId !== topicId) throw new KafkaError("NOT_LEADER_OR_FOLLOWER");
     // A record of the dead-letter topic is already there, and writing it again would never end.
     if (name === "" || name === topic) return;
-    await this.createIfMissing(name, partition);
+    const source = partition.topic;
+    const setup = { name, source, owner: authorizeCopy(groupId, source, name, services) };
+    await createIfMissing(setup, services);
+    if (copiesRecords(groupId, services)) {
+      // A topic that does not accept dead letters must not be altered.
+      findDestination(name, services);
+      const error = await updateExisting(setup, services);
+      if (error !== null) this.failedUpdates.log({ topic: name, error });
+    }
     await this.writeLetters(job, partition, findDestination(name, services));
-  }
-
-  /** The topic is encrypted and tiered if the first source topic is, so that its copies are as safe. */
-  private async createIfMissing(name: string, source: Partition): Promise<void> {
-    const services = this.options.services();
-    const { config, controllerChannel, clock } = services;
-    if (services.image.topicsByName.has(name) || !config.boolean(DEAD_LETTER_AUTO_CREATE)) return;
-    requireAllowedName(name, config);
-    const isTiered = source.log.config.remote !== null &&
-      !config.boolean("takhin.remote.read.only");
-    const configs = Object.entries({
-      [DEAD_LETTER_CONSENT]: "true",
-      "cleanup.policy": "delete",
-      ...source.log.config.encrypted && { "takhin.encryption": "true" },
-      ...isTiered && { "remote.storage.enable": "true" },
-    }).map(([name, value]) => ({ name, value }));
-    const timeoutMs = CREATION_WAIT_MS_MAX;
-    const topics = [{ name, numPartitions: -1, replicationFactor: -1, configs }];
-    const response = await controllerChannel.request(
-      CreateTopics,
-      { topics, timeoutMs },
-      timeoutMs,
-    );
-    const [{ errorCode, errorMessage }] = response.topics;
-    if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) {
-      const reason = errorMessage ?? errorName(errorCode);
-      throw new DeadLetterTopicError(`failed to create the dead-letter topic ${name}: ${reason}`);
-    }
-    const deadlineMs = clock.monotonic() + CREATION_WAIT_MS_MAX;
-    while (!services.image.topicsByName.has(name) && clock.monotonic() < deadlineMs) {
-      await sleep(clock, CREATION_POLL_MS);
-    }
   }
 
   private async writeLetters(job: Job, partition: Partition, to: Destination): Promise<void> {
@@ -230,10 +217,10 @@ export class DeadLetterWriter implements DeadLetterSink {
     await flush();
   }
 
-  /** Checks the topic again, because its configs may have changed while the source was read. */
+  /** Repeats the checks, because configs and ACLs may have changed while the source was read. */
   private async send(
     batch: BatchBuilder,
-    { partition }: Origin,
+    { groupId, topic: source, partition }: Origin,
     { topic: { id, name }, isEncrypted }: Destination,
     signal: AbortSignal,
   ): Promise<void> {
@@ -241,11 +228,13 @@ export class DeadLetterWriter implements DeadLetterSink {
     signal.throwIfAborted();
     if (batch.recordCount === 0) return await services.pacer.rest();
     const current = findDestination(name, services);
-    if (current.topic.id !== id || current.isEncrypted !== isEncrypted) {
+    authorizeCopy(groupId, source, name, services);
+    const isConfigured = deadLetterTopicOf(groupId, services.image) === name;
+    if (!isConfigured || current.topic.id !== id || current.isEncrypted !== isEncrypted) {
       throw new DeadLetterTopicError(`the dead-letter topic ${name} changed during the write`);
     }
     const index = partition % current.topic.partitions.length;
-    await this.options.produce(current.topic, index, batch.build());
+    await this.options.produce(current.topic, index, batch.build(), isEncrypted);
     this.stats.records += batch.recordCount;
   }
 

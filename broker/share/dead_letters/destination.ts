@@ -1,7 +1,4 @@
-/**
- * Finds a group's dead-letter topic and checks that it may be written to. The broker writes with its
- * own permissions, so these checks are the access control.
- */
+/** Finds a group's dead-letter topic and checks that it accepts dead letters. */
 import {
   ConfigResourceType,
   configsOf,

@@ -1,14 +1,20 @@
 /** Everything that an instance checks and creates before it joins its group. */
 import type { ClusterClient } from "../../../client/cluster.ts";
+import { describeInherited, type VisibleTopic } from "../../../client/admin/derived_topics.ts";
 import { RESTORED_STATE_PREFIX } from "../../../protocol/data/streams_commit.ts";
 import type { Logger } from "../api.d.ts";
 import { TopologyError } from "../model/errors.ts";
 import type { TopologyPlan } from "../model/plan.ts";
 import { compareDefinitions } from "./definitions.ts";
-import { plaintextWarnings, sourceEncryption } from "./encryption.ts";
 import { explainDenied } from "./errors.ts";
 import { activeInstances } from "./group_protocol.ts";
 import { checkHistory } from "./history.ts";
+import {
+  createDeadLetterTopic,
+  topologySources,
+  unknownSourceWarnings,
+  updateExisting,
+} from "./inheritance.ts";
 import {
   createLayout,
   inputTopics,
@@ -17,7 +23,6 @@ import {
   repartitionTopics,
   type TopicInfo,
 } from "./layout.ts";
-import { tierExisting, withSourceTiering } from "./tiering.ts";
 import {
   awaitTopics,
   createInternalTopic,
@@ -50,7 +55,11 @@ export interface PreparedApplication extends Layout {
 
 type Topics = ReadonlyMap<string, TopicInfo>;
 
-function internalTopics(plan: TopologyPlan, inputs: Topics, isEncrypted: boolean): InternalTopic[] {
+function internalTopics(
+  plan: TopologyPlan,
+  inputs: Topics,
+  sources: readonly VisibleTopic[],
+): InternalTopic[] {
   const inputCounts = new Map(Array.from(inputs, ([name, { partitions }]) => [name, partitions]));
   const repartitions = new Set(repartitionTopics(plan));
   return [
@@ -58,7 +67,7 @@ function internalTopics(plan: TopologyPlan, inputs: Topics, isEncrypted: boolean
       name: topologyTopic(plan.applicationId),
       partitions: 1,
       isCompacted: true,
-      isEncrypted: false,
+      sources: topologySources(sources),
     },
     ...Array.from(
       internalPartitionCounts(plan, inputCounts),
@@ -66,7 +75,7 @@ function internalTopics(plan: TopologyPlan, inputs: Topics, isEncrypted: boolean
         name,
         partitions,
         isCompacted: !repartitions.has(name),
-        isEncrypted,
+        sources,
       }),
     ),
   ];
@@ -172,17 +181,17 @@ async function prepare(
   const { acceptChanges = [], deadLetters, logger } = options;
   const inputs = await awaitTopics(cluster, inputTopics(plan));
   requireTopics("Source", inputTopics(plan), inputs, "Create it, or correct the name.");
-  const encryption = await sourceEncryption(cluster, inputTopics(plan));
-  const wanted = await withSourceTiering(
-    cluster,
-    inputTopics(plan),
-    internalTopics(plan, inputs, encryption.isEncrypted),
+  const sources = await Promise.all(
+    inputTopics(plan).map((name) => describeInherited(cluster, name)),
   );
+  const wanted = internalTopics(plan, inputs, sources);
   await activeInstances(cluster, plan.applicationId);
   const { record, warnings } = await checkHistory(cluster, plan, acceptChanges);
   const existing = await describeTopics(cluster, wanted.map(({ name }) => name));
   await validateAll(cluster, wanted, existing, logger);
   // Nothing is created before this point, so a start that fails the checks leaves nothing behind.
+  const hasNewDeadLetters = deadLetters !== undefined &&
+    await createDeadLetterTopic(cluster, sources, deadLetters, options.replicationFactor);
   const outputs = await prepareOutputs(cluster, plan, deadLetters);
   const created = await createAll(
     cluster,
@@ -194,12 +203,19 @@ async function prepare(
     ...internal.keys(),
     ...plan.globalTables.map(({ source }) => source.topic),
   ]);
-  const copies = [...internal.keys()].filter((name) => name !== topologyTopic(plan.applicationId));
-  if (deadLetters !== undefined) copies.push(deadLetters);
-  const plaintext = await plaintextWarnings(cluster, encryption, copies, created);
-  const untiered = await tierExisting(cluster, wanted.filter(({ name }) => existing.has(name)));
+  const copies = [...created.keys()].filter((name) => name !== topologyTopic(plan.applicationId));
+  const updates = wanted.filter(({ name }) => existing.has(name)).map((topic) =>
+    updateExisting(cluster, "state", topic.sources, topic.name)
+  );
+  if (hasNewDeadLetters) copies.push(deadLetters);
+  else if (deadLetters !== undefined) {
+    updates.push(updateExisting(cluster, "dead-letters", sources, deadLetters));
+  }
+  const denied = (await Promise.all(updates)).flat();
   const stateId = await stateIdOf(cluster, plan.applicationId, record);
-  for (const warning of [...warnings, ...plaintext, ...untiered]) logger.warn(warning);
+  for (const warning of [...warnings, ...denied, ...unknownSourceWarnings(sources, copies)]) {
+    logger.warn(warning);
+  }
   return {
     ...createLayout(plan, new Map([...outputs, ...inputs, ...internal]), retention, stateId),
     async confirm() {

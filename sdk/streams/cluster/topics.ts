@@ -1,8 +1,9 @@
 /** Describes, creates and validates an application's topics. */
 import { createTopicIfMissing } from "../../../client/admin/create_topic.ts";
-import { isTieringRejected, type TieringConfigs } from "../../../client/admin/tiering.ts";
+import { withSupportedConfigs } from "../../../client/admin/derived_topics.ts";
 import { type ClusterClient, requireNoError } from "../../../client/cluster.ts";
 import { sleep } from "../../../lib/async/clock.ts";
+import { derivedConfigs, type DescribedTopic } from "../../../protocol/derived_topic.ts";
 import { codeOf, ErrorCode, errorMessage } from "../../../protocol/errors.ts";
 import { DescribeConfigs } from "../../../protocol/messages/32_describe_configs.ts";
 import type { Logger } from "../api.d.ts";
@@ -26,9 +27,6 @@ const NO_TIMESTAMP_LIMITS = {
   "message.timestamp.after.max.ms": "9223372036854775807",
 };
 
-/** Apache Kafka has no such config, and Takhin has no broker-wide default for it. */
-export const ENCRYPTION = "takhin.encryption";
-
 type Configs = Readonly<Record<string, string>>;
 
 export interface InternalTopic {
@@ -36,10 +34,8 @@ export interface InternalTopic {
   readonly partitions: number;
   /** A compacted topic holds state. The application deletes the records of any other once it has processed them. */
   readonly isCompacted: boolean;
-  /** Whether the topic would otherwise hold an encrypted source's data as plaintext. */
-  readonly isEncrypted: boolean;
-  /** Set if a source is tiered. It is omitted if the broker rejects it. */
-  readonly tiering?: TieringConfigs;
+  /** The topics whose configs it inherits. */
+  readonly sources: readonly DescribedTopic[];
 }
 
 /** The configs without which results would be incorrect. */
@@ -131,29 +127,28 @@ export async function createInternalTopic(
   topic: InternalTopic,
   replicationFactor: number | undefined,
 ): Promise<void> {
-  const create = (limits: Configs) =>
+  const create = (configs: Configs) =>
     createTopicIfMissing(cluster, topic.name, {
       partitions: topic.partitions,
       replicationFactor,
       configs: {
         ...requiredConfigs(topic),
         ...retentionConfigs(topic),
-        ...limits,
-        ...topic.tiering,
-        ...topic.isEncrypted ? { [ENCRYPTION]: "true" } : {},
-        "segment.bytes": String(SEGMENT_BYTES),
+        ...configs,
+        "segment.bytes": String(Math.max(SEGMENT_BYTES, Number(configs["max.message.bytes"] ?? 0))),
         "segment.ms": String(SEGMENT_MS),
       },
     });
-  await create(NO_TIMESTAMP_LIMITS).catch((error): Promise<unknown> => {
-    if (topic.tiering !== undefined && isTieringRejected(error)) {
-      return createInternalTopic(cluster, { ...topic, tiering: undefined }, replicationFactor);
-    }
-    const isUnknown = codeOf(error) === ErrorCode.INVALID_CONFIG &&
-      error.message.includes("message.timestamp.");
-    if (!isUnknown) throw error;
-    return create({});
-  });
+  await withSupportedConfigs(
+    derivedConfigs("state", topic.sources),
+    (inherited) =>
+      create({ ...inherited, ...NO_TIMESTAMP_LIMITS }).catch((error) => {
+        const isUnknown = codeOf(error) === ErrorCode.INVALID_CONFIG &&
+          error.message.includes("message.timestamp.");
+        if (!isUnknown) throw error;
+        return create(inherited);
+      }),
+  );
 }
 
 /** Throws `TopologyError` if an existing internal topic would make the results incorrect. */

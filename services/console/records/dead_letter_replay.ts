@@ -4,10 +4,12 @@
  * records that fail again and return to the topic are not replayed twice.
  */
 import { ReadDeniedError } from "../../host.ts";
+import { describeInherited } from "../../../client/admin/derived_topics.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import {
   FAILURE_HEADERS,
   ORIGIN_HEADERS,
+  originTopics,
   SHARE_HEADERS,
   type ShareOrigin,
   shareOrigin,
@@ -26,6 +28,7 @@ import { hasCopy, ShareSources, type SourceLookup } from "./share_sources.ts";
 import { partitionsOf } from "./start_offsets.ts";
 import { storedBatches, type StoredRecord } from "./stored_records.ts";
 import type { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
+import { isEncrypted } from "../../../protocol/derived_topic.ts";
 
 /** Limits per request. */
 const RECORDS_MAX = 10_000;
@@ -81,6 +84,7 @@ export class DeadLetterReplay {
   readonly blockedPartitions: number[] = [];
   private readonly sources: ShareSources;
   private readonly producers = new Map<string, Producer | KafkaError>();
+  private readonly plaintextTargets = new Map<string, boolean>();
   private readonly counts = new Map<string, number>();
   private readonly delivered = new Map<string, number>();
   private readonly sourcePositions = new WeakMap<
@@ -234,6 +238,12 @@ export class DeadLetterReplay {
       const isDenied = producer.errorName === "TOPIC_AUTHORIZATION_FAILED";
       return reject(isDenied ? "blocked" : "done", `${origin}: ${producer.message}`);
     }
+    if (origin !== originTopics(record.headers).at(-1) && await this.losesEncryption(origin)) {
+      return reject(
+        "blocked",
+        `Cannot replay encrypted records to ${origin}. Set takhin.encryption=true on it`,
+      );
+    }
     const targetProblem = this.options.checkTarget?.(origin, partition, record.offset) ?? null;
     if (targetProblem !== null) return reject("blocked", targetProblem);
     const share = shareOrigin(record.headers);
@@ -257,6 +267,18 @@ export class DeadLetterReplay {
     const isPlaced = share?.topic === origin && share.partition < producer.partitionCount;
     await producer.send(input, isPlaced ? share.partition : undefined);
     return "done";
+  }
+
+  /** False if the caller may not describe the configs of both topics. */
+  private async losesEncryption(target: string): Promise<boolean> {
+    const { client, topic } = this.options;
+    if (!this.plaintextTargets.has(target)) {
+      const [from, to] = await Promise.all(
+        [topic, target].map((name) => describeInherited(client, name)),
+      );
+      this.plaintextTargets.set(target, isEncrypted(from) && to.isKnown && !isEncrypted(to));
+    }
+    return this.plaintextTargets.get(target)!;
   }
 
   private async findShareSource(

@@ -52,7 +52,10 @@ export class Masks {
 
   /** Whether every field that is masked here is masked in `target` too. */
   alsoApplyTo(target: string): boolean {
-    const targetFields = this.all.filter((mask) => appliesToTopic(mask, target))
+    // An inherited rule does not count, because the caller may be able to remove it from the target.
+    const targetFields = this.all.filter(({ topic, field }) =>
+      appliesToTopic({ topic, field }, target)
+    )
       .map(({ field }) => JSON.stringify(field));
     return this.rules.every(({ field }) => targetFields.includes(JSON.stringify(field)));
   }

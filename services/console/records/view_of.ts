@@ -2,16 +2,17 @@
 import type { Caller, ServiceHost } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { type Mask, masksForRole } from "../../../config/mask_fields.ts";
+import { withCopies } from "../../../config/topic/mask_sources.ts";
 import { renderData } from "../../registry/schemas/payload.ts";
 import { Masks } from "./masks.ts";
 import { type DecodeBySchema, RecordView, type RecordViewOptions } from "./record_view.ts";
 
 /** Returns the masking rules that apply to a caller. */
 export function callerMaskRules(
-  { config }: Pick<ServiceHost, "config">,
+  serviceHost: Pick<ServiceHost, "config" | "maskSources">,
   { role }: Caller,
 ): readonly Mask[] {
-  return masksForRole(config, role);
+  return withCopies(masksForRole(serviceHost.config, role), () => serviceHost.maskSources);
 }
 
 /**
@@ -26,7 +27,7 @@ export type ViewOptions = Omit<RecordViewOptions, "topic" | "masks" | "decode">;
 
 /** Returns the masks that apply to a caller in a topic. */
 export function topicMasks(
-  serviceHost: Pick<ServiceHost, "config">,
+  serviceHost: Pick<ServiceHost, "config" | "maskSources">,
   caller: Caller,
   topic: string,
 ): Masks {

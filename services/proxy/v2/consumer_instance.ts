@@ -9,6 +9,7 @@ import { type OffsetAndMetadata, partitionName } from "../../../client/admin/gro
 import type { StartPosition } from "../../../client/consumer/reader.ts";
 import { type Caller, ReadDeniedError, roleIncludes, type ServiceHost } from "../../host.ts";
 import { appliesToTopic, type Mask, masksForRole } from "../../../config/mask_fields.ts";
+import { withCopies } from "../../../config/topic/mask_sources.ts";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";
 import type { Format } from "./media_types.ts";
 
@@ -105,7 +106,10 @@ export class ConsumerInstance implements AsyncDisposable {
   constructor(private readonly options: InstanceOptions) {
     const { serviceHost, caller, groupId, settings: { initial } } = options;
     this.client = serviceHost.clientOf(caller);
-    this.masks = masksForRole(serviceHost.config, caller.role);
+    this.masks = withCopies(
+      masksForRole(serviceHost.config, caller.role),
+      () => serviceHost.maskSources,
+    );
     this.consumer = new Consumer({
       cluster: this.client,
       groupId,

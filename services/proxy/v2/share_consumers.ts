@@ -2,6 +2,7 @@
 import { z } from "zod";
 import type { AcknowledgeType } from "../../../client/share/acquired_record.ts";
 import { appliesToTopic, masksForRole } from "../../../config/mask_fields.ts";
+import { withCopies } from "../../../config/topic/mask_sources.ts";
 import { systemRandom } from "../../../lib/random.ts";
 import { hyphenatedUuid, randomUuidBytes } from "../../../lib/uuid.ts";
 import { ReadDeniedError, roleIncludes } from "../../host.ts";
@@ -80,7 +81,10 @@ async function requireReadable(call: Call, topics: readonly string[]): Promise<v
       "changes its state in the group";
     throw new HttpError(403, 40301, message);
   }
-  const masks = masksForRole(serviceHost.config, caller.role);
+  const masks = withCopies(
+    masksForRole(serviceHost.config, caller.role),
+    () => serviceHost.maskSources,
+  );
   for (const topic of topics) {
     await serviceHost.requireAccess(caller, topic);
     if (masks.some((mask) => appliesToTopic(mask, topic))) {

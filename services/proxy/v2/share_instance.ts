@@ -10,6 +10,7 @@ import {
 } from "../../../client/share/acquired_record.ts";
 import { ShareConsumer } from "../../../client/share/share_consumer.ts";
 import { type Mask, masksForRole } from "../../../config/mask_fields.ts";
+import { withCopies } from "../../../config/topic/mask_sources.ts";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";
 import type { Caller, ServiceHost } from "../../host.ts";
 import { HttpError, httpErrorOf } from "../http/errors.ts";
@@ -80,7 +81,10 @@ export class ShareInstance implements AsyncDisposable {
 
   constructor(private readonly options: ShareInstanceOptions) {
     const { serviceHost, caller, groupId, settings: { topics } } = options;
-    this.masks = masksForRole(serviceHost.config, caller.role);
+    this.masks = withCopies(
+      masksForRole(serviceHost.config, caller.role),
+      () => serviceHost.maskSources,
+    );
     this.consumer = new ShareConsumer({
       openCluster: () => serviceHost.clientOf(caller),
       groupId,

@@ -1,8 +1,8 @@
 import { ClusterClient } from "../../../client/cluster.ts";
+import { describeInherited } from "../../../client/admin/derived_topics.ts";
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
-import { encryptionOf } from "../../../sdk/streams/cluster/encryption.ts";
 import { prepareApplication } from "../../../sdk/streams/cluster/prepare.ts";
 import { resetApplication } from "../../../sdk/streams/cluster/reset.ts";
 import { sketchPlan } from "../../../sdk/streams/cluster/testing/sketch_plan.ts";
@@ -69,16 +69,14 @@ Deno.test("streams coordination: the internal topics of an encrypted source are 
     const added = [{ sources: ["secret"], sinks: ["~r"] }, { sources: ["~r"], stores: ["new"] }];
     const options = { deadLetters: "failed", acceptChanges: ["secret", "r", "new"] };
     await f.prepare([...f.withStores("old"), ...added], options);
-    for (const name of ["r-repartition", "new-changelog"]) {
-      assertEquals(await encryptionOf(f.cluster, `${f.id}-${name}`), "encrypted");
-    }
-    assertEquals(
-      f.warnings.filter((warning) => warning.includes("plaintext")),
-      [
-        `These topics store data from an encrypted source as plaintext: ${f.id}-old-changelog, failed. ` +
-        "Set takhin.encryption=true on them.",
-      ],
+    const internal = ["r-repartition", "new-changelog", "old-changelog"].map((name) =>
+      `${f.id}-${name}`
     );
+    for (const name of [...internal, "failed"]) {
+      const { overrides } = await describeInherited(f.cluster, name);
+      assertEquals(overrides["takhin.encryption"], "true", name);
+    }
+    assertEquals(f.warnings.filter((warning) => warning.includes("plaintext")), []);
   });
 });
 

@@ -1,6 +1,7 @@
-import { TIERING, tieringOf } from "../../../client/admin/tiering.ts";
 import { assertEquals } from "../../../lib/testing/assert.ts";
-import { tierExisting } from "../../../sdk/streams/cluster/tiering.ts";
+import { describeInherited } from "../../../client/admin/derived_topics.ts";
+import { TIERING } from "../../../protocol/derived_topic.ts";
+import { updateExisting } from "../../../sdk/streams/cluster/inheritance.ts";
 import { createInternalTopic } from "../../../sdk/streams/cluster/topics.ts";
 import { ApplicationFixture } from "../../support/streams/application_fixture.ts";
 import { TestBroker } from "../../support/test_broker.ts";
@@ -12,10 +13,11 @@ Deno.test("streams tiering: a changelog stays untiered if the broker responds wi
     name: "a-s-changelog",
     partitions: 1,
     isCompacted: true,
-    isEncrypted: false,
-    tiering: { [TIERING]: "true" },
+    sources: [{ name: "in", overrides: { [TIERING]: "true" } }],
   };
   await createInternalTopic(f.cluster, topic, undefined);
-  assertEquals(await tierExisting(f.cluster, [topic]), []);
-  assertEquals(await tieringOf(f.cluster, topic.name), null);
+  assertEquals(await updateExisting(f.cluster, "state", topic.sources, topic.name), []);
+  assertEquals((await describeInherited(f.cluster, topic.name)).overrides, {
+    "takhin.mask.sources": "in",
+  });
 });

@@ -1,0 +1,158 @@
+/** Applies `derivedConfigs` through the admin APIs, on Takhin or Apache Kafka. */
+import {
+  type CopyKind,
+  derivedConfigs,
+  type DescribedTopic,
+  ENCRYPTION,
+  INHERITED_KEYS,
+  MASK_SOURCES,
+  SIZE_LIMIT,
+  TIERING,
+  type TopicConfigs,
+  UPLOAD_LAG,
+  withoutConfigs,
+} from "../../protocol/derived_topic.ts";
+import { codeOf, ErrorCode, KafkaError } from "../../protocol/errors.ts";
+import { DescribeConfigs } from "../../protocol/messages/32_describe_configs.ts";
+import { IncrementalAlterConfigs } from "../../protocol/messages/44_incremental_alter_configs.ts";
+import { type ClusterClient, requireNoError } from "../cluster.ts";
+
+const TOPIC_RESOURCE = 2;
+const SET_OPERATION = 0;
+const TOPIC_CONFIG_SOURCE = 1;
+
+/**
+ * The configs that a broker may reject, in the order in which they are dropped. Apache Kafka does not tier compacted
+ * topics, a read-only cluster tiers none of its own, and a policy may cap the size. Encryption is never dropped.
+ */
+const OPTIONAL: readonly (readonly string[])[] = [[TIERING, UPLOAD_LAG], [SIZE_LIMIT], [
+  MASK_SOURCES,
+]];
+
+export interface VisibleTopic extends DescribedTopic {
+  /** False if the topic is missing, or if the principal lacks DescribeConfigs on it. */
+  readonly isKnown: boolean;
+}
+
+const describeRequest = (resourceName: string) => ({
+  resources: [{
+    resourceType: TOPIC_RESOURCE,
+    resourceName,
+    configurationKeys: [...INHERITED_KEYS],
+  }],
+  includeSynonyms: true,
+});
+
+/** Unless `mayBeMissing` is set, it retries for a missing topic, because the broker's metadata may lag. */
+export function describeInherited(
+  cluster: ClusterClient,
+  name: string,
+  { mayBeMissing = false } = {},
+): Promise<VisibleTopic> {
+  return cluster.withRetries(async () => {
+    const { results: [{ errorCode, errorMessage, configs }] } = await cluster.request(
+      DescribeConfigs,
+      describeRequest(name),
+    );
+    const isUnknown = errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED ||
+      (mayBeMissing && errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    if (isUnknown) return { name, overrides: {}, isKnown: false };
+    requireNoError(errorCode, errorMessage);
+    const overrides = configs.filter(({ configSource }) => configSource === TOPIC_CONFIG_SOURCE);
+    const brokerLimit = configs.find((each) => each.name === SIZE_LIMIT)?.synonyms
+      .find(({ source }) => source !== TOPIC_CONFIG_SOURCE)?.value;
+    return {
+      name,
+      overrides: Object.fromEntries(overrides.map((each) => [each.name, each.value ?? ""])),
+      defaultSizeLimit: brokerLimit ? Number(brokerLimit) : undefined,
+      lacksMasking: !configs.some((each) => each.name === MASK_SOURCES),
+      isKnown: true,
+    };
+  });
+}
+
+/** Calls `apply`, and again with fewer configs while the broker rejects optional ones. */
+export async function withSupportedConfigs<T>(
+  configs: TopicConfigs,
+  apply: (configs: TopicConfigs) => Promise<T>,
+): Promise<T> {
+  try {
+    return await apply(configs);
+  } catch (error) {
+    const isRejected = codeOf(error) === ErrorCode.INVALID_CONFIG ||
+      codeOf(error) === ErrorCode.POLICY_VIOLATION;
+    const present = OPTIONAL.filter(([key]) => key in configs);
+    if (!isRejected || present.length === 0) throw error;
+    const dropped = present.find(([key]) => String(error).includes(key)) ?? present[0];
+    return await withSupportedConfigs(withoutConfigs(configs, dropped), apply);
+  }
+}
+
+/**
+ * Throws a retriable error if a partition's leader has not applied the topic's encryption yet, and would store
+ * plaintext. A principal without DescribeConfigs cannot check this.
+ */
+export async function requireEncryptingLeader(
+  cluster: ClusterClient,
+  topic: string,
+  partition: number,
+): Promise<void> {
+  const { results: [{ errorCode, errorMessage, configs }] } = await cluster.sendToLeader(
+    topic,
+    partition,
+    DescribeConfigs,
+    describeRequest(topic),
+  );
+  if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return;
+  requireNoError(errorCode, errorMessage);
+  if (configs.some(({ name, value }) => name === ENCRYPTION && value === "true")) return;
+  throw new KafkaError(
+    "REQUEST_TIMED_OUT",
+    `The leader of ${topic}-${partition} has not applied ${ENCRYPTION} yet`,
+  );
+}
+
+export function awaitEncryption(cluster: ClusterClient, topic: string): Promise<void> {
+  return cluster.withRetries(async () => {
+    const { partitions } = await cluster.topic(topic);
+    for (let i = 0; i < partitions.length; i++) await requireEncryptingLeader(cluster, topic, i);
+  });
+}
+
+async function setConfigs(
+  cluster: ClusterClient,
+  resourceName: string,
+  values: TopicConfigs,
+): Promise<void> {
+  const configs = Object.entries(values).map(([name, value]) => ({
+    name,
+    value,
+    configOperation: SET_OPERATION,
+  }));
+  if (configs.length === 0) return;
+  const resources = [{ resourceType: TOPIC_RESOURCE, resourceName, configs }];
+  await cluster.withRetries(async () => {
+    const { responses: [result] } = await cluster.request(IncrementalAlterConfigs, { resources });
+    requireNoError(result.errorCode, result.errorMessage);
+  });
+}
+
+/** Adds the configs that an existing topic lacks. Returns them if the principal lacks AlterConfigs, and otherwise none. */
+export async function inheritConfigs(
+  cluster: ClusterClient,
+  kind: CopyKind,
+  sources: readonly DescribedTopic[],
+  name: string,
+): Promise<TopicConfigs> {
+  const existing = await describeInherited(cluster, name);
+  const missing = derivedConfigs(kind, sources, existing);
+  if (!existing.isKnown) return missing;
+  try {
+    await withSupportedConfigs(missing, (configs) => setConfigs(cluster, name, configs));
+  } catch (error) {
+    if (codeOf(error) !== ErrorCode.TOPIC_AUTHORIZATION_FAILED) throw error;
+    return missing;
+  }
+  if (ENCRYPTION in missing) await awaitEncryption(cluster, name);
+  return {};
+}
