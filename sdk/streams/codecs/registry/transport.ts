@@ -1,7 +1,7 @@
 /** Sends requests to a schema registry, and retries them while it is unavailable. */
 import { Buffer } from "node:buffer";
 import type { Clock } from "../../../../lib/async/clock.ts";
-import { requireKnownOptions } from "../../../runtime/options.ts";
+import { requireKnownOptions, requireNotBlank } from "../../../runtime/options.ts";
 import type { SchemaRegistryOptions } from "../../api.d.ts";
 import { toMilliseconds } from "../../model/duration.ts";
 
@@ -56,6 +56,7 @@ function authorizationOf(
   if (typeof auth.username !== "string" || typeof auth.password !== "string") {
     throw new TypeError("auth.username and auth.password must be strings");
   }
+  requireNotBlank("auth.password", auth.password);
   const credentials = Buffer.from(`${auth.username}:${auth.password}`).toString("base64");
   return () => Promise.resolve({ authorization: `Basic ${credentials}` });
 }
