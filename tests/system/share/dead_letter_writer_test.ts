@@ -130,9 +130,11 @@ Deno.test("dead letters: encrypted records are copied only into an encrypted top
   // The stored batch stays encrypted.
   await setConfigs(client, "topic", "jobs", { "takhin.encryption": "false" });
   assertEquals(node.broker["services"].replicas.find("dlq.plain", 0)!.log.config.encrypted, true);
-  await setConfigs(client, "topic", "dlq.plain", { "takhin.encryption": "false" });
+  assertEquals(await letters("dlq.plain"), ["0 secret"]);
+  await createTopic(client, "dlq.later", { configs: CONSENT });
+  await setConfigs(client, "group", "g", { [DEAD_LETTER_TOPIC]: "dlq.later" });
   await write([[0, 0]]);
-  assertEquals(await letters("dlq.plain"), ["0 secret", "0 encrypted"]);
+  assertEquals(await letters("dlq.later"), ["0 encrypted"]);
 });
 
 Deno.test("dead letters: records are copied from the object store", async () => {
