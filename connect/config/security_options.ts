@@ -28,6 +28,7 @@ const PROTECTION = anyWord(
 const CREDENTIAL = /passw(?:or)?d|passphrase|secret|token\b|(?:api|access) ?key/;
 const TUNING = /\b(?:timeout|cache|backoff)\b/;
 const URL_WITH_TLS = /[?&;]ssl(?:mode)?=/i;
+const URL_WITH_EMPTY_CAS = /[?&]sslrootcert=(?:&|$)/;
 
 /** Turning a protection off requests nothing, unless the key itself names a weakening. */
 const OFF = /^(?:false|none|disabled?|plaintext|-1)$/i;
@@ -43,12 +44,15 @@ const REGISTRY_KEY = /^(?:schema\.registry|basic\.auth|bearer\.auth)\./;
 /** The user chooses an alias, so it is not evidence of a security setting. */
 const ALIAS_PREFIX = /^(?:transforms|predicates|topic\.creation)\.[^.]+\./;
 
+/** Debezium's hash rules have their secret in the key. */
+const withoutSalt = (key: string): string => key.replace(/(?<=\.salt\.).*/s, "SALT");
+
 function wordsOf(name: string): string {
   return name.replace(/([a-z])([A-Z])/g, "$1 $2").toLowerCase().replace(/[^a-z\d]+/g, " ");
 }
 
 /** Whether a key selects a protection, such as the trusted CAs, and is not only a credential. */
-export function isProtectionKey(name: string): boolean {
+function isProtectionKey(name: string): boolean {
   const words = wordsOf(name.replace(ALIAS_PREFIX, ""));
   return PROTECTION.test(words) && !CREDENTIAL.test(words);
 }
@@ -125,8 +129,8 @@ export function checkSecurityOptions(
     const [name, value] = [key.slice(prefix.length), config[key].trim()];
     const severity = isExempt(plugin, name, value) ? null : severityOf(name, value, supported);
     if (severity === null || found[severity].length === PROBLEMS_MAX) continue;
-    const shown = key.replace(/(?<=\.salt\.).*/s, "SALT");
-    const message = `${shown} looks like a security setting, but it would have no effect. ` +
+    const message =
+      `${withoutSalt(key)} looks like a security setting, but it would have no effect. ` +
       adviceFor(name, supported);
     found[severity].push({ key, severity, message });
   }
@@ -137,4 +141,32 @@ export function checkSecurityOptions(
 export function requireSecurityOptions(plugin: PluginKeys, config: RawConfig, prefix = ""): void {
   const [problem] = checkSecurityOptions(plugin, config, prefix);
   if (problem?.severity === "error") throw new ConfigError(problem.key, problem.message);
+}
+
+/** Finds the protections under `prefix` that an empty `${provider:…}` variable would turn off. */
+export function checkEmptyVariables(
+  raw: RawConfig,
+  resolved: RawConfig,
+  prefix = "",
+): ConfigProblem[] {
+  const isDisabled = (key: string): boolean => {
+    if (!key.startsWith(prefix) || raw[key] === resolved[key] || UNUSED_CLIENT.test(key)) {
+      return false;
+    }
+    if (resolved[key].trim() === "") return isProtectionKey(key);
+    return URL_WITH_EMPTY_CAS.test(resolved[key]);
+  };
+  return Object.keys(raw).filter(isDisabled).slice(0, PROBLEMS_MAX).map((key) => ({
+    key,
+    severity: "error",
+    message:
+      `A variable in ${withoutSalt(key)} is empty, which would disable a security setting. ` +
+      "Set the variable, or remove it.",
+  }));
+}
+
+/** A variable can differ between nodes and change after validation. Throws `ConfigError`. */
+export function requireNoEmptyVariables(raw: RawConfig, resolved: RawConfig): void {
+  const [problem] = checkEmptyVariables(raw, resolved);
+  if (problem !== undefined) throw new ConfigError(problem.key, problem.message);
 }

@@ -1,8 +1,8 @@
 /** Validates the converters, transforms and predicates that a connector's config names. */
 import { customKey, key } from "../config/config_def.ts";
 import {
+  checkEmptyVariables,
   checkSecurityOptions,
-  isProtectionKey,
   type PluginKeys,
 } from "../config/security_options.ts";
 import { ConfigError } from "../data/errors.ts";
@@ -42,14 +42,7 @@ export function checkPlugin(
   group?: string,
 ): boolean {
   const problems = checkSecurityOptions(plugin, check.resolved, prefix);
-  for (const [name, { isUnsupported }] of Object.entries(plugin.config)) {
-    const key = prefix + name;
-    if (isUnsupported || !isProtectionKey(name)) continue;
-    if (!check.raw[key]?.trim() || check.resolved[key].trim() !== "") continue;
-    const message = `The variable in ${key} is empty, which would disable the setting. ` +
-      "Set the variable, or remove the key.";
-    problems.push({ key, severity: "error", message });
-  }
+  problems.push(...checkEmptyVariables(check.raw, check.resolved, prefix));
   for (const problem of problems) check.add(problem);
   return check.checkKeys(plugin.config, prefix, group) &&
     problems.every(({ severity }) => severity !== "error");

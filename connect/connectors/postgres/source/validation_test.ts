@@ -41,6 +41,7 @@ Deno.test("PostgreSQL source: rejects an unsupported or invalid key by name", ()
     "database.sslfactory": "org.postgresql.ssl.NonValidatingFactory",
     "driver.sslmode": "verify-full",
     "column.mask.hash.MD2.with.salt.x": "public.t.v",
+    "column.mask.hash.SHA-256.with.salt. ": "public.t.v",
     "message.key.columns": "id",
     "skipped.operations": "x",
     "table.exclude.list": "public.u",

@@ -31,7 +31,7 @@ function parseAction(key: string): ColumnAction {
   if (Number(mask) <= MASK_LENGTH_MAX) return { kind: "mask", length: Number(mask) };
   const [, v2, name, salt] = /^column\.mask\.hash\.(v2\.)?([^.]+)\.with\.salt\.(.+)$/.exec(key) ??
     [];
-  if (name !== undefined && HASH_ALGORITHM.test(name)) {
+  if (name !== undefined && HASH_ALGORITHM.test(name) && salt.trim() !== "") {
     const algorithm = name.toLowerCase().replace("-", "");
     return { kind: "hash", algorithm, salt, version: v2 === undefined ? 1 : 2 };
   }
