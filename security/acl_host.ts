@@ -48,7 +48,9 @@ export function hostMatcher(address: string): (acl: Acl) => boolean {
     if (acl.host === address || acl.host === WILDCARD) return true;
     if (!ranges.has(acl)) ranges.set(acl, rangeOf(acl));
     const range = ranges.get(acl);
-    if (!range || (client ??= addressBytes(address))?.length !== range.bytes.length) return false;
+    if (!range) return false;
+    client ??= addressBytes(address);
+    if (client === null || client.length !== range.bytes.length) return false;
     return client.every((byte, i) => {
       const ignoredBits = Math.max(0, 8 * (i + 1) - range.bits);
       return ignoredBits >= 8 || (byte ^ range.bytes[i]) >> ignoredBits === 0;

@@ -122,6 +122,8 @@ Deno.test("batch threads: they start on demand, exit when idle, and start again"
   using fixture = setUp();
   const { executor, clock, run } = fixture;
   assertEquals(executor.state, "cold");
+  // Jobs that are submitted while the first thread starts may be done before a second is considered.
+  await run(simpleJob());
   await Promise.all([run(simpleJob()), run(simpleJob()), run(simpleJob())]);
   await waitUntil(() => executor.threadCount === 2);
   clock.advance(IDLE_PERIOD_MS);
