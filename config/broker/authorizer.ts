@@ -35,8 +35,8 @@ export const AUTHORIZER_CONFIGS = {
       "Ignored if the cluster already exists.",
     internal: true,
     check: (text) =>
-      text.split(";").every((each) => /^\s*([^:\s]+:.+)?$/s.test(each))
+      text.split(";").every((each) => /^\s*([^:\s]+:\s*\S.*)?$/s.test(each))
         ? null
-        : "expected NAME:PASSWORD",
+        : "expected NAME:PASSWORD, with a password that is not blank",
   }),
 } as const satisfies ConfigKeys;
