@@ -21,7 +21,8 @@ import type { HttpAddress } from "./http_server.ts";
 import type { HttpPolicy } from "./http_policy.ts";
 import { INNER_HOST } from "./loopback_relay.ts";
 import { type Exchange, INVALID_ORIGIN_MESSAGE, resolveRequestOrigin } from "./request_origin.ts";
-import { CALLS_MAX, Http2Streams, STREAMS_PER_CONNECTION_MAX } from "./http2_streams.ts";
+import { Http2Streams, STREAMS_PER_CONNECTION_MAX, TOO_MANY_CALLS } from "./http2_streams.ts";
+import { principalText } from "../../security/principal.ts";
 
 export interface Http2ServerOptions {
   readonly address: HttpAddress;
@@ -120,7 +121,7 @@ export class Http2Server {
       }
       const reject = (status: number, message: string) => {
         this.reject(response, status, message);
-        this.streams.recordRejection(connection);
+        this.streams.recordRejection(exchange, connection);
       };
       await connection.requestStarted();
       if (isGone(response.stream)) return;
@@ -142,8 +143,8 @@ export class Http2Server {
       if (origin === null) return reject(400, INVALID_ORIGIN_MESSAGE);
       const caller = await authenticator.authenticate(webRequest, { ...origin, exchange });
       if (caller instanceof Response) return reject(caller.status, await caller.text());
-      if (!this.streams.startCall(exchange, connection)) {
-        return reject(503, `More than ${CALLS_MAX} calls are in flight. Retry later.`);
+      if (!this.streams.startCall(exchange, connection, principalText(caller.principal))) {
+        return reject(503, TOO_MANY_CALLS);
       }
       const trailers = new Headers();
       const service = { path, isHttp2: true };

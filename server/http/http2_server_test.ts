@@ -7,7 +7,6 @@ import { systemClock as clock } from "../../lib/async/clock.ts";
 import { assertEquals } from "../../lib/testing/assert.ts";
 import { LogRecorder } from "../../lib/testing/log_recorder.ts";
 import { waitUntil } from "../../lib/testing/wait.ts";
-import { ANONYMOUS } from "../../security/principal.ts";
 import {
   frame,
   FrameType,
@@ -53,9 +52,10 @@ class Fixture implements Disposable {
         async authenticate({ headers }, { remote, exchange }) {
           const password = headers.get("authorization");
           if (password === "slow") await exchange!.ended;
-          if (password !== "right") return new Response("denied", { status: 401 });
+          if (!password?.startsWith("right")) return new Response("denied", { status: 401 });
           remote.onAuthenticated?.();
-          return { principal: ANONYMOUS, role: "admin", host: "", port: 0, clientId: "http" };
+          const principal = { type: "User", name: password };
+          return { principal, role: "admin", host: "", port: 0, clientId: "http" };
         },
       },
       policy: httpPolicy(config, () => [], limits),
@@ -129,4 +129,14 @@ Deno.test("gRPC listener: streams that await authentication are evicted for a ne
   await waitUntil(() => oldest.closed, "the oldest stream to be reset", BEFORE_IDLE_TIMEOUT);
   fixture.send(openStream(0, "right"));
   await waitUntil(() => fixture.calls === 1);
+});
+
+Deno.test("gRPC listener: a principal at its call limit does not lock out others", async () => {
+  using fixture = new Fixture();
+  for (let i = 0; i < 5; i++) fixture.send(repeated(200, (n) => openStream(n, "right")));
+  await waitUntil(() => fixture.calls === 1000);
+  const stream = fixture.session().request({ ":method": "POST", authorization: "right" }).resume();
+  assertEquals((await once(stream, "response"))[0][":status"], 503);
+  fixture.send(openStream(0, "right too"));
+  await waitUntil(() => fixture.calls === 1001);
 });
