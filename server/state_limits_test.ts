@@ -61,6 +61,13 @@ const initProducer: Call = (client, transactionalId) =>
 const deleteGroup: Call = async (client, id) =>
   (await client.request(DeleteGroups, 2, { groupsNames: [id] })).results[0];
 
+const joinClassic: Call = async (client, groupId) => {
+  const protocols = [{ name: "range", metadata: new Uint8Array() }];
+  const request = { groupId, sessionTimeoutMs: 60_000, protocolType: "test", protocols };
+  const { errorCode } = await client.request(JoinGroup, 7, request);
+  return { errorCode: errorCode === ErrorCode.MEMBER_ID_REQUIRED ? NONE : errorCode };
+};
+
 const JOIN = { memberId: "m", memberEpoch: 0, subscribedTopicNames: ["t"] };
 
 interface Case {
@@ -95,13 +102,12 @@ const CASES: Record<string, Case> = {
   "transactional IDs": { key: COORDINATOR, create: initProducer, update: initProducer },
   "classic groups": {
     key: COORDINATOR,
-    async create(client, groupId) {
-      const protocols = [{ name: "range", metadata: new Uint8Array() }];
-      const request = { groupId, sessionTimeoutMs: 60_000, protocolType: "test", protocols };
-      const { errorCode } = await client.request(JoinGroup, 7, request);
-      return { errorCode: errorCode === ErrorCode.MEMBER_ID_REQUIRED ? NONE : errorCode };
-    },
+    create: joinClassic,
     remove: deleteGroup,
+  },
+  "pending members of one classic group": {
+    key: COORDINATOR,
+    create: (client) => joinClassic(client, "g"),
   },
   "members of one consumer group": {
     key: COORDINATOR,

@@ -54,7 +54,15 @@ export interface OffsetExpiry {
   readonly retains: (topic: string) => boolean;
 }
 
+/** The estimated size of members that may have no record yet. */
+export interface MemberUsage {
+  bytes: number;
+  /** The total that includes `bytes`, while the group is stored. */
+  total: { bytes: number } | null;
+}
+
 export interface Group {
+  readonly memberUsage?: MemberUsage;
   readonly kind: GroupKind;
   readonly groupId: string;
   /** Kafka's name for the group's state, such as `Stable` or `PreparingRebalance`. */

@@ -12,7 +12,7 @@ export type GroupClass<G extends Group> = new (groupId: string) => G;
 const GROUP_BYTES = 1024;
 
 export class GroupStore {
-  /** The estimated size of the groups, without their members and offsets. */
+  /** The estimated size of the groups, without their records and offsets. */
   bytes = 0;
   private readonly groups = new Map<string, Group>();
   /** Groups that lost their ID to another group type and still lack their tombstones. */
@@ -76,12 +76,20 @@ export class GroupStore {
     if (before !== undefined && needsTombstones(before.kind, kind)) {
       this.replaced.set(groupId, [...this.replaced.get(groupId) ?? [], before]);
     }
-    if (before === undefined) this.bytes += GROUP_BYTES + groupId.length;
+    if (before !== undefined) this.count(before, -1);
+    this.count(group, 1);
     this.groups.set(groupId, group);
   }
 
   remove(groupId: string): void {
-    if (this.groups.delete(groupId)) this.bytes -= GROUP_BYTES + groupId.length;
+    const group = this.groups.get(groupId);
+    if (group !== undefined) this.count(group, -1);
+    this.groups.delete(groupId);
+  }
+
+  private count({ groupId, memberUsage }: Group, sign: 1 | -1): void {
+    this.bytes += sign * (GROUP_BYTES + groupId.length + (memberUsage?.bytes ?? 0));
+    if (memberUsage !== undefined) memberUsage.total = sign > 0 ? this : null;
   }
 
   /** See `repairReplacedGroups`. */

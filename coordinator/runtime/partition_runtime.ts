@@ -82,7 +82,7 @@ export class PartitionRuntime<T, S extends CoordinatorShard<T>> {
       random,
       logger,
       timers: this.timers,
-      admitNewId: () => budget?.admitNewId(),
+      budget,
       whenCommitted: (done) => this.whenCommitted(done),
       writeInBackground: (parts) => void this.writeInBackground(parts),
     });

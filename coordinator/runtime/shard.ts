@@ -12,7 +12,7 @@ import type { Random } from "../../lib/random.ts";
 import type { KafkaError } from "../../protocol/errors.ts";
 import type { CoordinatorTimers } from "./timers.ts";
 import type { OnCommitted } from "./deferred_responses.ts";
-import type { StateUsage } from "./state_budget.ts";
+import type { StateBudget, StateUsage } from "./state_budget.ts";
 
 /** The result of a command. */
 export interface CoordinatorResult<T, R = void> {
@@ -53,8 +53,8 @@ export interface ShardContext<T> {
   readonly random: Random;
   readonly logger: LogOutput;
   readonly timers: CoordinatorTimers<T>;
-  /** See `StateBudget.admitNewId`. It is for commands that have effects before their records are written. */
-  readonly admitNewId?: () => void;
+  /** For commands that have effects before their records are written. */
+  readonly budget?: Pick<StateBudget<T>, "admitNewId" | "admitGrowth">;
   /**
    * Calls `done` with null once all records so far are committed. The error is REQUEST_TIMED_OUT on
    * a timeout, and NOT_COORDINATOR if the shard is unloaded or the broker is isolated.

@@ -58,6 +58,11 @@ export class StateBudget<T> {
     if (this.bytes >= this.bytesMax() * NEW_IDS_SHARE) this.reject();
   }
 
+  /** Throws POLICY_VIOLATION if the state must not grow. */
+  admitGrowth(): void {
+    if (this.bytes >= this.bytesMax()) this.reject();
+  }
+
   private get bytes(): number {
     let bytes = 0;
     for (const shard of this.shards) bytes += shard.bytes;

@@ -28,6 +28,7 @@ import { checkCommit, checkOffsetDeletion, offsetExpiry } from "./offset_rules.t
 import { chooseProtocol, ProtocolSupport } from "./protocol_support.ts";
 import { CONSUMER_PROTOCOL_TYPE, subscribedTopics } from "./subscription.ts";
 import { PendingResponses, type ResponseCallback } from "./pending_responses.ts";
+import { MemberSizes } from "./member_sizes.ts";
 
 /**
  * The states of Kafka's `ClassicGroupState`. A group becomes Dead when its coordinator is unloaded.
@@ -94,6 +95,7 @@ export class ClassicGroup implements Group {
   readonly syncs = new PendingResponses<SyncGroupResponse>((_, errorCode) => ({ errorCode }));
   /** Member IDs issued to clients that have not yet rejoined with them (KIP-394). */
   readonly pendingMembers = new Set<string>();
+  readonly memberUsage: MemberSizes = new MemberSizes();
   /** Members that have not sent SyncGroup in this generation. */
   readonly pendingSyncs = new Set<string>();
   /** Whether a member joined during the initial rebalance delay. */
@@ -213,6 +215,7 @@ export class ClassicGroup implements Group {
     if (this.membersById.size === 0) this.protocolType = protocolType;
     this.leaderId ??= memberId;
     this.membersById.set(memberId, member);
+    this.memberUsage.set(memberId, member);
     if (instanceId !== null) this.memberIdsByInstance.set(instanceId, memberId);
     this.support.add(member.protocols);
     if (respond !== null) this.joins.wait(memberId, respond);
@@ -234,6 +237,7 @@ export class ClassicGroup implements Group {
     this.syncs.fail(memberId, "UNKNOWN_MEMBER_ID");
     this.pendingMembers.delete(memberId);
     this.pendingSyncs.delete(memberId);
+    this.memberUsage.delete(memberId);
     if (this.leaderId === memberId) {
       const [next] = this.membersById.keys();
       this.leaderId = next ?? null;
@@ -244,6 +248,7 @@ export class ClassicGroup implements Group {
   update(member: ClassicMember, settings: MemberSettings): void {
     this.support.remove(member.protocols);
     member.settings = settings;
+    this.memberUsage.set(member.memberId, member);
     this.support.add(member.protocols);
   }
 
@@ -258,6 +263,8 @@ export class ClassicGroup implements Group {
     const member = old.withId(newId);
     this.membersById.delete(memberId);
     this.membersById.set(newId, member);
+    this.memberUsage.delete(memberId);
+    this.memberUsage.set(newId, member);
     if (member.instanceId !== null) this.memberIdsByInstance.set(member.instanceId, newId);
     if (this.leaderId === memberId) this.leaderId = newId;
     return member;

@@ -127,7 +127,7 @@ export class ClassicGroups {
     respond: JoinCallback,
   ): Result {
     const { context } = this.environment;
-    if (replaced === undefined) context.admitNewId?.();
+    if (replaced === undefined) context.budget?.admitNewId();
     const group = new ClassicGroup(request.groupId, { stateSinceMs: context.now() });
     const record = this.records.newGroupRecord(group);
     this.joins.join({ origin, request, group, respond });

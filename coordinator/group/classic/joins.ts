@@ -9,6 +9,7 @@ import { ClassicMember, type MemberSettings } from "./classic_member.ts";
 import { EMPTY_RESULT, type Rebalances, type Result } from "./rebalances.ts";
 import { joinedResponse } from "./responses.ts";
 import type { StaticRejoinHandler } from "./static_rejoins.ts";
+import { estimatedBytes } from "../../../lib/collections/estimated_bytes.ts";
 
 /**
  * From this version on, a dynamic member first receives its ID and then rejoins with it (KIP-394).
@@ -37,6 +38,15 @@ function settingsOf(
   return { sessionTimeoutMs, rebalanceTimeoutMs, protocols };
 }
 
+function growsGroup(
+  { group, request: { memberId, groupInstanceId, protocols } }: JoinContext,
+): boolean {
+  const member = groupInstanceId === null
+    ? group.members.get(memberId)
+    : group.staticMember(groupInstanceId);
+  return estimatedBytes(protocols) > estimatedBytes(member?.protocols);
+}
+
 export class JoinHandler {
   constructor(
     private readonly environment: GroupEnvironment,
@@ -59,6 +69,7 @@ export class JoinHandler {
       respond({ memberId, errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL });
       return EMPTY_RESULT;
     }
+    if (growsGroup(join)) this.environment.context.budget?.admitGrowth();
     return memberId === "" ? this.joinNew(join) : this.joinExisting(join);
   }
 
@@ -100,6 +111,7 @@ export class JoinHandler {
     }
     if (origin.version < MEMBER_ID_REQUIRED_VERSION) return this.add(join, newId);
     group.pendingMembers.add(newId);
+    group.memberUsage.set(newId, null);
     this.rebalances.scheduleSessionTimeout(group, newId, sessionTimeoutMs);
     respond({ memberId: newId, errorCode: ErrorCode.MEMBER_ID_REQUIRED });
     return EMPTY_RESULT;

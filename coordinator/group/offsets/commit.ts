@@ -77,7 +77,7 @@ export function commitOffsets(
   const check = group === undefined
     ? validateUnknownGroup(origin, request)
     : validateCommit(group, hooks, origin, request);
-  if (group === undefined) environment.context.admitNewId?.();
+  if (group === undefined) environment.context.budget?.admitNewId();
   const commitTimeMs = environment.context.now();
   const expireTimeMs = retentionTimeMs === BROKER_RETENTION
     ? NO_EXPIRY

@@ -30,7 +30,8 @@ export class OffsetStore {
   /** A partition's first pending offset counts as a replacement, so that transactions continue at the limit. */
   growthOf({ key: { group, topic, partition }, value }: OffsetRecord): number {
     if (this.hasPending(group, topic, partition)) return bytesOf(value);
-    return bytesOf(value) - bytesOf(this.find(group, topic, partition));
+    // A request may repeat a partition, so a shrinking offset must not pay for other growth.
+    return Math.max(0, bytesOf(value) - bytesOf(this.find(group, topic, partition)));
   }
 
   /** The number of committed offsets. */
