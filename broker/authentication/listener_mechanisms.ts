@@ -117,6 +117,10 @@ export class ListenerMechanisms implements HttpMechanisms {
     return this.listeners.some(({ plainUsers }) => plainUsers.has(user));
   }
 
+  plainPasswordsOf(user: string): string[] {
+    return this.listeners.flatMap(({ plainUsers }) => plainUsers.passwordOf(user) ?? []);
+  }
+
   /** Loads what the mechanisms need before the first client connects. Throws `ConfigError`. */
   async prepare(logger: LogOutput): Promise<void> {
     for (const { spec, mechanisms } of this.listeners) {
