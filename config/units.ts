@@ -29,7 +29,7 @@ const UNITS_BY_NAME: readonly (readonly [RegExp, ConfigUnit])[] = [
 const RETENTION_KEY = /^(log\.)?retention\.(ms|minutes|hours|bytes)$/;
 const NO_LIMIT = /^(forever|unlimited|infinite|永久|无限制?)$/i;
 
-const PLAIN_NUMBER = /^[+-]?(Infinity|(\d+\.?\d*|\.\d+)(e[+-]?\d+)?)$/i;
+const PLAIN_NUMBER = /^[+-]?(Infinity|(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?)$/i;
 
 /** Returns the unit of a config or quota key, or null if it is not a duration, size or byte rate. */
 export function configUnit(name: string): ConfigUnit | null {
