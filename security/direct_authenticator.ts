@@ -19,6 +19,7 @@ export interface HttpMechanisms {
   forHttp(user: string | null): readonly ReadonlyMap<string, SaslMechanism>[];
   isInternalUser(user: string): boolean;
   hasPlainUser(user: string): boolean;
+  plainPasswordsOf(user: string): string[];
 }
 
 export interface DirectAuthenticatorOptions {
@@ -71,12 +72,13 @@ export class DirectAuthenticator {
     });
   }
 
-  hasPlainUser(user: string): boolean {
-    return this.options.listeners.hasPlainUser(user);
+  /** Returns the user's password on each listener that has the user. */
+  plainPasswordsOf(user: string): string[] {
+    return this.options.listeners.plainPasswordsOf(user);
   }
 
   hasUser(user: string): boolean {
-    return this.hasPlainUser(user) || this.scramCredentials(user).length > 0;
+    return this.options.listeners.hasPlainUser(user) || this.scramCredentials(user).length > 0;
   }
 
   /** Throws `SaslAuthenticationError` or `TooManyAuthenticationsError`. */

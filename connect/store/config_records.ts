@@ -40,7 +40,8 @@ function isCredential(credential: unknown): boolean {
   if (!isObject(credential)) return credential === undefined;
   const { kind, name, fingerprint, fingerprints } = credential;
   if (kind === "apiKey") return areStrings(name, fingerprint);
-  return kind !== "scram" || (Array.isArray(fingerprints) && fingerprints.length > 0);
+  if (kind !== "scram" && kind !== "plain") return true;
+  return Array.isArray(fingerprints) && fingerprints.length > 0;
 }
 
 function isOwner(owner: unknown): boolean {

@@ -11,8 +11,7 @@ export type TargetState = typeof TARGET_STATES[number];
 /** Identifies the credential with which a config was written. The tasks run only while it is valid. */
 export type OwnerCredential =
   | { readonly kind: "apiKey"; readonly name: string; readonly fingerprint: string }
-  | { readonly kind: "scram"; readonly fingerprints: readonly string[] }
-  | { readonly kind: "plain" }
+  | { readonly kind: "scram" | "plain"; readonly fingerprints: readonly string[] }
   /** The cluster does not store the identity: an OAuth token, a certificate, or an anonymous caller. */
   | { readonly kind: "external" }
   | { readonly kind: "removed" };

@@ -1,5 +1,6 @@
 /** Ties a connector to the credential with which its config was written (ADR 44). */
-import { createHash } from "node:crypto";
+import { createHash, pbkdf2Sync } from "node:crypto";
+import { LRUCache } from "lru-cache";
 import type { Services } from "../../broker/dispatch/services.ts";
 import { scramKey } from "../../cluster/image/access.ts";
 import { apiKeyConfig, apiKeyNameOf, parseApiKeyValue } from "../../config/api_keys.ts";
@@ -11,13 +12,18 @@ import { type Caller, revocationError } from "../../services/host/caller.ts";
 
 /** Enough to notice a change. A fingerprint never authenticates a client. */
 const FINGERPRINT_LENGTH = 8;
+/** Guessing a PLAIN password from its fingerprint costs as much as for a SCRAM credential. */
+const PLAIN_ITERATIONS = 4_096;
+const CACHED_PASSWORDS_MAX = 4_096;
+
+const plainCache = new LRUCache<string, string>({ max: CACHED_PASSWORDS_MAX });
 
 const CLIENT_AUTH_KEY = /^(?:listener\.name\.(?:http|grpc)\.)?ssl\.client\.auth$/;
 const ADDRESS_KEY = /^takhin\..*\.address$/;
 
 export interface CredentialSources {
   readonly services: Pick<Services, "image" | "config" | "clock">;
-  readonly users: Pick<DirectAuthenticator, "hasPlainUser" | "acceptsTokens">;
+  readonly users: Pick<DirectAuthenticator, "plainPasswordsOf" | "acceptsTokens">;
 }
 
 function fingerprintOf(stored: string | Uint8Array): string {
@@ -31,14 +37,28 @@ function scramFingerprints({ services: { image } }: CredentialSources, user: str
   });
 }
 
+function plainFingerprints({ users }: CredentialSources, user: string): string[] {
+  return users.plainPasswordsOf(user).map((password) => {
+    const key = `${user}\0${password}`;
+    const fingerprint = plainCache.get(key) ??
+      fingerprintOf(pbkdf2Sync(password, user, PLAIN_ITERATIONS, FINGERPRINT_LENGTH, "sha256"));
+    plainCache.set(key, fingerprint);
+    return fingerprint;
+  });
+}
+
+const FINGERPRINTS = { scram: scramFingerprints, plain: plainFingerprints };
+
 function userCredential(
   sources: CredentialSources,
   { type, name }: Principal,
 ): OwnerCredential | null {
   if (type !== "User") return null;
-  const fingerprints = scramFingerprints(sources, name);
-  if (fingerprints.length > 0) return { kind: "scram", fingerprints };
-  return sources.users.hasPlainUser(name) ? { kind: "plain" } : null;
+  for (const kind of ["scram", "plain"] as const) {
+    const fingerprints = FINGERPRINTS[kind](sources, name);
+    if (fingerprints.length > 0) return { kind, fingerprints };
+  }
+  return null;
 }
 
 /** Returns null unless the key exists, has not expired, and may write configs as the principal. */
@@ -90,8 +110,9 @@ export function currentCredential(
   { principal, credential }: Owner,
 ): OwnerCredential {
   if (credential === undefined) return inferCredential(sources, principal);
-  // A PLAIN user has no salt that distinguishes it from a later user with the same name.
-  const isRemoved = credential.kind === "plain" && !sources.users.hasPlainUser(principal.name);
+  // A PLAIN user has no salt that distinguishes it from a later user with the same name and password.
+  const isRemoved = credential.kind === "plain" &&
+    sources.users.plainPasswordsOf(principal.name).length === 0;
   return isRemoved ? { kind: "removed" } : credential;
 }
 
@@ -101,15 +122,15 @@ export function ownerRevocation(sources: CredentialSources, owner: Owner): strin
   const credential = currentCredential(sources, owner);
   switch (credential.kind) {
     case "external":
-    case "plain":
       return null;
     case "apiKey": {
       const { name, fingerprint } = credential;
       if (keyCredential(sources, name, principal)?.fingerprint === fingerprint) return null;
       return `the API key ${name} was revoked or replaced, or has expired`;
     }
+    case "plain":
     case "scram": {
-      const current = scramFingerprints(sources, principal.name);
+      const current = FINGERPRINTS[credential.kind](sources, principal.name);
       if (credential.fingerprints.every((each) => current.includes(each))) return null;
       return `${principalText(principal)} was removed or has a new password`;
     }
