@@ -110,7 +110,7 @@ Deno.test("secrets: literal credentials in keys, URLs and headers are redacted",
   secrets.hideLiterals({
     "database.password": "one",
     "http.headers.authorization": "Bearer two",
-    "http.url": "https://user:three@host/?access_token=four&page=five",
+    "http.url": "https://user:thr%65e@host/?access_token=four&page=five",
     "http.headers.additional": "x-key:sixsixsix,x-debug:true",
   });
   assertEquals(
