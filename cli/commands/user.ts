@@ -48,6 +48,8 @@ export const userAdd: Command = {
   name: "user add",
   summary: "Create a SCRAM user or change a user's password",
   usage: "user add NAME [OPTION]...",
+  notes:
+    "Setting a password again stops the user's connectors until their configs are written again.",
   options: {
     ...CONNECT_OPTIONS,
     "password-file": PASSWORD_FILE_OPTION,

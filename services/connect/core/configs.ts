@@ -13,7 +13,7 @@ import { changeConnector, type ConnectContext, findConnector } from "./context.t
 import { badRequest, conflict, type ConnectError, connectorNotFound } from "./errors.ts";
 import { requireConnectorCapacity } from "./limits.ts";
 import { type RequestedConfig, runValidation } from "./plugins.ts";
-import { visibleConfig } from "./visible_config.ts";
+import { requireNoHiddenValue, visibleConfig } from "./visible_config.ts";
 
 const NAME_LENGTH_MAX = 249;
 /** Each attempt that loses to a write of another node validates again. */
@@ -108,6 +108,7 @@ async function validateWrite(
   requireUsableName(name);
   const named = withName(name, requested);
   const config = Object.fromEntries(named) as RawConfig;
+  requireNoHiddenValue(config);
   const { report, connector } = await runValidation(context, named);
   if (connector === null) throw invalidConfig(report);
   const { principal, host } = context.caller;

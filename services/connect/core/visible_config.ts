@@ -6,6 +6,7 @@ import type { RawConfig } from "../../../connect/config/config_def.ts";
 import type { StoredConnector } from "../../../connect/store/connector.ts";
 import { hasPermission } from "./authorization.ts";
 import type { ConnectContext } from "./context.ts";
+import { badRequest } from "./errors.ts";
 
 const HIDDEN = "[hidden]";
 
@@ -19,6 +20,17 @@ const PUBLIC_KEYS: readonly RegExp[] = [
   /^(?:(?:schema|table|column)\.(?:include|exclude)\.list|(?:snapshot|insert|pk)\.mode)$/,
   /^(?:s3\.(?:bucket\.name|region)|topics\.dir|(?:format|partitioner)\.class|(?:flush|batch)\.size)$/,
 ];
+
+/** Writing back a hidden config would overwrite its passwords. A transform may use the text as a mask. */
+export function requireNoHiddenValue(config: RawConfig): void {
+  const key = Object.keys(config).find((key) =>
+    config[key] === HIDDEN && !key.startsWith("transforms.")
+  );
+  if (key === undefined) return;
+  throw badRequest(
+    `The value of ${key} is the placeholder ${HIDDEN}. Set the real value; reading it requires AlterConfigs.`,
+  );
+}
 
 export function visibleConfig(
   context: ConnectContext,

@@ -59,6 +59,10 @@ async function hidesValues({ secured, api }: Fixture): Promise<void> {
     const text = JSON.stringify(await api("bob", "").call("GET", path));
     assert(!text.includes(SECRET) && text.includes('"topics":"lines"'), text);
   }
+  const { status } = await api("admin").send("PATCH", "/connectors/http/config", {
+    note: "[hidden]",
+  });
+  assertEquals(status, 400);
 }
 
 async function ignoresDefaultRule({ api, files }: Fixture): Promise<void> {
