@@ -1,5 +1,6 @@
 /** The node's side of one worker process: it starts it, serves its calls, and kills it if it hangs or grows too large. */
 import type { RawConfig } from "../../connect/config/config_def.ts";
+import { requireNoEmptyVariables } from "../../connect/config/security_options.ts";
 import { FatalError, RetriableError } from "../../connect/data/errors.ts";
 import type { SourceOffset } from "../../connect/data/record.ts";
 import { pluginVariables } from "../../connect/plugins/typescript/discovery.ts";
@@ -133,6 +134,7 @@ export class WorkerProcess {
       signal.throwIfAborted();
       await sleep(this.node.services.clock, 0);
       const resolved = await this.secrets.resolve(config);
+      requireNoEmptyVariables(config, resolved);
       this.secrets.hideLiterals(resolved);
       return resolved;
     });
