@@ -18,6 +18,8 @@ const FLOOD_MS = 2_000;
 const LOGIN_MS = 300;
 const FRAMES = 50_000;
 
+const CONNECTOR = "io.aiven.kafka.connect.http.HttpSinkConnector";
+
 const GUEST = basicAuthorization("guest");
 
 /** Opens one stream per connection, and then sends the frames without reading any response. */
@@ -81,8 +83,8 @@ function validation(name: string, extra: (directory: string) => string): Overloa
   return {
     name: `limits: a connector config with ${name}`,
     async run({ http }, secretDirectory) {
-      const path = "/connect/connector-plugins/FileStreamSink/config/validate";
-      const config = { "name": "probe", "connector.class": "FileStreamSink", "topics": "probe" };
+      const path = `/connect/connector-plugins/${CONNECTOR}/config/validate`;
+      const config = { "name": "probe", "connector.class": CONNECTOR, "topics": "probe" };
       const response = await fetch(`http://${HOST}:${http}${path}`, {
         method: "PUT",
         headers: {
