@@ -36,9 +36,9 @@ async function describe(client: WireClient, groupId: string) {
   return (await client.request(StreamsGroupDescribe, 0, { groupIds: [groupId] })).groups[0];
 }
 
-async function prepare(admin: WireClient): Promise<void> {
+async function prepare(admin: WireClient, configs: Record<string, string> = {}): Promise<void> {
   await admin.request(FindCoordinator, 4, { coordinatorKeys: ["g"] });
-  await createTopic(admin, "in", { partitions: 2 });
+  await createTopic(admin, "in", { partitions: 2, configs });
   await waitUntil(
     async () => (await describe(admin, "g")).errorCode === ErrorCode.GROUP_ID_NOT_FOUND,
   );
@@ -83,4 +83,14 @@ Deno.test("streams groups: a failed topic creation is reported, and streams.vers
     async () => (await describe(client, "g")).errorCode === ErrorCode.UNSUPPORTED_VERSION,
   );
   assertEquals((await join(client, "g")).errorCode, ErrorCode.UNSUPPORTED_VERSION);
+});
+
+Deno.test("streams groups: a changelog inherits the encryption of its source", async () => {
+  const keys = { "takhin.encryption.keys": `a=${new Uint8Array(32).toBase64()}` };
+  await using node = await TestBroker.start({ ...CONFIG, ...keys });
+  const client = await node.connect();
+  await prepare(client, { "takhin.encryption": "true" });
+  await join(client, "g");
+  const { log } = await waitFor(() => node.broker["services"].replicas.find("g-log", 0));
+  assertEquals(log.config.encrypted, true);
 });

@@ -93,6 +93,7 @@ export class DeadLetterWriter implements DeadLetterSink {
   private readonly gathering = new Map<string, Job>();
   private readonly omissions: RateLimitedWarning;
   private readonly failedUpdates: RateLimitedWarning;
+  private readonly missingOwners: RateLimitedWarning;
   private readonly failedLookups: RateLimitedWarning;
 
   constructor(private readonly options: DeadLetterWriterOptions) {
@@ -102,6 +103,11 @@ export class DeadLetterWriter implements DeadLetterSink {
     this.omissions = new RateLimitedWarning("dead letter written without a copy", logger, clock);
     this.failedUpdates = new RateLimitedWarning(
       "failed to update dead-letter topic",
+      logger,
+      clock,
+    );
+    this.missingOwners = new RateLimitedWarning(
+      "dead letters bypass ACLs because they have no owner; set the group's dead-letter topic again",
       logger,
       clock,
     );
@@ -170,6 +176,9 @@ export class DeadLetterWriter implements DeadLetterSink {
     if (name === "" || name === topic) return;
     const source = partition.topic;
     const setup = { name, source, owner: authorizeCopy(groupId, source, name, services) };
+    if (setup.owner === null && services.authorizer !== null) {
+      this.missingOwners.log({ group: groupId });
+    }
     await createIfMissing(setup, services);
     if (copiesRecords(groupId, services)) {
       // A topic that does not accept dead letters must not be altered.
