@@ -48,6 +48,7 @@ export const CONFIG_TARGETS: readonly Target[] = [{
     "1@[::1]:9093",
     "User:a;192.0.2.0/24",
   ],
+  regressions: [["⟦1⟧!", 512 * KIB], ["a⟦ ⟧b", 512 * KIB]],
 }, {
   name: "provider reference",
   parse: (input) => replaceReferences(input, ({ key }) => key),
