@@ -109,6 +109,8 @@ export class LoopbackRelay {
       const write = (bytes: Uint8Array) => this.responding = this.client.write(bytes);
       await this.pump(server, { write }).catch(() => {}); // One side has disconnected.
       // The system may give the port to another process as soon as both sides have ended.
+      this.releasePort();
+      if (this.isHttp2) await this.paceClose();
       this.closeServer();
       this.allow(Infinity);
       await this.client.closeWrite?.().catch(() => {});
@@ -166,10 +168,10 @@ export class LoopbackRelay {
     };
     try {
       await this.pump({ read: (target) => this.readAllowed(target) }, { write });
-      // The runtime closes all streams of a connection in one iteration.
-      if (this.isHttp2) await (this.budget ?? this.frameBudget).take(BYTES_PER_ITERATION);
+      if (this.isHttp2) await this.paceClose();
       await server.closeWrite();
     } catch {
+      if (this.isHttp2) await this.paceClose();
       this.closeServer();
     }
   }
@@ -200,9 +202,18 @@ export class LoopbackRelay {
     }
   }
 
-  private closeServer(): void {
+  /** The runtime closes all streams of a connection without yielding, so each gets its own iteration. */
+  private paceClose(): Promise<void> {
+    return (this.budget ?? this.frameBudget).take(BYTES_PER_ITERATION);
+  }
+
+  private releasePort(): void {
     this.onServerClosed?.();
     this.onServerClosed = null;
+  }
+
+  private closeServer(): void {
+    this.releasePort();
     closeQuietly(this.server);
   }
 
