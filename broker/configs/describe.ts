@@ -27,6 +27,7 @@ import {
   topicConfigSynonyms,
 } from "../../config/topic/topic_config.ts";
 import { ConfigResourceType, configsOf } from "../../cluster/image/metadata_image.ts";
+import { hideUrlCredentials } from "../../lib/text/url_credentials.ts";
 import { MASK_SOURCES } from "../../protocol/derived_topic.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import type { DescribeConfigsResponse } from "../../protocol/messages/32_describe_configs.ts";
@@ -136,7 +137,9 @@ function brokerEntries(name: string, services: Services, options: DescribeOption
   if (name !== "") requireDescribedBroker(name, services, " or empty string,");
   const describe = (key: string, value: string | null, synonyms: ConfigSynonym[]) => {
     const readOnly = BROKER_CONFIGS[key as BrokerConfigName]?.update === undefined;
-    return entry(key, value, brokerConfigKey(key), synonyms, options, readOnly);
+    const hide = (text: string | null) => text && hideUrlCredentials(text);
+    const shown = synonyms.map((synonym) => ({ ...synonym, value: hide(synonym.value) }));
+    return entry(key, hide(value), brokerConfigKey(key), shown, options, readOnly);
   };
   if (name === "") {
     return [...config.dynamicDefaults].map(([key, value]) => {
