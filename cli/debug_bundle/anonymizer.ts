@@ -7,7 +7,7 @@ import { isConfigName, type NameKind, namesIn } from "./names.ts";
 
 /** Wildcards, numbers and well-known names, which identify no one. */
 const COMMON =
-  /^(?:[^\p{L}\p{So}]{0,5}|true|false|null|\(hidden\)|localhost|kafka-cluster|ANONYMOUS|(?:\d+\.){3}\d+(?::\d+)?|__(?:consumer_offsets|transaction_state|share_group_state|cluster_metadata|takhin_connect_[a-z]+))$/u;
+  /^(?:[^\p{L}\p{So}]{0,5}|true|false|null|\(hidden\)|takhin|localhost|kafka-cluster|ANONYMOUS|(?:\d+\.){3}\d+(?::\d+)?|__(?:consumer_offsets|transaction_state|share_group_state|cluster_metadata|takhin_connect_[a-z]+))$/u;
 
 /** Matches IPv4 addresses, and IPv6 addresses in full or `::` form. */
 const ADDRESS =
