@@ -24,7 +24,7 @@ class Fixture {
   constructor(readonly api: ConsoleNode, readonly files: TemporaryDirectory) {}
 
   get source() {
-    return { ...fileSource(this.files.join("in"), "lines"), token: "s3cret" };
+    return { ...fileSource(this.files.join("in"), "lines"), note: "s3cret" };
   }
 
   /** Returns the body. Throws unless the request succeeds. */
@@ -132,7 +132,7 @@ async function viewerSeesNoConfig({ api }: Fixture): Promise<void> {
   const { body } = await api.request("GET", SOURCE, undefined, "write");
   assertEquals([body.canReadConfig, body.canAlter], [false, false]);
   assertEquals((await api.request("GET", `${SOURCE}/config`, undefined, "write")).status, 403);
-  assertEquals((await api.request("GET", `${SOURCE}/config`)).body.config.token, "s3cret");
+  assertEquals((await api.request("GET", `${SOURCE}/config`)).body.config.note, "s3cret");
 }
 
 async function offsetsChangeOnlyWhenStopped(fixture: Fixture): Promise<void> {
