@@ -85,13 +85,20 @@ function takeModule(tokens: Token[]): JaasModule {
   const [{ text: module, isSymbol: isInvalid }, flag] = take(tokens, 2);
   if (isInvalid) throw new SyntaxError(`expected a login module, got "${module}"`);
   if (flag === undefined || !FLAGS.includes(flag.text.toLowerCase())) {
-    throw new SyntaxError(`expected "required" after ${module}`);
+    const name = module.endsWith("LoginModule") ? module : "the login module";
+    throw new SyntaxError(`expected "required" after ${name}`);
   }
   const options = new Map<string, string>();
   while (!isSymbol(tokens.at(-1), ";")) {
     const [key, equals, value] = take(tokens, 3);
     if (key === undefined) throw new SyntaxError("it must end with a semicolon");
-    if (key.isSymbol || !isSymbol(equals, "=") || value === undefined || value.isSymbol) {
+    if (key.isSymbol || !isSymbol(equals, "=")) {
+      // The token may be the rest of a password that has a space or a quote.
+      throw new SyntaxError(
+        `expected NAME="VALUE" as option ${options.size + 1}; check the quotes of the previous one`,
+      );
+    }
+    if (value === undefined || value.isSymbol) {
       throw new SyntaxError(`expected a quoted value after "${key.text}="`);
     }
     options.set(key.text, value.text);

@@ -20,6 +20,9 @@ Deno.test("jaas config: syntax errors do not include secrets", () => {
     errorOf(`${PLAIN} required password=;`),
     'expected a quoted value after "password="',
   );
+  for (const password of ["my hunter2", '"my"hunter2"', "my;hunter2"]) {
+    assertEquals(/hunter2/.exec(errorOf(`${PLAIN} required password=${password};`)), null);
+  }
   assertEquals(errorOf("a required; b required;"), "expected exactly one login module, got 2");
 });
 
