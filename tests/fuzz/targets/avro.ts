@@ -89,6 +89,7 @@ const order = registrySchema({ text: ORDER, references: [] });
 
 export const AVRO_TARGETS: readonly Target[] = [
   ...targetsOf("registry", [InvalidSchemaError, SchemaDataError], (text) => {
+    registrySchema({ text, references: [], isStored: true }).normalized();
     const schema = registrySchema({ text, references: [] });
     return (data) => schema.toJson(data, { logicalTypes: true });
   }),

@@ -56,7 +56,8 @@ export const JSON_TARGETS: readonly Target[] = [
   },
   {
     name: "JSON Schema",
-    parse: (text) => parseJsonSchema({ text, references: [] }),
+    parse: (text) =>
+      [true, false].map((isStored) => parseJsonSchema({ text, references: [], isStored })),
     errors: [InvalidSchemaError],
     samples: [
       '{"$schema":"http://json-schema.org/draft-07/schema#","$id":"urn:a","type":"object","required":["a"],' +

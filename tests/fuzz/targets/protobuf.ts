@@ -25,6 +25,8 @@ const order = parse(ORDER);
 export const PROTOBUF_TARGETS: readonly Target[] = [{
   name: "Protobuf schema",
   parse(text) {
+    // The registry first looks a schema up, without the checks for new schemas.
+    parseProtobufSchema({ text, references: [], isStored: true }).normalized();
     const schema = parse(text);
     return schema.incompatibilities(schema);
   },

@@ -23,10 +23,6 @@ import { join } from "./types.ts";
 /** The field numbers that are reserved for the Protobuf implementation. */
 const IMPLEMENTATION_TAGS: TagRange = { start: 19_000, end: 19_999, isRange: true };
 const INVALID_KEY_TYPES = ["bytes", "double", "float"];
-/** Each declaration repeats the name of its scope, and each lookup visits its parts. protoc has such limits too. */
-const FULL_NAME_CHARACTERS_MAX = 1024;
-const PACKAGE_PARTS_MAX = 101;
-const NAME_CHARACTERS_SHOWN = 40;
 
 function fail(location: string, message: string): never {
   throw new InvalidSchemaError(`${location}: ${message}`);
@@ -49,22 +45,6 @@ function membersWithin<T extends { readonly tag: number }>(
       return next < sorted.length && isWithin(tag, sorted[next]);
     }),
   );
-}
-
-function checkFullName(name: string): void {
-  if (name.length <= FULL_NAME_CHARACTERS_MAX) return;
-  fail(
-    `${name.slice(0, NAME_CHARACTERS_SHOWN)}...`,
-    `a full name must have at most ${FULL_NAME_CHARACTERS_MAX} characters`,
-  );
-}
-
-/** Throws `InvalidSchemaError`. */
-export function checkPackage(name = ""): void {
-  checkFullName(name);
-  if (name.split(".").length > PACKAGE_PARTS_MAX) {
-    fail(name, `a package name must have at most ${PACKAGE_PARTS_MAX} parts`);
-  }
 }
 
 /** Rejects duplicate names. */
@@ -90,7 +70,6 @@ class Checker {
 
   check(): void {
     const { file } = this;
-    checkPackage(file.package);
     const names = new Names(file.package ?? "the schema");
     for (const { name } of file.services) names.add(name, "a service");
     this.types(file, names, file.package ?? "");
@@ -113,7 +92,6 @@ class Checker {
     for (const type of [...parent.types, ...groups]) {
       names.add(type.name, `${type.kind === "enum" ? "an" : "a"} ${type.kind}`);
       const location = join(scope, type.name);
-      checkFullName(location);
       if (type.kind === "message") this.message(type, location);
       else {
         this.enum(type, location);

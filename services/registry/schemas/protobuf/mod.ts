@@ -40,8 +40,8 @@ class ProtobufSchema implements ParsedSchema {
     this.#text = source.text;
     this.#references = readReferences(source.references);
     this.#file = readSource(source.text, { isStored: source.isStored }, this.#references);
-    if (!source.isStored) checkFile(this.#file);
     this.#types = Types.of(this.#file, this.#references);
+    if (!source.isStored) checkFile(this.#file);
     this.canonical = writeProto(this.#file);
     if (source.isStored) return;
     this.checkTypes();

@@ -1,6 +1,5 @@
 /** Reads the source of a schema: `.proto` text, or a `FileDescriptorProto` in base64. */
 import { InvalidSchemaError, type ResolvedReference } from "../parsed_schema.ts";
-import { checkPackage } from "./check.ts";
 import type { FileElement } from "./syntax/elements.ts";
 import { quoteBytesDefaults, type ReadMode } from "./syntax/legacy.ts";
 import { parseProto } from "./syntax/parse.ts";
@@ -44,7 +43,6 @@ export function readSource(
   if (descriptor === null) return readText(text, mode);
   const plain = readDescriptor(descriptor, mode.isLegacy);
   if (references === undefined) return plain;
-  if (!mode.isStored) checkPackage(plain.package);
   const file = readDescriptor(
     descriptor,
     false,

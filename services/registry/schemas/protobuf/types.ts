@@ -1,4 +1,5 @@
 /** Resolves messages, enums and extensions by name, following Protobuf's scoping rules. */
+import { InvalidSchemaError } from "../parsed_schema.ts";
 import {
   type EnumElement,
   type FieldElement,
@@ -12,6 +13,14 @@ import {
   type TypeElement,
 } from "./syntax/elements.ts";
 import { builtInFile, builtInPathOf } from "./known_types.ts";
+
+/**
+ * Each declaration repeats the name of its scope, and each lookup visits its parts. The limits also apply with
+ * `isStored`, because the registry parses a request that way to look it up.
+ */
+const FULL_NAME_CHARACTERS_MAX = 1024;
+const PACKAGE_PARTS_MAX = 101;
+const NAME_CHARACTERS_SHOWN = 40;
 
 export interface TypeInfo {
   /** Without a leading dot. */
@@ -56,6 +65,22 @@ function parentOf(scope: string): string {
   return scope.slice(0, Math.max(0, scope.lastIndexOf(".")));
 }
 
+function checkFullName(name: string): void {
+  if (name.length <= FULL_NAME_CHARACTERS_MAX) return;
+  const start = name.slice(0, NAME_CHARACTERS_SHOWN);
+  throw new InvalidSchemaError(
+    `${start}...: a full name must have at most ${FULL_NAME_CHARACTERS_MAX} characters`,
+  );
+}
+
+function checkPackage(name: string): void {
+  checkFullName(name);
+  if (name.split(".").length <= PACKAGE_PARTS_MAX) return;
+  throw new InvalidSchemaError(
+    `${name}: a package name must have at most ${PACKAGE_PARTS_MAX} parts`,
+  );
+}
+
 /** The declarations of a schema, its references, and the built-in files that they use. */
 class Symbols {
   readonly types = new Map<string, TypeInfo>();
@@ -87,6 +112,7 @@ class Symbols {
 
   #add(file: FileElement, overrides: boolean): void {
     const packageName = file.package ?? "";
+    checkPackage(packageName);
     for (let name = packageName; name !== ""; name = parentOf(name)) this.packages.add(name);
     const common = { package: packageName, isLocal: file === this.main, file };
     const put = <T extends { fullName: string }>(symbols: Map<string, T>, info: T) => {
@@ -97,6 +123,7 @@ class Symbols {
       for (const element of [...parent.types, ...groupsOf(parent)]) {
         const localName = join(localScope, element.name);
         const fullName = join(scope, element.name);
+        checkFullName(fullName);
         const mapType = element.kind === "message" ? mapTypeOf(element) : undefined;
         put(this.types, { ...common, fullName, localName, element, mapType });
         if (element.kind === "message") visit(element, localName);
