@@ -67,6 +67,6 @@ export const JSON_TARGETS: readonly Target[] = [
       '⟦{"not":⟧{}⟦}⟧',
       '{"properties":{⟦"p①":{"$ref":"#/properties/p⓪"},⟧"p0":{"enum":[⟦①,⟧0]}}}',
     ],
-    regressions: [['{"enum":[1.⟦0⟧1,2]}', MIB]],
+    regressions: [['{"enum":[1.⟦0⟧1,2]}', MIB], ['{"pattern":"⟦(?!⟧"}', MIB]],
   },
 ];

@@ -48,6 +48,7 @@ export const PROTOBUF_TARGETS: readonly Target[] = [{
   regressions: [
     ["message M { option map_entry = true; optional int32 key = 1; optional M value = 2; }", 1],
     ["package ⟦a.⟧b; ⟦message M⓪ { optional google.protobuf.Any a = 1; }⟧", 256 * KIB],
+    ["option ⟦(a)⟧ = 1;", 64 * KIB],
     [CUSTOM_OPTION, 1024 * KIB],
   ],
 }, {

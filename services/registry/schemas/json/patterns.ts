@@ -24,6 +24,10 @@ function compileText(source: string): TextPattern {
     // RE2 has neither `(?!...)` nor `\1`.
     return compileBounded(source);
   } catch (error) {
+    // The library's parser recurses without a limit.
+    if (error instanceof RangeError) {
+      throw new InvalidSchemaError("the pattern is nested too deeply");
+    }
     if (!(error instanceof SyntaxError)) throw error;
     const reason = error.message.replace(/^Invalid regular expression: /, "");
     throw new InvalidSchemaError(`invalid pattern ${reason.slice(0, 300)}`);

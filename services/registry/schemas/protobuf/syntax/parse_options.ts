@@ -30,7 +30,7 @@ export function readOption(reader: ProtoReader): OptionElement {
   // `(a).b = 1` is a value within the value of `(a)`.
   const value = parts.reduceRight<OptionValue>(
     (value, part) => ({ kind: "option", option: { ...part, value } }),
-    readValue(reader, 0),
+    readValue(reader, parts.length),
   );
   return { ...first, value };
 }
