@@ -16,6 +16,7 @@ import {
 } from "../../lib/async/pacer.ts";
 import { listPages, StoreError } from "../../lib/object_store/object_store.ts";
 import { crc32c } from "../../lib/crypto/crc32c.ts";
+import { hideUrlCredentials } from "../../lib/text/url_credentials.ts";
 import {
   decodeMetadataRecord,
   encodeMetadataRecord,
@@ -111,6 +112,7 @@ export function isSecret({ type, data }: MetadataRecord): boolean {
   if (type === "UserScramCredentialRecord" || type === "DelegationTokenRecord") return true;
   if (type !== "ConfigRecord" || data.resourceType !== ConfigResourceType.BROKER) return false;
   if (data.resourceName === INCARNATION_RESOURCE) return false;
+  if (data.value !== null && hideUrlCredentials(data.value) !== data.value) return true;
   return (brokerConfigKey(data.name)?.type ?? "password") === "password";
 }
 
