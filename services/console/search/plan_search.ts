@@ -13,7 +13,7 @@ export type PlannedSearch = Omit<SearchRequest, "limit">;
 
 /** Throws `ConditionError`. */
 export function buildSearchSpec(
-  serviceHost: Pick<ServiceHost, "config">,
+  serviceHost: Pick<ServiceHost, "config" | "maskSources">,
   caller: Caller,
   topic: string,
   { partitions: _partitions, offset: _offset, order: _order, ...request }: PlannedSearch,
