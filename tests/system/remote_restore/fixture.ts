@@ -86,6 +86,8 @@ export class Site implements AsyncDisposable {
 
   /** Waits until the end offsets of each topic's partitions add up to at least the given number. */
   async untilUploaded(ends: Readonly<Record<string, number>>): Promise<void> {
+    // The command fails until the cluster has claimed the store.
+    await this.untilCheckpoint(() => true);
     await waitUntil(async () => {
       const { partitions } = await this.status();
       return Object.entries(ends).every(([name, end]) =>
