@@ -5,7 +5,7 @@ import { ManualClock } from "../../lib/testing/manual_clock.ts";
 import { systemFiles } from "../../lib/fs/files.ts";
 import { silentLog } from "../../lib/logging/log_output.ts";
 import { systemRandom } from "../../lib/random.ts";
-import { withTimeout } from "../../lib/testing/wait.ts";
+import { waitUntil, withTimeout } from "../../lib/testing/wait.ts";
 import { Fetch } from "../../protocol/messages/01_fetch.ts";
 import { Metadata } from "../../protocol/messages/03_metadata.ts";
 import { CreateTopics } from "../../protocol/messages/19_create_topics.ts";
@@ -67,6 +67,8 @@ Deno.test("revoked connections: only those of removed or changed users are close
   const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }];
   const waiting = { maxWaitMs: 600_000, minBytes: 1, topics: [{ topic: "t", partitions }] };
   await revoked.alice.send(Fetch, 12, waiting);
+  // The change is made in process, so it could overtake a request that the node has not read.
+  await waitUntil(() => node.broker["waitingFetches"].size === 1);
 
   await credentials.setConfig(JAAS, plainJaas({ bob: "new", kept: "p" }));
   await credentials.setScram("carol", null);

@@ -282,6 +282,7 @@ const ELSEWHERE: { readonly [N in TopicConfigName]?: string } = {
   "remote.storage.enable": "tests/system/tiering/",
   "takhin.remote.lag.ms": "tests/system/tiering/",
   "takhin.encryption": "storage/encryption/encrypted_log_test.ts",
+  "takhin.mask.sources": "tests/system/masking/copies_test.ts",
   "takhin.schemas.first.id": "services/registry/store/write_safety_test.ts",
   "unclean.leader.election.enable": "cluster/controller/partitions_test.ts",
 };

@@ -92,6 +92,7 @@ Deno.test("share groups: the dead-letter and backoff configs are listed before t
   assertEquals(defaults.map(({ value, type, isSet }) => [value, type, isSet]), [
     ["false", "BOOLEAN", false],
     ["", "STRING", false],
+    ["", "STRING", false],
     ["300000", "INT", false],
     ["0", "INT", false],
   ]);
@@ -102,7 +103,7 @@ Deno.test("share groups: the dead-letter and backoff configs are listed before t
   const change = async (value: string | null) =>
     (await api.request("PATCH", path, { configs: { [name]: value } })).body.changes;
   assertEquals(await change("5"), [{ name, before: "300000", after: "5", sourceAfter: "group" }]);
-  assertEquals((await listed()).map(({ isSet }) => isSet), [false, false, true, false]);
+  assertEquals((await listed()).map(({ isSet }) => isSet), [false, false, false, true, false]);
   assertEquals(await change(null), [{
     name,
     before: "5",
