@@ -1,4 +1,5 @@
 /** `takhin remote restore` without the old configuration, and again after a mistake. */
+import { incarnationOf } from "../../../cluster/image/incarnation.ts";
 import {
   encodeCheckpoint,
   readLatestCheckpoint,
@@ -74,6 +75,7 @@ Deno.test("remote restore: a second restore includes what a first one omitted, a
     assertEquals(await consume("orders"), ["one"]);
     assertStringIncludes(await command("topic", "describe", "orders"), "54321");
     assertStringIncludes(await command("user", "list"), "alice");
+    await site.untilCheckpoint((image) => incarnationOf(image)?.generation === 2);
   }
   assertStringIncludes(report, "excluded topic _schemas. A new topic has its name");
   const [, key] = /to restore the old one, add --checkpoint (\S+)\./.exec(report)!;
