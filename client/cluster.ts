@@ -10,6 +10,8 @@ import {
   isRetriable,
   KafkaError,
 } from "../protocol/errors.ts";
+import { backoffMs } from "../lib/async/backoff.ts";
+import { type Random, systemRandom } from "../lib/random.ts";
 import type { Connect } from "../lib/net/sockets.ts";
 import { type Clock, sleep, systemClock } from "../lib/async/clock.ts";
 import { EncodeError } from "../protocol/codec/writer.ts";
@@ -44,6 +46,7 @@ export interface ClusterOptions {
   /** How long an operation is retried, like `delivery.timeout.ms` (default: 20 attempts in about 5 seconds). */
   readonly retryTimeoutMs?: number;
   readonly clock?: Clock;
+  readonly random?: Random;
   /** Opens connections (default: the operating system's network). */
   readonly connect?: Connect;
   /**
@@ -409,6 +412,7 @@ export class ClusterClient {
    * closed. Cached leaders and coordinators are cleared before each retry.
    */
   async withRetries<T>(run: () => Promise<T>, timeoutMs = this.options.retryTimeoutMs): Promise<T> {
+    const { random = systemRandom } = this.options;
     const deadlineMs = timeoutMs === undefined ? null : this.clock.monotonic() + timeoutMs;
     for (let attempt = 1;; attempt++) {
       try {
@@ -420,10 +424,10 @@ export class ClusterClient {
         if (!isRetriableError(error) || isExhausted || this.closed) throw error;
         // The previous transaction's markers are still being written, and the routes are valid.
         if (codeOf(error) !== ErrorCode.CONCURRENT_TRANSACTIONS) this.invalidateRoutes();
-        const backoffMs = deadlineMs === null
-          ? Infinity
-          : RETRY_BACKOFF_MS_MIN * 2 ** (attempt - 1);
-        await sleep(this.clock, Math.min(backoffMs, RETRY_BACKOFF_MS));
+        const delayMs = deadlineMs === null
+          ? RETRY_BACKOFF_MS
+          : backoffMs(attempt - 1, RETRY_BACKOFF_MS_MIN, RETRY_BACKOFF_MS, random);
+        await sleep(this.clock, delayMs);
       }
     }
   }

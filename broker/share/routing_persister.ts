@@ -16,6 +16,7 @@ import type {
   StoredState,
 } from "../../coordinator/share/persister.ts";
 import { coordinatorKey } from "../../coordinator/share/state/keys.ts";
+import { backoffMs } from "../../lib/async/backoff.ts";
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { PacedLimit } from "../../lib/async/paced_limit.ts";
 import { forEachInSteps, type Pacer } from "../../lib/async/pacer.ts";
@@ -74,7 +75,8 @@ interface KeyQueue {
   brokerId: number;
   /** The number of failed attempts. The results of an earlier attempt are ignored. */
   attempt: number;
-  backoffMs: number;
+  /** The number of backoffs since an operation last finished. */
+  retries: number;
 }
 
 /** Returns the leading writes that can be sent as one, or else only the first operation. */
@@ -176,7 +178,7 @@ export class RoutingPersister implements ShareStatePersister {
       const id = coordinatorKey(key);
       let queue = this.queues.get(id);
       if (queue === undefined) {
-        queue = { id, key, operations: [], sent: 0, brokerId: -1, attempt: 0, backoffMs: 0 };
+        queue = { id, key, operations: [], sent: 0, brokerId: -1, attempt: 0, retries: 0 };
         this.queues.set(id, queue);
       }
       const deadlineMs = this.options.clock.monotonic() + RETRY_TIMEOUT_MS;
@@ -238,7 +240,7 @@ export class RoutingPersister implements ShareStatePersister {
     const { operations } = queue;
     operations.splice(operations.indexOf(sent[0]), sent.length);
     queue.sent -= sent.length;
-    queue.backoffMs = 0;
+    queue.retries = 0;
     this.pending -= sent.length;
     if (operations.length === 0) this.queues.delete(queue.id);
     else this.dispatch(queue);
@@ -271,8 +273,7 @@ export class RoutingPersister implements ShareStatePersister {
       this.pending--;
     }
     if (operations.length === 0) return void this.queues.delete(queue.id);
-    queue.backoffMs = Math.min(Math.max(2 * queue.backoffMs, BACKOFF_MS_MIN), BACKOFF_MS_MAX);
-    this.backingOff.set(queue, nowMs + queue.backoffMs);
+    this.backingOff.set(queue, nowMs + backoffMs(queue.retries++, BACKOFF_MS_MIN, BACKOFF_MS_MAX));
     this.scheduleRetries();
   }
 

@@ -2,6 +2,7 @@
  * A member of a share group (KIP-932): it acquires individual records under a lock, and acknowledges each of
  * them. It fetches only while `receive` is waiting, and only as many records as that call can return.
  */
+import { backoffMs } from "../../lib/async/backoff.ts";
 import { awaitWithTimeout, type Clock, systemClock } from "../../lib/async/clock.ts";
 import { type Random, systemRandom } from "../../lib/random.ts";
 import { randomUuid } from "../../protocol/codec/uuid.ts";
@@ -39,7 +40,7 @@ export interface ShareConsumerOptions {
   readonly groupId: string;
   readonly topics: readonly string[];
   readonly clock?: Clock;
-  /** Generates the member ID. */
+  /** Generates the member ID and the backoff jitter. */
   readonly random?: Random;
   /** Whether locks are renewed until their records are acknowledged (default: false). */
   readonly renewsLocks?: boolean;
@@ -77,6 +78,7 @@ function limitOf({ recordsMax }: Call): number {
 export class ShareConsumer implements AsyncDisposable {
   readonly memberId: string;
   private readonly clock: Clock;
+  private readonly random: Random;
   private readonly cluster: ClusterClient;
   private readonly membership: Membership;
   /** By the leader's ID and address, starting with the least recently fetched. */
@@ -102,6 +104,7 @@ export class ShareConsumer implements AsyncDisposable {
   constructor(private readonly options: ShareConsumerOptions) {
     const { groupId, topics, clock = systemClock, random = systemRandom } = options;
     this.clock = clock;
+    this.random = random;
     this.memberId = randomUuid(random);
     this.cluster = options.openCluster();
     const { cluster, memberId } = this;
@@ -231,15 +234,15 @@ export class ShareConsumer implements AsyncDisposable {
   }
 
   private async sendHeartbeats(): Promise<void> {
-    let backoffMs = BACKOFF_MS_MIN;
+    let retries = 0;
     while (!this.isClosed) {
       const { assignment } = this.membership;
-      let delayMs = backoffMs;
+      let delayMs: number;
       try {
         delayMs = await this.membership.heartbeat();
-        backoffMs = BACKOFF_MS_MIN;
+        retries = 0;
       } catch (error) {
-        backoffMs = Math.min(backoffMs * 2, BACKOFF_MS_MAX);
+        delayMs = backoffMs(retries++, BACKOFF_MS_MIN, BACKOFF_MS_MAX, this.random);
         this.report(error as Error);
       }
       if (this.isClosed) return;
@@ -257,7 +260,7 @@ export class ShareConsumer implements AsyncDisposable {
   }
 
   private async followLeaders(): Promise<void> {
-    let backoffMs = BACKOFF_MS_MIN;
+    let retries = 0;
     while (!this.isClosed) {
       if (!this.areRoutesStale) {
         await this.routingDue.wait(Infinity);
@@ -268,11 +271,12 @@ export class ShareConsumer implements AsyncDisposable {
         this.report(error);
         return false;
       });
-      if (isComplete) backoffMs = BACKOFF_MS_MIN;
+      if (isComplete) retries = 0;
       else if (!this.isClosed) {
         this.areRoutesStale = true;
-        await this.routingDue.wait(backoffMs);
-        backoffMs = Math.min(backoffMs * 2, BACKOFF_MS_MAX);
+        await this.routingDue.wait(
+          backoffMs(retries++, BACKOFF_MS_MIN, BACKOFF_MS_MAX, this.random),
+        );
       }
     }
   }

@@ -1,5 +1,6 @@
 /** Scrubs this broker's logs, and repairs damaged ones while they stay open (ADR 37). */
 import type { BrokerConfig } from "../../config/broker_config.ts";
+import { backoffMs } from "../../lib/async/backoff.ts";
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 import { ConcurrencyLimit } from "../../lib/async/concurrency_limit.ts";
 import { JobAbortedError } from "../../lib/async/jobs.ts";
@@ -46,7 +47,7 @@ interface Repair {
   readonly log: PartitionLog;
   /** Set between attempts. */
   timer: Timer | null;
-  backoffMs: number;
+  attempts: number;
   /** The damage as last logged, or null if none is confirmed. */
   reported: DamagedReplica | null;
   /** When this replica last gave up leadership, on the monotonic clock. */
@@ -114,7 +115,7 @@ export class ReplicaRepairs {
   /** See `RepairService.check`. */
   check(log: PartitionLog): void {
     if (!this.isRunning || this.repairs.has(log)) return;
-    const repair: Repair = { log, timer: null, backoffMs: 0, reported: null, resignedMs: null };
+    const repair: Repair = { log, timer: null, attempts: 0, reported: null, resignedMs: null };
     this.repairs.set(log, repair);
     this.schedule(repair);
   }
@@ -127,8 +128,9 @@ export class ReplicaRepairs {
 
   private schedule(repair: Repair): void {
     const run = () => void this.run(repair);
-    repair.timer = this.options.clock.schedule(repair.backoffMs, run);
-    repair.backoffMs = Math.min(BACKOFF_MS_MAX, Math.max(BACKOFF_MS_MIN, 2 * repair.backoffMs));
+    const attempts = repair.attempts++;
+    const delayMs = attempts === 0 ? 0 : backoffMs(attempts - 1, BACKOFF_MS_MIN, BACKOFF_MS_MAX);
+    repair.timer = this.options.clock.schedule(delayMs, run);
   }
 
   /** Makes one attempt, and schedules another unless the log is intact or closed. */

@@ -1,11 +1,12 @@
 /** An exponential backoff timer. The delay doubles after each failure and resets on success. */
+import { backoffMs } from "../../lib/async/backoff.ts";
 import type { Clock, Timer } from "../../lib/async/clock.ts";
 
 /** The initial delay. Brokers usually learn of an election within this time of each other. */
 const INITIAL_MS = 10;
 
 export class Backoff {
-  private nextMs = INITIAL_MS;
+  private retries = 0;
   private timer: Timer | null = null;
 
   /** @param onExpired Called when the backoff ends. */
@@ -23,21 +24,20 @@ export class Backoff {
    * Whether the delay has reached its maximum, which suggests that the failure is not transient.
    */
   get isAtMax(): boolean {
-    return this.nextMs >= this.msMax();
+    return backoffMs(this.retries, INITIAL_MS) >= this.msMax();
   }
 
   /** Starts a backoff. A failure during a backoff does not extend it. */
   fail(): void {
     if (this.timer !== null) return;
-    this.timer = this.clock.schedule(Math.min(this.nextMs, this.msMax()), () => {
+    this.timer = this.clock.schedule(backoffMs(this.retries++, INITIAL_MS, this.msMax()), () => {
       this.timer = null;
       this.onExpired();
     });
-    this.nextMs = Math.min(this.nextMs * 2, Math.max(INITIAL_MS, this.msMax()));
   }
 
   succeed(): void {
-    this.nextMs = INITIAL_MS;
+    this.retries = 0;
   }
 
   stop(): void {

@@ -1,4 +1,5 @@
 /** Runs one background operation at a time, and repeats it with a backoff until it succeeds. */
+import { backoffMs } from "../../lib/async/backoff.ts";
 import type { Timer } from "../../lib/async/clock.ts";
 import type { TieringOptions } from "./context.ts";
 
@@ -54,11 +55,11 @@ export class RetriedTask {
 
   private retryLater(): void {
     const { config, clock, random } = this.options;
-    const doubledMs = config.number("remote.log.manager.task.retry.backoff.ms") *
-      2 ** this.failures++;
+    const initialMs = config.number("remote.log.manager.task.retry.backoff.ms");
     const msMax = config.number("remote.log.manager.task.retry.backoff.max.ms");
-    const jitter = config.number("remote.log.manager.task.retry.jitter") * random.fraction();
-    this.backoff = clock.schedule(Math.min(doubledMs, msMax) * (1 - jitter), () => {
+    const jitter = config.number("remote.log.manager.task.retry.jitter");
+    const delayMs = backoffMs(this.failures++, initialMs, msMax, random, jitter);
+    this.backoff = clock.schedule(delayMs, () => {
       this.backoff = null;
       this.request();
     });

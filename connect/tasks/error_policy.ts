@@ -1,5 +1,6 @@
 /** Applies the `errors.*` keys to the stages that a record passes through (KIP-298). */
 import { isRetriableError } from "../../client/cluster.ts";
+import { backoffMs } from "../../lib/async/backoff.ts";
 import type { LogFields } from "../../lib/logging/log_output.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { parseConfig, type Parsed } from "../config/config_def.ts";
@@ -93,11 +94,12 @@ export class ErrorPolicy {
     const { control, config } = this;
     const timeoutMs = config["errors.retry.timeout"];
     const deadlineMs = control.clock.monotonic() + (timeoutMs < 0 ? Infinity : timeoutMs);
-    for (let delayMs = RETRY_DELAY_MS_MIN;; delayMs *= 2) {
+    for (let retries = 0;; retries++) {
       if (isRecordError(error)) return new BadRecord(stage, error);
       const remainingMs = deadlineMs - control.clock.monotonic();
       if (!isRetriable(error) || remainingMs <= 0) throw error;
-      await control.sleep(Math.min(delayMs, config["errors.retry.delay.max.ms"], remainingMs));
+      const delayMs = backoffMs(retries, RETRY_DELAY_MS_MIN, config["errors.retry.delay.max.ms"]);
+      await control.sleep(Math.min(delayMs, remainingMs));
       control.counters.retries++;
       try {
         return await retry();

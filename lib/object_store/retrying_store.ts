@@ -1,4 +1,6 @@
 /** Repeats the requests of a command that fail temporarily, so that one 503 does not end a long run. */
+import { backoffMs } from "../async/backoff.ts";
+import type { Random } from "../random.ts";
 import { isStoreError, type ObjectStore } from "./object_store.ts";
 
 const ATTEMPTS_MAX = 5;
@@ -7,6 +9,7 @@ const FIRST_BACKOFF_MS = 200;
 export async function retryRequest<T>(
   request: () => Promise<T>,
   sleep: (ms: number) => Promise<void>,
+  random?: Random,
 ): Promise<T> {
   for (let attempt = 1;; attempt++) {
     try {
@@ -14,7 +17,7 @@ export async function retryRequest<T>(
     } catch (error) {
       if (!isStoreError(error, "unavailable") || attempt === ATTEMPTS_MAX) throw error;
     }
-    await sleep(FIRST_BACKOFF_MS * 2 ** (attempt - 1));
+    await sleep(backoffMs(attempt - 1, FIRST_BACKOFF_MS, Infinity, random));
   }
 }
 

@@ -1,4 +1,5 @@
 /** Exponential backoff for restarting a process that has exited. */
+import { backoffMs } from "../../lib/async/backoff.ts";
 
 const FIRST_DELAY_MS = 500;
 export const DELAY_MS_MAX = 30_000;
@@ -19,6 +20,6 @@ export class RestartBackoff {
   delayAfter(ranMs: number): number | null {
     if (ranMs >= STABLE_MS) this.attempts = 0;
     if (this.attempts === ATTEMPTS_MAX) return null;
-    return Math.min(FIRST_DELAY_MS * 2 ** this.attempts++, DELAY_MS_MAX);
+    return backoffMs(this.attempts++, FIRST_DELAY_MS, DELAY_MS_MAX);
   }
 }

@@ -1,5 +1,6 @@
 /** The connector's bucket. Credentials come only from the config, never from the node's environment. */
 import { Buffer } from "node:buffer";
+import { systemRandom } from "../../../lib/random.ts";
 import { sleep } from "../../../lib/async/clock.ts";
 import { isStoreError, StoreError } from "../../../lib/object_store/object_store.ts";
 import { retryRequest } from "../../../lib/object_store/retrying_store.ts";
@@ -152,7 +153,7 @@ export class Bucket {
   }
 
   private retry<T>(request: () => Promise<T>): Promise<T> {
-    return retryRequest(request, (ms) => sleep(this.context.clock, ms));
+    return retryRequest(request, (ms) => sleep(this.context.clock, ms), systemRandom);
   }
 
   /** Fails the requests in flight. */

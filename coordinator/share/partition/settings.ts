@@ -1,4 +1,5 @@
 /** The group configs that a share-partition applies. They can change at any time. */
+import { backoffMs } from "../../../lib/async/backoff.ts";
 
 export interface ShareSettings {
   readonly lockDurationMs: number;
@@ -13,7 +14,5 @@ export interface ShareSettings {
 
 /** Returns how long a record waits after its delivery number `deliveryCount` has failed. */
 export function retryDelayMs(settings: ShareSettings, deliveryCount: number): number {
-  const { retryBackoffMs, retryBackoffMsMax } = settings;
-  if (retryBackoffMs === 0) return 0;
-  return Math.min(retryBackoffMs * 2 ** (deliveryCount - 1), retryBackoffMsMax);
+  return backoffMs(deliveryCount - 1, settings.retryBackoffMs, settings.retryBackoffMsMax);
 }

@@ -5,6 +5,7 @@
  * Writes are sent one at a time, so they cannot complete out of order, and the acknowledgements that
  * arrive during a write share the next one.
  */
+import { backoffMs } from "../../../lib/async/backoff.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
 import { Deadline } from "../../../lib/async/deadline.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
@@ -40,11 +41,11 @@ export interface SharePartitionHost {
 /** The time of the next attempt of an operation that may fail repeatedly. */
 class Retry {
   atMs = 0;
-  private delayMs = 0;
+  private retries = 0;
 
   record(isSuccess: boolean, nowMs: number): void {
-    this.delayMs = isSuccess ? 0 : Math.min(Math.max(RETRY_MS_MIN, this.delayMs * 2), RETRY_MS_MAX);
-    this.atMs = isSuccess ? 0 : nowMs + this.delayMs;
+    if (isSuccess) this.retries = 0;
+    this.atMs = isSuccess ? 0 : nowMs + backoffMs(this.retries++, RETRY_MS_MIN, RETRY_MS_MAX);
   }
 }
 

@@ -3,6 +3,7 @@
  * trigger reloads, one at a time and at a minimum interval, so unauthenticated clients cannot flood
  * the provider.
  */
+import { backoffMs } from "../../../lib/async/backoff.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { JwtHeader, VerificationKey } from "../../../lib/crypto/jwt.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
@@ -43,7 +44,7 @@ export class JwksCache {
   private attemptedMs = -Infinity;
   /** Why the last load failed, or null if it succeeded. */
   private failure: string | null = null;
-  private backoffMs = 0;
+  private failures = 0;
   private loading: Promise<void> | null = null;
 
   constructor(
@@ -91,8 +92,8 @@ export class JwksCache {
   private isDue(maxAgeMs: number): boolean {
     if (this.ageMs < maxAgeMs) return false;
     if (this.failure === null) return true;
-    const delayMs = Math.max(this.policy.minPauseMs, this.backoffMs);
-    return this.clock.monotonic() - this.attemptedMs >= delayMs;
+    const delayMs = backoffMs(this.failures - 1, this.policy.backoffMs, this.policy.backoffMaxMs);
+    return this.clock.monotonic() - this.attemptedMs >= Math.max(this.policy.minPauseMs, delayMs);
   }
 
   private reloadOrTimeOut(): Promise<void> {
@@ -119,12 +120,12 @@ export class JwksCache {
       this.fingerprints = new Set(keys.map(({ fingerprint }) => fingerprint));
       this.loadedMs = this.clock.monotonic();
       this.failure = null;
-      this.backoffMs = 0;
+      this.failures = 0;
     } catch (error) {
       const reason = (error as Error).message;
       if (reason !== this.failure) logger.warn("failed to load the JWKS", { jwks, reason });
       this.failure = reason;
-      this.backoffMs = Math.min(2 * this.backoffMs || policy.backoffMs, policy.backoffMaxMs);
+      this.failures++;
     }
     this.attemptedMs = this.clock.monotonic();
   }

@@ -2,6 +2,7 @@
 import { ifAvailable } from "../../../client/availability.ts";
 import type { BrokerMonitor } from "../../../client/broker_monitor.ts";
 import { type ClusterClient, type Node } from "../../../client/cluster.ts";
+import { backoffMs } from "../../../lib/async/backoff.ts";
 import { awaitWithTimeout, type Clock, sleep } from "../../../lib/async/clock.ts";
 import type { Pacer } from "../../../lib/async/pacer.ts";
 import { isRetriable } from "../../../protocol/errors.ts";
@@ -61,10 +62,10 @@ export class Nodes {
     query: () => Promise<T>,
     codesOf: (response: T) => readonly number[],
   ): Promise<T> {
-    for (let attempt = 1, backoffMs = RETRY_MS;; attempt++, backoffMs *= 2) {
+    for (let attempt = 1;; attempt++) {
       const response = await query();
       if (attempt === ATTEMPTS_MAX || !codesOf(response).some(isRetriable)) return response;
-      await sleep(this.clock, backoffMs);
+      await sleep(this.clock, backoffMs(attempt - 1, RETRY_MS));
     }
   }
 
