@@ -78,3 +78,8 @@ export function replayGroupId(groupId: string): string {
 export function isReplayGroupId(groupId: string): boolean {
   return groupId.endsWith(REPLAY_SUFFIX);
 }
+
+/** A replay failed with `cause` after it had started to write. The message lists the written records. */
+export class PartialReplayError extends Error {
+  override name = "PartialReplayError";
+}

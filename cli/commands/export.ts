@@ -1,7 +1,7 @@
 /** `export`: writes a topic's records to a file, in the same formats as the export API. */
 import type { ExportFormat } from "../../client/record_files/write.ts";
-import type { Format } from "../../services/console/records/content.ts";
-import { ENCODINGS } from "../../services/console/records/encodings.ts";
+import type { Format } from "../../services/records/content.ts";
+import { ENCODINGS } from "../../services/records/encodings.ts";
 import { ArgumentError, type Arguments } from "../../lib/text/args.ts";
 import { type Command, onlyArgument, TIME_HELP, timestamp } from "../command.ts";
 import { CONNECT_OPTIONS } from "../connection/connect.ts";

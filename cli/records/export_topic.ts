@@ -1,16 +1,16 @@
 /** Runs `export` with the scan that the export API uses, so that both write the same bytes. */
 import { Buffer } from "node:buffer";
 import type { ClusterClient } from "../../client/cluster.ts";
-import type { Format } from "../../services/console/records/content.ts";
+import type { Format } from "../../services/records/content.ts";
 import {
   blockedPartitions,
   type ExportOptions,
   ExportText,
-} from "../../services/console/search/export_text.ts";
-import { searchChunk, type SearchSpec } from "../../services/console/search/chunk.ts";
-import { type RangeRequest, resolveRanges } from "../../services/console/search/ranges.ts";
-import { TopicScan } from "../../services/console/search/topic_scan.ts";
-import { withSchemas } from "../../services/console/search/with_schemas.ts";
+} from "../../services/records/scan/export_text.ts";
+import { searchChunk, type SearchSpec } from "../../services/records/scan/chunk.ts";
+import { type RangeRequest, resolveRanges } from "../../services/records/scan/ranges.ts";
+import { TopicScan } from "../../services/records/scan/topic_scan.ts";
+import { withSchemas } from "../../services/records/scan/with_schemas.ts";
 import type { Arguments } from "../../lib/text/args.ts";
 import type { Serdes } from "../../services/registry/serdes.ts";
 import { ExitCode, PROGRAM } from "../command.ts";

@@ -4,8 +4,8 @@ import type { FetchedBatches, FetchPosition, Isolation } from "../../client/cons
 import { LATEST, listOffsets } from "../../client/consumer/reader.ts";
 import type { CompactRecord } from "../../client/record_files/write_compact.ts";
 import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../protocol/records/read.ts";
-import { unreadableError } from "../../services/console/records/complete_read.ts";
-import { storedBatches } from "../../services/console/records/stored_records.ts";
+import { unreadableError } from "../../services/records/complete_read.ts";
+import { storedBatches } from "../../services/records/stored_records.ts";
 
 export interface ReadLimits {
   /** The maximum number of records, over all partitions. */

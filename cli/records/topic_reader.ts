@@ -4,7 +4,7 @@ import type { FetchedBatches, FetchPosition } from "../../client/consumer/fetch.
 import { Fetcher } from "../../client/consumer/fetcher.ts";
 import { resolvePosition, type StartPosition } from "../../client/consumer/reader.ts";
 import type { CompactRecord } from "../../client/record_files/write_compact.ts";
-import { fetchExisting } from "../../services/console/records/complete_read.ts";
+import { fetchExisting } from "../../services/records/complete_read.ts";
 import { KafkaError } from "../../protocol/errors.ts";
 import { PartitionEnds, type ReadLimits, selectRecords } from "./record_selection.ts";
 

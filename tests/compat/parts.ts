@@ -194,7 +194,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
     run: console,
     lane: "parallel",
     seconds: { small: 50, full: 730 },
-    protects: ["services/console/", "tests/web/", ...HTTP_SERVICES],
+    protects: ["services/console/", "services/records/", "tests/web/", ...HTTP_SERVICES],
   },
   registry: {
     run: registry,
@@ -217,6 +217,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
       "services/registry/serdes.ts",
       "services/proxy/records/",
       "services/console/records/",
+      "services/records/",
       "cli/records/",
       "tests/compat/serializers/",
     ],

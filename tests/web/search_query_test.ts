@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing/assert.ts";
-import { parseCondition } from "../../services/console/search/conditions.ts";
+import { parseCondition } from "../../services/records/scan/conditions.ts";
 import { parseSearchQuery } from "../../services/console/web/pages/records/search_query.ts";
 
 function describe(query: string): string[] {

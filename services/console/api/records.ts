@@ -3,7 +3,7 @@
  * same format.
  */
 import { z } from "zod";
-import { ENCODINGS } from "../records/encodings.ts";
+import { ENCODINGS } from "../../records/encodings.ts";
 import {
   Count,
   dryRunQuery,

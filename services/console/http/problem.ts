@@ -4,11 +4,12 @@
  */
 import { ReadDeniedError } from "../../host.ts";
 import { ConnectionError } from "../../../client/cluster.ts";
+import { PartialReplayError } from "../../../client/dead_letters.ts";
 import { BodyAbortedError } from "../../../lib/net/body_aborted.ts";
 import type { LogOutput } from "../../../lib/logging/log_output.ts";
 import { type ErrorName, isRetriable, KafkaError } from "../../../protocol/errors.ts";
 import type { ApiError } from "../api/common.ts";
-import { ConditionError } from "../search/conditions.ts";
+import { ConditionError } from "../../records/scan/conditions.ts";
 
 /** A rejected request. */
 export class Problem extends Error {
@@ -86,6 +87,10 @@ function isRetriableName(name: ErrorName): boolean {
  */
 export function toProblem(error: unknown): Problem | null {
   if (error instanceof Problem) return error;
+  if (error instanceof PartialReplayError) {
+    const cause = toProblem(error.cause);
+    return cause && new Problem(cause.status, cause.errorName, `${cause.message} ${error.message}`);
+  }
   if (error instanceof BodyAbortedError) return new Problem(400, "INVALID_REQUEST", error.message);
   if (error instanceof ConditionError) {
     return new Problem(CONFLICT, "INVALID_REQUEST", `${error.message}.`);
@@ -113,6 +118,7 @@ export function problemOrInternalError(
 ): Problem {
   const problem = toProblem(error);
   if (problem !== null) return problem;
+  if (error instanceof PartialReplayError) error = error.cause;
   logger.error(`${what} failed unexpectedly`, {
     ...fields,
     error: error instanceof Error ? error.stack : String(error),

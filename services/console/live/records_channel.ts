@@ -4,12 +4,12 @@ import { type ClusterClient, ConnectionError } from "../../../client/cluster.ts"
 import type { Record } from "../api/records.ts";
 import type { Subscribe } from "../api/live.ts";
 import { RecordTail, type TailChunk } from "../records/record_tail.ts";
-import type { RecordView } from "../records/record_view.ts";
-import { partitionsOf, startOffsets } from "../records/start_offsets.ts";
-import { storedBatches } from "../records/stored_records.ts";
+import type { RecordView } from "../../records/record_view.ts";
+import { partitionsOf, startOffsets } from "../../records/start_offsets.ts";
+import { storedBatches } from "../../records/stored_records.ts";
 import { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
 import { createMaskingClient, createRecordView, topicMasks } from "../records/view_of.ts";
-import { Matcher, type PatternWorker } from "../search/matcher.ts";
+import { Matcher, type PatternWorker } from "../../records/scan/matcher.ts";
 import { getSearches } from "../search/searches.ts";
 import { getClusterState } from "../state/cluster_state.ts";
 import { topicOffsets } from "../state/topics/topic_offsets.ts";

@@ -4,8 +4,12 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import { type Mask, masksForRole } from "../../../config/mask_fields.ts";
 import { withCopies } from "../../../config/topic/mask_sources.ts";
 import { renderData } from "../../registry/schemas/payload.ts";
-import { Masks } from "./masks.ts";
-import { type DecodeBySchema, RecordView, type RecordViewOptions } from "./record_view.ts";
+import { Masks } from "../../records/masks.ts";
+import {
+  type DecodeBySchema,
+  RecordView,
+  type RecordViewOptions,
+} from "../../records/record_view.ts";
 
 /** Returns the masking rules that apply to a caller. */
 export function callerMaskRules(

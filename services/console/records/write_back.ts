@@ -2,7 +2,7 @@
 import { asBuffer } from "../../../lib/bytes.ts";
 import type { Content } from "../api/records.ts";
 import { ContentError } from "./content_bytes.ts";
-import { MASK, type Masks } from "./masks.ts";
+import { MASK, type Masks } from "../../records/masks.ts";
 
 const REPLACEMENT = "\ufffd";
 const REPLACEMENT_BYTES = new TextEncoder().encode(REPLACEMENT);

@@ -1,7 +1,11 @@
 /** Streams all records that a search matches as an HTTP response body. */
 import { type Caller, type Role, roleIncludes, type ServiceHost } from "../../host.ts";
 import { KafkaError } from "../../../protocol/errors.ts";
-import { blockedPartitions, type ExportOptions, ExportText } from "./export_text.ts";
+import {
+  blockedPartitions,
+  type ExportOptions,
+  ExportText,
+} from "../../records/scan/export_text.ts";
 import { openScan } from "./open_scan.ts";
 import type { PlannedSearch } from "./plan_search.ts";
 import { getSearches } from "./searches.ts";

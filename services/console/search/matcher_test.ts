@@ -3,10 +3,10 @@ import { systemClock } from "../../../lib/async/clock.ts";
 import { assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
 import { BatchView } from "../../../protocol/records/batch.ts";
 import { buildBatch } from "../../../protocol/records/builder.ts";
-import { Masks } from "../records/masks.ts";
-import type { StoredRecord } from "../records/stored_records.ts";
-import { ConditionError, parseCondition } from "./conditions.ts";
-import { type Filter, type Formats, Matcher } from "./matcher.ts";
+import { Masks } from "../../records/masks.ts";
+import type { StoredRecord } from "../../records/stored_records.ts";
+import { ConditionError, parseCondition } from "../../records/scan/conditions.ts";
+import { type Filter, type Formats, Matcher } from "../../records/scan/matcher.ts";
 import { SearchWorker } from "./search_worker.ts";
 
 const encode = (text: string) => new TextEncoder().encode(text);

@@ -4,12 +4,12 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import type { ExportFormat } from "../../../client/record_files/write.ts";
 import { sleep } from "../../../lib/async/clock.ts";
 import { createMaskingClient } from "../records/view_of.ts";
-import type { SearchChunk } from "./partition_scan.ts";
+import type { SearchChunk } from "../../records/scan/partition_scan.ts";
 import { buildSearchSpec, fetchPartitionSizes, type PlannedSearch } from "./plan_search.ts";
-import { resolveRanges } from "./ranges.ts";
+import { resolveRanges } from "../../records/scan/ranges.ts";
 import type { SearchWorker } from "./search_worker.ts";
-import { type Order, TopicScan } from "./topic_scan.ts";
-import { withSchemas } from "./with_schemas.ts";
+import { type Order, TopicScan } from "../../records/scan/topic_scan.ts";
+import { withSchemas } from "../../records/scan/with_schemas.ts";
 
 /**
  * The delay between chunks, which leaves the CPU and the event loop to producers. With a shorter

@@ -4,10 +4,10 @@ import type { SearchRequest } from "../api/searches.ts";
 import { callerMaskRules } from "../records/view_of.ts";
 import { sizeOf } from "../state/topics/log_sizes.ts";
 import { getClusterState } from "../state/cluster_state.ts";
-import { parseCondition, parsePattern } from "./conditions.ts";
-import type { SearchSpec } from "./chunk.ts";
-import type { PartitionSize } from "./ranges.ts";
-import { selectionOf } from "./selection.ts";
+import { parseCondition, parsePattern } from "../../records/scan/conditions.ts";
+import type { SearchSpec } from "../../records/scan/chunk.ts";
+import type { PartitionSize } from "../../records/scan/ranges.ts";
+import { selectionOf } from "../../records/scan/selection.ts";
 
 export type PlannedSearch = Omit<SearchRequest, "limit">;
 

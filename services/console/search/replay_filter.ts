@@ -2,12 +2,12 @@
 import type { Caller, ServiceHost } from "../../host.ts";
 import type { ClusterClient } from "../../../client/cluster.ts";
 import type { ResendRequest } from "../api/transfers.ts";
-import { offsetsJson, type ReplayOptions } from "../records/dead_letter_replay.ts";
+import { offsetsJson, type ReplayOptions } from "../../records/dead_letter_replay.ts";
 import { createRecordView, topicMasks } from "../records/view_of.ts";
-import { Matcher } from "./matcher.ts";
-import { resolveRanges } from "./ranges.ts";
+import { Matcher } from "../../records/scan/matcher.ts";
+import { resolveRanges } from "../../records/scan/ranges.ts";
 import { getSearches } from "./searches.ts";
-import { nextSelected, selectionOf } from "./selection.ts";
+import { nextSelected, selectionOf } from "../../records/scan/selection.ts";
 
 /** Throws `KafkaError` and `ConditionError`. */
 export async function replayFilter(

@@ -6,8 +6,8 @@ import type { ClusterClient } from "../../../client/cluster.ts";
 import type { Clock } from "../../../lib/async/clock.ts";
 import type { Unreadable } from "../api/records.ts";
 import type { Search } from "../api/searches.ts";
-import type { Match } from "./chunk.ts";
-import type { TopicScan } from "./topic_scan.ts";
+import type { Match } from "../../records/scan/chunk.ts";
+import type { TopicScan } from "../../records/scan/topic_scan.ts";
 
 /** A search pauses after scanning this many bytes. */
 export const SEARCH_BYTES_MAX = 1024 * 1024 * 1024;

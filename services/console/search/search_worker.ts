@@ -5,8 +5,8 @@
 import type { Clock, Timer } from "../../../lib/async/clock.ts";
 import { SerialQueue } from "../../../lib/async/serial_queue.ts";
 import { WorkerJobRunner } from "../../../lib/async/worker_jobs.ts";
-import type { Chunk, ChunkResult } from "./chunk.ts";
-import type { PatternTest } from "./conditions.ts";
+import type { Chunk, ChunkResult } from "../../records/scan/chunk.ts";
+import type { PatternTest } from "../../records/scan/conditions.ts";
 
 /** A chunk yields a `ChunkResult`, and pattern tests yield whether they all pass. */
 export type SearchWorkerJob =

@@ -1,8 +1,8 @@
 /** The worker that searches fetched chunks and tests slow patterns. `SearchWorker` starts it. */
 import { lowerThreadPriority } from "../../../lib/os/thread_priority.ts";
 import { serveJobs } from "../../../lib/async/worker_jobs.ts";
-import { type ChunkResult, searchChunk } from "./chunk.ts";
-import { parsePattern, passesAll } from "./conditions.ts";
+import { type ChunkResult, searchChunk } from "../../records/scan/chunk.ts";
+import { parsePattern, passesAll } from "../../records/scan/conditions.ts";
 import type { SearchWorkerJob } from "./search_worker.ts";
 
 lowerThreadPriority();

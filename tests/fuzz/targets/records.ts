@@ -4,12 +4,12 @@ import { DataError } from "../../../connect/data/errors.ts";
 import { parseNumber } from "../../../connect/transforms/kafka/numbers.ts";
 import { CsvParser, CsvSyntaxError } from "../../../lib/text/csv_parser.ts";
 import { compilePattern, PatternError } from "../../../lib/text/re2.ts";
-import { JsonMasker } from "../../../services/console/records/json_masker.ts";
+import { JsonMasker } from "../../../services/records/json_masker.ts";
 import {
   ConditionError,
   evaluateCondition,
   parseCondition,
-} from "../../../services/console/search/conditions.ts";
+} from "../../../services/records/scan/conditions.ts";
 import { bytesOf, KIB, MIB, type Target } from "../harness.ts";
 
 const CSV = [

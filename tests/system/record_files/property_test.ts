@@ -4,9 +4,9 @@ import type { FileContent, ReadOptions } from "../../../client/record_files/type
 import { EXPORT_WRITERS, type ExportFormat } from "../../../client/record_files/write.ts";
 import { formatCompact } from "../../../client/record_files/write_compact.ts";
 import { recordDecoder } from "../../../cli/records/decode_records.ts";
-import type { Format } from "../../../services/console/records/content.ts";
-import { searchChunk } from "../../../services/console/search/chunk.ts";
-import { withSchemas } from "../../../services/console/search/with_schemas.ts";
+import type { Format } from "../../../services/records/content.ts";
+import { searchChunk } from "../../../services/records/scan/chunk.ts";
+import { withSchemas } from "../../../services/records/scan/with_schemas.ts";
 import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records/builder.ts";

@@ -17,10 +17,10 @@ import { findTarget, requireWriteAccess } from "../../../../client/record_files/
 import { KafkaError } from "../../../../protocol/errors.ts";
 import { createImport } from "../../records/import_records.ts";
 import { getImports } from "../../records/imports.ts";
-import { DeadLetterReplay } from "../../records/dead_letter_replay.ts";
+import { DeadLetterReplay } from "../../../records/dead_letter_replay.ts";
 import { EventLoopYielder } from "../../../../lib/async/event_loop_yielder.ts";
 import { createMaskingClient, topicMasks } from "../../records/view_of.ts";
-import { replayGroup } from "../../records/group_replay.ts";
+import { replayGroup } from "../../../records/group_replay.ts";
 import { getClusterState } from "../../state/cluster_state.ts";
 import { replayFilter } from "../../search/replay_filter.ts";
 import { GroupParams } from "./groups.ts";

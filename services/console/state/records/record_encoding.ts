@@ -2,7 +2,7 @@
 import type { NewContent, NewHeader, NewRecord, RecordPart } from "../../api/records.ts";
 import { Problem } from "../../http/problem.ts";
 import { contentBytes, ContentError, requireWellFormed } from "../../records/content_bytes.ts";
-import type { Masks } from "../../records/masks.ts";
+import type { Masks } from "../../../records/masks.ts";
 import { topicMasks } from "../../records/view_of.ts";
 import { rejectIncomplete, rejectLossy, rejectMasks } from "../../records/write_back.ts";
 import type { CallerContext } from "../caller_context.ts";

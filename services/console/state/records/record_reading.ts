@@ -16,8 +16,8 @@ import {
   RECORDS_LIMIT,
   type RecordsQuery,
 } from "../../api/records.ts";
-import { DISPLAY_BYTES_MAX } from "../../records/content.ts";
-import type { StoredRecord } from "../../records/stored_records.ts";
+import { DISPLAY_BYTES_MAX } from "../../../records/content.ts";
+import type { StoredRecord } from "../../../records/stored_records.ts";
 import { createMaskingClient, createRecordView } from "../../records/view_of.ts";
 import type { CallerContext } from "../caller_context.ts";
 import { type ClusterState, getClusterState } from "../cluster_state.ts";

@@ -1,8 +1,8 @@
 /** Renders a topic's records for a caller, with schema decoding and masking. */
-import { formatOriginal } from "../../../client/record_files/original.ts";
-import { type BatchView, NO_SEQUENCE } from "../../../protocol/records/batch.ts";
-import { compressionName } from "../../../protocol/records/compression/compression.ts";
-import { type Header, type MarkedPayload, readSchemaMark } from "../../registry/schemas/payload.ts";
+import { formatOriginal } from "../../client/record_files/original.ts";
+import { type BatchView, NO_SEQUENCE } from "../../protocol/records/batch.ts";
+import { compressionName } from "../../protocol/records/compression/compression.ts";
+import { type Header, type MarkedPayload, readSchemaMark } from "../registry/schemas/payload.ts";
 import {
   contentJson,
   type ContentOptions,

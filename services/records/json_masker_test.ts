@@ -1,5 +1,5 @@
-import { parseMask } from "../../../config/mask_fields.ts";
-import { assertEquals } from "../../../lib/testing/assert.ts";
+import { parseMask } from "../../config/mask_fields.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
 import { JsonMasker } from "./json_masker.ts";
 
 function masked(rule: string, text: string): string {

@@ -1,7 +1,7 @@
 /** The rules of `takhin.mask.fields` that apply to a topic or to one record. */
-import { isExceptionText, originTopics } from "../../../client/dead_letters.ts";
-import { appliesToTopic, type Mask } from "../../../config/mask_fields.ts";
-import type { Record } from "../../../protocol/records/read.ts";
+import { isExceptionText, originTopics } from "../../client/dead_letters.ts";
+import { appliesToTopic, type Mask } from "../../config/mask_fields.ts";
+import type { Record } from "../../protocol/records/read.ts";
 import { JsonMasker } from "./json_masker.ts";
 
 export { MASK } from "./json_masker.ts";

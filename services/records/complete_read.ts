@@ -1,9 +1,9 @@
 /** Reading for exports and `consume`, which must fail rather than omit a record. */
-import { sleep } from "../../../lib/async/clock.ts";
-import type { ClusterClient } from "../../../client/cluster.ts";
-import type { FetchedBatches, FetchOptions } from "../../../client/consumer/fetch.ts";
-import { KafkaError } from "../../../protocol/errors.ts";
-import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../../../client/consumer/remote_fetch.ts";
+import { sleep } from "../../lib/async/clock.ts";
+import type { ClusterClient } from "../../client/cluster.ts";
+import type { FetchedBatches, FetchOptions } from "../../client/consumer/fetch.ts";
+import { KafkaError } from "../../protocol/errors.ts";
+import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../../client/consumer/remote_fetch.ts";
 
 /** A new leader's high watermark can lag behind the old leader's for a moment. */
 const EMPTY_FETCHES_MAX = 20;

@@ -1,5 +1,5 @@
 /** Helpers for record data that may be JSON. */
-import { parseExactJson } from "../../../lib/text/exact_json.ts";
+import { parseExactJson } from "../../lib/text/exact_json.ts";
 
 /** Longer text is not parsed, because parsing blocks the event loop. */
 const JSON_BYTES_MAX = 1024 * 1024;

@@ -1,10 +1,10 @@
-import { parseMask } from "../../../config/mask_fields.ts";
-import { assert, assertEquals, assertThrows } from "../../../lib/testing/assert.ts";
-import { PathError } from "../../../lib/text/json_path.ts";
-import { BatchView } from "../../../protocol/records/batch.ts";
-import { buildBatch, type RecordInput } from "../../../protocol/records/builder.ts";
-import { Compression } from "../../../protocol/records/compression/compression.ts";
-import { endTxnMarkerBatch } from "../../../protocol/records/end_txn_marker.ts";
+import { parseMask } from "../../config/mask_fields.ts";
+import { assert, assertEquals, assertThrows } from "../../lib/testing/assert.ts";
+import { PathError } from "../../lib/text/json_path.ts";
+import { BatchView } from "../../protocol/records/batch.ts";
+import { buildBatch, type RecordInput } from "../../protocol/records/builder.ts";
+import { Compression } from "../../protocol/records/compression/compression.ts";
+import { endTxnMarkerBatch } from "../../protocol/records/end_txn_marker.ts";
 import { Masks } from "./masks.ts";
 import type { RecordJson } from "./record_json.ts";
 import { RecordView, type RecordViewOptions } from "./record_view.ts";

@@ -17,7 +17,7 @@ import {
   schemaIdHeaderName,
   type SchemaMark,
 } from "../../registry/schemas/payload.ts";
-import type { DecodeBySchema } from "../records/record_view.ts";
+import type { DecodeBySchema } from "../record_view.ts";
 import { ByteSearch } from "./byte_search.ts";
 
 export interface RequiredSchema {

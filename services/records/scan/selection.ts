@@ -1,5 +1,5 @@
 /** Individual records that a search, an export or a replay is limited to. */
-import type { RecordRange } from "../api/searches.ts";
+import type { RecordRange } from "../../console/api/searches.ts";
 
 /** The selected offsets of each partition, in ascending order. */
 export type Selection = ReadonlyMap<number, readonly number[]>;

@@ -3,32 +3,32 @@
  * limited number and returns the offsets to resume from. The end offsets are fixed at the start, so
  * records that fail again and return to the topic are not replayed twice.
  */
-import { ReadDeniedError } from "../../host.ts";
-import { describeInherited } from "../../../client/admin/derived_topics.ts";
-import type { ClusterClient } from "../../../client/cluster.ts";
+import { ReadDeniedError } from "../host.ts";
+import { describeInherited } from "../../client/admin/derived_topics.ts";
+import type { ClusterClient } from "../../client/cluster.ts";
 import {
   FAILURE_HEADERS,
   ORIGIN_HEADERS,
   originTopics,
+  PartialReplayError,
   SHARE_HEADERS,
   type ShareOrigin,
   shareOrigin,
-} from "../../../client/dead_letters.ts";
-import { requireWriteAccess } from "../../../client/record_files/import/target.ts";
-import { Producer } from "../../../client/producer/producer.ts";
-import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
-import { type ErrorName, KafkaError } from "../../../protocol/errors.ts";
-import type { RecordInput } from "../../../protocol/records/builder.ts";
-import type { ResendRequest, Resent } from "../api/transfers.ts";
-import { Problem, toProblem } from "../http/problem.ts";
-import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../../../client/consumer/remote_fetch.ts";
+} from "../../client/dead_letters.ts";
+import { requireWriteAccess } from "../../client/record_files/import/target.ts";
+import { Producer } from "../../client/producer/producer.ts";
+import { EARLIEST, LATEST, listOffsets } from "../../client/consumer/reader.ts";
+import { type ErrorName, KafkaError } from "../../protocol/errors.ts";
+import type { RecordInput } from "../../protocol/records/builder.ts";
+import type { ResendRequest, Resent } from "../console/api/transfers.ts";
+import { BULK_WAIT_MS_MAX, fetchFromEitherTier } from "../../client/consumer/remote_fetch.ts";
 import type { Masks } from "./masks.ts";
 import { headerJson } from "./record_view.ts";
 import { hasCopy, ShareSources, type SourceLookup } from "./share_sources.ts";
 import { partitionsOf } from "./start_offsets.ts";
 import { storedBatches, type StoredRecord } from "./stored_records.ts";
-import type { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
-import { isEncrypted } from "../../../protocol/derived_topic.ts";
+import type { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
+import { isEncrypted } from "../../protocol/derived_topic.ts";
 
 /** Limits per request. */
 const RECORDS_MAX = 10_000;
@@ -134,16 +134,16 @@ export class DeadLetterReplay {
 
   /** Adds what was written to an error, because repeating the request duplicates those records. */
   private async withProgress(error: unknown): Promise<unknown> {
-    const problem = toProblem(error);
-    if (problem === null || this.options.dryRun || this.records === 0) return error;
+    if (this.options.dryRun || this.records === 0) return error;
     for (const producer of this.producers.values()) {
       if (producer instanceof Producer) await producer.waitForInFlight();
     }
     const counts = Array.from(this.delivered, ([topic, count]) => `${count} to ${topic}`);
-    const message =
-      `${problem.message} Records written by this request: ${counts.join(", ") || "none"}, and ` +
-      "possibly those of a batch that failed. Repeating the request writes them again.";
-    return new Problem(problem.status, problem.errorName, message);
+    return new PartialReplayError(
+      `Records written by this request: ${counts.join(", ") || "none"}, and ` +
+        "possibly those of a batch that failed. Repeating the request writes them again.",
+      { cause: error },
+    );
   }
 
   private get isFull(): boolean {

@@ -2,7 +2,7 @@
  * The JSON representation of a record, as declared by the REST API and used everywhere records are
  * displayed.
  */
-import type { Batch, Content, Encoding, Record } from "../api/records.ts";
+import type { Batch, Content, Encoding, Record } from "../console/api/records.ts";
 
 export type BatchJson = Batch;
 export type ContentJson = Content;

@@ -1,14 +1,14 @@
 /** Renders record bytes as text, in a detected or requested encoding. */
-import { formatOriginal } from "../../../client/record_files/original.ts";
-import { utf8Text } from "../../../client/record_files/write_compact.ts";
-import { bytesEqual } from "../../../lib/bytes.ts";
+import { formatOriginal } from "../../client/record_files/original.ts";
+import { utf8Text } from "../../client/record_files/write_compact.ts";
+import { bytesEqual } from "../../lib/bytes.ts";
 import {
   decodeNumber,
   encodeNumber,
   isNumberType,
   type NumberType,
-} from "../../../lib/text/binary_numbers.ts";
-import type { JsonShape } from "../../registry/schemas/json_shape.ts";
+} from "../../lib/text/binary_numbers.ts";
+import type { JsonShape } from "../registry/schemas/json_shape.ts";
 import type { MaskedText } from "./json_masker.ts";
 import { isJsonContainer, isValidJson } from "./json_text.ts";
 import { MASK, type Masks } from "./masks.ts";

@@ -6,12 +6,12 @@ import type { FetchedBatches } from "../../../client/consumer/fetch.ts";
 import { EXPORT_WRITERS, type ExportFormat } from "../../../client/record_files/write.ts";
 import type { Mask } from "../../../config/mask_fields.ts";
 import { MAX_DECOMPRESSED_BATCH_BYTES } from "../../../protocol/records/read.ts";
-import type { RecordFilter } from "../api/searches.ts";
-import type { Unreadable } from "../api/records.ts";
-import { DISPLAY_BYTES_MAX, type Format } from "../records/content.ts";
-import { Masks } from "../records/masks.ts";
-import { RecordView } from "../records/record_view.ts";
-import { type BatchFilter, storedBatches, type StoredRecord } from "../records/stored_records.ts";
+import type { RecordFilter } from "../../console/api/searches.ts";
+import type { Unreadable } from "../../console/api/records.ts";
+import { DISPLAY_BYTES_MAX, type Format } from "../content.ts";
+import { Masks } from "../masks.ts";
+import { RecordView } from "../record_view.ts";
+import { type BatchFilter, storedBatches, type StoredRecord } from "../stored_records.ts";
 import { Matcher } from "./matcher.ts";
 import {
   mayHaveSchemaId,

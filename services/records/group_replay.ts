@@ -3,17 +3,17 @@
  * continues from there. The position is the start offset of a second share group on the dead-letter
  * topic: unlike a committed offset it never expires, and it is deleted with the topic.
  */
-import { DEAD_LETTER_TOPIC_CONFIG, deadLetterTopic } from "../../../client/admin/group_configs.ts";
-import { pluralize } from "../../../lib/text/pluralize.ts";
-import { groupOffsets } from "../../../client/admin/any_group.ts";
-import { partitionName } from "../../../client/admin/group_offsets.ts";
-import { alterShareOffsets, shareOffsets } from "../../../client/admin/share_groups.ts";
-import type { ClusterClient } from "../../../client/cluster.ts";
-import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
-import { replayGroupId, shareOrigin } from "../../../client/dead_letters.ts";
-import type { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
-import { errorMessage, errorName, KafkaError } from "../../../protocol/errors.ts";
-import type { GroupReplayed, GroupReplayRequest } from "../api/transfers.ts";
+import { DEAD_LETTER_TOPIC_CONFIG, deadLetterTopic } from "../../client/admin/group_configs.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
+import { groupOffsets } from "../../client/admin/any_group.ts";
+import { partitionName } from "../../client/admin/group_offsets.ts";
+import { alterShareOffsets, shareOffsets } from "../../client/admin/share_groups.ts";
+import type { ClusterClient } from "../../client/cluster.ts";
+import { EARLIEST, LATEST, listOffsets } from "../../client/consumer/reader.ts";
+import { replayGroupId, shareOrigin } from "../../client/dead_letters.ts";
+import type { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
+import { errorMessage, errorName, KafkaError } from "../../protocol/errors.ts";
+import type { GroupReplayed, GroupReplayRequest } from "../console/api/transfers.ts";
 import {
   DeadLetterReplay,
   type Offsets,
@@ -121,7 +121,7 @@ async function storePosition(
   }
 }
 
-/** Replays a limited number of records. Throws `KafkaError`, or `Problem` once it has written some. */
+/** Replays a limited number of records. Throws `KafkaError`, or `PartialReplayError` once it has written some. */
 export async function replayGroup(options: GroupReplayOptions): Promise<GroupReplayed> {
   const { client, groupId, dryRun, masksOf, yielder, problemsMax } = options;
   const topic = await findTopic(options);

@@ -2,9 +2,9 @@
  * Replaces masked fields in JSON text. All rules are matched in one walk over the document: each rule that
  * can still match below a value is carried along as the steps that it has left.
  */
-import type { Mask } from "../../../config/mask_fields.ts";
-import { isContainer, type JsonPath } from "../../../lib/text/json_path.ts";
-import { type JsonShape, PLAIN_MEMBER } from "../../registry/schemas/json_shape.ts";
+import type { Mask } from "../../config/mask_fields.ts";
+import { isContainer, type JsonPath } from "../../lib/text/json_path.ts";
+import { type JsonShape, PLAIN_MEMBER } from "../registry/schemas/json_shape.ts";
 import { countKeys, startsLikeJson, tryParseJson } from "./json_text.ts";
 
 /** The replacement for a masked value. */

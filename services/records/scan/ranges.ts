@@ -1,8 +1,8 @@
 /** The offsets of each partition that a search or an export has to read. */
 import type { ClusterClient } from "../../../client/cluster.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../../client/consumer/reader.ts";
-import type { RecordRange, SearchRequest } from "../api/searches.ts";
-import { offsetsAt, partitionsOf } from "../records/start_offsets.ts";
+import type { RecordRange, SearchRequest } from "../../console/api/searches.ts";
+import { offsetsAt, partitionsOf } from "../start_offsets.ts";
 import type { PartitionRange } from "./partition_scan.ts";
 import { nextSelected, previousSelected, selectionOf } from "./selection.ts";
 

@@ -1,8 +1,8 @@
-import { EventLoopYielder } from "../../../lib/async/event_loop_yielder.ts";
-import { assertEquals } from "../../../lib/testing/assert.ts";
-import { kafkaJs } from "../../../tests/support/kafkajs.ts";
-import { TestBroker } from "../../../tests/support/test_broker.ts";
-import { addTopic } from "../../../tests/support/topics.ts";
+import { EventLoopYielder } from "../../lib/async/event_loop_yielder.ts";
+import { assertEquals } from "../../lib/testing/assert.ts";
+import { kafkaJs } from "../../tests/support/kafkajs.ts";
+import { TestBroker } from "../../tests/support/test_broker.ts";
+import { addTopic } from "../../tests/support/topics.ts";
 import { DeadLetterReplay } from "./dead_letter_replay.ts";
 import { Masks } from "./masks.ts";
 

@@ -1,12 +1,12 @@
 /** Matches records against a filter. Only data that the caller may see can match. */
 import { decodeNumber, isNumberType, readInteger } from "../../../lib/text/binary_numbers.ts";
 import type { Pattern } from "../../../lib/text/re2.ts";
-import type { RecordFilter } from "../api/searches.ts";
-import { type Decoded, decodeText, type Format } from "../records/content.ts";
-import { tryParseJson } from "../records/json_text.ts";
-import type { Masks } from "../records/masks.ts";
-import type { ContentJson } from "../records/record_json.ts";
-import { type DecodedRecord, headerJson, partJson } from "../records/record_view.ts";
+import type { RecordFilter } from "../../console/api/searches.ts";
+import { type Decoded, decodeText, type Format } from "../content.ts";
+import { tryParseJson } from "../json_text.ts";
+import type { Masks } from "../masks.ts";
+import type { ContentJson } from "../record_json.ts";
+import { type DecodedRecord, headerJson, partJson } from "../record_view.ts";
 import { ByteSearch } from "./byte_search.ts";
 import {
   type Condition,
