@@ -1,4 +1,5 @@
 /** Generates the bytes of a random UUID (RFC 9562, version 4). */
+import { asBuffer } from "./bytes.ts";
 import type { Random } from "./random.ts";
 
 export function randomUuidBytes(random: Random): Uint8Array {
@@ -10,7 +11,7 @@ export function randomUuidBytes(random: Random): Uint8Array {
 
 /** Formats 16 bytes in the 36-character hexadecimal notation of RFC 9562. */
 export function hyphenatedUuid(bytes: Uint8Array): string {
-  const hex = bytes.toHex();
+  const hex = asBuffer(bytes).toString("hex");
   const part = (from: number, to: number) => hex.slice(from, to);
   return `${part(0, 8)}-${part(8, 12)}-${part(12, 16)}-${part(16, 20)}-${part(20, 32)}`;
 }

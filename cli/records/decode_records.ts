@@ -1,6 +1,7 @@
 /** `consume --schema`: decodes keys and values with the registry's schemas. */
 import type { CompactRecord, SchemaRendering } from "../../client/record_files/write_compact.ts";
-import { readSchemaMark, renderData } from "../../services/registry/schemas/payload.ts";
+import { readSchemaMark } from "../../client/schema_registry/wire_format.ts";
+import { renderData } from "../../services/registry/schemas/payload.ts";
 import type { Serdes } from "../../services/registry/serdes.ts";
 
 const decoder = new TextDecoder();

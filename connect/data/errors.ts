@@ -2,6 +2,7 @@
  * The kinds of failure, which decide what happens to a task. Messages end up in statuses, logs and
  * dead-letter headers, so they name fields and types, but contain no secrets or record contents.
  */
+import type { RegistryFailure } from "../../client/schema_registry/registry_client.ts";
 
 /** One record is bad. `errors.tolerance=all` skips it; otherwise the task fails and stays failed. */
 export class DataError extends Error {
@@ -25,4 +26,19 @@ export class ConfigError extends FatalError {
   constructor(readonly key: string, message: string) {
     super(message);
   }
+}
+
+/** An incompatible schema (two codes), an invalid schema, an invalid subject, and a schema that is too large. */
+const SCHEMA_ERROR_CODES: readonly unknown[] = [409, 40901, 42201, 42208, 42209];
+
+/** An error that applies to every record is not a `DataError`, because skipping would lose all of them. */
+export function registryError(failure: RegistryFailure): Error {
+  if (typeof failure === "string") return new DataError(failure);
+  const { path, status, code, message } = failure;
+  const reason = message ??
+    "the response is not from a schema registry. Check schema.registry.url.";
+  const text = `The schema registry responded to ${path} with ${status}: ${reason}`;
+  if (failure.isRetriable) return new RetriableError(text);
+  const isAboutSchema = SCHEMA_ERROR_CODES.includes(code) || failure.isNotFound;
+  return isAboutSchema ? new DataError(text) : new FatalError(text);
 }

@@ -2,6 +2,7 @@
  * The interfaces of connectors, converters, transforms and predicates. They run only in a worker process. A plugin's
  * `config` has its prefix removed and its `${provider:…}` variables resolved. `data/errors.ts` has the errors to throw.
  */
+import type { RegistryClient } from "../../client/schema_registry/registry_client.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import type { LogOutput } from "../../lib/logging/log_output.ts";
 import type { ConfigDef, ConfigProblem, RawConfig } from "../config/config_def.ts";
@@ -19,27 +20,10 @@ import type { Schema } from "../data/schema.ts";
 import type { Value } from "../data/value.ts";
 
 /** The subjects of a schema registry. Rejects with `RetriableError` if it is unavailable. */
-export interface SchemaRegistry {
-  /** Returns the ID of an Avro schema, and registers it if it is new. */
-  register(subject: string, schema: string, normalize?: boolean): Promise<number>;
-  /** Returns the ID of an Avro schema, or null if the subject does not have it. */
-  find(subject: string, schema: string, normalize?: boolean): Promise<number | null>;
-  /** Returns null if there is no such schema. */
-  byId(id: number): Promise<RegisteredSchema | null>;
-  latest(subject: string): Promise<RegisteredSchema | null>;
-  /** Returns the version that a schema has in a subject, or null if that is unknown. */
-  versionOf?(subject: string, id: number): Promise<number | null>;
-}
-
-export interface RegisteredSchema {
-  readonly id: number;
-  readonly type: string;
-  readonly schema: string;
-  /** The definitions of the schemas that it refers to, dependencies first. */
-  readonly references: readonly string[];
-  /** Set if a data contract rule requires writers to encrypt fields or the payload. */
-  readonly requiresEncryption?: true;
-}
+export type SchemaRegistry = Pick<
+  RegistryClient,
+  "register" | "find" | "byId" | "latest" | "versionOf"
+>;
 
 /** What the node grants to plugins. */
 export interface PluginContext extends FileAccess {
@@ -161,8 +145,11 @@ export type Awaitable<T> = T | Promise<T>;
 
 /** The results do not share memory with buffers that are reused. */
 export interface Converter {
+  /** Set if it reads and writes schema IDs. Schema ID headers are then not passed to or from the connector. */
+  readonly usesSchemaIds?: true;
   encode(topic: string, schema: Schema | null, value: Value): Awaitable<Uint8Array | null>;
-  decode(topic: string, bytes: Uint8Array | null): Awaitable<SchemaAndValue>;
+  /** `header` is the value of the record header that identifies the schema of `bytes`. */
+  decode(topic: string, bytes: Uint8Array | null, header?: Uint8Array): Awaitable<SchemaAndValue>;
 }
 
 export interface ConverterPlugin extends Configurable {

@@ -1,5 +1,6 @@
 /** Converts records to and from bytes with a connector's key, value and header converters. */
 import type { ProducerRecord } from "../../client/producer/transactional_producer.ts";
+import { schemaIdHeader, withoutSchemaId } from "../../client/schema_registry/wire_format.ts";
 import { bytesEqual } from "../../lib/bytes.ts";
 import type { Record as KafkaRecord } from "../../protocol/records/read.ts";
 import { ConfigError } from "../data/errors.ts";
@@ -70,7 +71,7 @@ function all<T>(values: Awaitable<T>[]): Awaitable<T[]> {
   return values.some((each) => each instanceof Promise) ? Promise.all(values) : values as T[];
 }
 
-type EncodedHeaders = KafkaRecord["headers"];
+type EncodedHeaders = Readonly<KafkaRecord["headers"]>;
 
 function areEqual(a: EncodedHeaders, b: EncodedHeaders): boolean {
   const isSame = (x: Uint8Array | null, y: Uint8Array | null) =>
@@ -144,7 +145,9 @@ export class RecordConverters {
         headers.map((each) => header.converter.encode(topic, each.schema, each.value)),
       );
       return into(target, values, (_, bytes) => {
-        target.headers = headers.map((each, j) => [this.headerName(each.key), bytes[j]]);
+        target.headers = this.connectorHeaders(
+          headers.map((each, j) => [this.headerName(each.key), bytes[j]]),
+        );
         last = { topic, headers, encoded: target.headers };
       });
     });
@@ -157,6 +160,11 @@ export class RecordConverters {
       return into(target, value.converter.encode(topic, valueSchema, data), storeValueBytes);
     });
     return encoded;
+  }
+
+  private connectorHeaders(headers: EncodedHeaders): EncodedHeaders {
+    if (this.key.converter.usesSchemaIds) headers = withoutSchemaId(headers, true);
+    return this.value.converter.usesSchemaIds ? withoutSchemaId(headers, false) : headers;
   }
 
   /** Encoding a string allocates a buffer, which costs more than converting a record. */
@@ -189,15 +197,17 @@ export class RecordConverters {
       origin: { topic, partition, offset },
     }));
     await errors.apply(key.stage, decoded, (target, i) => {
-      return into(target, key.converter.decode(topic, records[i].key), storeKey);
+      const id = schemaIdHeader(records[i].headers, true);
+      return into(target, key.converter.decode(topic, records[i].key, id), storeKey);
     });
     await errors.apply(value.stage, decoded, (target, i) => {
-      return into(target, value.converter.decode(topic, records[i].value), storeValue);
+      const id = schemaIdHeader(records[i].headers, false);
+      return into(target, value.converter.decode(topic, records[i].value, id), storeValue);
     });
     // Inferring a header's type is slow, and consecutive records often have the same headers.
     let last: { encoded: EncodedHeaders; headers: readonly Header[] } | undefined;
     await errors.apply(header.stage, decoded, (target, i) => {
-      const { headers } = records[i];
+      const headers = this.connectorHeaders(records[i].headers);
       if (headers.length === 0) return target;
       if (last !== undefined && areEqual(headers, last.encoded)) {
         target.headers = last.headers;

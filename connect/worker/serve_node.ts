@@ -1,12 +1,12 @@
 /** Serves a node's calls in a worker process. */
 import process from "node:process";
+import { RegistryClient } from "../../client/schema_registry/registry_client.ts";
 import type { Clock } from "../../lib/async/clock.ts";
 import { Channel } from "../../lib/ipc/channel.ts";
 import type { Pipe } from "../../lib/ipc/pipe.ts";
 import { forwardingLog } from "../../lib/logging/forwarding_log.ts";
 import { VERSION } from "../../lib/version.ts";
-import { RegistryClient } from "../converters/registry/registry_client.ts";
-import { FatalError } from "../data/errors.ts";
+import { FatalError, registryError } from "../data/errors.ts";
 import type { JobEnvironment } from "../plugins/job_environment.ts";
 import { hasBlockedThread } from "../plugins/typescript/blocked_threads.ts";
 import { STOP_TIMEOUT_MS } from "../tasks/task.ts";
@@ -24,7 +24,10 @@ function environmentOf(
   channel: Channel<NodeCalls>,
   clock: Clock,
 ): JobEnvironment {
-  const registry = new RegistryClient((path, body) => channel.call("requestRegistry", path, body));
+  const registry = new RegistryClient(
+    (path, body) => channel.call("requestRegistry", path, body),
+    registryError,
+  );
   const logger = forwardingLog((...line) => channel.notify("log", ...line));
   return {
     context: { clock, logger, fileDirectories, protectedPaths, registry },

@@ -1,7 +1,7 @@
 /** Serves a worker's requests to Kafka and to the schema registry, as the worker's principal. */
 import { free } from "../../broker/network/buffer_pool.ts";
 import type { Address } from "../../client/address.ts";
-import type { RegistryResponse } from "../../connect/converters/registry/registry_client.ts";
+import type { RegistryResponse } from "../../client/schema_registry/registry_client.ts";
 import { handOver } from "../../lib/ipc/pipe.ts";
 import { ConnectionError } from "../../peers/connection.ts";
 import type { Caller } from "../../services/host.ts";

@@ -1,8 +1,9 @@
 /** Renders a topic's records for a caller, with schema decoding and masking. */
 import { formatOriginal } from "../../client/record_files/original.ts";
+import { type MarkedPayload, readSchemaMark } from "../../client/schema_registry/wire_format.ts";
 import { type BatchView, NO_SEQUENCE } from "../../protocol/records/batch.ts";
 import { compressionName } from "../../protocol/records/compression/compression.ts";
-import { type Header, type MarkedPayload, readSchemaMark } from "../registry/schemas/payload.ts";
+import type { Header } from "../registry/schemas/payload.ts";
 import {
   contentJson,
   type ContentOptions,

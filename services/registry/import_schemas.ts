@@ -1,5 +1,11 @@
 /** Serializes the records of an import with the registry's schemas, and checks the schema IDs that they carry. */
 import { LRUCache } from "lru-cache";
+import {
+  GUID_PREFIX_BYTES,
+  readSchemaMark,
+  schemaIdHeaderName,
+  schemaIdPrefix,
+} from "../../client/schema_registry/wire_format.ts";
 import type { SchemaVerdict, SubjectNameStrategy } from "../host.ts";
 import {
   type ImportSchemas,
@@ -13,12 +19,7 @@ import { RegistryError } from "./core/errors.ts";
 import { validateSchemaUse } from "./core/schema_use.ts";
 import type { Registry } from "./registry.ts";
 import { type EncodeOptions, SchemaDataError } from "./schemas/parsed_schema.ts";
-import {
-  type Header,
-  PREFIX_BYTES,
-  readSchemaMark,
-  schemaIdHeaderName,
-} from "./schemas/payload.ts";
+import type { Header } from "./schemas/payload.ts";
 import type { RegisteredSchema, Serdes } from "./serdes.ts";
 
 /** Bounds each cache of lookups. */
@@ -28,7 +29,6 @@ const GUESSED_IDS_MAX = 8;
 /** If the file names no Protobuf message, the JSON is tried against at most this many. */
 const MESSAGES_TRIED_MAX = 64;
 
-const GUID_HEADER_BYTES = 17;
 const EMPTY = new Uint8Array(0);
 
 const encoder = new TextEncoder();
@@ -246,8 +246,7 @@ export class RegistrySchemas implements ImportSchemas {
     const at = schemaHeaderIndex(headers, isKey);
     let value = guid;
     if (headers[at]?.[1]?.[0] === 0) { // The existing header has an ID, so it keeps that form.
-      value = concatenate([new Uint8Array(PREFIX_BYTES), guid.subarray(GUID_HEADER_BYTES)]);
-      new DataView(value.buffer, value.byteOffset).setUint32(1, schema.id);
+      value = concatenate([schemaIdPrefix(schema.id), guid.subarray(GUID_PREFIX_BYTES)]);
     }
     headers[at < 0 ? headers.length : at] = [encoder.encode(name), value];
     return payload;

@@ -4,6 +4,12 @@
  * schema IDs that are not in its cache, which the registry keeps current (`schema_lookup.ts`).
  */
 import {
+  type MarkedPayload,
+  PREFIX_BYTES,
+  prefixedId,
+  readSchemaMark,
+} from "../../client/schema_registry/wire_format.ts";
+import {
   CACHED_INDEX_BYTES_MAX,
   type RejectedRecord,
   type SchemaQuery,
@@ -18,7 +24,6 @@ import { KafkaError } from "../../protocol/errors.ts";
 import type { BatchView } from "../../protocol/records/batch.ts";
 import { InvalidRecordError, RecordCursor } from "../../protocol/records/record_cursor.ts";
 import type { ScanBatch } from "../../protocol/records/schema_validator.ts";
-import { type MarkedPayload, PREFIX_BYTES, readSchemaMark } from "./schemas/payload.ts";
 
 /** The maximum number of cache entries. A topic has one for its keys and one for its values. */
 const PARTS_MAX = 10_000;
@@ -48,8 +53,6 @@ interface Pass {
   readonly rejections: RejectedRecord[];
   readonly queries: Map<string, SchemaQuery>;
 }
-
-const decoder = new TextDecoder();
 
 export class RecordSchemas implements SchemaValidator {
   private readonly parts = new Map<string, Part>();
@@ -157,14 +160,12 @@ function isKnownValid(cursor: RecordCursor, data: Uint8Array, part: Part | null)
       isCachedAsValid(part, valueOf(marked), marked.data, 0, marked.data.length);
   }
   const at = isKey ? cursor.keyStart : cursor.valueStart;
-  if (length < PREFIX_BYTES || data[at] !== 0) return false;
-  const id = data[at + 1] * 0x1000000 + (data[at + 2] << 16 | data[at + 3] << 8 | data[at + 4]);
-  return isCachedAsValid(part, id, data, at + PREFIX_BYTES, at + length);
+  const id = prefixedId(data, at, length);
+  return id !== null && isCachedAsValid(part, id, data, at + PREFIX_BYTES, at + length);
 }
 
 function markOf(cursor: RecordCursor, isKey: boolean): MarkedPayload | null {
-  const headers = cursor.headers().map(([name, value]) => [decoder.decode(name), value] as const);
-  return readSchemaMark((isKey ? cursor.key : cursor.value)!, isKey, headers);
+  return readSchemaMark((isKey ? cursor.key : cursor.value)!, isKey, cursor.headers());
 }
 
 function* validate(

@@ -2,6 +2,13 @@
  * Serializes and deserializes records in Confluent's wire format, in which the schema ID precedes
  * the data. A newer variant has the schema GUID in a header and no prefix.
  */
+import {
+  readSchemaMark,
+  schemaIdHeaderName,
+  schemaIdPrefix,
+  type SchemaMark,
+} from "../../client/schema_registry/wire_format.ts";
+import { concatenate } from "../../lib/bytes.ts";
 import type { ServiceHost } from "../host.ts";
 import { RegistryError } from "./core/errors.ts";
 import type { Reference } from "./core/guid.ts";
@@ -21,15 +28,11 @@ import { withParsers } from "./schemas/parsers.ts";
 import {
   type Header,
   type PayloadWithHeader,
-  PREFIX_BYTES,
-  readSchemaMark,
   renderDataOrError,
-  schemaIdHeaderName,
-  type SchemaMark,
   withGuidHeader,
 } from "./schemas/payload.ts";
 
-export { type Header, type PayloadWithHeader, schemaIdHeaderName } from "./schemas/payload.ts";
+export type { Header, PayloadWithHeader } from "./schemas/payload.ts";
 export type { DecodeOptions, EncodeOptions } from "./schemas/parsed_schema.ts";
 
 /** After a failed lookup, further misses do not catch up with the log for this long. */
@@ -197,11 +200,7 @@ export class Serdes {
 
   /** Encodes JSON and prepends the schema ID. Throws `SchemaDataError`. */
   encode({ id, parsed }: RegisteredSchema, json: string, options?: EncodeOptions): Uint8Array {
-    const data = parsed.fromJson(json, options);
-    const payload = new Uint8Array(PREFIX_BYTES + data.length);
-    new DataView(payload.buffer).setUint32(1, id);
-    payload.set(data, PREFIX_BYTES);
-    return payload;
+    return concatenate([schemaIdPrefix(id), parsed.fromJson(json, options)]);
   }
 
   /**

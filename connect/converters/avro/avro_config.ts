@@ -21,13 +21,15 @@ function strategyKey(part: string) {
   });
 }
 
-const ID_IN_PREFIX = "The schema ID is always in the first five bytes.";
+const ID_IN_PREFIX = "The schema ID is always written in the first five bytes.";
 const idSerializer = key.unsupported(ID_IN_PREFIX, `${SCHEMA_IDS}PrefixSchemaIdSerializer`);
-const idDeserializer = key.unsupported(
-  ID_IN_PREFIX,
-  `${SCHEMA_IDS}PrefixSchemaIdDeserializer`,
-  `${SCHEMA_IDS}DualSchemaIdDeserializer`,
-);
+export const PREFIX_DESERIALIZER = `${SCHEMA_IDS}PrefixSchemaIdDeserializer`;
+const DUAL_DESERIALIZER = `${SCHEMA_IDS}DualSchemaIdDeserializer`;
+const idDeserializer = key.oneOf([DUAL_DESERIALIZER, PREFIX_DESERIALIZER, ""], {
+  doc:
+    "Read the schema ID from a record header if there is one, or only from the first five bytes.",
+  default: DUAL_DESERIALIZER,
+});
 const USE_ID = "Use use.schema.id or use.latest.version.";
 const NO_RULES = "Data contract rules need the Java runtime.";
 

@@ -27,9 +27,9 @@ function struct(name: string, fields: Record<string, Schema>): StructSchema {
 function open(config: RawConfig = {}, given: readonly unknown[] = []) {
   const schemas = given.map((schema) => JSON.stringify(schema));
   const subjects: string[] = [];
-  const byId = (id: number) =>
+  const byId = <Id extends number | string>(id: Id) =>
     Promise.resolve(
-      id in schemas ? { id, type: "AVRO", schema: schemas[id], references: [] } : null,
+      id in schemas ? { id, type: "AVRO", schema: schemas[Number(id)], references: [] } : null,
     );
   const registry: SchemaRegistry = {
     register(subject, schema) {
@@ -37,6 +37,7 @@ function open(config: RawConfig = {}, given: readonly unknown[] = []) {
       return Promise.resolve(schemas.push(schema) - 1);
     },
     find: () => Promise.resolve(null),
+    versionOf: () => Promise.resolve(null),
     byId,
     latest: () => byId(schemas.length - 1),
   };
@@ -166,4 +167,17 @@ Deno.test("AvroConverter: validation rejects unsupported keys, and hides a malfo
   assertEquals(problems.length, 3);
   assertStringIncludes(problems[0].message, "must start with http://");
   assertEquals(JSON.stringify(problems).includes("secret"), false);
+});
+
+Deno.test("AvroConverter: a schema ID header overrides the prefix, unless it is configured not to", async () => {
+  const read = async (name: string) => {
+    const config = {
+      "value.schema.id.deserializer": name &&
+        `io.confluent.kafka.serializers.schema.id.${name}SchemaIdDeserializer`,
+    };
+    const { converter } = open(config, ["int", "string"]);
+    const header = Uint8Array.fromHex("0000000001");
+    return (await converter.decode("t", Uint8Array.fromHex("000000000002"), header)).value;
+  };
+  assertEquals(await Promise.all(["", "Dual", "Prefix", "prefix"].map(read)), ["", "", 1, 1]);
 });

@@ -1,5 +1,10 @@
 /** Reads records in the schema registry's wire format. */
 import { LRUCache } from "lru-cache";
+import {
+  schemaDataOf,
+  type SchemaId,
+  schemaIdOf,
+} from "../../../client/schema_registry/wire_format.ts";
 import { isDecimalSchema, scaleOf } from "../../data/check_value.ts";
 import { Decimal } from "../../data/decimal.ts";
 import { DataError } from "../../data/errors.ts";
@@ -9,10 +14,10 @@ import type { Value } from "../../data/value.ts";
 import type { Awaitable, SchemaRegistry } from "../../plugins/plugin.ts";
 import { Output } from "../output.ts";
 import { Input, invalidData } from "./avro_binary.ts";
-import { type AvroConfig, subjectOf } from "./avro_config.ts";
+import { type AvroConfig, PREFIX_DESERIALIZER, subjectOf } from "./avro_config.ts";
 import { compileReader } from "./avro_reader.ts";
 import { ANYTHING_SCHEMA, readAnything } from "./avro_schemaless.ts";
-import { CACHED_SCHEMAS_MAX, HEADER_BYTES, typeOf } from "./avro_serializer.ts";
+import { CACHED_SCHEMAS_MAX, typeOf } from "./avro_serializer.ts";
 import { formatAvroSchema } from "./avro_text.ts";
 import type { AvroType } from "./avro_type.ts";
 import { compileWriter } from "./avro_writer.ts";
@@ -44,26 +49,29 @@ export class AvroDeserializer {
     private readonly registry: SchemaRegistry,
   ) {}
 
-  decode(topic: string, bytes: Uint8Array | null): Awaitable<SchemaAndValue> {
+  decode(topic: string, bytes: Uint8Array | null, header?: Uint8Array): Awaitable<SchemaAndValue> {
     if (bytes === null) return NULL;
-    if (bytes.length < HEADER_BYTES || bytes[0] !== 0) {
+    if (header && this.config[`${this.part}.schema.id.deserializer`] === PREFIX_DESERIALIZER) {
+      header = undefined;
+    }
+    const id = schemaIdOf(bytes, header);
+    if (id === null) {
       throw new DataError(
         `Unknown magic byte! The ${this.part} does not start with a zero byte and a schema ID. ` +
           `Set ${this.part}.converter to the converter for the format of topic ${topic}.`,
       );
     }
-    const id = bytes[1] << 24 | bytes[2] << 16 | bytes[3] << 8 | bytes[4];
+    const input = new Input(schemaDataOf(bytes, header), 0);
     const key = `${id} ${topic}`;
     const reader = this.readers.get(key);
-    if (reader !== undefined) return this.read(reader, bytes);
+    if (reader !== undefined) return this.read(reader, input);
     return this.resolve(topic, id).then((reader) => {
       this.readers.set(key, reader);
-      return this.read(reader, bytes);
+      return this.read(reader, input);
     });
   }
 
-  private read({ schema, read }: RecordReader, bytes: Uint8Array): SchemaAndValue {
-    const input = new Input(bytes, HEADER_BYTES);
+  private read({ schema, read }: RecordReader, input: Input): SchemaAndValue {
     const value = read(input);
     if (input.remaining > 0 && this.config["avro.fail.on.trailing.data"]) {
       throw invalidData(`${input.remaining} bytes follow the value`);
@@ -71,9 +79,9 @@ export class AvroDeserializer {
     return { schema, value };
   }
 
-  private async resolve(topic: string, id: number): Promise<RecordReader> {
+  private async resolve(topic: string, id: SchemaId): Promise<RecordReader> {
     const { config, registry } = this;
-    const registered = id < 0 ? null : await registry.byId(id);
+    const registered = await registry.byId(id);
     if (registered === null) {
       throw new DataError(
         `schema ${id} not found. If the records were written with another registry, set ` +
@@ -83,21 +91,24 @@ export class AvroDeserializer {
     const type = typeOf(registered);
     if (formatAvroSchema(type) === ANYTHING_SCHEMA) return { schema: null, read: readAnything };
     const subject = subjectOf(config, this.part, topic, type);
-    const version = subject === null ? null : await registry.versionOf?.(subject, id) ?? null;
+    const version = subject === null ? null : await registry.versionOf(subject, id);
     const reader = compileReader(type, config, version);
     if (type.kind === "bytes") return unprefixedReader(reader.schema);
     if (!config["use.latest.version"] || subject === null) return reader;
     const latest = await registry.latest(subject);
     if (latest === null) throw new DataError(`subject ${subject} not found in the schema registry`);
     if (latest.id === id) return reader;
-    return this.projected(reader, typeOf(latest), await registry.versionOf?.(subject, latest.id));
+    const latestVersion = await registry.versionOf(subject, latest.id);
+    // A GUID cannot be compared with the ID.
+    if (version !== null && version === latestVersion) return reader;
+    return this.projected(reader, typeOf(latest), latestVersion);
   }
 
   /** Resolves a value against another version by writing it as that version and reading it back. */
   private projected(
     { schema, read }: RecordReader,
     type: AvroType,
-    version: number | null = null,
+    version: number | null,
   ): RecordReader {
     const options = { ...this.config, "ignore.default.for.nullables": true, isLenient: true };
     const write = compileWriter(schema!, type, options);

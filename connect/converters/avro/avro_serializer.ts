@@ -1,10 +1,16 @@
 /** Writes records in the schema registry's wire format: a zero byte, the schema ID in 4 bytes, and the value. */
 import { LRUCache } from "lru-cache";
+import type { RegisteredSchema } from "../../../client/schema_registry/registry_client.ts";
+import {
+  PREFIX_BYTES,
+  type SchemaId,
+  schemaIdPrefix,
+} from "../../../client/schema_registry/wire_format.ts";
 import { mismatch } from "../../data/check_value.ts";
 import { DataError, FatalError } from "../../data/errors.ts";
 import type { Schema } from "../../data/schema.ts";
 import type { Value } from "../../data/value.ts";
-import type { Awaitable, RegisteredSchema, SchemaRegistry } from "../../plugins/plugin.ts";
+import type { Awaitable, SchemaRegistry } from "../../plugins/plugin.ts";
 import { Output } from "../output.ts";
 import type { ValueWriter } from "../value_writer.ts";
 import { Input } from "./avro_binary.ts";
@@ -14,7 +20,6 @@ import { formatAvroSchema, parseAvroSchema } from "./avro_text.ts";
 import type { AvroType } from "./avro_type.ts";
 import { compileWriter } from "./avro_writer.ts";
 
-export const HEADER_BYTES = 5;
 export const CACHED_SCHEMAS_MAX = 1_000;
 const CACHE_CHARACTERS_MAX = 8 * 1024 * 1024;
 
@@ -23,13 +28,13 @@ type RecordWriter = (value: Value) => Uint8Array;
 const output = new Output();
 
 /** Throws `DataError`. */
-export function typeOf({ id, type, schema, references }: RegisteredSchema): AvroType {
+export function typeOf({ id, type, schema, references }: RegisteredSchema<SchemaId>): AvroType {
   if (type === "AVRO") return parseAvroSchema(schema, references);
   throw new DataError(`AvroConverter cannot use schema ${id}, because its type is ${type}`);
 }
 
 function recordWriter(id: number, type: AvroType, write: ValueWriter): RecordWriter {
-  const header = Uint8Array.of(0, id >> 24, id >> 16, id >> 8, id);
+  const header = schemaIdPrefix(id);
   const encode = (value: Value) => {
     output.start();
     output.raw(header);
@@ -40,8 +45,8 @@ function recordWriter(id: number, type: AvroType, write: ValueWriter): RecordWri
   // The wire format omits the length of top-level bytes, so the header moves up over it.
   return (value) => {
     const record = encode(value);
-    const length = new Input(record, HEADER_BYTES).int();
-    const shortened = record.subarray(record.length - length - HEADER_BYTES);
+    const length = new Input(record, PREFIX_BYTES).int();
+    const shortened = record.subarray(record.length - length - PREFIX_BYTES);
     shortened.set(header);
     return shortened;
   };

@@ -1,4 +1,9 @@
 /** Reaches the schema registry of `schema.registry.url`, with the keys of Confluent's client. */
+import {
+  REGISTRY_MEDIA_TYPE,
+  REGISTRY_RESPONSE_BYTES_MAX,
+  type RegistryResponse,
+} from "../../../client/schema_registry/registry_client.ts";
 import { HttpClientError, type HttpRequest, httpRequest } from "../../../lib/net/http_client.ts";
 import {
   type ConfigProblem,
@@ -10,12 +15,9 @@ import {
   withoutPrefix,
 } from "../../config/config_def.ts";
 import { ConfigError, RetriableError } from "../../data/errors.ts";
-import type { RegistryResponse } from "./registry_client.ts";
 
 const URL_KEY = "schema.registry.url";
-const RESPONSE_BYTES_MAX = 16 * 1024 * 1024;
 const PROBE_TIMEOUT_MS = 3_000;
-const MEDIA_TYPE = "application/vnd.schemaregistry.v1+json";
 
 /** The error omits the text, because a URL may contain a password. */
 function parseUrls(text: string): URL[] {
@@ -110,8 +112,8 @@ function authorizationOf(config: Config, url: URL): string | null {
 function headersOf(config: Config, url: URL, raw: RawConfig): Record<string, string> {
   try {
     const headers = new Headers(withoutPrefix(raw, "request.header."));
-    headers.set("accept", `${MEDIA_TYPE}, application/json`);
-    headers.set("content-type", MEDIA_TYPE);
+    headers.set("accept", `${REGISTRY_MEDIA_TYPE}, application/json`);
+    headers.set("content-type", REGISTRY_MEDIA_TYPE);
     const authorization = authorizationOf(config, url);
     if (authorization !== null) headers.set("authorization", authorization);
     if (raw["bearer.auth.credentials.source"]?.trim() && !headers.has("authorization")) {
@@ -164,7 +166,7 @@ export class ExternalRegistry {
         headers: headersOf(config, url, raw),
         tls: tlsOf(config, url),
         timeoutMs: config["http.read.timeout.ms"],
-        bodyBytesMax: RESPONSE_BYTES_MAX,
+        bodyBytesMax: REGISTRY_RESPONSE_BYTES_MAX,
       },
     }));
   }

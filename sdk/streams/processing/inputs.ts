@@ -1,8 +1,10 @@
 /** The input queues of a task. They decode records, and choose the next one as Kafka's `PartitionGroup` does. */
+import { schemaIdHeader } from "../../../client/schema_registry/wire_format.ts";
 import { MinHeap } from "../../../lib/collections/min_heap.ts";
 import { messageOf } from "../model/errors.ts";
 import { type Codecs, type Forward, type Message, message } from "../model/plan.ts";
 import type { SourcePlan } from "../model/plan.ts";
+import { inputHeaders, schemaIdHeaders } from "../model/schema_ids.ts";
 import type { InputRecord, TaskHost } from "../model/task.ts";
 import type { Cursor } from "./cursor.ts";
 import { Fifo } from "./fifo.ts";
@@ -151,7 +153,11 @@ export class Inputs {
       const isKey = queue.loads++ === 0;
       const bytes = isKey ? record.key : record.value;
       const codec = isKey ? queue.codecs.key : queue.codecs.value;
-      const loading = bytes === null ? undefined : codec.load?.(bytes);
+      if (bytes === null || codec.load === undefined) continue;
+      const header = schemaIdHeader(record.headers, isKey);
+      // A repartition topic has prefixes, and earlier versions forwarded stale headers to it.
+      if (header && queue.plan.kind !== "repartition") schemaIdHeaders.set(bytes, header);
+      const loading = codec.load(bytes);
       if (loading !== undefined) this.awaitLoad(loading);
     }
     return !this.isLoading;
@@ -176,7 +182,8 @@ export class Inputs {
       if (!isTimestamp(time)) throw invalidTimestamp(time);
       // A repartition topic has the timestamps that the application chose or has already accepted.
       if (this.host.futureMsMax !== Infinity && plan.kind !== "repartition") this.limit(time);
-      queue.message = message(key, value, time, record.headers);
+      const headers = inputHeaders(record.headers, true, codecs.key, key);
+      queue.message = message(key, value, time, inputHeaders(headers, false, codecs.value, value));
       queue.defect = null;
     } catch (cause) {
       const error = cause instanceof Error ? cause : new Error(messageOf(cause), { cause });

@@ -11,6 +11,7 @@ import type {
   OperatorContext,
   StorePlan,
 } from "../model/plan.ts";
+import { outputHeaders } from "../model/schema_ids.ts";
 import type { KeyValueBytes, KeyValueReader, WindowBytes } from "../model/stores.ts";
 import type { OutputRecord, TaskHost } from "../model/task.ts";
 import type { Cursor } from "./cursor.ts";
@@ -148,6 +149,11 @@ class Context implements OperatorContext {
     if (sink !== this.sink) {
       this.sink = sink;
       this.sinkCodecs = this.codecs(sink);
+    }
+    if (headers.length > 0) {
+      const codecs = this.environment.host.codecs(sink);
+      headers = outputHeaders(headers, true, codecs.key, key);
+      headers = outputHeaders(headers, false, codecs.value, value);
     }
     this.environment.emit({
       topic: sink.topic,

@@ -1,10 +1,12 @@
 /** Queries of committed state, for both an application and the test driver. */
 import { setImmediate } from "node:timers";
 import { partitionForKey } from "../../../client/producer/partitioner.ts";
+import { schemaDataOf } from "../../../client/schema_registry/wire_format.ts";
 import { requireKnownOptions } from "../../runtime/options.ts";
 import type { KeyValueQuery, Owner, Queries, Window, WindowQuery } from "../api.d.ts";
 import { NotAvailableError } from "../model/errors.ts";
 import type { Codecs, CodecUse, StorePlan, TopologyPlan } from "../model/plan.ts";
+import { usesSchemaIds } from "../model/schema_ids.ts";
 import type { TaskState } from "../model/stores.ts";
 import { findWindows } from "../windows/window_query.ts";
 import { encodeKey, show } from "./records.ts";
@@ -61,6 +63,12 @@ class StoreReader {
     return partitionForKey(key, this.host.partitionCount(this.store));
   }
 
+  /** A producer that puts the schema ID in a header chooses the partition by the key without a prefix. */
+  unprefixedState(key: Uint8Array): TaskState | undefined {
+    if (!usesSchemaIds(this.codecs.key)) return undefined;
+    return this.host.state(this.store, this.partitionOf(schemaDataOf(key)));
+  }
+
   ownerOf(key: unknown): Owner {
     return this.host.owner(this.store, this.partitionOf(this.encode(key)));
   }
@@ -83,8 +91,9 @@ class StoreReader {
 function keyValueQuery(reader: StoreReader): KeyValueQuery<unknown, unknown> {
   const get = (key: unknown): unknown => {
     const bytes = reader.encode(key);
-    const state = reader.state(reader.partitionOf(bytes));
-    const stored = state.committedKeyValue(reader.store.name).get(bytes);
+    const read = (state?: TaskState) => state?.committedKeyValue(reader.store.name).get(bytes);
+    const stored = read(reader.state(reader.partitionOf(bytes))) ??
+      read(reader.unprefixedState(bytes));
     return stored === undefined ? undefined : reader.codecs.value.decode(stored.value);
   };
   return {
@@ -121,8 +130,12 @@ function windowQuery(reader: StoreReader): WindowQuery<unknown, unknown> {
   const { store, codecs } = reader;
   const find = (key: unknown, from: number, to: number): [Window, Uint8Array][] => {
     const bytes = reader.encode(key);
-    const committed = reader.state(reader.partitionOf(bytes)).committedWindow(store.name);
-    return [...findWindows(committed, store.windows!, bytes, from, to)];
+    const read = (state?: TaskState) =>
+      state
+        ? [...findWindows(state.committedWindow(store.name), store.windows!, bytes, from, to)]
+        : [];
+    const found = read(reader.state(reader.partitionOf(bytes)));
+    return found.length > 0 ? found : read(reader.unprefixedState(bytes));
   };
   return {
     get: (key, options) =>

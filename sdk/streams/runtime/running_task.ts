@@ -1,10 +1,12 @@
 /** Hosts a task between its restore and its next failure or revocation: it feeds the task, and collects its work. */
 import { partitionName, type PartitionOffset } from "../../../client/admin/group_offsets.ts";
 import { partitionForKey } from "../../../client/producer/partitioner.ts";
+import { schemaIdHeader } from "../../../client/schema_registry/wire_format.ts";
 import { encodeStreamsCommit } from "../../../protocol/data/streams_commit.ts";
 import { portableClock } from "../../runtime/clock.ts";
 import type { TaskLayout } from "../cluster/layout.ts";
 import type { SourcePlan, StorePlan } from "../model/plan.ts";
+import { usesSchemaIds } from "../model/schema_ids.ts";
 import type { KeyValueReader, Positions, TaskState } from "../model/stores.ts";
 import type { InputRecord, Task } from "../model/task.ts";
 import { createTask } from "../processing/task.ts";
@@ -41,6 +43,7 @@ interface Source {
   /** Undefined if the group has no offset for the partition. */
   committedOffset: number | undefined;
   checksKeys: boolean;
+  checksKeyHeaders: boolean;
   readonly watermark: Watermark | null;
 }
 
@@ -99,6 +102,7 @@ export class RunningTask {
         cleanOffset: uncommitted?.isLatest ? null : offset,
         committedOffset: uncommitted === undefined ? offset : undefined,
         checksKeys: plan.isPartitionedByKey && plan.kind !== "repartition",
+        checksKeyHeaders: layout.subtopology.stores.length > 0 && usesSchemaIds(codecs(plan).key),
         watermark: environment.watermarked.has(plan.topic) ? new Watermark() : null,
       };
     });
@@ -189,7 +193,22 @@ export class RunningTask {
     if (input.queue.isEmpty || this.task.queued(input.topic) > 0) return;
     const records = this.environment.inputs.take(input);
     if (source.checksKeys) source.checksKeys = this.checkKeys(input, records);
+    if (source.checksKeyHeaders) source.checksKeyHeaders = this.checkKeyHeaders(input, records);
     this.task.enqueue(input.topic, records);
+  }
+
+  /** Warns and returns false if a key was partitioned without the schema ID prefix that the codec writes. */
+  private checkKeyHeaders({ topic }: Input, records: readonly InputRecord[]): boolean {
+    const { layout, reporter } = this.environment.context;
+    if (layout.topics.get(topic)!.partitions === 1) return false;
+    if (!records.some(({ headers }) => schemaIdHeader(headers, true))) return true;
+    reporter.warn(
+      `key headers ${topic}`,
+      () =>
+        `keys of topic "${topic}" have their schema ID in a header, so joins with prefixed keys ` +
+        "and queries across instances may miss them. Repartition with keyBy().",
+    );
+    return false;
   }
 
   /** Warns and returns false if a key is not in the partition that joins and queries expect. */

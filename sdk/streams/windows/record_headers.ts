@@ -1,4 +1,5 @@
 /** The stored form of a record's headers: each key and value follows its int32 length, which is -1 for null. */
+import { withoutSchemaId } from "../../../client/schema_registry/wire_format.ts";
 import type { RawHeaders } from "../model/plan.ts";
 
 const LENGTH_BYTES = 4;
@@ -30,5 +31,6 @@ export function decodeHeaders(bytes: Uint8Array): RawHeaders {
   }
   const headers: [Uint8Array, Uint8Array | null][] = [];
   while (offset < bytes.length) headers.push([next()!, next()]);
-  return headers;
+  // A window's result is not the record that these headers arrived with.
+  return withoutSchemaId(withoutSchemaId(headers, true), false);
 }

@@ -1,4 +1,5 @@
 /** Serializes v3 keys and values with a schema from the registry. */
+import { schemaIdHeaderName } from "../../../client/schema_registry/wire_format.ts";
 import {
   type RecordSchemas,
   SCHEMA_TYPES,
@@ -6,7 +7,6 @@ import {
   TYPE_NAMES,
 } from "../records/schemas.ts";
 import type { RegisteredSchema } from "../../registry/serdes.ts";
-import { schemaIdHeaderName } from "../../registry/schemas/payload.ts";
 import type { RecordData, RecordFields } from "./record_fields.ts";
 import type { Serialized } from "./record_producer.ts";
 

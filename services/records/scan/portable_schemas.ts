@@ -3,6 +3,11 @@
  * schemas that it is given, and reports any others that it needs.
  */
 import { LRUCache } from "lru-cache";
+import {
+  prefixedId,
+  schemaIdHeaderName,
+  type SchemaMark,
+} from "../../../client/schema_registry/wire_format.ts";
 import type { BatchView } from "../../../protocol/records/batch.ts";
 import { RecordCursor } from "../../../protocol/records/record_cursor.ts";
 import type {
@@ -11,12 +16,7 @@ import type {
   SchemaType,
 } from "../../registry/schemas/parsed_schema.ts";
 import { parserOf, withParsers } from "../../registry/schemas/parsers.ts";
-import {
-  PREFIX_BYTES,
-  renderData,
-  schemaIdHeaderName,
-  type SchemaMark,
-} from "../../registry/schemas/payload.ts";
+import { renderData } from "../../registry/schemas/payload.ts";
 import type { DecodeBySchema } from "../record_view.ts";
 import { ByteSearch } from "./byte_search.ts";
 
@@ -102,8 +102,8 @@ export function mayHaveSchemaId(data: Uint8Array, batch: BatchView): boolean {
   cursor.reset(data, 0, data.length, batch.recordCount);
   let hasHeaders = false;
   while (cursor.next()) {
-    if (cursor.valueLength >= PREFIX_BYTES && data[cursor.valueStart] === 0) return true;
-    if (cursor.keyLength >= PREFIX_BYTES && data[cursor.keyStart] === 0) return true;
+    if (prefixedId(data, cursor.valueStart, cursor.valueLength) !== null) return true;
+    if (prefixedId(data, cursor.keyStart, cursor.keyLength) !== null) return true;
     hasHeaders ||= cursor.headerCount > 0;
   }
   return hasHeaders && GUID_HEADERS.some((header) => header.occursIn(data));

@@ -3,8 +3,8 @@
  * topic's subject name strategy selects. Like Confluent Server, it validates only the schema ID,
  * not the data.
  */
+import type { MarkedPayload, SchemaMark } from "../../../client/schema_registry/wire_format.ts";
 import type { SchemaUse, SchemaVerdict } from "../../host.ts";
-import type { MarkedPayload, SchemaMark } from "../schemas/payload.ts";
 import type { SchemaParser } from "./parsing.ts";
 import { idsOfGuid, resolveAlias } from "./queries.ts";
 import type { ContextId, RegistryState, StoredSchema } from "./state.ts";

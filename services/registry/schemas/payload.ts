@@ -1,61 +1,13 @@
-/**
- * The wire format that identifies the schema of a record's key or value, and the decoding of its
- * data to JSON.
- */
+/** Decodes the data of a key or value to JSON, and writes the header that identifies its schema. */
+import { MAGIC_GUID, schemaIdHeaderName } from "../../../client/schema_registry/wire_format.ts";
 import { concatenate } from "../../../lib/bytes.ts";
-import { hyphenatedUuid } from "../../../lib/uuid.ts";
 import type { JsonShape } from "./json_shape.ts";
 import { type DecodeOptions, type ParsedSchema, SchemaDataError } from "./parsed_schema.ts";
-
-const MAGIC_ID = 0;
-const MAGIC_GUID = 1;
-const ID_BYTES = 4;
-const GUID_BYTES = 16;
-export const PREFIX_BYTES = 1 + ID_BYTES;
 
 /** Protobuf data starts with message indexes. A single zero byte selects the first message. */
 const FIRST_MESSAGE = Uint8Array.of(0);
 
 export type Header = readonly [name: string, value: Uint8Array | null];
-
-export function schemaIdHeaderName(isKey: boolean): string {
-  return isKey ? "__key_schema_id" : "__value_schema_id";
-}
-
-export type SchemaMark = { readonly id: number } | { readonly guid: string };
-
-export interface MarkedPayload {
-  readonly mark: SchemaMark;
-  readonly data: Uint8Array;
-}
-
-/**
- * Splits a payload into its schema ID or GUID and its data, or returns null if it has neither.
- * Arbitrary binary data can match by chance.
- */
-export function readSchemaMark(
-  payload: Uint8Array,
-  isKey: boolean,
-  headers: readonly Header[],
-): MarkedPayload | null {
-  const name = schemaIdHeaderName(isKey);
-  const header = headers.findLast((header) => header[0] === name)?.[1];
-  const marked = header ? readSchemaPrefix(header) : null;
-  if (marked === null) return payload[0] === MAGIC_ID ? readSchemaPrefix(payload) : null;
-  // The header also contains the Protobuf message indexes.
-  const { mark, data: indexes } = marked;
-  return { mark, data: indexes.length === 0 ? payload : concatenate([indexes, payload]) };
-}
-
-function readSchemaPrefix(bytes: Uint8Array): MarkedPayload | null {
-  if (bytes[0] === MAGIC_ID && bytes.length >= PREFIX_BYTES) {
-    const id = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
-    return { mark: { id }, data: bytes.subarray(PREFIX_BYTES) };
-  }
-  const end = 1 + GUID_BYTES;
-  if (bytes[0] !== MAGIC_GUID || bytes.length < end) return null;
-  return { mark: { guid: hyphenatedUuid(bytes.subarray(1, end)) }, data: bytes.subarray(end) };
-}
 
 /** A key or value without a schema ID prefix, and the record header that identifies its schema. */
 export interface PayloadWithHeader {
@@ -140,3 +92,5 @@ export function renderDataOrError(
   const retried = render(concatenate([FIRST_MESSAGE, data]));
   return retried instanceof SchemaDataError ? rendered : retried;
 }
+
+export { readSchemaMark } from "../../../client/schema_registry/wire_format.ts";

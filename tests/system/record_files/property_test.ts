@@ -4,6 +4,7 @@ import type { FileContent, ReadOptions } from "../../../client/record_files/type
 import { EXPORT_WRITERS, type ExportFormat } from "../../../client/record_files/write.ts";
 import { formatCompact } from "../../../client/record_files/write_compact.ts";
 import { recordDecoder } from "../../../cli/records/decode_records.ts";
+import type { SchemaMark } from "../../../client/schema_registry/wire_format.ts";
 import type { Format } from "../../../services/records/content.ts";
 import { searchChunk } from "../../../services/records/scan/chunk.ts";
 import { withSchemas } from "../../../services/records/scan/with_schemas.ts";
@@ -11,7 +12,7 @@ import { assert, assertEquals } from "../../../lib/testing/assert.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import { buildBatch, type RecordInput } from "../../../protocol/records/builder.ts";
 import { parserOf, withParsers } from "../../../services/registry/schemas/parsers.ts";
-import { renderData, type SchemaMark } from "../../../services/registry/schemas/payload.ts";
+import { renderData } from "../../../services/registry/schemas/payload.ts";
 import type { RegisteredSchema, Serdes } from "../../../services/registry/serdes.ts";
 import { encode, fingerprint, records, SCHEMAS, withPrefix } from "./samples.ts";
 

@@ -1,9 +1,9 @@
 /** Generators of records that are hard to export: every schema type, framing and header shape. */
+import { schemaIdHeaderName } from "../../../client/schema_registry/wire_format.ts";
 import { concatenate } from "../../../lib/bytes.ts";
 import { fc } from "../../../lib/testing/fast_check.ts";
 import type { RecordInput } from "../../../protocol/records/builder.ts";
 import type { SchemaType } from "../../../services/registry/schemas/parsed_schema.ts";
-import { schemaIdHeaderName } from "../../../services/registry/schemas/payload.ts";
 
 export const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 const hex = (text: string): Uint8Array => Uint8Array.fromHex(text.replaceAll(" ", ""));

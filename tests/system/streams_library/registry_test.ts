@@ -2,6 +2,7 @@
 import { Buffer } from "node:buffer";
 import avsc from "avsc";
 import { z } from "zod";
+import { partitionForKey } from "../../../client/producer/partitioner.ts";
 import { Producer } from "../../../client/producer/producer.ts";
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
 import { waitUntil } from "../../../lib/testing/wait.ts";
@@ -40,7 +41,7 @@ class RegistryFixture extends CoordinationFixture {
   isDown = false;
   failedRequests = 0;
 
-  constructor(bootstrapServers: string, private readonly url: string) {
+  constructor(bootstrapServers: string, readonly url: string) {
     super({ bootstrapServers });
   }
 
@@ -75,7 +76,7 @@ class RegistryFixture extends CoordinationFixture {
 
   run(topology: Topology): Promise<Application> {
     const onDropped = (record: DroppedRecord) => void this.dropped.push(record);
-    const logger = { info() {}, warn() {} };
+    const logger = { info() {}, warn: (text: string) => void this.warnings.push(text) };
     return topology.start({
       ...this.connection,
       deadLetters: `${this.id}.dead`,
@@ -118,6 +119,40 @@ const CASES: Record<string, (fixture: RegistryFixture) => Promise<void>> = {
     assertEquals(f.dropped.map(({ source, error }) => [source?.offset, error?.message]), [
       [1, "The schema registry has no schema with the ID 999999"],
     ]);
+  },
+  async "header IDs work in tables and queries, and do not reach the output"(f) {
+    const [input, output] = [`${f.id}.headers`, `${f.id}.out`];
+    await Promise.all([f.create(input), f.create(output)]);
+    const id = await f.register("v2", V2);
+    const { guid } = await (await fetch(`${f.url}/schemas/ids/${id}`)).json();
+    const ids = [
+      wire(id, record("Empty"), {}),
+      Buffer.from(`01${guid.replaceAll("-", "")}`, "hex"),
+    ];
+    const orders = Array.from({ length: 8 }, (_, cents) => ({ cents, note: "none" }));
+    {
+      await using producer = new Producer(f.cluster, { topic: input });
+      await producer.start();
+      for (const [i, order] of orders.entries()) {
+        const key = wire(id, V2, order).subarray(5);
+        const headers = ["key", "value"].map((part, j) =>
+          [Buffer.from(`__${part}_schema_id`), ids[(i + j) % 2]] as const
+        );
+        await producer.send({ key, value: key, timestamp: 0, headers }, partitionForKey(key, 4));
+      }
+    }
+    const avro = f.registry().avro<{ cents: number; note: string }>(V2);
+    const topology = new Topology(f.id);
+    const table = topology.table(topic(input, avro, avro), { name: "orders" });
+    table.toStream().to(topic(output, avro, avro));
+    topology.stream(topic(output, avro, avro)).peek((value, key) =>
+      void (f.values[key!.cents] = value)
+    );
+    await using app = await f.run(topology);
+    await processed(app, 2 * orders.length);
+    assertEquals([f.values, f.dropped], [orders, []]);
+    assertEquals(await Promise.all(orders.map((key) => app.query(table).get(key))), orders);
+    assertEquals(f.warnings.filter((text) => text.includes("schema ID in a header")).length, 1);
   },
   async "an outage delays a record with a new schema and those after it, but not earlier commits"(
     f,

@@ -1,4 +1,5 @@
 /** The formats of a registry codec's payload. */
+import type { RegisteredSchema } from "../../../../client/schema_registry/registry_client.ts";
 import { requireKnownOptions } from "../../../runtime/options.ts";
 import type { AvroOptions, JsonSchemaOptions, StandardSchema } from "../../api.d.ts";
 import { compileReader } from "../avro/reader.ts";
@@ -6,7 +7,6 @@ import { type AvroType, parseAvroSchema } from "../avro/schema.ts";
 import { compileWriter } from "../avro/writer.ts";
 import { json } from "../json.ts";
 import { validatorOf } from "../standard_schema.ts";
-import type { SchemaType, WriterSchema } from "./client.ts";
 
 export type Decode<T> = (payload: Uint8Array) => T;
 
@@ -15,14 +15,14 @@ type Longs = NonNullable<AvroOptions["longs"]>;
 export interface Format<T> {
   /** The codec's `format`. It omits the schema, so that the values of a store can evolve. */
   readonly name: string;
-  readonly type: SchemaType;
+  readonly type: "AVRO" | "JSON";
   /** The schema to register. It is not needed for reading. */
   schema(): string;
   readonly encode: (value: T) => Uint8Array;
   /** Decodes a payload of the codec's own schema. */
   readonly decode: Decode<T>;
   /** Returns the decoder for another schema. It is absent if `decode` reads the payloads of every schema. */
-  readonly resolve?: (writer: WriterSchema) => Decode<T>;
+  readonly resolve?: (writer: Omit<RegisteredSchema, "id">) => Decode<T>;
 }
 
 const textOf = (schema: object | string) =>

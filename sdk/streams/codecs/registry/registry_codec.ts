@@ -1,11 +1,18 @@
-/** A codec in Confluent's wire format: a zero byte, a big-endian schema ID, and the payload. */
+/** A codec in Confluent's wire format. It always writes the schema ID as a prefix. */
+import type { RegistryClient } from "../../../../client/schema_registry/registry_client.ts";
+import {
+  schemaDataOf,
+  type SchemaId,
+  schemaIdOf,
+  schemaIdPrefix,
+} from "../../../../client/schema_registry/wire_format.ts";
+import { concatenate } from "../../../../lib/bytes.ts";
 import { keepingAlive } from "../../../runtime/clock.ts";
 import type { Codec, CodecTarget } from "../../api.d.ts";
-import type { RegistryClient } from "./client.ts";
+import { schemaIdHeaders } from "../../model/schema_ids.ts";
 import { DecoderCache, decoderFor, DECODERS_MAX } from "./decoders.ts";
 import type { Decode, Format } from "./formats.ts";
 
-const HEADER_BYTES = 5;
 /** No registry assigns this ID. The test driver uses it, because it does not bind codecs. */
 const UNBOUND_ID = 0;
 
@@ -15,27 +22,16 @@ export interface Registry {
   subjectOf(topic: string, part: "key" | "value"): string;
 }
 
-/** Returns a negative number if the bytes are not in the wire format. */
-function schemaIdOf(bytes: Uint8Array): number {
-  if (bytes.length < HEADER_BYTES || bytes[0] !== 0) return -1;
-  return bytes[1] << 24 | bytes[2] << 16 | bytes[3] << 8 | bytes[4];
-}
-
 function encoderOf<T>(format: Format<T>, id: number): Codec<T>["encode"] {
-  const header = Uint8Array.of(0, id >> 24, id >> 16, id >> 8, id);
-  return (value) => {
-    const payload = format.encode(value);
-    const bytes = new Uint8Array(HEADER_BYTES + payload.length);
-    bytes.set(header);
-    bytes.set(payload, HEADER_BYTES);
-    return bytes;
-  };
+  const prefix = schemaIdPrefix(id);
+  return (value) => concatenate([prefix, format.encode(value)]);
 }
 
-function decodeWith<T>(decoderOf: (id: number) => Decode<T>): Codec<T>["decode"] {
+function decodeWith<T>(decoderOf: (id: SchemaId) => Decode<T>): Codec<T>["decode"] {
   return (bytes) => {
-    const id = schemaIdOf(bytes);
-    if (id >= 0) return decoderOf(id)(bytes.subarray(HEADER_BYTES));
+    const header = schemaIdHeaders.get(bytes);
+    const id = schemaIdOf(bytes, header);
+    if (id !== null) return decoderOf(id)(schemaDataOf(bytes, header));
     throw new TypeError(
       "The bytes are not in the schema registry's wire format, which starts with 0 and a schema ID",
     );
@@ -51,19 +47,19 @@ async function ownId<T>(
   const { client } = registry;
   const subject = registry.subjectOf(target.topic, target.part);
   const schema = format.schema();
-  const id = await client.find(subject, format.type, schema);
+  const id = await client.find(subject, schema, false, format.type);
   if (id !== null) return id;
   if (target.use === "store" && target.part === "key") {
     // Another instance may have registered this schema since the first lookup.
     const hasVersions = (await client.versions(subject, false)).length > 0;
-    if (hasVersions && await client.find(subject, format.type, schema) === null) {
+    if (hasVersions && await client.find(subject, schema, false, format.type) === null) {
       throw new Error(
         `The key schema differs from that of subject "${subject}". A key contains its schema ID, so ` +
           "no stored key would be found. Keep the schema, or reset the application and delete the subject.",
       );
     }
   }
-  if (registry.autoRegister) return await client.register(subject, format.type, schema);
+  if (registry.autoRegister) return await client.register(subject, schema, false, format.type);
   throw new Error(
     `Subject "${subject}" does not have the codec's schema: register it, or set autoRegister to true`,
   );
@@ -75,9 +71,9 @@ async function storeDecoders<T>(
   format: Format<T>,
   subject: string,
   id: number,
-): Promise<(id: number) => Decode<T>> {
+): Promise<(id: SchemaId) => Decode<T>> {
   if (format.resolve === undefined) return () => format.decode;
-  const decoders = new Map<number, Decode<T>>();
+  const decoders = new Map<SchemaId, Decode<T>>();
   for (const version of (await client.versions(subject, true)).slice(-DECODERS_MAX)) {
     const writer = await client.byVersion(subject, version);
     decoders.set(writer.id, decoderFor(format, writer));
@@ -99,8 +95,8 @@ export function registryCodec<T>(registry: Registry, format: Format<T>): Codec<T
     format: format.name,
     decode: decodeWith((id) => cache.get(id)),
     load(bytes: Uint8Array) {
-      const id = schemaIdOf(bytes);
-      return id > UNBOUND_ID ? cache.load(id) : undefined;
+      const id = schemaIdOf(bytes, schemaIdHeaders.get(bytes));
+      return id === null || id === UNBOUND_ID ? undefined : cache.load(id);
     },
   };
 

@@ -98,7 +98,10 @@ Deno.test("registry: a request is retried with a new token", async () => {
 Deno.test("registry: a token that never arrives fails the request", async () => {
   const clock = new ManualClock();
   const auth = { token: () => new Promise<string>(() => {}) };
-  const request = createTransport({ url: URL_OF_FAKE, auth, retryTimeout: 0 }, clock)("/subjects");
+  const request = createTransport({ url: URL_OF_FAKE, auth, retryTimeout: 0 }, clock)(
+    "/subjects",
+    null,
+  );
   clock.advance(60_000);
   await assertRejects(() => request, Error, "no response within");
 });

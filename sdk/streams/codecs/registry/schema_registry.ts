@@ -1,12 +1,32 @@
+import {
+  RegistryClient,
+  type RegistryFailure,
+} from "../../../../client/schema_registry/registry_client.ts";
 import { portableClock } from "../../../runtime/clock.ts";
 import { requireKnownOptions } from "../../../runtime/options.ts";
 import type { SchemaRegistry, SchemaRegistryOptions } from "../../api.d.ts";
-import { RegistryClient } from "./client.ts";
 import { avroFormat, jsonFormat } from "./formats.ts";
 import { type Registry, registryCodec } from "./registry_codec.ts";
 import { createTransport } from "./transport.ts";
 
 const OPTIONS = ["url", "auth", "autoRegister", "subject", "retryTimeout", "fetch"] as const;
+
+const REMEDIES: Readonly<Record<number, string>> = {
+  401: " Check the option auth.",
+  403: " Check the permissions of the principal in the option auth.",
+  409: " Make the schema compatible, or delete the subject if its records are no longer needed.",
+};
+
+function errorOf(failure: RegistryFailure): Error {
+  if (typeof failure === "string") return new Error(failure);
+  const { path, status, message } = failure;
+  const reason = message?.replace(/\.?$/, ".") ??
+    "the response is not from a schema registry. Check the option url.";
+  const remedy = REMEDIES[status] ?? "";
+  return new Error(
+    `The schema registry responded to ${path} with status ${status}: ${reason}${remedy}`,
+  );
+}
 
 export function schemaRegistry(options: SchemaRegistryOptions): SchemaRegistry {
   requireKnownOptions("schemaRegistry()", options, OPTIONS);
@@ -17,7 +37,7 @@ export function schemaRegistry(options: SchemaRegistryOptions): SchemaRegistry {
     throw new TypeError(`The schema registry's option ${name} must be a function`);
   }
   const registry: Registry = {
-    client: new RegistryClient(createTransport(options, portableClock)),
+    client: new RegistryClient(createTransport(options, portableClock), errorOf),
     autoRegister,
     subjectOf(topic, part) {
       const name = subject(topic, part);

@@ -1,24 +1,22 @@
 /** Sends requests to a schema registry, and retries them while it is unavailable. */
 import { Buffer } from "node:buffer";
+import {
+  isRetriableStatus,
+  REGISTRY_MEDIA_TYPE,
+  REGISTRY_RESPONSE_BYTES_MAX,
+  type RegistryResponse,
+  type RegistryTransport,
+} from "../../../../client/schema_registry/registry_client.ts";
+import { backoffMs } from "../../../../lib/async/backoff.ts";
 import type { Clock } from "../../../../lib/async/clock.ts";
+import { systemRandom } from "../../../../lib/random.ts";
 import { requireKnownOptions, requireNotBlank } from "../../../runtime/options.ts";
 import type { SchemaRegistryOptions } from "../../api.d.ts";
 import { toMilliseconds } from "../../model/duration.ts";
 
-const MEDIA_TYPE = "application/vnd.schemaregistry.v1+json";
-const RESPONSE_BYTES_MAX = 16 * 1024 * 1024;
 const REQUEST_TIMEOUT_MS = 10_000;
 const BACKOFF_MS_MIN = 100;
 const BACKOFF_MS_MAX = 5_000;
-
-export interface RegistryResponse {
-  readonly status: number;
-  /** Undefined if it is not JSON, which a proxy or another service may cause. */
-  readonly body: unknown;
-}
-
-/** Sends a POST if there is a body. It resolves with any response that is not retriable. */
-export type Send = (path: string, body?: object) => Promise<RegistryResponse>;
 
 /** The errors omit the text, because it may contain a password. */
 function parseUrl(text: string): string {
@@ -61,21 +59,17 @@ function authorizationOf(
   return () => Promise.resolve({ authorization: `Basic ${credentials}` });
 }
 
-async function readBody(response: Response): Promise<unknown> {
+async function readBody(response: Response): Promise<string> {
   const chunks: Uint8Array[] = [];
   let length = 0;
   for await (const chunk of response.body ?? []) {
     length += chunk.length;
-    if (length > RESPONSE_BYTES_MAX) {
-      throw new Error(`the response exceeds ${RESPONSE_BYTES_MAX} bytes`);
+    if (length > REGISTRY_RESPONSE_BYTES_MAX) {
+      throw new Error(`the response exceeds ${REGISTRY_RESPONSE_BYTES_MAX} bytes`);
     }
     chunks.push(chunk);
   }
-  try {
-    return JSON.parse(Buffer.concat(chunks).toString());
-  } catch {
-    return undefined;
-  }
+  return Buffer.concat(chunks).toString();
 }
 
 interface Outgoing {
@@ -94,7 +88,7 @@ async function defaultFetch(url: string, request: Outgoing): Promise<Response> {
   return await httpRequest(url, {
     ...request,
     followsRedirects: false,
-    bodyBytesMax: RESPONSE_BYTES_MAX,
+    bodyBytesMax: REGISTRY_RESPONSE_BYTES_MAX,
   });
 }
 
@@ -106,28 +100,32 @@ function reasonOf(error: unknown): string {
 }
 
 /** Throws `TypeError` if an option is invalid. */
-export function createTransport(options: SchemaRegistryOptions, clock: Clock): Send {
+export function createTransport(options: SchemaRegistryOptions, clock: Clock): RegistryTransport {
   const url = parseUrl(options.url);
   const authorize = authorizationOf(options.auth);
   const retryMs = toMilliseconds("retryTimeout", options.retryTimeout ?? "1m");
 
   async function exchange(
     path: string,
-    body: object | undefined,
+    body: string | null,
     signal: AbortSignal,
   ): Promise<RegistryResponse> {
-    const headers = { accept: MEDIA_TYPE, "content-type": MEDIA_TYPE, ...await authorize() };
-    const content = body && { method: "POST" as const, body: JSON.stringify(body) };
+    const headers = {
+      accept: REGISTRY_MEDIA_TYPE,
+      "content-type": REGISTRY_MEDIA_TYPE,
+      ...await authorize(),
+    };
+    const content = body === null ? {} : { method: "POST" as const, body };
     const init: Outgoing = { headers, ...content, redirect: "manual", signal };
     const response = await (options.fetch ?? defaultFetch)(url + path, init);
     const { status } = response;
     const result = { status, body: await readBody(response) };
-    if (status < 500 && status !== 408 && status !== 429) return result;
+    if (!isRetriableStatus(status)) return result;
     throw new Error(`it responded with status ${status}`);
   }
 
   /** The timeout does not rely on the signal, which `auth.token` lacks and a custom `fetch` may ignore. */
-  function attempt(path: string, body: object | undefined): Promise<RegistryResponse> {
+  function attempt(path: string, body: string | null): Promise<RegistryResponse> {
     const timeout = new AbortController();
     return new Promise((resolve, reject) => {
       const timer = clock.schedule(REQUEST_TIMEOUT_MS, () => {
@@ -140,7 +138,7 @@ export function createTransport(options: SchemaRegistryOptions, clock: Clock): S
 
   return async (path, body) => {
     const deadline = clock.monotonic() + retryMs;
-    for (let backoffMs = BACKOFF_MS_MIN;; backoffMs = Math.min(2 * backoffMs, BACKOFF_MS_MAX)) {
+    for (let retries = 0;; retries++) {
       try {
         return await attempt(path, body);
       } catch (cause) {
@@ -152,7 +150,8 @@ export function createTransport(options: SchemaRegistryOptions, clock: Clock): S
             { cause },
           );
         }
-        await new Promise<void>((resolve) => clock.schedule(Math.min(backoffMs, leftMs), resolve));
+        const delayMs = backoffMs(retries, BACKOFF_MS_MIN, BACKOFF_MS_MAX, systemRandom);
+        await new Promise<void>((resolve) => clock.schedule(Math.min(delayMs, leftMs), resolve));
       }
     }
   };

@@ -1,7 +1,7 @@
 /** The stored record from which a new record copies the fields that were not edited. */
 import { originTopics } from "../../../../client/dead_letters.ts";
+import { schemaIdHeaderName } from "../../../../client/schema_registry/wire_format.ts";
 import { bytesEqual } from "../../../../lib/bytes.ts";
-import { schemaIdHeaderName } from "../../../registry/schemas/payload.ts";
 import type { Record, RecordPart } from "../../api/records.ts";
 import { Problem } from "../../http/problem.ts";
 import type { DecodedRecord } from "../../../records/record_view.ts";

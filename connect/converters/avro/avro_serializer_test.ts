@@ -1,13 +1,16 @@
+import { RegistryClient } from "../../../client/schema_registry/registry_client.ts";
 import { assertEquals, assertRejects } from "../../../lib/testing/assert.ts";
-import { FatalError } from "../../data/errors.ts";
+import { FatalError, registryError } from "../../data/errors.ts";
 import { STRING } from "../../data/schema.ts";
 import type { PluginContext, SchemaRegistry } from "../../plugins/plugin.ts";
-import { avroConverter } from "../avro/avro_converter.ts";
-import { RegistryClient } from "./registry_client.ts";
+import { avroConverter } from "./avro_converter.ts";
 
 async function encodeWith(ruleSet: object): Promise<Uint8Array | null> {
   const response = { status: 200, body: JSON.stringify({ id: 1, schema: '"string"', ruleSet }) };
-  const registry: SchemaRegistry = new RegistryClient(() => Promise.resolve(response));
+  const registry: SchemaRegistry = new RegistryClient(
+    () => Promise.resolve(response),
+    registryError,
+  );
   const config = { "auto.register.schemas": "false", "use.latest.version": "true" };
   const converter = avroConverter.create(config, "value", { registry } as PluginContext);
   return await converter.encode("t", STRING, "a");
